@@ -9,17 +9,23 @@ from collections.abc import Sequence
 from typing import Protocol
 
 from daemon.model.alert import Alert, AlertGroup, AlertSource, MalformedAlert
-from daemon.model.button import Button
 from daemon.model.canary import AlertPause, Approval, Canary, CanaryRef, Revert, Workload
-from daemon.model.chart import ChartMetric, ChartRange, ChartSource, Points, Readings
 from daemon.model.decision import Decision, Reason, RollbackRequest
 from daemon.model.errors import ExternalError
 from daemon.model.gate import CheckResult, CheckTarget, FlaggerWebhook, RejectedWebhook
 from daemon.model.gitops import WeightDrift
-from daemon.model.notice import ChannelStyle, Notice
-from daemon.model.requests import MeasuredPod, RequestCounters, RequestFinding
-from daemon.model.revert import PodTemplate, RevertState
-from daemon.model.revision import CanaryRevision, NewRevision
+from daemon.model.measurements import (
+    ChartMetric,
+    ChartRange,
+    ChartSource,
+    MeasuredPod,
+    Points,
+    Readings,
+    RequestCounters,
+    RequestFinding,
+)
+from daemon.model.notice import Button, ChannelStyle, Notice
+from daemon.model.revision import CanaryRevision, NewRevision, PodTemplate, RevertState
 from daemon.model.rollback import NewRollback, Rollback, StatusPatch
 from daemon.model.rollback_status import PausedAutoscaler
 from daemon.model.route import CanaryBackends, Route, RoutePatch, RouteRef, RouteStatus

@@ -11,7 +11,7 @@ import zlib
 from collections.abc import Iterator
 from dataclasses import dataclass, field, replace
 
-from daemon.model.requests import DetectionLimits, PodInterval, RequestCounters
+from daemon.model.measurements import DetectionLimits, PodInterval, RequestCounters
 from daemon.policy import detection
 from daemon.policy.detection import Comparison
 

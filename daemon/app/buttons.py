@@ -13,8 +13,7 @@ from daemon.controller.query_service import QueryService
 from daemon.kubernetes.client import KubernetesClient
 from daemon.kubernetes.user_client import KubernetesUserClient
 from daemon.notifiers.slack import SlackNotifier
-from daemon.notifiers.slack_interactions import SlackInteractions
-from daemon.notifiers.slack_socket import SlackSocket
+from daemon.notifiers.slack_buttons import SlackInteractions, SlackSocket
 from daemon.options import Secret
 from daemon.settings import Settings
 from daemon.telemetry.logs import Logs

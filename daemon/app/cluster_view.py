@@ -1,26 +1,49 @@
-"""Builds the store and what evaluates it. The daemon uses this, and so do the commands that only read."""
+"""Builds the store and the informers that fill it, for the daemon and for the commands that only read."""
 
 import dataclasses
+from collections.abc import Callable, Mapping, Sequence
+from typing import TYPE_CHECKING, Any
 
 from daemon import protocols
 from daemon.app.dependencies import Dependencies
 from daemon.controller.reconcile_state import ReconcileStates
 from daemon.controller.snapshot import SnapshotBuilder
 from daemon.controller.store import Store
-from daemon.controller.unreadable_objects import UnreadableObjects
+from daemon.controller.unreadable_objects import LargeObjects, UnreadableObjects
+from daemon.kubernetes import argo_rollouts, deployments, flagger, informer, revision_client, rollback_client
 from daemon.kubernetes.client import KubernetesClient
+from daemon.kubernetes.informer import Informers
+from daemon.kubernetes.object_parser import describe_error
+from daemon.kubernetes.responses import ReceivedObject
 from daemon.kubernetes.route_client import RouteClient
+from daemon.model import errors
 from daemon.model.alert import DefaultMode, LabelNames
+from daemon.model.canary import Canary, CanaryRef, Controller
 from daemon.model.decision import RollbackLimits
+from daemon.model.resources import (
+    CANARIES,
+    CANARY_REVISIONS,
+    DEPLOYMENTS,
+    DESTINATION_RULES_V1,
+    DESTINATION_RULES_V1BETA1,
+    REFERENCE_GRANTS_V1,
+    REFERENCE_GRANTS_V1BETA1,
+    ROLLBACKS,
+    ROLLOUTS,
+    Resource,
+)
+from daemon.model.route import RouteRef
 from daemon.ownership import Grants
 from daemon.policy.correlation import CanaryIndex
+from daemon.routing import routes
+from daemon.routing.kinds import ROUTE_KINDS, gateway_api, istio
 from daemon.settings import Settings
 from daemon.settings.endpoints import Kubernetes
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class ClusterView:
-    """The observed cluster state. ``daemon.app.informers`` fills it."""
+    """The observed cluster state. ``daemon.app.cluster_view`` fills it."""
 
     store: Store
     routes: RouteClient
@@ -63,3 +86,252 @@ def build_empty_store(
         grants=Grants(frozenset(kubernetes.trusted_route_namespaces)),
         istio_root_namespace=kubernetes.istio_root_namespace,
     )
+
+
+# -- Argo Rollouts, which are canaries and can also be workloads
+
+Key = tuple[str, str]
+"""Namespace and name."""
+
+
+class RolloutHandler:
+    """Accepts Rollouts and changes of DestinationRules in any order."""
+
+    def __init__(self, store: Store) -> None:
+        self._store = store
+        self._rollouts_by_rule: dict[Key, dict[Key, Mapping[str, Any]]] = {}
+        """Rollouts whose canary is a subset of a DestinationRule."""
+        self._rule_by_rollout: dict[Key, Key] = {}
+        self._canaries: dict[Key, Canary] = {}
+
+    def put(self, document: Mapping[str, Any]) -> None:
+        canary = argo_rollouts.read_rollout(document, self._store.discovery.rule)
+        key = _key(document)
+        self._unlink(key)
+        if canary is None:
+            self.drop(*key)
+            return
+        rule = argo_rollouts.find_destination_rule(document)
+        if rule is not None:
+            self._rollouts_by_rule.setdefault(rule, {})[key] = document
+            self._rule_by_rollout[key] = rule
+        workload = argo_rollouts.read_workload(document)
+        if workload is not None:
+            self._store.put_workload(workload)
+        self._canaries[key] = canary
+        self._put_canary(canary)
+
+    def drop(self, namespace: str, name: str) -> None:
+        self._unlink((namespace, name))
+        self._canaries.pop((namespace, name), None)
+        known = self._store.canary(CanaryRef(namespace, name))
+        if known is not None and known.object_kind.kind == argo_rollouts.KIND:
+            self._store.drop_canary(known.ref)
+            if known.workload == name:
+                self._store.drop_workload(namespace, name)
+
+    def handle_deleted_canary(self, namespace: str, name: str) -> None:
+        """Called when a Flagger Canary is deleted. A Rollout with the same name takes its place."""
+        canary = self._canaries.get((namespace, name))
+        if canary is not None:
+            self._put_canary(canary)
+
+    def handle_rule_change(self, namespace: str, name: str) -> None:
+        """Called when a DestinationRule is created, changed or deleted."""
+        for document in tuple(self._rollouts_by_rule.get((namespace, name), {}).values()):
+            self.put(document)
+
+    def _put_canary(self, canary: Canary) -> None:
+        # During a migration to Argo Rollouts, a Flagger Canary can have the same name. It counts while it exists.
+        known = self._store.canary(canary.ref)
+        if known is None or known.controller is not Controller.FLAGGER:
+            self._store.put_canary(canary)
+
+    def _unlink(self, key: Key) -> None:
+        rule = self._rule_by_rollout.pop(key, None)
+        if rule is None:
+            return
+        del self._rollouts_by_rule[rule][key]
+        if not self._rollouts_by_rule[rule]:
+            del self._rollouts_by_rule[rule]
+
+
+def _key(document: Mapping[str, Any]) -> Key:
+    metadata = document["metadata"]
+    return metadata.get("namespace", ""), metadata["name"]
+
+
+# -- informers
+
+if TYPE_CHECKING:  # commands use this module, and do not need structlog
+    from daemon.telemetry.logs import Logs
+
+_LARGE_ROUTE_BYTES, _LARGE_BYTES = 64 * 1024, 1024 * 1024
+"""Memory from which objects count for ``LargeObjects``. A route object stays in memory as it is, and an ordinary one
+needs less than a third of this. Of other objects, only a part stays in memory."""
+
+Put = Callable[[Mapping[str, Any]], None]
+"""Parses an object and puts it into the store."""
+Drop = Callable[[str, str], None]
+"""Removes the object with this namespace and name from the store."""
+
+
+def build_informers(
+    settings: Settings,
+    dependencies: Dependencies,
+    view: ClusterView,
+    client: KubernetesClient,
+    logs: "Logs",
+    handle_sync: Callable[[], None],
+) -> Informers:
+    """``handle_sync`` is called once, when every resource has been listed."""
+    view.unreadable.report = lambda one: logs.object_unreadable(
+        one.kind, one.namespace, one.name, one.version, one.problem, one.versions
+    )
+    return follow_cluster(settings, dependencies, view, client, logs.watch_changed, handle_sync)
+
+
+def follow_cluster(
+    settings: Settings,
+    dependencies: Dependencies,
+    view: ClusterView,
+    client: KubernetesClient,
+    report_state: Callable[[str, str | None, str], None],
+    handle_sync: Callable[[], None],
+) -> Informers:
+    """Informers for the daemon and for ``pullback dashboard``. ``report_state`` gets resource, namespace and state."""
+    timing = informer.InformerTiming(
+        watch_seconds=settings.kubernetes.watch_timeout, discovery_interval=settings.kubernetes.discovery_interval
+    )
+
+    def report(served: Resource, namespace: str | None, state: str) -> None:
+        if served.kind in view.routes.served:
+            view.routes.served[served.kind] = served
+        report_state(str(served), namespace, state)
+        informers.update_health()
+
+    informers = Informers(
+        [
+            informer.Informer(
+                client,
+                versions,
+                namespace,
+                receive=receive,
+                report=report,
+                random_source=dependencies.random_source,
+                timing=timing,
+            )
+            for versions, receive in build_event_handlers(view)
+            for namespace in (settings.kubernetes.namespaces or (None,))
+        ],
+        required=frozenset({ROLLBACKS.kind}),
+        stale_after=settings.kubernetes.stale_after,
+        handle_sync=handle_sync,
+    )
+    return informers
+
+
+async def load_objects(
+    view: ClusterView, settings: Settings, client: KubernetesClient, *, permitted: bool = True
+) -> None:
+    """Lists every watched resource once. Resources that are not installed are skipped.
+
+    Raises Rejected if the client may not list a resource. With ``permitted=False``, such a resource is skipped.
+    """
+    for versions, receive in build_event_handlers(view):
+        for namespace in settings.kubernetes.namespaces or (None,):
+            for resource in versions:
+                try:
+                    async for page in client.pages(resource, namespace):
+                        async for received in page.objects():
+                            receive(informer.Event.UPDATED, received)
+                except errors.NotFound:
+                    continue
+                except errors.Rejected:
+                    if permitted:
+                        raise
+                break
+
+
+def build_event_handlers(view: ClusterView) -> list[tuple[Sequence[Resource], informer.EventHandler]]:
+    """Returns the versions of each watched resource, and the handler of its objects."""
+    store, rollouts = view.store, RolloutHandler(view.store)
+
+    def put_rule(document: Mapping[str, Any]) -> None:
+        rule = istio.read_subsets(document, view.cluster_domain)
+        if rule is None:
+            drop_rule(document["metadata"].get("namespace", ""), document["metadata"]["name"])
+            return
+        store.put_rule(rule)
+        rollouts.handle_rule_change(rule.namespace, rule.name)
+
+    def drop_rule(namespace: str, name: str) -> None:
+        store.discovery.drop_rule(namespace, name)
+        rollouts.handle_rule_change(namespace, name)
+
+    def drop_canary(namespace: str, name: str) -> None:
+        store.drop_canary(CanaryRef(namespace, name))
+        rollouts.handle_deleted_canary(namespace, name)
+
+    handlers: list[tuple[Sequence[Resource], Put, Drop]] = [
+        (
+            (CANARY_REVISIONS,),
+            lambda document: store.put_revision(revision_client.read_revision(document)),
+            store.drop_revision,
+        ),
+        ((ROLLBACKS,), lambda document: store.put_record(rollback_client.read_rollback(document)), store.drop_record),
+        *_route_handlers(view),
+        (
+            (REFERENCE_GRANTS_V1, REFERENCE_GRANTS_V1BETA1),
+            lambda document: store.put_grant(gateway_api.read_reference_grant(document)),
+            store.drop_grant,
+        ),
+        ((DESTINATION_RULES_V1, DESTINATION_RULES_V1BETA1), put_rule, drop_rule),
+        (
+            (DEPLOYMENTS,),
+            lambda document: store.put_workload(deployments.read_workload(document)),
+            store.drop_workload,
+        ),
+        ((ROLLOUTS,), rollouts.put, rollouts.drop),
+        ((CANARIES,), lambda document: store.put_canary(flagger.read_canary(document)), drop_canary),
+    ]
+    route_sizes, record_sizes, other_sizes = map(LargeObjects, (_LARGE_ROUTE_BYTES, _LARGE_BYTES, _LARGE_BYTES))
+    records = dict.fromkeys((ROLLBACKS.kind, CANARY_REVISIONS.kind), record_sizes)
+    sizes = dict.fromkeys(ROUTE_KINDS, route_sizes) | records
+    return [
+        (versions, _handler(kind, put, drop, view.unreadable, sizes.get(kind, other_sizes)))
+        for versions, put, drop in handlers
+        for kind in [versions[0].kind]
+    ]
+
+
+def _route_handlers(view: ClusterView) -> list[tuple[Sequence[Resource], Put, Drop]]:
+    def put(kind: str) -> Put:
+        return lambda document: view.store.put_route(routes.parse(kind, document, view.cluster_domain))
+
+    def drop(kind: str) -> Drop:
+        return lambda namespace, name: view.store.drop_route(RouteRef(kind, namespace, name))
+
+    return [(kind.resources, put(name), drop(name)) for name, kind in ROUTE_KINDS.items()]
+
+
+def _handler(
+    kind: str, put: Put, drop: Drop, unreadable: UnreadableObjects, large: LargeObjects
+) -> informer.EventHandler:
+    """An object that cannot be read does not change the store. It is reported."""
+
+    def handle(event: informer.Event, received: ReceivedObject) -> None:
+        is_deleted = event is informer.Event.DELETED
+        size = 0 if is_deleted else received.size
+        problem = "" if is_deleted else received.problem
+        problem = problem or large.update(kind, received.namespace, received.name, size)
+        try:
+            if is_deleted:
+                drop(received.namespace, received.name)
+            elif not problem:
+                put(received.document)
+        except Exception as error:  # noqa: BLE001 - the watch of all other objects must go on
+            problem = describe_error(error)
+        unreadable.update(kind, received.namespace, received.name, received.version, problem)
+
+    return handle

@@ -9,14 +9,14 @@ from daemon.app.cluster_view import ClusterView
 from daemon.app.dependencies import Dependencies, cpu_time
 from daemon.app.lifecycle import Lifecycle
 from daemon.clients.pod_metrics import PodMetricsClient
-from daemon.controller.detection_task import DetectionTask
 from daemon.controller.gate_context import GateContext
-from daemon.controller.gateway_reader import GatewayReader
 from daemon.controller.leader_election import LeaderElector
 from daemon.controller.leader_tasks import LeaderTask, LeaderTaskRunner
 from daemon.controller.query_service import DETECTION_GATE
 from daemon.controller.request_monitor import MonitorTiming, RequestMonitor
+from daemon.controller.request_readers import GatewayReader
 from daemon.controller.revision_recorder import CURRENT_REVISION, RevisionRecorder
+from daemon.controller.rollback_triggers import DetectionTask
 from daemon.kubernetes import rollback_client
 from daemon.kubernetes.client import KubernetesClient
 from daemon.kubernetes.informer import Informers
@@ -26,7 +26,7 @@ from daemon.model.gate import CheckResult
 from daemon.model.revision import CheckRecord
 from daemon.policy.timeline import PendingEntries
 from daemon.settings import Settings
-from daemon.settings.detection import CounterSource, DetectionMode
+from daemon.settings.analysis import CounterSource, DetectionMode
 
 _CONNECTIONS = 128
 

@@ -24,9 +24,8 @@ from daemon.settings import Settings
 if TYPE_CHECKING:
     import aiohttp
 
-    from daemon.controller.finish_task import FinishTask
     from daemon.controller.revision_recorder import RevisionRecorder
-    from daemon.controller.stage_driver import StageDriver
+    from daemon.controller.stage_driver import FinishTask, StageDriver
 
 _MIN_RESULT_AGE_SECONDS = 10.0
 
@@ -41,7 +40,7 @@ def build_checks(
 ) -> dict[str, protocols.Check]:
     """Raises ConfigurationError."""
     from daemon import checks, redaction
-    from daemon.app.alerts import build_alert_query
+    from daemon.app.rollbacks import build_alert_query
 
     def find_canary(labels: Mapping[str, str]) -> CanaryRef | None:
         return view.snapshots.correlate(labels).ref
@@ -176,8 +175,8 @@ def build_finish_task(
     gates: GateService,
     is_store_current: Callable[[Canary], bool],
 ) -> "FinishTask":
-    from daemon.controller.finish_task import FinishTask
     from daemon.controller.record_updater import RevisionUpdater
+    from daemon.controller.stage_driver import FinishTask
     from daemon.kubernetes.workload_client import KubernetesWorkloadClient
 
     return FinishTask(

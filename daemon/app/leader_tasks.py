@@ -7,31 +7,29 @@ from collections.abc import Mapping, Sequence
 from daemon import protocols, redaction
 from daemon.app.cluster_view import ClusterView
 from daemon.app.dependencies import Dependencies
-from daemon.controller.approval_request_task import ApprovalRequestTask
+from daemon.controller.button_service import ApprovalRequestTask
 from daemon.controller.cleanup_task import CleanupTask
-from daemon.controller.controller_failure_task import ControllerFailureTask
 from daemon.controller.evidence_task import EvidenceTask
 from daemon.controller.gitops_task import DriftRecorder, GitOpsTask
 from daemon.controller.helm_task import HelmTask
 from daemon.controller.leader_election import LeaderElector
-from daemon.controller.leader_tasks import LeaderTask, LeaderTaskRunner
+from daemon.controller.leader_tasks import LeaderTask, LeaderTaskRunner, RetentionTask
 from daemon.controller.notice_task import DeliveryQueue, GateNoticeTask, PromotionNoticeTask, RollbackNoticeTask
 from daemon.controller.record_updater import RecordUpdater, RevisionUpdater
 from daemon.controller.restore_tasks import FieldReleaseTask, RouteRestoreTask, ServiceRestoreTask
-from daemon.controller.retention_task import RetentionTask
 from daemon.controller.revert_task import RevertTask
+from daemon.controller.rollback_triggers import ControllerFailureTask
 from daemon.evidence.collector import EvidenceLimits
 from daemon.evidence.store import ConfigMapEvidenceStore
 from daemon.kubernetes.canary_client import KubernetesCanaryClient
 from daemon.kubernetes.client import KubernetesClient
-from daemon.kubernetes.fallback_client import KubernetesFallbackClient
 from daemon.kubernetes.gitops_client import GitOpsClient
 from daemon.kubernetes.helm_client import HelmClient
 from daemon.kubernetes.lease_client import KubernetesLeaseClient
 from daemon.kubernetes.revert_client import KubernetesRevertClient
 from daemon.kubernetes.revision_client import KubernetesRevisionClient
 from daemon.kubernetes.rollback_client import KubernetesRollbackClient
-from daemon.kubernetes.workload_client import KubernetesWorkloadClient
+from daemon.kubernetes.workload_client import KubernetesFallbackClient, KubernetesWorkloadClient
 from daemon.model.notice import ChannelStyle
 from daemon.model.resources import LeaderElectionConfig
 from daemon.ownership import Actor

@@ -9,10 +9,8 @@ from typing import NamedTuple
 import aiohttp
 
 from daemon import checks, notifiers, protocols, redaction
-from daemon.app.alerts import build_alert_intake, build_alert_poller
 from daemon.app.buttons import build_slack_sockets
-from daemon.app.cluster_view import ClusterView, build_cluster_view
-from daemon.app.dashboard import build_dashboard
+from daemon.app.cluster_view import ClusterView, build_cluster_view, build_informers
 from daemon.app.dependencies import Dependencies
 from daemon.app.detection import build_detection_tasks, build_monitor, start_monitor
 from daemon.app.gates import (
@@ -24,26 +22,23 @@ from daemon.app.gates import (
     build_revision_recorder,
     build_stage_driver,
 )
-from daemon.app.informers import build_informers
 from daemon.app.leader_tasks import build_drift_recorder, build_leader_elector, build_leader_task_runner
 from daemon.app.lifecycle import Lifecycle
-from daemon.app.reconciling import build_work_queues
-from daemon.app.server import build_authenticators, build_server_limits, build_tls_context
+from daemon.app.rollbacks import build_alert_intake, build_alert_poller, build_work_queues
+from daemon.app.server import build_authenticators, build_dashboard, build_server_limits, build_tls_context
 from daemon.clients.prometheus import PrometheusTrafficMetrics
-from daemon.controller.drill_monitor import DrillObserver, last_drills
+from daemon.controller.alert_intake import WatchdogMonitor
 from daemon.controller.event_handlers import EventHandlers
 from daemon.controller.gitops_task import DriftRecorder
 from daemon.controller.leader_election import LeaderElector
 from daemon.controller.leader_tasks import LeaderTask
-from daemon.controller.metric_check import MetricCheck
 from daemon.controller.query_service import QueryService
 from daemon.controller.record_updater import RecordUpdater
-from daemon.controller.rejected_webhooks import RejectedWebhookObserver
 from daemon.controller.request_monitor import RequestMonitor
-from daemon.controller.revision_recorder import RevisionRecorder
-from daemon.controller.timeline_observer import TimelineObserver
-from daemon.controller.watchdog import WatchdogMonitor
+from daemon.controller.revision_recorder import RevisionRecorder, TimelineObserver
+from daemon.controller.setup_observers import DrillObserver, RejectedWebhookObserver, last_drills
 from daemon.controller.workqueue import WorkQueues
+from daemon.controller.zero_proof import MetricCheck
 from daemon.kubernetes.canary_client import KubernetesCanaryClient
 from daemon.kubernetes.client import KubernetesClient
 from daemon.kubernetes.event_recorder import EventRecorder
@@ -51,7 +46,7 @@ from daemon.kubernetes.informer import Informers
 from daemon.kubernetes.rollback_client import KubernetesRollbackClient
 from daemon.model import errors
 from daemon.model.canary import Canary
-from daemon.notifiers.slack_socket import SlackSocket
+from daemon.notifiers.slack_buttons import SlackSocket
 from daemon.server.dependencies import ServerDependencies
 from daemon.server.http_server import Server
 from daemon.settings import Settings

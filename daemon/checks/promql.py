@@ -17,8 +17,8 @@ from daemon.checks.results import failed, passed, time_limit, without_data
 from daemon.checks.templates import QueryTemplate, fill_query
 from daemon.clients.http_client import HttpResponse, send
 from daemon.model import errors, json_reader
-from daemon.model.chart import CriterionQuery
 from daemon.model.gate import CheckResult, CheckTarget
+from daemon.model.measurements import CriterionQuery
 from daemon.options import HttpUrl, KindOptions, Secret, SecretFile
 
 KIND = "promql"

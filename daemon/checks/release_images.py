@@ -8,8 +8,7 @@ from typing import Annotated
 import pydantic
 
 from daemon.checks import CompiledRegex
-from daemon.checks.image_reference import parse_image
-from daemon.checks.registry import AccessDeniedError, ImageNotFoundError, RegistryClient, RegistryOptions
+from daemon.checks.registry import AccessDeniedError, ImageNotFoundError, RegistryClient, RegistryOptions, parse_image
 from daemon.checks.templates import SAMPLE, check_template, fill
 from daemon.model import errors
 from daemon.model.gate import CheckTarget, ImageDigest

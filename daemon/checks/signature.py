@@ -17,8 +17,7 @@ from typing import Annotated, Any, Self
 import pydantic
 
 from daemon.checks import TIMEOUT_MARGIN_SECONDS, CheckDependencies, LimitedSeconds
-from daemon.checks.image_reference import parse_image
-from daemon.checks.registry import RegistryClient
+from daemon.checks.registry import RegistryClient, parse_image
 from daemon.checks.release_images import ImageOptions, resolve_images
 from daemon.checks.results import failed, passed, time_limit, undecided
 from daemon.model import errors

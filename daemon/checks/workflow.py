@@ -13,8 +13,7 @@ import yarl
 
 from daemon import http_responses, protocols
 from daemon.checks import TIMEOUT_MARGIN_SECONDS, CheckDependencies, CompiledRegex, LimitedSeconds, Texts
-from daemon.checks.image_reference import parse_image
-from daemon.checks.registry import AccessDeniedError, ImageNotFoundError, RegistryClient, RegistryOptions
+from daemon.checks.registry import AccessDeniedError, ImageNotFoundError, RegistryClient, RegistryOptions, parse_image
 from daemon.checks.release_images import filter_images
 from daemon.checks.results import failed, passed, time_limit, undecided
 from daemon.clients.http_client import HttpResponse, send

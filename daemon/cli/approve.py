@@ -22,7 +22,7 @@ from daemon.model import errors, formats, text
 from daemon.model.canary import CanaryRef
 from daemon.model.gate import GateProfile
 from daemon.model.revision import CanaryRevision
-from daemon.policy import stages, status_texts
+from daemon.policy import messages, stages
 from daemon.policy.gate_answers import duration_text
 from daemon.settings import Settings
 
@@ -100,13 +100,13 @@ def _describe_result(reading: CanaryReading, canary: dict[str, Any]) -> dict[str
 
 def _format_result(result: dict[str, Any]) -> str:
     approval, required = result["approval"], result["approvals"]
-    description = text.to_single_line(status_texts.describe_approval(approval))
+    description = text.to_single_line(messages.describe_approval(approval))
     lines = [f"{result['namespace']}/{result['name']} approved: {description}"]
     if required is not None and required > len(approval["by"]):
         lines.append(f"  {len(approval['by'])} of {required} approvals: another person must approve too")
     if required == 0:
         lines.append("  the profile of this canary requires no approval")
-    lines.append(f"  {GATE}: {text.to_single_line(status_texts.describe_answer(result['gate']))}")
+    lines.append(f"  {GATE}: {text.to_single_line(messages.describe_answer(result['gate']))}")
     return "\n".join(lines)
 
 
@@ -182,11 +182,11 @@ def format_analysis(analysis: dict[str, Any]) -> str:
     rows = _format_rows("images", [_format_image(one) for one in analysis["images"]])
     rows += _format_rows("stages", [_format_stage(one) for one in analysis["stages"]])
     rows += _format_rows("checks", [_format_check(one) for one in analysis["checks"]])
-    rows.append(("alerts", status_texts.describe_alerts(analysis["alerts"])))
+    rows.append(("alerts", messages.describe_alerts(analysis["alerts"])))
     if analysis["pause"] is not None:
-        rows.append(("paused", status_texts.describe_pause(analysis["pause"])))
+        rows.append(("paused", messages.describe_pause(analysis["pause"])))
     rows.append(("approval", _format_approval(analysis)))
-    rows.append((GATE, status_texts.describe_answer(analysis["gate"])))
+    rows.append((GATE, messages.describe_answer(analysis["gate"])))
     return "\n".join([*lines, *terminal.align(rows)])
 
 
@@ -216,5 +216,5 @@ def _format_check(check: dict[str, Any]) -> str:
 
 def _format_approval(analysis: dict[str, Any]) -> str:
     required = analysis["approvals"]
-    approval = status_texts.describe_approval(analysis["approval"])
+    approval = messages.describe_approval(analysis["approval"])
     return approval if required is None else f"{approval}; {required or 'none'} required"

@@ -9,11 +9,11 @@ from typing import Any
 
 from daemon.cli import arguments, cluster, terminal
 from daemon.cli.cluster import AnnotationChange, CanaryReading
-from daemon.controller import action_preconditions
+from daemon.controller import user_actions
 from daemon.controller.query_service import ReleaseStatus
 from daemon.model import annotations, errors, text
 from daemon.model.canary import CanaryRef, Controller
-from daemon.policy import stages, status_texts
+from daemon.policy import messages, stages
 from daemon.settings import Settings
 
 _PAUSE = (annotations.PAUSED, annotations.PAUSED_BY, annotations.PAUSED_REASON, annotations.PAUSED_WEIGHT)
@@ -34,7 +34,7 @@ def run_pause(options: argparse.Namespace) -> int:
     document, controller = asyncio.run(_pause(settings, ref, options.reason))
     state = "paused" if document["changed"] else "already paused"
     table = (
-        f"{ref} {state} {status_texts.describe_pause(document)}\n"
+        f"{ref} {state} {messages.describe_pause(document)}\n"
         f"  {_PAUSE_EFFECTS[controller]}; alerts still roll the canary back\n"
         f"  to resume: pullback resume {ref.name} -n {ref.namespace}"
     )
@@ -65,9 +65,7 @@ def run_resume(options: argparse.Namespace) -> int:
     document = asyncio.run(_resume(settings, ref, end_alert_pauses=options.alerts))
     lines = [f"{ref} {'resumed' if document['changed'] else 'was not paused'}"]
     if document["alerts"]:
-        lines.append(
-            f"  still paused by alerts: {text.to_single_line(status_texts.describe_alerts(document['alerts']))}"
-        )
+        lines.append(f"  still paused by alerts: {text.to_single_line(messages.describe_alerts(document['alerts']))}")
         lines.append(
             f"  to ignore them until Alertmanager repeats them: pullback resume {ref.name} -n {ref.namespace} --alerts"
         )
@@ -115,9 +113,9 @@ async def _promote(settings: Settings, ref: CanaryRef, weight: float, revision: 
         async def plan() -> AnnotationChange:
             nonlocal revision
             reading = await cluster.read_release(settings, client, ref)
-            action_preconditions.require_gates(reading.release.canary, allow_manual=True)
+            user_actions.require_gates(reading.release.canary, allow_manual=True)
             # After a conflict, the request is still for the revision of the first attempt.
-            revision = action_preconditions.require_analysis(reading.release, revision)
+            revision = user_actions.require_analysis(reading.release, revision)
             return AnnotationChange(
                 reading.release.canary, _plan_advance(reading.release, weight, revision, user), reading
             )
@@ -186,9 +184,9 @@ def _format_advance(document: dict[str, Any]) -> str:
     following = "" if next_weight is None else f", next weight {next_weight:g}%"
     criteria = ", ".join(document["criteria"]) or "none"
     lines = [
-        f"{document['namespace']}/{document['name']}: {status_texts.describe_advance(advance)}{unchanged}",
+        f"{document['namespace']}/{document['name']}: {messages.describe_advance(advance)}{unchanged}",
         f"  now at {document['weight']:g}%{following}; checks that must still pass: {criteria}",
-        f"  confirm-traffic-increase: {text.to_single_line(status_texts.describe_answer(document['gate']))}",
+        f"  confirm-traffic-increase: {text.to_single_line(messages.describe_answer(document['gate']))}",
     ]
     if advance["to"] >= stages.FULL_PERCENT and document["approvals"]:
         lines.append("  the promotion still needs an approval")

@@ -10,9 +10,8 @@ from typing import Any
 
 from daemon import settings as configuration
 from daemon.app import gates
-from daemon.app.cluster_view import ClusterView, build_cluster_view
+from daemon.app.cluster_view import ClusterView, build_cluster_view, load_objects
 from daemon.app.dependencies import Dependencies
-from daemon.app.informers import load_objects
 from daemon.cli import arguments, terminal
 from daemon.controller import user_actions
 from daemon.controller.gate_service import GateService

@@ -16,12 +16,12 @@ def run_serve(options: argparse.Namespace) -> int:
 def run_check_config(options: argparse.Namespace) -> int:
     """Raises ConfigurationError if ``serve`` would not start with this file."""
     from daemon.app import runtime  # noqa: PLC0415
-    from daemon.doctor import context, criteria  # noqa: PLC0415
+    from daemon.doctor import analysis, context  # noqa: PLC0415
 
     path = options.file or options.config
     loaded = settings.load(path)
     runtime.validate_settings(loaded)
-    for finding in criteria.find_problems(context.build_context(loaded)):
+    for finding in analysis.find_query_problems(context.build_context(loaded)):
         terminal.print_warning(f"{finding.where}: {finding.observed}; {finding.fix}")
     terminal.print_text(f"{path or 'built-in defaults'}: ok, {len(loaded.policy.rules)} alert rules")
     return 0

@@ -5,29 +5,216 @@ import asyncio
 import contextlib
 import dataclasses
 import secrets
+import shlex
 import signal
 import webbrowser
-from collections.abc import AsyncIterator, Sequence
+from collections.abc import AsyncIterator, Callable, Mapping, Sequence
 from typing import Any
 
 import aiohttp
 import pydantic
 from aiohttp import web
 
-from daemon.app.cluster_view import build_cluster_view
-from daemon.app.dashboard import build_dashboard
+from daemon import protocols
+from daemon.app.cluster_view import ClusterView, build_cluster_view, follow_cluster
 from daemon.app.dependencies import Dependencies
 from daemon.app.gates import build_query_service
-from daemon.app.informers import follow_cluster
-from daemon.cli import cluster, terminal
-from daemon.cli.dashboard_actions import NAMES, ActionRequest, DashboardActions
+from daemon.app.server import build_dashboard
+from daemon.cli import canary_commands, cluster, revert, terminal
+from daemon.cli.parser import build_parser
+from daemon.controller import user_actions
+from daemon.controller.query_service import QueryService, ReleaseStatus
+from daemon.kubernetes import rollback_client
 from daemon.kubernetes.client import KubernetesClient
-from daemon.model import errors
+from daemon.model import annotations, errors, text
+from daemon.model.canary import CanaryRef
 from daemon.model.resources import CONFIG_MAPS
-from daemon.server.api import QueryApi
-from daemon.server.dashboard import DashboardServer
-from daemon.server.local_access import LocalAccess
+from daemon.server.api import DashboardServer, QueryApi
+from daemon.server.authentication import LocalAccess
 from daemon.settings import Settings
+
+# -- actions; each runs the command of the same name
+
+NAMES = ("pause", "resume", "promote", "approve", "rollback", "release", "revert")
+
+
+class ActionRequest(pydantic.BaseModel):
+    """``revision`` is the one that the person saw. Promotions and approvals of another one are refused."""
+
+    model_config = pydantic.ConfigDict(extra="forbid")
+
+    namespace: str = pydantic.Field(min_length=1, max_length=253)
+    name: str = pydantic.Field(min_length=1, max_length=253)
+    reason: str = pydantic.Field(default="", max_length=1000)
+    weight: float = pydantic.Field(default=100.0, ge=0, le=100)
+    revision: str | None = pydantic.Field(default=None, max_length=253)
+
+    @property
+    def ref(self) -> CanaryRef:
+        return CanaryRef(self.namespace, self.name)
+
+
+@dataclasses.dataclass(frozen=True, slots=True)
+class Preview:
+    """``effect`` is a sentence, ``changes`` what is written, by object, and ``command`` does the same in a terminal.
+
+    ``weights`` are the changes of the canary's weight on its routes.
+    """
+
+    effect: str
+    changes: Mapping[str, Any]
+    command: str
+    weights: tuple[str, ...] = ()
+
+
+class DashboardActions:
+    """``user`` is the name by which the API server knows the user. ``connection`` are arguments that select the
+    cluster."""
+
+    def __init__(
+        self,
+        settings: Settings,
+        view: ClusterView,
+        queries: QueryService,
+        clock: protocols.Clock,
+        user: str,
+        connection: Sequence[str],
+    ) -> None:
+        self._connection = connection
+        self._settings = settings
+        self._view = view
+        self._queries = queries
+        self._clock = clock
+        self._user = user
+
+    async def run(self, action: str, asked: ActionRequest) -> tuple[bool, str]:
+        """Whether it succeeded, and what the command reports. Raises PullbackError for what is refused."""
+        words = [*_build_command(action, asked), *self._connection]
+
+        def run() -> tuple[bool, str]:
+            options = build_parser().parse_args(words)
+            with terminal.capture() as texts:
+                code = options.run(options)
+            return code == 0, "\n".join(texts)
+
+        # The commands have an event loop and a connection of their own.
+        return await asyncio.to_thread(run)
+
+    async def preview(self, action: str, asked: ActionRequest) -> Preview:
+        """Raises PullbackError if the action would be refused."""
+        release = self._queries.release(asked.ref)
+        if release is None:
+            raise cluster.no_canary(asked.ref)
+        if action == "revert":
+            return await self._preview_revert(asked)
+        effect, changes = _PREVIEWS[action](self, release, asked)
+        weights = self._zeroed_weights(release) if action == "rollback" else ()
+        return Preview(effect, changes, _command(action, asked), weights)
+
+    def _zeroed_weights(self, release: ReleaseStatus) -> tuple[str, ...]:
+        patches = [view.zero for view in self._view.snapshots.route_statuses(release.canary) if view.zero is not None]
+        return tuple(
+            f"{patch.route} {one.path}: {one.before:g}% → {one.after:g}%" for patch in patches for one in patch.changes
+        )
+
+    def _pause(self, release: ReleaseStatus, asked: ActionRequest) -> tuple[str, Mapping[str, Any]]:
+        values = ("true", self._user, annotations.shorten(asked.reason) or None, None)
+        written = {name: value for name, value in zip(canary_commands._PAUSE, values, strict=True) if value}
+        effect = "The weight of the canary does not rise until you resume it. Alerts still roll it back."
+        return effect, {_object(release): _annotations(written)}
+
+    def _resume(self, release: ReleaseStatus, asked: ActionRequest) -> tuple[str, Mapping[str, Any]]:  # noqa: ARG002
+        if not release.canary.paused:
+            raise errors.PullbackError(f"{release.canary.ref} is not paused")
+        removed = dict.fromkeys(canary_commands._PAUSE)
+        return "The analysis continues.", {_object(release): _annotations(removed)}
+
+    def _promote(self, release: ReleaseStatus, asked: ActionRequest) -> tuple[str, Mapping[str, Any]]:
+        user_actions.require_gates(release.canary, allow_manual=True)
+        revision = user_actions.require_analysis(release, asked.revision)
+        written = canary_commands._plan_advance(release, asked.weight, revision, self._user)
+        effect = f"The soak times up to {asked.weight:g}% are skipped. Checks, alerts and approvals still apply."
+        return effect, {_object(release): _annotations(written)}
+
+    def _approve(self, release: ReleaseStatus, asked: ActionRequest) -> tuple[str, Mapping[str, Any]]:
+        given = user_actions.ApprovalRequest(asked.reason, asked.revision)
+        tolerance = self._settings.correlation.clock_tolerance
+        written = user_actions.plan_approval(release, given, self._user, self._clock.now(), tolerance)
+        effect = f"You approve the promotion of revision {release.canary.revision}."
+        return effect, {_object(release): _annotations(written)}
+
+    def _roll_back(self, release: ReleaseStatus, asked: ActionRequest) -> tuple[str, Mapping[str, Any]]:
+        patches = [view.zero for view in self._view.snapshots.route_statuses(release.canary) if view.zero is not None]
+        spec = {"canaryRef": {"name": asked.name}, "reason": asked.reason, "requestedBy": self._user}
+        changes: dict[str, Any] = {f"Rollback {asked.namespace}/…": {"spec": spec}}
+        changes |= {str(patch.route): [one.as_json() for one in patch.operations] for patch in patches}
+        return "The canary gets no requests any more. Pullback keeps it at 0% until a new revision starts.", changes
+
+    def _release(self, release: ReleaseStatus, asked: ActionRequest) -> tuple[str, Mapping[str, Any]]:
+        records = [one for one in self._view.store.records(asked.ref) if not one.is_finished]
+        if not records:
+            raise errors.PullbackError(f"{release.canary.ref}: no rollback is active")
+        written = {rollback_client.RELEASED_BY: self._user, rollback_client.RELEASED_REASON: asked.reason or None}
+        record = min(records, key=lambda one: one.dry_run)
+        changes: dict[str, Any] = {f"Rollback {record.namespace}/{record.name}": _annotations(written)}
+        for one in record.originals:
+            changes[f"{one.route} {one.section}[{one.rule}]"] = f"{one.field} returns to the canary"
+        return "The rollback ends. The canary can get requests again.", changes
+
+    async def _preview_revert(self, asked: ActionRequest) -> Preview:
+        plan = await revert._plan(self._settings, asked.ref, None)
+        command = _command("revert", asked)
+        if plan is None:
+            return Preview("The revision is not promoted yet, so the canary is set to 0% instead.", {}, command)
+        if plan.choice is None:
+            return Preview("An earlier revert continues.", {}, command)
+        workload, template = plan.state.workload, plan.choice.template
+        images = {"before": list(workload.all_images), "after": list(template.images)}
+        effect = f"The last good version comes back: {plan.choice.evidence}."
+        return Preview(effect, {f"pod template of {workload.name}": images}, command)
+
+
+_PREVIEWS: Mapping[
+    str, Callable[[DashboardActions, ReleaseStatus, ActionRequest], tuple[str, Mapping[str, Any]]]
+] = {
+    "pause": DashboardActions._pause,
+    "resume": DashboardActions._resume,
+    "promote": DashboardActions._promote,
+    "approve": DashboardActions._approve,
+    "rollback": DashboardActions._roll_back,
+    "release": DashboardActions._release,
+}  # fmt: skip
+
+
+def _object(release: ReleaseStatus) -> str:
+    return f"{release.canary.object_kind.kind} {release.canary.ref}"
+
+
+def _annotations(written: Mapping[str, str | None]) -> dict[str, Any]:
+    return {"metadata": {"annotations": dict(written)}}
+
+
+def _command(action: str, asked: ActionRequest) -> str:
+    """As a person types it."""
+    return shlex.join(["pullback", *(one for one in _build_command(action, asked) if one != "--yes")])
+
+
+def _build_command(action: str, asked: ActionRequest) -> list[str]:
+    words = [action, asked.name, "-n", asked.namespace]
+    if action == "promote":
+        words += ["--weight", f"{asked.weight:g}"]
+    if action in {"promote", "approve"} and asked.revision:
+        words += ["--revision", asked.revision]
+    if action in {"pause", "approve", "rollback", "release"} and asked.reason:
+        reason = text.to_single_line(asked.reason)
+        # After a space, a text that begins with a dash would be taken for an option.
+        words += [f"--reason={reason}"] if reason.startswith("-") else ["--reason", reason]
+    if action in {"approve", "revert"}:
+        words += ["--yes"]
+    return words
+
+
+# -- the server
 
 _SHUTDOWN_SECONDS = 0.5
 

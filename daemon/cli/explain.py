@@ -8,13 +8,13 @@ from typing import Any
 from daemon.app.cluster_view import ClusterView
 from daemon.app.dependencies import Dependencies
 from daemon.cli import arguments, cluster, terminal
-from daemon.clients import alertmanager_webhook
+from daemon.clients import alertmanager
 from daemon.model import errors, text
 from daemon.model.alert import Alert, AlertGroup, MalformedAlert, PolicyRule, find_rule
 from daemon.model.canary import CanaryRef
 from daemon.model.decision import Decision, Reason, Verdict
 from daemon.model.rollback import RollbackFilter, RollbackPhase, Trigger
-from daemon.policy import evaluation, operator_commands
+from daemon.policy import evaluation, messages
 from daemon.settings import Settings
 
 # -- explain
@@ -32,10 +32,10 @@ def run_explain(options: argparse.Namespace) -> int:
 
 def _read_payload(path: pathlib.Path) -> AlertGroup:
     try:
-        return alertmanager_webhook.parse(path.read_bytes())
+        return alertmanager.parse(path.read_bytes())
     except OSError as error:
         raise errors.ConfigurationError(f"{path}: {error.strerror}") from error
-    except alertmanager_webhook.BadRequestError as error:
+    except alertmanager.BadRequestError as error:
         raise errors.PullbackError(f"{path}: {error}") from error
 
 
@@ -130,7 +130,7 @@ def run_plan(options: argparse.Namespace) -> int:
             "route": str(route.zero.route),
             "changes": [{"path": one.path, "before": one.before, "after": one.after} for one in route.zero.changes],
             "patch": [operation.as_json() for operation in route.zero.operations],
-            "command": operator_commands.patch_command(route.zero),
+            "command": messages.patch_command(route.zero),
         }
         for route in routes
         if route.zero is not None

@@ -12,13 +12,13 @@ from typing import Any
 from daemon.app import gates
 from daemon.app.dependencies import Dependencies
 from daemon.cli import arguments, cluster, terminal
-from daemon.cli.live_output import ProgressLine
+from daemon.cli.terminal import ProgressLine
 from daemon.kubernetes.client import KubernetesClient
 from daemon.kubernetes.revert_client import KubernetesRevertClient
 from daemon.model import annotations, errors, steps, text
 from daemon.model.canary import Canary, CanaryRef, Controller
 from daemon.ownership import USER
-from daemon.policy import finish_plan, stages
+from daemon.policy import stage_plan, stages
 from daemon.settings import Settings
 
 _POLL_SECONDS = 1.0
@@ -29,8 +29,8 @@ class Progress:
     """The canary, and the next step to finish its release."""
 
     canary: Canary
-    scene: finish_plan.FinishInput
-    step: finish_plan.FinishStep
+    scene: stage_plan.FinishInput
+    step: stage_plan.FinishStep
 
     @property
     def has_begun(self) -> bool:
@@ -94,7 +94,7 @@ def _runs_same_version(progress: Progress) -> bool:
     scene = progress.scene
     if scene.workload is None or scene.stable is None:
         return False
-    return finish_plan.has_taken_over(progress.canary, scene.workload, scene.stable, scene.record)
+    return stage_plan.has_taken_over(progress.canary, scene.workload, scene.stable, scene.record)
 
 
 async def _execute(settings: Settings, progress: Progress, wait: float) -> Progress:
@@ -135,7 +135,7 @@ async def _read_progress(settings: Settings, client: KubernetesClient, ref: Cana
     gate_service = cluster.build_gate_service(view, settings)
     task = gates.build_finish_task(settings, dependencies, view, client, gate_service, lambda _: True)
     scene = task.build_input(canary)
-    return Progress(canary, scene, finish_plan.plan_finish(scene))
+    return Progress(canary, scene, stage_plan.plan_finish(scene))
 
 
 def _format_question(progress: Progress) -> str:

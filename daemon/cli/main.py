@@ -16,9 +16,9 @@ def main(words: Sequence[str] | None = None) -> int:
     """Runs one command. ``words`` are the arguments; default: those of the process."""
     words = sys.argv[1:] if words is None else words
     if words[:1] == [COMPLETE]:
-        from daemon.cli import completion_names  # noqa: PLC0415 - other commands do not need it
+        from daemon.cli import completion  # noqa: PLC0415 - other commands do not need it
 
-        return completion_names.run(words[1:])
+        return completion.print_names(words[1:])
     root = parser.build_parser()
     options = root.parse_args(words)
     if not hasattr(options, "run"):

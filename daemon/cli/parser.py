@@ -223,7 +223,7 @@ def _add_timeline(commands: Commands) -> None:
     parser = _add_command(commands, "timeline", "show the events of a canary's revisions; times in UTC")
     parser.add_argument("--revision", metavar="REVISION", help="default: all revisions")
     arguments.add_canary(parser)
-    parser.set_defaults(run=_run("timeline.run_timeline"))
+    parser.set_defaults(run=_run("status.run_timeline"))
 
 
 def _add_history(commands: Commands) -> None:
@@ -268,7 +268,7 @@ def _add_doctor(commands: Commands) -> None:
         help="maximum time from the first failed request to 0%%, at an error rate of 5%% (default 60s)",
     )  # fmt: skip
     arguments.add_cluster(parser)
-    parser.set_defaults(run=_run("diagnosis_commands.run_doctor"))
+    parser.set_defaults(run=_run("setup_commands.run_doctor"))
 
 
 def _add_drill(commands: Commands) -> None:
@@ -291,7 +291,7 @@ def _add_drill(commands: Commands) -> None:
     )  # fmt: skip
     parser.add_argument("--keep", action="store_true", help="keep the test canary until the next drill")
     arguments.add_cluster(parser)
-    parser.set_defaults(run=_run("diagnosis_commands.run_drill"))
+    parser.set_defaults(run=_run("setup_commands.run_drill"))
 
 
 def _parse_drill_timeout(text: str) -> float:
@@ -328,7 +328,7 @@ def _add_hooks(commands: Commands) -> None:
     )  # fmt: skip
     arguments.add_config(parser)
     arguments.add_kubeconfig(parser)
-    parser.set_defaults(run=_run("flagger_webhooks.run_hooks"))
+    parser.set_defaults(run=_run("setup_commands.run_hooks"))
 
 
 def _add_check_config(commands: Commands) -> None:

@@ -7,14 +7,14 @@ from typing import Any
 
 from daemon.app.dependencies import Dependencies
 from daemon.cli import arguments, cluster, rollback_commands, terminal
-from daemon.cli.live_output import ProgressLine
+from daemon.cli.terminal import ProgressLine
 from daemon.controller.revert_task import Reverter, run_until_ended
 from daemon.controller.user_actions import PlannedRevert, plan_revert
 from daemon.kubernetes.client import KubernetesClient
 from daemon.kubernetes.revert_client import KubernetesRevertClient
 from daemon.model import errors, steps, text
 from daemon.model.canary import Canary, CanaryRef, Controller
-from daemon.model.revert import RevertState
+from daemon.model.revision import RevertState
 from daemon.ownership import USER
 from daemon.policy import revert_plan
 from daemon.policy.revert_plan import ChosenVersion

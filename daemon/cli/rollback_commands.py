@@ -11,7 +11,7 @@ from typing import Any
 
 from daemon.app.dependencies import Dependencies
 from daemon.cli import arguments, cluster, terminal
-from daemon.cli.live_output import ProgressLine
+from daemon.cli.terminal import ProgressLine
 from daemon.controller import query_service, user_actions
 from daemon.kubernetes import rollback_client, user_client
 from daemon.kubernetes.client import KubernetesClient

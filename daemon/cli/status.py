@@ -1,18 +1,34 @@
-"""``pullback status``: shows canaries and rollbacks.
+"""``pullback status`` and ``timeline``: show canaries, their rollbacks and their revisions.
 
 It reads Kubernetes objects only, so it also works when no daemon runs.
 """
 
 import argparse
 import asyncio
+import contextlib
+import datetime
+import os
+import signal
+import sys
+from collections.abc import Callable
+from typing import Any
 
+from daemon.app.cluster_view import build_cluster_view, follow_cluster
 from daemon.app.dependencies import Dependencies
-from daemon.cli import cluster, status_report, terminal
-from daemon.cli.status_reader import Selection, StatusReader
-from daemon.kubernetes import event_recorder
+from daemon.cli import arguments, cluster, status_report, terminal
+from daemon.cli.status_reader import CanaryRow, Selection, StatusReader
+from daemon.cli.terminal import Screen
+from daemon.controller import query_service
+from daemon.controller.health_cache import ChangeFeed, Subscription
+from daemon.kubernetes import event_recorder, revision_client
 from daemon.kubernetes.client import KubernetesClient
 from daemon.kubernetes.lease_client import KubernetesLeaseClient
-from daemon.model import errors
+from daemon.kubernetes.object_parser import parse_readable
+from daemon.model import errors, text
+from daemon.model.canary import CanaryRef
+from daemon.model.resources import CANARY_REVISIONS
+from daemon.policy import messages, versions
+from daemon.policy.canary_health import HealthState
 from daemon.policy.gate_answers import duration_text
 from daemon.settings import Settings
 
@@ -24,11 +40,9 @@ def run_status(options: argparse.Namespace) -> int:
     settings = cluster.load_settings(options)
     selection = Selection(options.name, options.namespace)
     if options.watch:
-        from daemon.cli import status_watch  # noqa: PLC0415 - a single output needs no informers
-
         if options.output != "table":
             raise errors.ConfigurationError("--watch prints tables and lines, so it cannot be used with --output")
-        return status_watch.run(settings, selection)
+        return _run_watch(settings, selection)
     return asyncio.run(_print_status(settings, selection, options))
 
 
@@ -72,3 +86,211 @@ async def _read_rejected_webhooks(
     except errors.ExternalError as error:
         terminal.print_warning(f"cannot read whether webhooks were rejected: {error}")
         return []
+
+
+# -- pullback status --watch
+
+_REDRAW_SECONDS = 1.0
+"""Without a change. Ages and soak times change with the time."""
+_MIN_REDRAW_SECONDS = 0.2
+
+
+def _run_watch(settings: Settings, selection: Selection) -> int:
+    """Exit code 0 after Ctrl-C and SIGTERM. A lost connection does not end it."""
+    with contextlib.suppress(KeyboardInterrupt):
+        asyncio.run(_watch(settings, selection))
+    return 0
+
+
+async def _watch(settings: Settings, selection: Selection) -> None:
+    task = asyncio.current_task()
+    assert task is not None  # noqa: S101 - a coroutine runs in a task
+    # Signal handlers work in the main thread only, and not with every event loop.
+    with contextlib.suppress(NotImplementedError, RuntimeError, ValueError):
+        for number in (signal.SIGINT, signal.SIGTERM):
+            asyncio.get_running_loop().add_signal_handler(number, task.cancel)
+    with contextlib.suppress(asyncio.CancelledError):
+        await _follow(settings, selection)
+
+
+async def _follow(settings: Settings, selection: Selection) -> None:
+    dependencies, connection = Dependencies(), ConnectionState()
+    async with cluster.connect(settings) as client:
+        view = build_cluster_view(settings, client, dependencies)
+        changes = ChangeFeed()
+        changes.follow(view.store)
+        informers = follow_cluster(settings, dependencies, view, client, connection.report, lambda: None)
+        reader = StatusReader(settings, view, selection, changes=changes)
+        watching = asyncio.create_task(informers.run())
+        try:
+            with changes.subscribe() as subscription:
+                assert subscription is not None  # noqa: S101 - this is the only subscriber
+                if terminal.is_terminal(sys.stdout):
+                    await _draw_changes(reader, selection, subscription, connection, informers.synced)
+                else:
+                    await _print_changes(reader, subscription, connection, informers.synced)
+        finally:
+            watching.cancel()
+            await asyncio.gather(watching, return_exceptions=True)
+
+
+class ConnectionState:
+    """The resources that cannot be read at present."""
+
+    def __init__(self) -> None:
+        self._problems: dict[tuple[str, str | None], str] = {}
+        self.report_change: Callable[[str], None] = lambda _: None
+        """Called with the problem when the first resource fails, and with an empty text when all can be read again."""
+
+    def report(self, resource: str, namespace: str | None, state: str) -> None:
+        """Receives the state of an informer, such as ``synced`` or ``failing: no route to host``."""
+        before = self.problem
+        state, _, problem = state.partition(": ")
+        if state == "failing":
+            self._problems[resource, namespace] = problem
+        else:
+            self._problems.pop((resource, namespace), None)
+        if bool(before) != bool(self.problem):
+            self.report_change(self.problem)
+
+    @property
+    def problem(self) -> str:
+        """Empty if every resource can be read."""
+        return next(iter(self._problems.values()), "")
+
+
+async def _wait(subscription: Subscription) -> None:
+    with contextlib.suppress(TimeoutError):
+        async with asyncio.timeout(_REDRAW_SECONDS):
+            await subscription.wait()
+    subscription.take()
+
+
+# -- on a terminal
+
+
+async def _draw_changes(
+    reader: StatusReader, selection: Selection, subscription: Subscription, connection: ConnectionState,
+    synced: asyncio.Event,
+) -> None:  # fmt: skip
+    with Screen() as screen:
+        clock = Dependencies().clock
+        while True:
+            size = terminal.read_size()
+            header = _describe_connection(connection, clock.now(), is_synced=synced.is_set())
+            body = await _format_body(reader, selection, size) if synced.is_set() else ""
+            screen.draw([header, "", *body.splitlines()], size)
+            await asyncio.sleep(_MIN_REDRAW_SECONDS)
+            await _wait(subscription)
+
+
+def _describe_connection(connection: ConnectionState, now: datetime.datetime, *, is_synced: bool) -> str:
+    time = f"{now:%H:%M:%SZ}"
+    if connection.problem:
+        return f"{time}  The data is not up to date. Trying again: {connection.problem}"
+    return f"{time}  Live. Ctrl-C ends it." if is_synced else f"{time}  Reading the cluster …"
+
+
+async def _format_body(reader: StatusReader, selection: Selection, size: os.terminal_size) -> str:
+    if selection.name is None:
+        left = os.terminal_size((size.columns, size.lines - 1))
+        return status_report.format_overview(await reader.read_overview(), left)
+    document = reader.read_document()
+    if not document["canaries"]:
+        return f"no canary {selection.name}"
+    return status_report.format_document(document, with_table=False)
+
+
+# -- in a file or pipe
+
+
+async def _print_changes(
+    reader: StatusReader, subscription: Subscription, connection: ConnectionState, synced: asyncio.Event
+) -> None:
+    """Prints one line for each change of a canary. At first, those that the overview shows."""
+    connection.report_change = _report_connection
+    await synced.wait()
+    printed: dict[CanaryRef, str] = {}
+    is_first = True
+    while True:
+        overview = await reader.read_overview()
+        rows = {one.ref: one for one in overview.canaries}
+        for ref in printed.keys() - rows.keys():
+            del printed[ref]
+            terminal.print_text(f"{_format_time(overview.now)}  {ref}  deleted")
+        for ref, row in rows.items():
+            state = _format_state(row)
+            if printed.get(ref) != state and not (is_first and row.health.state is HealthState.IDLE):
+                terminal.print_text(f"{_format_time(overview.now)}  {ref}  {state}  {row.health.why}")
+            printed[ref] = state
+        is_first = False
+        await _wait(subscription)
+
+
+def _format_state(row: CanaryRow) -> str:
+    """Without the cause, because it can contain times that change continuously."""
+    return f"{row.weight:g}%  {status_report.STATE_LABELS[row.health.state]}"
+
+
+def _format_time(time: datetime.datetime) -> str:
+    return f"{time:%Y-%m-%d %H:%M:%SZ}"
+
+
+def _report_connection(problem: str) -> None:
+    message = f"the data is not up to date, trying again: {problem}" if problem else "the data is up to date again"
+    terminal.print_warning(message)
+
+
+# -- pullback timeline
+
+
+def run_timeline(options: argparse.Namespace) -> int:
+    """Prints the newest revision last for people, and first for scripts."""
+    settings = cluster.load_settings(options)
+    ref = arguments.read_canary_ref(options, settings)
+    revisions = asyncio.run(_read_revisions(settings, ref, options.revision))
+    if not revisions:
+        subject = f"revision {options.revision} of canary" if options.revision is not None else "canary"
+        raise errors.PullbackError(f"no CanaryRevision for {subject} {ref.name} in namespace {ref.namespace}")
+    table = "\n\n".join(map(_format_revision, reversed(revisions)))
+    document = {"namespace": ref.namespace, "name": ref.name, "revisions": revisions}
+    terminal.print_document(document, options.output, table=table)
+    return 0
+
+
+async def _read_revisions(settings: Settings, ref: CanaryRef, revision: str | None) -> list[dict[str, Any]]:
+    async with cluster.connect(settings) as client:
+        try:
+            objects, _ = await client.list(CANARY_REVISIONS, ref.namespace)
+        except errors.NotFound:
+            return []
+    records = [
+        one for one in parse_readable(revision_client.read_revision, objects)
+        if one.canary == ref and revision in {None, one.revision, one.name}
+    ]  # fmt: skip
+    records.sort(key=lambda one: one.started_at or one.created_at, reverse=True)
+    return [query_service.revision_document(one) for one in records]
+
+
+def _format_revision(revision: dict[str, Any]) -> str:
+    version = versions.describe_revision(revision["version"] or "", revision["revision"] or "(unknown)")
+    began = f", started {messages.describe_time(revision['started'])}" if revision["started"] else ""
+    promoted = f", promoted {messages.describe_time(revision['promoted'])}" if revision["promoted"] else ""
+    attempt = f", attempt {revision['attempt']}" if revision["attempt"] > 1 else ""
+    lines = [f"{version}  {revision['phase']}{began}{promoted}{attempt}  ({revision['name']})"]
+    lines += [
+        f"  image {text.to_single_line(image['image'])}"
+        + (f" {text.to_single_line(image['digest'])}" if image["digest"] else "")
+        for image in revision["images"]
+    ]
+    if revision["droppedEntries"]:
+        lines.append(f"  ({revision['droppedEntries']} older events omitted)")
+    width = max((len(event["kind"]) for event in revision["timeline"]), default=0)
+    lines += [
+        f"  {messages.describe_time(event['at'])}  {event['kind']:<{width}}  "
+        f"{text.to_single_line(event['text'])}{messages.describe_repetition(event)}"
+        for event in revision["timeline"]
+    ]
+    if not revision["timeline"]:
+        lines.append("  no events")
+    return "\n".join(lines)

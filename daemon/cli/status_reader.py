@@ -10,9 +10,7 @@ from daemon.app.cluster_view import ClusterView
 from daemon.app.dependencies import Dependencies
 from daemon.app.gates import build_query_service
 from daemon.cli import cluster
-from daemon.controller.change_feed import ChangeFeed
-from daemon.controller.health_cache import HealthCache
-from daemon.controller.health_reader import HealthReader, health_document
+from daemon.controller.health_cache import ChangeFeed, HealthCache, HealthReader, health_document
 from daemon.controller.query_service import rollback_document
 from daemon.kubernetes.event_recorder import WebhookRejection
 from daemon.model import errors, formats

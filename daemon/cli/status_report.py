@@ -14,7 +14,7 @@ from daemon.controller.query_service import IN_PROGRESS_PHASES
 from daemon.model import text
 from daemon.model.rollback import FINISHED, Rollback
 from daemon.model.rollback_status import FollowUpState
-from daemon.policy import notice_plan, status_texts, workload_versions
+from daemon.policy import messages, notice_plan, versions
 from daemon.policy.canary_health import NEEDS_ATTENTION, HealthState
 from daemon.policy.gate_answers import duration_text
 
@@ -204,35 +204,35 @@ def _format_canaries(canaries: list[dict[str, Any]]) -> str:
 def _format_canary(canary: dict[str, Any]) -> str:
     """Its state and weight, why, what it waits for, and what to do next."""
     name, revision = f"{canary['namespace']}/{canary['name']}", canary["revision"]
-    version = workload_versions.describe_revision(canary["version"] or "", revision) if revision else "no revision"
+    version = versions.describe_revision(canary["version"] or "", revision) if revision else "no revision"
     rows = [*_describe_health(canary)]
     if canary["gates"]:
-        rows.append(("stage", status_texts.describe_stage(canary["stage"])))
+        rows.append(("stage", messages.describe_stage(canary["stage"])))
     if canary["paused"]:
-        rows.append(("paused", status_texts.describe_pause(canary["pause"])))
-    rows.append(("alerts", status_texts.describe_alerts(canary["alerts"])))
+        rows.append(("paused", messages.describe_pause(canary["pause"])))
+    rows.append(("alerts", messages.describe_alerts(canary["alerts"])))
     if canary["advance"] is not None:
-        rows.append(("advance", status_texts.describe_advance(canary["advance"])))
+        rows.append(("advance", messages.describe_advance(canary["advance"])))
     if canary["gates"]:
-        rows.append(("approval", status_texts.describe_approval(canary["approval"])))
+        rows.append(("approval", messages.describe_approval(canary["approval"])))
     if not canary["record"]:
         rows.append(("record", "no CanaryRevision"))
     if canary["requests"]:
         rows.append(("requests", text.to_single_line(canary["requests"])))
     printed: set[str] = set()
     for webhook, gate in canary["gates"].items():
-        answer = status_texts.describe_answer(gate)
+        answer = messages.describe_answer(gate)
         # Several gates are often closed for the same reason. Only the first one has the details.
         rows.append((webhook, answer.partition(": ")[0] if answer in printed and not gate["open"] else answer))
         printed.add(answer)
-        last_answer = status_texts.describe_last_answer(gate)
+        last_answer = messages.describe_last_answer(gate)
         rows += [("", last_answer)] if last_answer else []
     return "\n".join([f"{name}  {version}  {canary['phase']} at {canary['weight']:g}%", *terminal.align(rows)])
 
 
 def _describe_health(canary: dict[str, Any]) -> Iterator[tuple[str, str]]:
     health = canary["health"]
-    since = f" since {status_texts.describe_time(health['since'])}" if health["since"] else ""
+    since = f" since {messages.describe_time(health['since'])}" if health["since"] else ""
     yield "state", f"{STATE_LABELS[HealthState(health['state'])]}{since}"
     yield "weight", f"{canary['weight']:g}%, {canary['weightReason']}"
     yield "why", health["why"]

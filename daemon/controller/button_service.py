@@ -12,18 +12,21 @@ from typing import Protocol
 
 from daemon import protocols
 from daemon.controller import user_actions
+from daemon.controller.leader_election import Leadership
+from daemon.controller.notice_task import DeliveryQueue, RevisionNotices
 from daemon.controller.query_service import QueryService
+from daemon.controller.record_updater import RevisionUpdater
 from daemon.controller.revert_task import Reverter, run_until_ended
 from daemon.controller.snapshot import SnapshotBuilder
 from daemon.controller.store import Store
 from daemon.controller.user_actions import ApprovalRequest, PlannedRevert
 from daemon.model import errors, text
-from daemon.model.button import Button, Click, ClickRefusedError, Dialog, Reply
-from daemon.model.canary import Canary
-from daemon.model.revision import CanaryRevision
+from daemon.model.canary import Canary, CanaryRef
+from daemon.model.notice import Button, Click, ClickRefusedError, Dialog, Reply, Severity
+from daemon.model.revision import CanaryRevision, GateRecord
 from daemon.model.rollback import Rollback
-from daemon.policy import notice_plan, revert_plan, revision_notices, status_texts
-from daemon.policy.operator_commands import pullback_command
+from daemon.policy import messages, notice_plan, revert_plan, revision_notices
+from daemon.policy.messages import pullback_command
 
 _REVERT_SECONDS = 300.0
 """Time in which the result of a revert is reported. The leader continues the revert after it."""
@@ -249,7 +252,7 @@ class ButtonService:
 
         self._store.put_canary(await user_actions.retry_conflicts(attempt, "canary"))
         document = self._queries.canary(self._find_canary(record))
-        return status_texts.describe_answer(document["gates"]["confirm-promotion"])
+        return messages.describe_answer(document["gates"]["confirm-promotion"])
 
     def _plan_approval(self, record: CanaryRevision, user: str, reason: str) -> dict[str, str | None]:
         release = self._queries.release(self._find_canary(record).ref)
@@ -337,3 +340,46 @@ def _describe_command(click: Click, record: Rollback | CanaryRevision) -> str:
         name, namespace = shlex.quote(record.evidence.config_map), shlex.quote(record.namespace)
         return f"kubectl get configmap {name} -n {namespace} -o jsonpath='{{.data.summary\\.txt}}'"
     return ""
+
+
+# -- the leader task that removes the buttons of an ended approval request
+
+
+class ApprovalRequestTask:
+    """Removes the buttons of requests in one channel, and shows who has approved. ``GateNoticeTask`` posts them."""
+
+    def __init__(
+        self,
+        *,
+        delivery_queue: DeliveryQueue,
+        store: Store,
+        recorder: RevisionUpdater,
+        clock: protocols.Clock,
+        severity: Severity,
+    ) -> None:
+        self.name = f"approval requests {delivery_queue.name}"
+        self._notices = RevisionNotices(delivery_queue, recorder)
+        self._store = store
+        self._clock = clock
+        self._severity = severity
+
+    def concerns(self, ref: CanaryRef) -> bool:
+        return self._store.canary(ref) is not None and bool(self._find_ended(ref))
+
+    async def work(self, ref: CanaryRef, leadership: Leadership) -> float | None:
+        canary = self._store.canary(ref)
+        if canary is None:
+            return None
+        for record, gate in self._find_ended(ref):
+            notice = revision_notices.build_end_notice(record, canary, gate, self._severity, self._clock.now())
+            if notice is not None:
+                await self._notices.send(record, notice, leadership, is_separate=False)
+        return None
+
+    def _find_ended(self, ref: CanaryRef) -> list[tuple[CanaryRevision, GateRecord]]:
+        now = self._clock.now()
+        found = (
+            (one, revision_notices.find_ended_request(one, self._notices.delivery_state(one), now))
+            for one in self._store.revisions(ref)
+        )
+        return [(record, gate) for record, gate in found if gate is not None]

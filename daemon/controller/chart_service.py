@@ -9,9 +9,9 @@ from typing import Any, TypeVar
 
 from daemon import protocols
 from daemon.controller.store import Store
-from daemon.model import chart, errors
+from daemon.model import errors, measurements
 from daemon.model.canary import Canary, CanaryRef
-from daemon.model.chart import ChartMetric, ChartRange, ChartSource, Comparison, CriterionQuery, Points, Readings
+from daemon.model.measurements import ChartMetric, ChartRange, ChartSource, Comparison, CriterionQuery, Points, Readings
 from daemon.model.rollback import Rollback, Trigger
 from daemon.policy import canary_health
 
@@ -56,7 +56,9 @@ class ChartService:
         last 15 minutes."""
         now = self._clock.now()
         since = now - datetime.timedelta(seconds=self._overview_seconds(refs, now))
-        span = chart.align(since.timestamp(), now.timestamp(), points=_OVERVIEW_POINTS, finest=self._finest(since, now))
+        span = measurements.align(
+            since.timestamp(), now.timestamp(), points=_OVERVIEW_POINTS, finest=self._finest(since, now)
+        )
         pairs = {ref: pair for ref, pair in self._comparisons(refs) if pair is not None}
         document: dict[str, Any] = {"start": span.start, "step": span.step, "problem": None, "canaries": {}}
         sources = frozenset(one for pair in pairs.values() for one in (pair.canary, pair.stable))
@@ -77,7 +79,9 @@ class ChartService:
 
     async def compare(self, ref: CanaryRef, since: datetime.datetime, until: datetime.datetime) -> dict[str, Any]:
         """All series of one canary. ``problem`` says why there are none."""
-        span = chart.align(since.timestamp(), until.timestamp(), points=_POINTS, finest=self._finest(since, until))
+        span = measurements.align(
+            since.timestamp(), until.timestamp(), points=_POINTS, finest=self._finest(since, until)
+        )
         document: dict[str, Any] = {
             "start": span.start, "step": span.step, "problem": None, "series": {}, "criteria": [],
         }  # fmt: skip
@@ -86,7 +90,7 @@ class ChartService:
             return document | {"problem": NOT_CONFIGURED}
         if canary is not None:
             document["criteria"] = [await self._criterion(one, span) for one in self._criteria(canary, span.step * 4)]
-        pair = chart.compare(canary) if canary is not None else None
+        pair = measurements.compare(canary) if canary is not None else None
         if pair is None:
             return document | {"problem": NOT_COMPARABLE}
         sources = frozenset({pair.canary, pair.stable})
@@ -103,12 +107,12 @@ class ChartService:
     ) -> tuple[datetime.datetime | None, datetime.datetime | None]:
         """Of the canary, as exact as Prometheus scrapes. None where that is unknown."""
         canary = self._store.canary(record.canary)
-        pair = chart.compare(canary) if canary is not None and canary.revision == record.revision else None
+        pair = measurements.compare(canary) if canary is not None and canary.revision == record.revision else None
         if self._metrics is None or pair is None:
             return None, None
         onset = canary_health.began_at(record).timestamp()
         reached = (record.timeline.proved_at or self._clock.now()).timestamp()
-        span = chart.align(onset - _BEFORE_ALERT, min(reached, onset + _BEFORE_ALERT) + 5, points=1200, finest=1)
+        span = measurements.align(onset - _BEFORE_ALERT, min(reached, onset + _BEFORE_ALERT) + 5, points=1200, finest=1)
         try:
             every, failed = await self._metrics.read_counters(pair.canary, span)
         except errors.ExternalError:
@@ -135,7 +139,7 @@ class ChartService:
         for ref in refs:
             canary: Canary | None = self._store.canary(ref)
             if canary is not None:
-                yield ref, chart.compare(canary)
+                yield ref, measurements.compare(canary)
 
     async def _criterion(self, query: CriterionQuery, span: ChartRange) -> dict[str, Any]:
         document: dict[str, Any] = {"name": query.name, "min": query.min, "max": query.max, "problem": None}

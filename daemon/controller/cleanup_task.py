@@ -20,7 +20,7 @@ from daemon.model.rollback import Rollback, StatusPatch
 from daemon.model.rollback_status import FINISHED_CLEANUPS, Cleanup, CleanupState, PausedAutoscaler
 from daemon.model.route import describe_shared_paths
 from daemon.policy import cleanup as cleanup_policy
-from daemon.policy import progress_deadline
+from daemon.policy.cleanup import SHORT_DEADLINE_SECONDS, RestoreDeadline, ShortenDeadline, plan_orphan_restore
 
 _MAX_PROBLEM_CHARACTERS = 500
 _MAX_STEPS = 12
@@ -65,7 +65,7 @@ class CleanupTask:
             return True
         if self._can_have_forgotten_autoscalers(ref, records):
             return True
-        return progress_deadline.plan_orphan_restore(self._store.canary(ref), records) is not None
+        return plan_orphan_restore(self._store.canary(ref), records) is not None
 
     async def work(self, ref: CanaryRef, leadership: Leadership) -> float | None:
         await self._restore_without_record(ref, leadership)
@@ -97,7 +97,7 @@ class CleanupTask:
         canary, records = self._store.canary(ref), self._store.records(ref)
         if any(map(cleanup_policy.has_paused_autoscalers, records)):
             self._without_paused_autoscalers.discard(ref)
-        step = progress_deadline.plan_orphan_restore(canary, records)
+        step = plan_orphan_restore(canary, records)
         if step is not None:
             leadership.check()
             self._store.put_canary(await self._canaries.restore_deadline(ref, step.found, step.original))
@@ -184,10 +184,10 @@ class CleanupTask:
                 return
             case cleanup_policy.RecordCleanup(cleanup):
                 await self._update(record, cleanup)
-            case progress_deadline.ShortenDeadline(original):
-                ref, seconds = record.canary, progress_deadline.SHORT_DEADLINE_SECONDS
+            case ShortenDeadline(original):
+                ref, seconds = record.canary, SHORT_DEADLINE_SECONDS
                 self._store.put_canary(await self._canaries.shorten_deadline(ref, original, seconds))
-            case progress_deadline.RestoreDeadline(found, original):
+            case RestoreDeadline(found, original):
                 self._store.put_canary(await self._canaries.restore_deadline(record.canary, found, original))
             case cleanup_policy.PauseAutoscalers(autoscalers):
                 await self._pause_autoscalers(record, autoscalers, leadership)

@@ -7,18 +7,24 @@ from typing import Any
 
 from daemon import protocols
 from daemon.controller import workqueue
-from daemon.controller.change_feed import ChangeFeed, Subscription
 from daemon.controller.chart_service import ChartService
 from daemon.controller.gate_service import GateService
-from daemon.controller.health_cache import HealthCache, KnownHealth, Ranking
-from daemon.controller.health_reader import HealthReader, health_document
+from daemon.controller.health_cache import (
+    ChangeFeed,
+    HealthCache,
+    HealthReader,
+    KnownHealth,
+    Ranking,
+    Subscription,
+    health_document,
+)
 from daemon.controller.query_service import QueryService, rollback_document, timestamp
 from daemon.controller.reconcile_state import ReconcileState
 from daemon.controller.snapshot import SnapshotBuilder
 from daemon.controller.store import Store
 from daemon.model.canary import Canary, CanaryFilter, CanaryRef
 from daemon.model.rollback import Rollback, RollbackFilter
-from daemon.policy import canary_health, chart_markers, operator_commands, rollback_summary
+from daemon.policy import canary_health, messages, rollback_summary, timeline
 from daemon.policy.canary_health import Health
 
 MAX_ROLLBACKS = 50
@@ -111,7 +117,7 @@ class DashboardService:
                     "label": one.label,
                     "text": one.text,
                 }
-                for one in chart_markers.list_markers(self._store.revisions(ref))
+                for one in timeline.list_markers(self._store.revisions(ref))
             ],
         }
 
@@ -124,7 +130,7 @@ class DashboardService:
         canary = self._store.canary(record.canary)
         # With a state of its own, because a snapshot changes what the reconciler remembers.
         snapshot = self._snapshots.build(record.canary, ReconcileState(record.canary))
-        manual = operator_commands.zero_commands(snapshot)
+        manual = messages.zero_commands(snapshot)
         summary = rollback_summary.build_summary(record, canary, manual, snapshot.revert_command, self._summary_options)
         first_failure, last_request = await self._charts.first_failure_and_last_request(record)
         return rollback_document(record) | {

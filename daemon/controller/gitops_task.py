@@ -22,7 +22,7 @@ from daemon.model.gitops import GitOpsOwner, GitOpsState, Suspension, WeightDrif
 from daemon.model.rollback import Rollback, StatusPatch
 from daemon.model.rollback_status import GITOPS, FollowUp, FollowUpState
 from daemon.model.route import RouteRef, RouteStatus
-from daemon.policy import gitops_follow_up, gitops_owners, preconditions
+from daemon.policy import gitops_follow_up, preconditions
 from daemon.policy.gitops_follow_up import GitOpsAction
 from daemon.protocols import Observer
 
@@ -227,7 +227,7 @@ class GitOpsTask:
         canary = self._store.canary(ref)
         routes = self._store.own_routes(canary) if canary is not None else []
         return next(
-            (one.ref for one in routes if owner in gitops_owners.find_owners(one, self._argocd_namespace)), None
+            (one.ref for one in routes if owner in gitops_follow_up.find_owners(one, self._argocd_namespace)), None
         )
 
     # -- resume
@@ -273,7 +273,7 @@ class GitOpsTask:
     def _find_owners(self, ref: CanaryRef) -> set[GitOpsOwner]:
         canary = self._store.canary(ref)
         routes = self._store.own_routes(canary) if canary is not None else []
-        return {owner for one in routes for owner in gitops_owners.find_owners(one, self._argocd_namespace)}
+        return {owner for one in routes for owner in gitops_follow_up.find_owners(one, self._argocd_namespace)}
 
     async def _resume_without_record(self, ref: CanaryRef, leadership: Leadership) -> None:
         uids = self._record_uids(ref)

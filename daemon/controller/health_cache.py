@@ -1,15 +1,163 @@
-"""The health of all canaries for the dashboard, at a cost that does not grow with the number of open pages."""
+"""Keeps the health of all canaries up to date for the dashboard and for ``pullback status``.
+
+The cost does not grow with the number of open pages.
+"""
 
 import asyncio
 import dataclasses
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Iterator, Sequence
+from contextlib import contextmanager
 from typing import Any
 
 from daemon.controller import workqueue
-from daemon.controller.change_feed import ChangeFeed
+from daemon.controller.gate_service import GateService
+from daemon.controller.query_service import timestamp
+from daemon.controller.snapshot import SnapshotBuilder
 from daemon.controller.store import Store
-from daemon.model.canary import Canary, CanaryRef
+from daemon.model.canary import Canary, CanaryPhase, CanaryRef
+from daemon.model.gate import WebhookType
+from daemon.model.revision import RevisionPhase
+from daemon.policy import canary_health, stages
 from daemon.policy.canary_health import Health
+from daemon.policy.gate_answers import GateAnswer
+
+# -- which canaries have changed
+
+MAX_SUBSCRIBERS = 64
+MAX_CHANGES = 100
+"""Canaries that one report names. With more changes, everything counts as changed."""
+
+
+class Subscription:
+    """The changes since the last report, up to a limit."""
+
+    def __init__(self, limit: int = MAX_CHANGES) -> None:
+        self._limit = limit
+        self._changed: set[CanaryRef] = set()
+        self._event = asyncio.Event()
+        self.closed = False
+
+    def add(self, ref: CanaryRef) -> None:
+        if len(self._changed) <= self._limit:
+            self._changed.add(ref)
+        self._event.set()
+
+    def close(self) -> None:
+        self.closed = True
+        self._event.set()
+
+    async def wait(self) -> None:
+        """Returns when something has changed, or when the feed is closed."""
+        await self._event.wait()
+
+    def take(self) -> frozenset[CanaryRef] | None:
+        """The canaries that have changed since the last call; None if there are too many to name."""
+        changed = frozenset(self._changed)
+        self._changed.clear()
+        if not self.closed:
+            self._event.clear()
+        return changed if len(changed) <= self._limit else None
+
+
+class ChangeFeed:
+    """Passes the changes of a store to its subscribers. Without subscribers a change costs one function call."""
+
+    def __init__(self) -> None:
+        self._subscriptions: set[Subscription] = set()
+        self._followers: list[Subscription] = []
+        self._closed = False
+
+    def follow(self, store: Store) -> None:
+        """Reports every change of the store, after its present handler has run."""
+        handle = store.handle_change
+
+        def handle_change(ref: CanaryRef) -> None:
+            handle(ref)
+            self.report(ref)
+
+        store.handle_change = handle_change
+
+    def report(self, ref: CanaryRef) -> None:
+        for subscription in (*self._followers, *self._subscriptions):
+            subscription.add(ref)
+
+    def follow_forever(self, limit: int) -> Subscription:
+        """For a part of this process, which takes no subscriber's place."""
+        subscription = Subscription(limit)
+        self._followers.append(subscription)
+        return subscription
+
+    @contextmanager
+    def subscribe(self) -> Iterator[Subscription | None]:
+        """None if there are too many subscribers, or if the feed is closed."""
+        if self._closed or len(self._subscriptions) >= MAX_SUBSCRIBERS:
+            yield None
+            return
+        subscription = Subscription()
+        self._subscriptions.add(subscription)
+        try:
+            yield subscription
+        finally:
+            self._subscriptions.discard(subscription)
+
+    def close(self) -> None:
+        """Ends every subscription. The clients connect to another replica, or to this one after its restart."""
+        self._closed = True
+        for subscription in self._subscriptions:
+            subscription.close()
+
+
+# -- the health of one canary
+
+
+class HealthReader:
+    """Reads memory only."""
+
+    def __init__(self, store: Store, snapshots: SnapshotBuilder, gates: GateService) -> None:
+        self._store = store
+        self._snapshots = snapshots
+        self._gates = gates
+
+    def read(self, canary: Canary) -> Health:
+        """Evaluates the newest rollback of the revision, and the gate that the revision must pass next."""
+        records = [one for one in self._store.records(canary.ref) if one.revision == canary.revision]
+        revisions = self._store.revisions(canary.ref)
+        if any(one.phase is RevisionPhase.REVERTED for one in revisions if one.revision == canary.revision):
+            records = []  # the revert has solved the problem
+        weight = self._snapshots.weight(canary) if records or canary.is_under_analysis else None
+        has_gate = canary.has_gates and canary.is_under_analysis and not canary.paused
+        gate = self._next_gate(canary, weight or 0.0) if has_gate else None
+        return canary_health.evaluate(canary, records[-1] if records else None, weight, gate, revisions)
+
+    def _next_gate(self, canary: Canary, weight: float) -> GateAnswer:
+        if canary.phase is CanaryPhase.WAITING:
+            return self._gates.preview(WebhookType.CONFIRM_ROLLOUT, canary)
+        profile = self._gates.context.profile(canary)
+        steps = canary.weight_steps
+        if canary.stage_driven and profile is not None:
+            steps = tuple(one.weight for one in profile.stages)
+        is_last = bool(steps) and stages.next_step_weight(steps, weight) >= stages.FULL_PERCENT
+        promotes = is_last or canary.phase is CanaryPhase.WAITING_PROMOTION
+        kind = WebhookType.CONFIRM_PROMOTION if promotes else WebhookType.CONFIRM_TRAFFIC_INCREASE
+        return self._gates.preview(kind, canary)
+
+
+def health_document(health: Health) -> dict[str, Any]:
+    """Returns the health as JSON values."""
+    return {
+        "state": health.state.value,
+        "why": health.why,
+        "since": timestamp(health.since),
+        "affectsUsers": health.affects_users,
+        "nextStep": health.next_step,
+        "command": health.command or None,
+        "alternative": None if health.alternative is None else {
+            "condition": health.alternative[0], "command": health.alternative[1],
+        },
+    }  # fmt: skip
+
+
+# -- the health of all canaries
 
 MIN_INTERVAL_SECONDS = 0.3
 MAX_AGE_SECONDS = 10.0

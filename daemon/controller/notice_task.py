@@ -21,7 +21,7 @@ from daemon.model.canary import Canary, CanaryRef
 from daemon.model.notice import DeliveryState, Notice, NoticeSummary, Severity
 from daemon.model.revision import CanaryRevision, GateRecord
 from daemon.model.rollback import Rollback, StatusPatch
-from daemon.policy import notice_plan, operator_commands, revision_notices, rollback_summary
+from daemon.policy import messages, notice_plan, revision_notices, rollback_summary
 
 _CONCURRENCY = 2
 """Simultaneous notices to one channel, for all canaries."""
@@ -196,7 +196,7 @@ class RollbackNoticeTask:
         canary = self._store.canary(record.canary)
         # With an empty state, because building a snapshot changes the state.
         snapshot = self._snapshots.build(record.canary, ReconcileState(record.canary))
-        commands = operator_commands.zero_commands(snapshot)
+        commands = messages.zero_commands(snapshot)
         return rollback_summary.build_summary(record, canary, commands, snapshot.revert_command, self._style)
 
     async def _send(self, record: Rollback, notice: Notice, leadership: Leadership) -> None:

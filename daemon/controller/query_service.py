@@ -16,7 +16,7 @@ from daemon.model.gate import GateProfile, WebhookType
 from daemon.model.notice import DeliveryState
 from daemon.model.revision import CanaryRevision
 from daemon.model.rollback import Rollback, RollbackFilter
-from daemon.policy import canary_health, notice_plan, operator_commands, revision_notices, stages
+from daemon.policy import canary_health, messages, notice_plan, revision_notices, stages
 
 _GATES = (
     WebhookType.CONFIRM_ROLLOUT,
@@ -133,9 +133,9 @@ class QueryService:
         workload = self._store.workload(canary)
         is_reverted = workload is not None and workload.revert is not None
         if self._snapshots.bake_ends_at(canary) is not None and not is_reverted:
-            return operator_commands.pullback_command("revert", canary.ref)
+            return messages.pullback_command("revert", canary.ref)
         if canary.controller is Controller.NONE and stages.is_same_weight(self.weight(canary), stages.FULL_PERCENT):
-            return operator_commands.pullback_command("finish", canary.ref)
+            return messages.pullback_command("finish", canary.ref)
         return None
 
     def canary_with_revisions(self, ref: CanaryRef) -> dict[str, Any] | None:

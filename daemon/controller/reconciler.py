@@ -28,7 +28,7 @@ from daemon.model.steps import (
     StepResult,
     UpdateRecord,
 )
-from daemon.policy import evaluation, gitops_owners, operator_commands, preconditions, rollback_plan
+from daemon.policy import evaluation, gitops_follow_up, messages, preconditions, rollback_plan
 from daemon.routing import routes
 
 _RELEASE_POLL_SECONDS = 0.25
@@ -219,7 +219,7 @@ class Reconciler:
         """
         own = self._store.own_routes(snapshot.canary) if snapshot.canary is not None else []
         route = next((route for route in own if route.ref == raised.ref), None)
-        return gitops_owners.find_drift(raised, route, self._argocd_namespace) if route is not None else None
+        return gitops_follow_up.find_drift(raised, route, self._argocd_namespace) if route is not None else None
 
     def _report_phase(self, ref: CanaryRef, snapshot: CanarySnapshot, result: StepResult) -> None:
         if not isinstance(result.step, CreateRecord | UpdateRecord) or result.error is not None:
@@ -234,7 +234,7 @@ class Reconciler:
         needs_operator = decision.verdict is Verdict.ESCALATE or decision.reason is Reason.REVISION_PROMOTED
         if needs_operator and not state.escalated:
             state.escalated = True
-            commands = () if decision.reason in NO_TRAFFIC_CHANGE_REASONS else operator_commands.zero_commands(snapshot)
+            commands = () if decision.reason in NO_TRAFFIC_CHANGE_REASONS else messages.zero_commands(snapshot)
             self._observer.escalated(state.ref, decision.reason, decision.detail, commands)
 
     # -- when the next pass runs

@@ -10,16 +10,14 @@ from collections.abc import Callable, Iterable
 
 from daemon import protocols
 from daemon.controller import workqueue
-from daemon.controller.gateway_reader import GatewayReader, has_foreign_routes
-from daemon.controller.pod_reader import Measurement, PodReader
+from daemon.controller.request_readers import GatewayReader, Measurement, PodReader, has_foreign_routes
 from daemon.controller.store import Store
 from daemon.model import errors
 from daemon.model.canary import Canary, CanaryRef
 from daemon.model.gate import CheckResult, CheckState
-from daemon.model.requests import DetectionLimits, MeasurementState, RequestFinding
-from daemon.policy import detection, sampling
-from daemon.policy.detection import Comparison, NoDifference
-from daemon.policy.sampling import Candidate, CpuBudget
+from daemon.model.measurements import DetectionLimits, MeasurementState, RequestFinding
+from daemon.policy import detection
+from daemon.policy.detection import Candidate, Comparison, CpuBudget, NoDifference
 
 _FIND_CANARIES_SECONDS = 1.0
 _MANY_CANARIES = 1_000
@@ -235,7 +233,7 @@ class RequestMonitor:
             )
             for ref, one in self._measured.items() if one.task is None
         )  # fmt: skip
-        chosen, self._budget = sampling.choose(candidates, self._budget)
+        chosen, self._budget = detection.choose_canaries(candidates, self._budget)
         for ref in chosen:
             measured = self._measured[ref]
             measured.measured_at = now

@@ -11,7 +11,7 @@ from daemon.model.canary import Canary, CanaryRef
 from daemon.model.decision import Reason
 from daemon.model.rollback import Condition, ConditionType, Rollback, StatusPatch
 from daemon.model.route import Route
-from daemon.policy import route_restoration
+from daemon.policy import cleanup
 
 _QUIET_SECONDS = 1.0
 """Before fields are released. If another client raises the canary's weight again, Pullback writes them again."""
@@ -55,7 +55,7 @@ class RouteRestoreTask:
     def _find_due(self, ref: CanaryRef) -> tuple[Rollback, ...]:
         canary = self._store.canary(ref)
         workload = self._store.workload(canary) if canary is not None else None
-        return route_restoration.find_restorable(canary, workload, self._store.records(ref))
+        return cleanup.find_restorable(canary, workload, self._store.records(ref))
 
     async def _restore(self, canary: Canary, record: Rollback, leadership: Leadership) -> None:
         """Skips routes that a controller has created, because the controller writes them for each revision."""

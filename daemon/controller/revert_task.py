@@ -17,7 +17,7 @@ from daemon.model import errors, steps
 from daemon.model.canary import Canary, CanaryPhase, CanaryRef, Revert
 from daemon.model.decision import Reason
 from daemon.model.gate import OnAlert
-from daemon.model.revert import RevertState
+from daemon.model.revision import RevertState
 from daemon.model.rollback import Rollback, Trigger
 from daemon.policy import revert_plan
 from daemon.policy.revert_plan import ChosenVersion

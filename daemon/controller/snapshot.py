@@ -17,7 +17,7 @@ from daemon.model.revision import RevisionPhase
 from daemon.model.rollback import Rollback, Trigger
 from daemon.model.route import OriginalValue, RoutePatch, RouteStatus, percent
 from daemon.ownership import Grants
-from daemon.policy import finish_plan, operator_commands, preconditions, revision_updates, rollback_plan
+from daemon.policy import messages, preconditions, revision_updates, rollback_plan, stage_plan
 from daemon.policy.correlation import CorrelationResult
 from daemon.routing import routes
 from daemon.routing.route_plan import BACKEND
@@ -95,7 +95,7 @@ class SnapshotBuilder:
             canary_missing_since=state.canary_missing_since,
             read_error=self._find_read_problem(ref, record) if canary is None else "",
             restore_patches=restore_patches,
-            revert_command=operator_commands.pullback_command("revert", canary.ref) if canary else "",
+            revert_command=messages.pullback_command("revert", canary.ref) if canary else "",
             limits=self._limits,
         )
 
@@ -177,7 +177,7 @@ class SnapshotBuilder:
         if canary.controller is not Controller.NONE:
             return False
         record = revision_updates.find_current(self._store.revisions(canary.ref), canary)
-        return finish_plan.is_finishing(
+        return stage_plan.is_finishing(
             canary, self._store.workload(canary), self._store.stable_workload(canary), record
         )
 

@@ -28,8 +28,8 @@ from daemon.model.route import (
     ServiceSubsets,
 )
 from daemon.ownership import Grants
-from daemon.policy import analysis_start, workload_versions
 from daemon.policy.correlation import CanaryIndex, CorrelationResult, build_identity
+from daemon.policy.versions import correct_start, display_version, possible_versions, use_recorded_start
 from daemon.routing import routes
 from daemon.routing.backends import host_names
 from daemon.routing.kind import MAX_BACKENDS
@@ -106,11 +106,11 @@ class Store:
 
     def version(self, canary: Canary) -> str:
         """The version label of the canary's workload."""
-        return workload_versions.display_version(self.workload(canary), self._labels)
+        return display_version(self.workload(canary), self._labels)
 
     def stable_version(self, canary: Canary) -> str:
         """The version label of the stable workload."""
-        return workload_versions.display_version(self.stable_workload(canary), self._labels)
+        return display_version(self.stable_workload(canary), self._labels)
 
     def route(self, ref: RouteRef) -> Route | None:
         return self._routes.get(ref)
@@ -227,8 +227,8 @@ class Store:
             derived = canary.controller is Controller.ARGO and canary.resource_version == known.resource_version
             if canary == known or (is_not_newer(canary.resource_version, known.resource_version) and not derived):
                 return
-            canary = analysis_start.correct_start(canary, known, self._clock.now())
-        canary = analysis_start.use_recorded_start(canary, self.revisions(canary.ref))
+            canary = correct_start(canary, known, self._clock.now())
+        canary = use_recorded_start(canary, self.revisions(canary.ref))
         if known is not None:
             self._unlink(known)
         self._canaries[canary.ref] = canary
@@ -339,7 +339,7 @@ class Store:
             self._rediscover([RouteRef(record.canary_kind.kind, *dataclasses.astuple(record.canary))])
         canary = self._canaries.get(record.canary)
         if canary is not None:
-            self._canaries[record.canary] = analysis_start.use_recorded_start(canary, self.revisions(canary.ref))
+            self._canaries[record.canary] = use_recorded_start(canary, self.revisions(canary.ref))
         self.handle_change(record.canary)
 
     def drop_revision(self, namespace: str, name: str) -> None:
@@ -351,7 +351,7 @@ class Store:
 
     def _update_index(self, canary: Canary) -> None:
         """Updates the labels by which alerts name this canary."""
-        versions = workload_versions.possible_versions(canary, self.workload(canary), self._labels)
+        versions = possible_versions(canary, self.workload(canary), self._labels)
         self._index.put(build_identity(canary, versions, self._host_names(canary)))
 
     def _host_names(self, canary: Canary) -> frozenset[str]:

@@ -6,9 +6,8 @@ import pathlib
 from collections.abc import Collection, Iterator, Mapping, Sequence
 from typing import Any
 
-from daemon.app.cluster_view import build_cluster_view
+from daemon.app.cluster_view import build_cluster_view, load_objects
 from daemon.app.dependencies import Dependencies
-from daemon.app.informers import load_objects
 from daemon.doctor.documents import Document
 from daemon.doctor.findings import Finding, fail, not_checked, ok, warn
 from daemon.kubernetes.client import KubernetesClient

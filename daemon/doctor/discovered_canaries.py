@@ -2,8 +2,8 @@
 
 from collections.abc import Iterator
 
+from daemon.doctor.canaries import DocumentStore
 from daemon.doctor.context import DoctorContext
-from daemon.doctor.document_store import DocumentStore
 from daemon.doctor.documents import Document
 from daemon.doctor.findings import Finding, fail, ok, warn
 from daemon.model.canary import Canary, CanaryRef, Controller

@@ -14,8 +14,8 @@ from daemon.model import annotations
 from daemon.model.canary import Canary, CanaryPhase, CanaryRef, Controller, Workload
 from daemon.model.resources import ObjectKind
 from daemon.model.route import Backend, CanaryBackends, ServiceSubsets
+from daemon.routing.kind import mapping, text
 from daemon.routing.kinds import FLAGGER_PROVIDERS
-from daemon.routing.metadata import mapping, text
 
 KIND = "Rollout"
 POD_HASH = "rollouts-pod-template-hash"

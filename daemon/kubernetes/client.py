@@ -8,9 +8,8 @@ from typing import Any
 import aiohttp
 
 from daemon import http_responses, ownership
-from daemon.kubernetes import list_watch, responses
-from daemon.kubernetes.connection import Connection
-from daemon.kubernetes.priority import Background, Priority, Urgent
+from daemon.kubernetes import responses
+from daemon.kubernetes.connection import Background, Connection, Priority, Urgent
 from daemon.model import errors, json_reader
 from daemon.model.resources import FIELD_MANAGER, PODS, SELF_SUBJECT_REVIEWS, Resource
 from daemon.model.route import PatchOperation
@@ -59,7 +58,7 @@ class KubernetesClient:
         return cls(await Connection.open(kubeconfig=kubeconfig, context=context), timeout=timeout)
 
     def in_background(self, connections: int, *, max_wait: float = _MAX_WAIT_SECONDS) -> "KubernetesClient":
-        """A client for work that must not delay the writes of this one. See ``priority.Background``.
+        """A client for work that must not delay the writes of this one. See ``connection.Background``.
 
         It shares the connection, which this client closes.
         """
@@ -134,7 +133,7 @@ class KubernetesClient:
         labels: str = "",
         fields: str = "",
         size: int = PAGE_SIZE,
-    ) -> AsyncIterator[list_watch.Page]:
+    ) -> AsyncIterator[responses.Page]:
         """The pages of a list, including invalid objects. ``size`` is the maximum number of objects in a page."""
         query = {key: value for key, value in (("labelSelector", labels), ("fieldSelector", fields)) if value}
         path = _path(resource, namespace)
@@ -150,7 +149,7 @@ class KubernetesClient:
             if raw is None:
                 raise errors.Unreadable(f"GET {path}: an object is larger than {_MAX_BODY_BYTES >> 20} MiB")
             with responses.map_errors(f"GET {path}"):
-                page = list_watch.decode_page(raw)
+                page = responses.decode_page(raw)
             yield page
             if not page.next:
                 return
@@ -159,7 +158,7 @@ class KubernetesClient:
 
     async def watch(
         self, resource: Resource, namespace: str | None, resource_version: str, *, seconds: float, idle_timeout: float
-    ) -> AsyncIterator[list_watch.WatchEvent]:
+    ) -> AsyncIterator[responses.WatchEvent]:
         """The events since a resource version. The server ends the watch after ``seconds``.
 
         Raises Unavailable if the connection receives nothing for ``idle_timeout`` seconds.
@@ -177,11 +176,11 @@ class KubernetesClient:
             try:
                 if response.status != 200:
                     raise await _read_error(response, request)
-                slices = list_watch.TimeSlices()
+                slices = responses.TimeSlices()
                 async for line in responses.read_lines(response.content, _MAX_BODY_BYTES):
                     if line is None:
                         problem = f"larger than {_MAX_BODY_BYTES >> 20} MiB"
-                        yield list_watch.WatchEvent("MODIFIED", list_watch.ReceivedObject("", "", "", problem=problem))
+                        yield responses.WatchEvent("MODIFIED", responses.ReceivedObject("", "", "", problem=problem))
                         continue
                     event = responses.read_watch_event(line, request)
                     await slices.pause()

@@ -14,7 +14,7 @@ from daemon.model.decision import Decision
 from daemon.model.gate import RejectedWebhook
 from daemon.model.resources import CANARIES, EVENTS
 from daemon.ownership import DAEMON
-from daemon.routing.metadata import mapping
+from daemon.routing.kind import mapping
 
 COMPONENT = "pullback"
 IGNORED_DRILL = "DrillIgnored"
@@ -30,7 +30,7 @@ _MAX_EVENTS = 500
 
 
 class EventRecorder:
-    """Implements ``drill_monitor.DrillReporter`` and ``rejected_webhooks.RejectionReporter``."""
+    """Implements ``setup_observers.DrillReporter`` and ``setup_observers.RejectionReporter``."""
 
     def __init__(self, client: KubernetesClient) -> None:
         self._client = client

@@ -11,7 +11,7 @@ from daemon.model.resources import Resource
 from daemon.model.rollback_status import FollowUpKind
 from daemon.model.route import RouteRef
 from daemon.ownership import Actor
-from daemon.routing import metadata
+from daemon.routing import kind
 
 APPLICATIONS = Resource("argoproj.io", "v1alpha1", "applications", "Application")
 KUSTOMIZATIONS = Resource("kustomize.toolkit.fluxcd.io", "v1", "kustomizations", "Kustomization")
@@ -89,11 +89,11 @@ def read_state(owner: GitOpsOwner, document: Mapping[str, Any], route: RouteRef 
     is_application = owner.kind is FollowUpKind.APPLICATION
     path = "spec.syncPolicy.automated.selfHeal" if is_application else "spec.suspend"
     managed_field = "/".join(f"f:{part}" for part in path.split("."))
-    fields = metadata.read_metadata(owner.kind.value, document, managed_field=managed_field)
+    fields = kind.read_metadata(owner.kind.value, document, managed_field=managed_field)
     spec = fields["spec"]
     if is_application:
-        automated = metadata.mapping(spec.get("syncPolicy")).get("automated")
-        value = metadata.mapping(automated).get("selfHeal")
+        automated = kind.mapping(spec.get("syncPolicy")).get("automated")
+        value = kind.mapping(automated).get("selfHeal")
         is_enabled = isinstance(automated, Mapping) and automated.get("enabled") is not False
         is_reconciling = is_enabled and value is True
         inactive_reason = "has no self-healing: a person or a commit has synced it"
@@ -114,26 +114,26 @@ def read_state(owner: GitOpsOwner, document: Mapping[str, Any], route: RouteRef 
 
 
 def _find_application_set(document: Mapping[str, Any]) -> str:
-    references = metadata.mapping(document.get("metadata")).get("ownerReferences")
-    for reference in map(metadata.mapping, references if isinstance(references, list) else ()):
+    references = kind.mapping(document.get("metadata")).get("ownerReferences")
+    for reference in map(kind.mapping, references if isinstance(references, list) else ()):
         if reference.get("kind") == "ApplicationSet":
-            return f"ApplicationSet {metadata.text(reference.get('name'))}"
+            return f"ApplicationSet {kind.text(reference.get('name'))}"
     return ""
 
 
 def _has_in_inventory(owner: GitOpsOwner, spec: Mapping[str, Any], status: Mapping[str, Any], route: RouteRef) -> bool:
     if owner.kind is FollowUpKind.APPLICATION:
         resources = status.get("resources")
-        listed = map(metadata.mapping, resources if isinstance(resources, list) else ())
+        listed = map(kind.mapping, resources if isinstance(resources, list) else ())
         identity = (route.kind, route.namespace, route.name)
         return any((one.get("kind"), one.get("namespace"), one.get("name")) == identity for one in listed)
-    entries = metadata.mapping(status.get("inventory")).get("entries")
+    entries = kind.mapping(status.get("inventory")).get("entries")
     if not isinstance(entries, list):
         # Older helm-controllers have no inventory. Then the release must at least be in the namespace of the route.
-        namespace = metadata.text(spec.get("targetNamespace")) or owner.namespace
+        namespace = kind.text(spec.get("targetNamespace")) or owner.namespace
         return owner.kind is FollowUpKind.HELM_RELEASE and namespace == route.namespace
     # An id is NAMESPACE_NAME_GROUP_KIND. Names contain no underscore.
-    ids = (metadata.text(metadata.mapping(entry).get("id")).split("_") for entry in entries)
+    ids = (kind.text(kind.mapping(entry).get("id")).split("_") for entry in entries)
     return any([one[:2], one[-1]] == [[route.namespace, route.name], route.kind] for one in ids)
 
 

@@ -17,7 +17,7 @@ from collections.abc import AsyncIterator, Callable, Iterable, Sequence
 
 from daemon import protocols
 from daemon.kubernetes.client import PAGE_SIZE, KubernetesClient
-from daemon.kubernetes.list_watch import Page, ReceivedObject, WatchEvent
+from daemon.kubernetes.responses import Page, ReceivedObject, WatchEvent
 from daemon.model import errors
 from daemon.model.resources import Resource
 

@@ -14,7 +14,7 @@ from daemon.kubernetes.argo_rollouts import POD_HASH
 from daemon.kubernetes.client import KubernetesClient
 from daemon.kubernetes.object_parser import object_parser, parse_readable
 from daemon.model.canary import Canary, Controller, Workload
-from daemon.model.requests import GatewayPods, MeasuredPod
+from daemon.model.measurements import GatewayPods, MeasuredPod
 from daemon.model.resources import PODS
 
 _MAX_PODS = 500

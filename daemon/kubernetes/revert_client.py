@@ -15,7 +15,7 @@ from daemon.model import annotations as model_annotations
 from daemon.model import errors
 from daemon.model.canary import Canary, Controller, Revert, SkippedAnalysis, Workload
 from daemon.model.resources import CANARIES, DEPLOYMENT, DEPLOYMENTS, REPLICA_SETS, ROLLOUTS, Resource
-from daemon.model.revert import PodTemplate, RevertState
+from daemon.model.revision import PodTemplate, RevertState
 from daemon.model.route import PatchOperation
 from daemon.ownership import Actor
 

@@ -14,8 +14,7 @@ from collections.abc import Iterable, Sequence
 from typing import Any
 
 from daemon.model import text
-from daemon.model.button import Button, Dialog
-from daemon.model.notice import Fact, Link, Notice, NoticeSummary, RollbackState
+from daemon.model.notice import Button, Dialog, Fact, Link, Notice, NoticeSummary, RollbackState
 from daemon.notifiers import formatting
 
 Block = dict[str, Any]

@@ -13,7 +13,7 @@ from daemon.model.decision import Decision, Reason, Verdict
 from daemon.model.gate import PromotionPolicy
 from daemon.model.revision import AnnotationRecord, CanaryRevision, EntryKind, RevisionPhase, TimelineEntry
 from daemon.policy import timeline
-from daemon.policy.operator_commands import pullback_command
+from daemon.policy.messages import pullback_command
 
 
 def evaluate_approval(

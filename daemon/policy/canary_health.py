@@ -11,7 +11,7 @@ from daemon.model.decision import Reason, without_reason
 from daemon.model.notice import RollbackState
 from daemon.model.revision import CanaryRevision, EntryKind, RevisionPhase
 from daemon.model.rollback import Rollback, RollbackPhase, Trigger
-from daemon.policy import operator_commands, rollback_summary, stages
+from daemon.policy import messages, rollback_summary, stages
 from daemon.policy.gate_answers import GateAnswer
 
 
@@ -293,7 +293,7 @@ def _roll_back(canary: Canary) -> tuple[str, str]:
 
 
 def _command(verb: str, canary: Canary, more: str = "") -> str:
-    return operator_commands.pullback_command(verb, canary.ref, more)
+    return messages.pullback_command(verb, canary.ref, more)
 
 
 def _sentence(words: str) -> str:

@@ -7,6 +7,7 @@ controller, Pullback scales the canary down after zero is proved. Before that, u
 
 import dataclasses
 import datetime
+from collections.abc import Iterable
 
 from daemon.model.canary import Canary, CanaryPhase, Controller, Workload
 from daemon.model.rollback import Rollback
@@ -19,8 +20,85 @@ from daemon.model.rollback_status import (
     PausedAutoscaler,
 )
 from daemon.model.steps import RestoreReplicas, ScaleCanaryToZero, Wait
-from daemon.policy import progress_deadline
-from daemon.policy.progress_deadline import SHORT_DEADLINE_SECONDS, DeadlineStep, RestoreDeadline, ShortenDeadline
+
+# -- the progress deadline of a Flagger Canary
+#
+# Flagger does not call its rollback webhook while pods are not ready. After the deadline, it fails the canary itself.
+
+SHORT_DEADLINE_SECONDS = 1
+"""With this deadline, Flagger fails a canary without ready pods at its next reconcile."""
+
+
+@dataclasses.dataclass(frozen=True, slots=True)
+class ShortenDeadline:
+    """Shorten the deadline if it is still ``original``, and store ``original`` on the canary. ``None``: not set."""
+
+    original: int | None
+
+
+@dataclasses.dataclass(frozen=True, slots=True)
+class RestoreDeadline:
+    """Remove the stored value, and set the deadline to ``original`` if it is still ``found``. ``None``: not set."""
+
+    found: int | None
+    original: int | None
+
+
+DeadlineStep = ShortenDeadline | RestoreDeadline | DeadlineOverride
+"""A write to the canary, or the new state of the override for the record."""
+
+
+def has_shortened_deadline(cleanup: Cleanup | None) -> bool:
+    """Whether the deadline is or can be shortened."""
+    return (
+        cleanup is not None and cleanup.deadline_override is not None and cleanup.deadline_override.restored_at is None
+    )
+
+
+def plan_orphan_restore(canary: Canary | None, records: Iterable[Rollback]) -> RestoreDeadline | None:
+    """Restores a deadline whose record was deleted. To delete the record ends the rollback."""
+    if canary is None or canary.saved_progress_deadline is None:
+        return None
+    if any(has_shortened_deadline(record.cleanup) for record in records):
+        return None
+    found = canary.progress_deadline
+    return RestoreDeadline(found, canary.saved_progress_deadline.original if found == SHORT_DEADLINE_SECONDS else found)
+
+
+def plan_deadline(
+    canary: Canary, override: DeadlineOverride, now: datetime.datetime, *, finished: bool, patience: float
+) -> DeadlineStep | None:
+    """The next step for an active override. ``None`` to wait.
+
+    If another client restores the deadline, it is shortened again for up to ``patience`` seconds.
+    """
+    if canary.phase is CanaryPhase.FAILED or finished:
+        return plan_deadline_restore(canary, override, now)
+    if override.set_at is None and canary.saved_progress_deadline is not None:
+        return dataclasses.replace(override, set_at=now)
+    if canary.progress_deadline == SHORT_DEADLINE_SECONDS:
+        return None
+    # Either the leader stopped before the write, or another client (GitOps, a person) has restored the deadline.
+    is_recent = override.set_at is None or (now - override.set_at).total_seconds() < patience
+    if canary.progress_deadline == override.original and is_recent:
+        return ShortenDeadline(override.original)
+    return plan_deadline_restore(canary, override, now)
+
+
+def plan_deadline_restore(
+    canary: Canary | None, override: DeadlineOverride, now: datetime.datetime
+) -> RestoreDeadline | DeadlineOverride:
+    """Restores the original deadline, unless another client has changed it."""
+    if canary is not None:
+        found = canary.progress_deadline
+        if found == SHORT_DEADLINE_SECONDS != override.original:
+            return RestoreDeadline(found, override.original)
+        if canary.saved_progress_deadline is not None:
+            return RestoreDeadline(found, found)
+    return dataclasses.replace(override, restored_at=now)
+
+
+# -- the pods of the canary
 
 MAX_SCALE_DOWNS = 3
 """After this number of scale-downs, a person must find out which client scales the workload up again."""
@@ -96,8 +174,8 @@ def plan_cleanup(state: CleanupInput) -> CleanupStep:
         return Wait() if record.is_finished and _is_superseded(state, first) else RecordCleanup(first)
     if canary is None or _is_superseded(state, cleanup):
         return _plan_release(state, cleanup)
-    if cleanup.deadline_override is not None and progress_deadline.has_shortened_deadline(cleanup):
-        step = progress_deadline.plan_deadline(
+    if cleanup.deadline_override is not None and has_shortened_deadline(cleanup):
+        step = plan_deadline(
             canary, cleanup.deadline_override, state.now,
             finished=record.is_finished, patience=state.options.shorten_progress_deadline_after,
         )  # fmt: skip
@@ -137,8 +215,8 @@ def _is_superseded(state: CleanupInput, cleanup: Cleanup) -> bool:
 
 def _plan_release(state: CleanupInput, cleanup: Cleanup) -> CleanupStep:
     """Restores everything for the next revision."""
-    if cleanup.deadline_override is not None and progress_deadline.has_shortened_deadline(cleanup):
-        step = progress_deadline.plan_restore(state.canary, cleanup.deadline_override, state.now)
+    if cleanup.deadline_override is not None and has_shortened_deadline(cleanup):
+        step = plan_deadline_restore(state.canary, cleanup.deadline_override, state.now)
         return _convert_deadline_step(state, cleanup, step)
     paused = tuple(one for one in cleanup.autoscalers if one.restored_at is None)
     if paused:
@@ -275,3 +353,33 @@ def _finish(state: CleanupInput, cleanup: Cleanup, result: CleanupState, detail:
 
 def _record(state: CleanupInput, cleanup: Cleanup, result: CleanupState, detail: str) -> RecordCleanup:
     return RecordCleanup(dataclasses.replace(cleanup, state=result, detail=detail, at=state.now))
+
+
+# -- opt-in rules that a rollback has changed
+#
+# Internal users and other users who opt in test the next revision. So their routes are restored as soon as that
+# revision has pods. If a person releases the rollback, they are restored immediately (`controller.snapshot`).
+
+
+def find_restorable(
+    canary: Canary | None, workload: Workload | None, records: Iterable[Rollback]
+) -> tuple[Rollback, ...]:
+    """The rollbacks whose replaced routes can be restored now, oldest first."""
+    known = tuple(records)
+    if canary is None or canary.deleting or any(record.is_active for record in known):
+        return ()
+    found = tuple(record for record in known if record.needs_route_restore and _has_new_revision(canary, record))
+    return found if found and _has_new_pods(workload) else ()
+
+
+def _has_new_revision(canary: Canary, record: Rollback) -> bool:
+    if canary.controller is Controller.NONE:
+        return bool(canary.revision) and canary.revision != record.revision
+    return canary.is_under_analysis
+
+
+def _has_new_pods(workload: Workload | None) -> bool:
+    """While a Deployment replaces its pods, some of them still run the version that was rolled back."""
+    if workload is None or not workload.replicas:
+        return False
+    return not workload.pending_rollout or not workload.has_status

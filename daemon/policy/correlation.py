@@ -20,7 +20,7 @@ from collections.abc import Collection, Iterable, Mapping
 from daemon.model.alert import DefaultMode, LabelNames
 from daemon.model.canary import Canary, CanaryRef
 from daemon.model.decision import Reason
-from daemon.policy.workload_versions import UNKNOWN_VALUES
+from daemon.policy.versions import UNKNOWN_VALUES
 
 _BOOLEANS = frozenset({"true", "false", "yes", "no", "1", "0"})
 """Values of a label ``canary`` that is a flag and not a name."""

@@ -25,7 +25,7 @@ from daemon.policy.gate_answers import (
     open_gate,
     truncate_bytes,
 )
-from daemon.policy.operator_commands import pullback_command
+from daemon.policy.messages import pullback_command
 
 _MIN_WINDOW_SECONDS = 60.0
 _MAX_SOAK_TOLERANCE_SECONDS = 2.0

@@ -12,7 +12,7 @@ from collections.abc import Callable, Iterable
 from daemon.model.notice import ChannelStyle, DeliveryState, Notice, NoticeAction, NoticeSummary
 from daemon.model.rollback import ConditionType, Rollback, RollbackPhase, Trigger
 from daemon.model.rollback_status import GITOPS, CleanupState, FollowUp, FollowUpState
-from daemon.policy import workload_versions
+from daemon.policy import versions
 
 
 class NoticeEvent(enum.StrEnum):
@@ -93,7 +93,7 @@ def dedup_key(record: Rollback) -> str:
 def list_entries(record: Rollback) -> tuple[NoticeEntry, ...]:
     """The events so far, in order of time."""
     decided_at = record.timeline.decided_at or record.started_at
-    revision = workload_versions.describe_revision(record.version, record.revision)
+    revision = versions.describe_revision(record.version, record.revision)
     entries = [NoticeEntry(NoticeEvent.DECIDED, decided_at, f"rollback of {revision}: {record.reason}")]
     entries += _condition_entries(record)
     if record.drift_corrections:

@@ -10,7 +10,7 @@ from daemon.model.canary import PRIMARY_CHANGING, Canary, CanaryPhase, Controlle
 from daemon.model.decision import UNKNOWN_PREFIX, CanarySnapshot, Decision, Reason, Verdict
 from daemon.model.resources import CONTROLLER_KINDS
 from daemon.model.rollback import RollbackPhase
-from daemon.policy import revert_plan, workload_versions
+from daemon.policy import revert_plan, versions
 
 DELETED_CANARY_HOLD_SECONDS = 300.0
 """A rollback stays active for this time after its route object is deleted.
@@ -58,7 +58,7 @@ def check_alert_version(snapshot: CanarySnapshot, alert: Alert, labels: LabelNam
     """An alert that names a version must name the version that this canary runs."""
     if snapshot.canary is None or snapshot.workload is None:
         return None
-    other = workload_versions.find_other_version(alert, snapshot.canary, snapshot.workload, labels)
+    other = versions.find_other_version(alert, snapshot.canary, snapshot.workload, labels)
     return Decision(Verdict.IGNORE, Reason.NAMES_ANOTHER_VERSION, other) if other else None
 
 

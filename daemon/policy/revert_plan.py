@@ -9,8 +9,7 @@ import datetime
 from collections.abc import Iterable, Sequence
 
 from daemon.model.canary import Canary, CanaryPhase, Controller, Workload
-from daemon.model.revert import PodTemplate, RevertState
-from daemon.model.revision import CanaryRevision, EntryKind, RevisionPhase
+from daemon.model.revision import CanaryRevision, EntryKind, PodTemplate, RevertState, RevisionPhase
 from daemon.model.steps import Wait
 
 MAX_REVERT_DURATION = datetime.timedelta(minutes=10)

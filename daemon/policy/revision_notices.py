@@ -10,15 +10,24 @@ import itertools
 from collections.abc import Iterable, Iterator
 
 from daemon.model import formats
-from daemon.model.button import Button
 from daemon.model.canary import Canary, CanaryPhase
 from daemon.model.decision import Reason
 from daemon.model.gate import WebhookType
-from daemon.model.notice import ChannelStyle, Fact, Notice, NoticeAction, NoticeSummary, RollbackState, Severity
+from daemon.model.notice import (
+    Button,
+    ChannelStyle,
+    DeliveryState,
+    Fact,
+    Notice,
+    NoticeAction,
+    NoticeSummary,
+    RollbackState,
+    Severity,
+)
 from daemon.model.revision import CanaryRevision, EntryKind, GateRecord, RevisionPhase
-from daemon.policy import stages, workload_versions
+from daemon.policy import stages, versions
 from daemon.policy.gate_answers import duration_text
-from daemon.policy.operator_commands import pullback_command
+from daemon.policy.messages import pullback_command
 
 _ANALYSED_PHASES = frozenset({CanaryPhase.PROGRESSING, CanaryPhase.WAITING_PROMOTION})
 _WAITING_GATES = {
@@ -82,7 +91,7 @@ def build_gate_notice(
     """``None`` for an incident service."""
     closed_since = gate.closed_since or gate.at
     is_named = record.version or record.revision
-    revision = workload_versions.describe_revision(record.version, record.revision) if is_named else "the next revision"
+    revision = versions.describe_revision(record.version, record.revision) if is_named else "the next revision"
     duration = duration_text((now - closed_since).total_seconds())
     title = f"{canary.ref} has waited at {gate.hook} for {duration}"
     commands = [pullback_command("status", canary.ref), pullback_command("timeline", canary.ref)]
@@ -223,7 +232,7 @@ def _last_results(record: CanaryRevision, since: datetime.datetime, until: datet
 
 def image_versions(record: CanaryRevision) -> str:
     """The tags of the images."""
-    tags = dict.fromkeys(workload_versions.image_tag(image) or image for image in record.images)
+    tags = dict.fromkeys(versions.image_tag(image) or image for image in record.images)
     return ", ".join(tags) or record.revision
 
 
@@ -294,3 +303,41 @@ def _build_notice(key: str, summary: NoticeSummary, style: ChannelStyle, at: dat
         return None
     action = NoticeAction.POST if style is ChannelStyle.CHAT else NoticeAction.EVENT
     return Notice(key, action, summary, at, summary.title)
+
+
+# -- the last update of an approval request, which has no buttons
+
+_MAX_AGE = datetime.timedelta(hours=24)
+"""Older messages do not change."""
+
+
+def find_ended_request(record: CanaryRevision, state: DeliveryState, now: datetime.datetime) -> GateRecord | None:
+    """The gate of a delivered request that needs no answer any more. None if there is no such request.
+
+    The last delivered notice must be the request, because ``state`` has the reference to that message only.
+    """
+    gate = record.gate(WebhookType.CONFIRM_PROMOTION)
+    if gate is None or not (gate.opened or record.is_ended) or now - gate.at > _MAX_AGE:
+        return None
+    is_last = state.delivered[-1:] == (gate_notice_key(record, gate),)
+    return gate if is_last and _end_key(record, gate) not in state.finished_keys else None
+
+
+def build_end_notice(
+    record: CanaryRevision, canary: Canary, gate: GateRecord, severity: Severity, now: datetime.datetime
+) -> Notice | None:
+    notice = build_gate_notice(record, canary, gate, ChannelStyle.CHAT, severity, now)
+    if notice is None:
+        return None
+    revision = versions.describe_revision(record.version, record.revision)
+    title, result = f"{canary.ref} was approved", gate.detail
+    if not gate.opened:
+        title, result = f"{canary.ref} needs no approval any more", f"{record.phase} without an approval"
+    summary = dataclasses.replace(
+        notice.summary, state=RollbackState.COMPLETED, title=title, description=f"{revision}: {result}", buttons=()
+    )
+    return dataclasses.replace(notice, key=_end_key(record, gate), summary=summary, text=title)
+
+
+def _end_key(record: CanaryRevision, gate: GateRecord) -> str:
+    return f"{gate_notice_key(record, gate)}-ended"

@@ -10,14 +10,13 @@ import string
 import urllib.parse
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 
-from daemon.model.button import Button
 from daemon.model.canary import Canary
 from daemon.model.decision import NO_TRAFFIC_CHANGE_REASONS, UNKNOWN_PREFIX, Reason
-from daemon.model.notice import Fact, Link, NoticeSummary, RollbackState, Severity
+from daemon.model.notice import Button, Fact, Link, NoticeSummary, RollbackState, Severity
 from daemon.model.rollback import ConditionType, Rollback, RollbackPhase
 from daemon.model.rollback_status import evidence_config_map_name
-from daemon.policy import notice_plan, workload_versions
-from daemon.policy.operator_commands import pullback_command
+from daemon.policy import notice_plan, versions
+from daemon.policy.messages import pullback_command
 
 _VALUE_ANNOTATIONS = ("value", "current_value", "current")
 _THRESHOLD_ANNOTATIONS = ("threshold", "limit")
@@ -118,7 +117,7 @@ def _describe_state(record: Rollback, state: RollbackState) -> str:
 def _build_text(record: Rollback) -> str:
     annotations = _alert_annotations(record)
     description = annotations.get("summary") or annotations.get("description") or ""
-    revision = workload_versions.describe_revision(record.version, record.revision)
+    revision = versions.describe_revision(record.version, record.revision)
     parts = [f"{revision[0].upper()}{revision[1:]}: {record.reason}.", description, record.message]
     return " ".join(part if part.endswith((".", "!", "?")) else part + "." for part in parts if part)
 

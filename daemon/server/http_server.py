@@ -11,9 +11,8 @@ from aiohttp.http_exceptions import HttpProcessingError
 from aiohttp.typedefs import Handler, Middleware
 
 from daemon.server import authentication
-from daemon.server.api import QueryApi
+from daemon.server.api import READ_ONLY, STREAM_BEGAN, DashboardServer, QueryApi
 from daemon.server.connections import READ_BUFFER_BYTES, Connections
-from daemon.server.dashboard import READ_ONLY, STREAM_BEGAN, DashboardServer
 from daemon.server.dependencies import RequestMetrics, ServerDependencies, ServerLimits
 from daemon.server.webhooks import Webhooks
 

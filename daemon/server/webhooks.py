@@ -9,8 +9,8 @@ from typing import Any
 import pydantic
 from aiohttp import web
 
-from daemon.clients import alertmanager_webhook
-from daemon.clients.alertmanager_webhook import BadRequestError
+from daemon.clients import alertmanager
+from daemon.clients.alertmanager import BadRequestError
 from daemon.model.canary import CanaryRef
 from daemon.model.gate import FlaggerWebhook, RejectedWebhook, WebhookType
 from daemon.server import authentication
@@ -51,7 +51,7 @@ class Webhooks:
         self._connections.mark_authenticated(request.transport)
         body = await self._read_body(request, self._limits.body)
         try:
-            group = alertmanager_webhook.parse(body)
+            group = alertmanager.parse(body)
         except BadRequestError as problem:
             self._dependencies.log_refusal("/webhooks/alertmanager", str(problem))
             return _error_response(400, str(problem))
@@ -139,7 +139,7 @@ def parse_flagger_webhook(kind: WebhookType, body: bytes) -> FlaggerWebhook:
     try:
         payload = _FlaggerPayload.model_validate_json(body)
     except pydantic.ValidationError as error:
-        raise BadRequestError(alertmanager_webhook.describe_error(error)) from error
+        raise BadRequestError(alertmanager.describe_error(error)) from error
     ref = CanaryRef(payload.namespace, payload.name)
     return FlaggerWebhook(kind, ref, payload.phase, payload.checksum, payload.metadata or {})
 

@@ -21,8 +21,7 @@ from daemon.model import errors, strict_yaml
 from daemon.model.alert import LabelNames, Matcher, PolicyRule
 from daemon.model.gate import GateProfile
 from daemon.options import Group, Seconds
-from daemon.settings.analysis import Correlation, Gates, Policy
-from daemon.settings.detection import Detection
+from daemon.settings.analysis import Correlation, Detection, Gates, Policy
 from daemon.settings.endpoints import AlertPolling, Kubernetes, Lease, Web
 from daemon.settings.rollbacks import Cleanup, Evidence, FollowUps, Notices, Proof, Retention, Rollback
 

@@ -11,7 +11,7 @@ from prometheus_client.core import GaugeMetricFamily
 from prometheus_client.registry import Collector
 
 from daemon.model.canary import CanaryPhase, CanaryRef
-from daemon.model.requests import MeasurementState
+from daemon.model.measurements import MeasurementState
 
 _BATCH_SIZE = 50
 """Canaries that are written before other tasks can run. This takes about 1 ms."""

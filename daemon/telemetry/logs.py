@@ -9,13 +9,13 @@ from typing import Any
 import structlog
 
 from daemon.model.alert import Alert, AlertSource, MalformedAlert
-from daemon.model.button import Button
 from daemon.model.canary import CanaryRef
 from daemon.model.decision import Decision, Reason, RollbackRequest, Verdict
 from daemon.model.errors import ExternalError
 from daemon.model.gate import FlaggerWebhook, RejectedWebhook, WebhookType
 from daemon.model.gitops import WeightDrift
-from daemon.model.requests import RequestFinding
+from daemon.model.measurements import RequestFinding
+from daemon.model.notice import Button
 from daemon.model.rollback import Rollback
 from daemon.model.route import RouteStatus
 from daemon.model.steps import (

@@ -14,7 +14,7 @@ from daemon.model.decision import Decision, Reason, RollbackRequest, Verdict
 from daemon.model.errors import ExternalError, Rejected
 from daemon.model.gate import FlaggerWebhook, RejectedWebhook
 from daemon.model.gitops import WeightDrift
-from daemon.model.requests import RequestFinding
+from daemon.model.measurements import RequestFinding
 from daemon.model.rollback import Rollback, RollbackPhase, Timeline, Trigger
 from daemon.model.route import RouteStatus
 from daemon.model.steps import StepResult

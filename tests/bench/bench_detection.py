@@ -16,7 +16,7 @@ from daemon import protocols
 from daemon.clients.pod_metrics import PodMetricsClient
 from daemon.controller.request_monitor import MonitorTiming, RequestMonitor
 from daemon.model.canary import Canary, CanaryRef, Workload
-from daemon.model.requests import DetectionLimits, MeasuredPod
+from daemon.model.measurements import DetectionLimits, MeasuredPod
 from daemon.sandbox.programs.processes import free_port
 from tests.bench.results import Figure, median
 from tests.unit import samples

@@ -42,7 +42,7 @@ DAEMON: Permissions = {
     "configmaps": {"get", "create"},  # evidence/, checks/job.py
 }
 JOBS: Permissions = {"jobs.batch": {"get", "create"}}  # checks/job.py
-DIVERSION: Permissions = {"services": {"get", "patch"}}  # fallback_client.py
+DIVERSION: Permissions = {"services": {"get", "patch"}}  # workload_client.py
 REVERTS: Permissions = {"deployments.apps": READ | {"patch"}, "replicasets.apps": {"list"}}  # revert_client.py
 
 EVIDENCE: Permissions = {"configmaps": {"get"}}

@@ -12,7 +12,7 @@ from typing import Any
 import pytest
 from aiohttp import test_utils, web
 
-from daemon.clients.alertmanager_webhook import MAX_ALERTS
+from daemon.clients.alertmanager import MAX_ALERTS
 from tests import builders
 from tests.builders import Json
 from tests.canary_setup import CanarySetup

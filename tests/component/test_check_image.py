@@ -11,8 +11,7 @@ from typing import Any
 import pytest
 from aiohttp import web
 
-from daemon.checks.image_reference import parse_image
-from daemon.checks.registry import RegistryOptions, RepositoryAccess
+from daemon.checks.registry import RegistryOptions, RepositoryAccess, parse_image
 from daemon.model import errors
 from daemon.model.gate import CheckState, ImageDigest
 from daemon.sandbox.programs.processes import free_port

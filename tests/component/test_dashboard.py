@@ -11,7 +11,7 @@ from typing import Any
 import aiohttp
 import pytest
 
-from daemon.controller import change_feed
+from daemon.controller import health_cache
 from tests import builders
 from tests.canary_setup import CANARIES, CanarySetup
 from tests.cluster import Cluster
@@ -171,7 +171,7 @@ async def test_open_streams_do_not_delay_the_end_of_the_daemon(cluster: Cluster,
 async def test_the_number_of_streams_is_limited(
     cluster: Cluster, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(change_feed, "MAX_SUBSCRIBERS", 1)
+    monkeypatch.setattr(health_cache, "MAX_SUBSCRIBERS", 1)
     async with running(cluster, tmp_path) as daemon, daemon.http.get("/api/v1/events") as first:
         assert first.status == 200
         async with daemon.http.get("/api/v1/events") as second:

@@ -6,7 +6,7 @@ import json
 from pathlib import Path
 from typing import Any
 
-from daemon.doctor import detection
+from daemon.doctor import analysis
 from daemon.doctor.findings import Severity
 from daemon.kubernetes.client import KubernetesClient
 from tests.canary_setup import CanarySetup
@@ -112,10 +112,10 @@ async def test_doctor_reads_the_pods_and_gives_the_time_to_find_a_fault(
         configured = configuration(cluster.kubeconfig, tmp_path, kubernetes={"namespaces": [setup.namespace]})
         client = await KubernetesClient.connect(kubeconfig=cluster.kubeconfig, context=None, timeout=10.0)
         async with client:
-            (finding,) = await detection.examine(configured, client)
+            (finding,) = await analysis.examine_detection(configured, client)
             assert (finding.id, finding.severity) == ("detection/speed", Severity.OK)
             assert "5% errors are found in about" in finding.observed
             canary[0].status = 404
-            (finding,) = await detection.examine(configured, client)
+            (finding,) = await analysis.examine_detection(configured, client)
             assert (finding.id, finding.severity) == ("detection/pods", Severity.WARN)
             assert "HTTP 404" in finding.observed

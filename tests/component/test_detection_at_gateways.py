@@ -9,7 +9,7 @@ from pathlib import Path
 
 from aiohttp import web
 
-from daemon.doctor import detection
+from daemon.doctor import analysis
 from daemon.doctor.findings import Severity
 from daemon.kubernetes.client import KubernetesClient
 from tests.canary_setup import CanarySetup
@@ -111,12 +111,12 @@ async def test_doctor_says_whether_the_gateways_can_be_read(
             detection={"gateways": [{"namespace": infrastructure, "labels": _LABELS, "port": gateway.port}]},
         )  # fmt: skip
         async with await KubernetesClient.connect(kubeconfig=cluster.kubeconfig, context=None, timeout=10.0) as client:
-            missing, pods = await detection.examine(configured, client)
+            missing, pods = await analysis.examine_detection(configured, client)
             assert (missing.id, missing.severity) == ("detection/gateways", Severity.WARN)
             assert missing.observed == "no running pod has these labels"
             assert (pods.id, pods.severity) == ("detection/pods", Severity.WARN)
             await _add_gateway_pod(setup, infrastructure, _GATEWAY)
-            found, speed = await detection.examine(configured, client)
+            found, speed = await analysis.examine_detection(configured, client)
             assert (found.id, found.severity) == ("detection/gateways", Severity.OK)
             assert found.observed == "pods that can be read: 1; Services that got requests: 2"
             assert (speed.id, speed.severity) == ("detection/speed", Severity.OK)

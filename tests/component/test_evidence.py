@@ -14,7 +14,7 @@ import aiohttp
 import pytest
 
 from daemon.app.dependencies import SystemClock
-from daemon.evidence import config_map
+from daemon.evidence import store
 from daemon.evidence.collector import EvidenceLimits
 from daemon.evidence.store import ConfigMapEvidenceStore
 from daemon.kubernetes.argo_rollouts import read_rollout
@@ -309,7 +309,7 @@ class TestContent:
         """
         name = f"{NAME}-evidence"
         before = await evidence_setup.record()
-        left = config_map.build(before, EvidenceRecord(name, before.created_at, 0, ()), {})
+        left = store.build(before, EvidenceRecord(name, before.created_at, 0, ()), {})
         left["metadata"]["ownerReferences"][0]["uid"] = "uid-of-the-deleted-rollback"
         await evidence_setup.setup.create(CONFIG_MAPS, left)
         await evidence_setup.add_pod("podinfo-7c9bd-x2k4q", status=crashing())

@@ -15,7 +15,7 @@ import pytest
 
 from daemon.kubernetes.canary_client import KubernetesCanaryClient
 from daemon.model import errors
-from daemon.policy import finish_plan
+from daemon.policy import stage_plan
 from daemon.sandbox.kubelet import FakeKubelet
 from tests import builders
 from tests.canary_setup import DEPLOYMENTS, ROUTES, CanarySetup
@@ -33,7 +33,7 @@ AFTER_FINISH = {"x-canary": {"stable": 100}, "ordinary": {"stable": 100, "canary
 
 @pytest.fixture(autouse=True)
 def without_propagation_delay(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(finish_plan, "PROPAGATION_DELAY", datetime.timedelta(seconds=0.5))
+    monkeypatch.setattr(stage_plan, "PROPAGATION_DELAY", datetime.timedelta(seconds=0.5))
 
 
 @contextlib.asynccontextmanager

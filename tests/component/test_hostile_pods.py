@@ -14,7 +14,7 @@ from aiohttp import web
 
 from daemon.clients.pod_metrics import PodMetricsClient
 from daemon.model import errors
-from daemon.model.requests import MeasuredPod
+from daemon.model.measurements import MeasuredPod
 
 MAX_SECONDS = 0.1
 """CPU time in which the event loop does nothing else."""

@@ -11,7 +11,7 @@ import pytest
 from aiohttp import web
 from aiohttp.test_utils import TestServer
 
-from daemon.server.local_access import LocalAccess
+from daemon.server.authentication import LocalAccess
 from tests import daemon_runner, dashboard_setup
 from tests.canary_setup import CANARIES
 from tests.daemon_runner import eventually

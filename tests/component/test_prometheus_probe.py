@@ -12,7 +12,7 @@ import pytest
 from aiohttp import web
 
 from daemon.clients.prometheus import PrometheusTrafficMetrics
-from daemon.controller import metric_check
+from daemon.controller import zero_proof
 from daemon.model import promql
 from daemon.model.route import Backend, CanaryBackends
 from tests import builders
@@ -106,7 +106,7 @@ async def test_a_missing_metric_is_not_evidence_of_traffic(
     cluster: Cluster, setup: CanarySetup, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     """The mesh is not Istio, and the query is the default one."""
-    monkeypatch.setattr(metric_check, "_RETRY_SECONDS", 0.1)
+    monkeypatch.setattr(zero_proof, "_RETRY_SECONDS", 0.1)
     await discovered_canary.create_release(setup)
     await start_pods(setup)
     async with serving(Prometheus(("linkerd_requests",)).answer) as url:

@@ -14,7 +14,7 @@ import yarl
 from aiohttp import web
 
 from daemon.checks.registry import _CHALLENGE_PARAMETER
-from daemon.clients.restricted_http_client import RestrictedHttpClient, is_public_address
+from daemon.clients.http_client import RestrictedHttpClient, is_public_address
 from daemon.model import errors
 from tests import cpu_time
 from tests.certificates import certificate

@@ -15,7 +15,7 @@ import pytest
 from daemon import notifiers
 from daemon.app.dependencies import SystemClock, SystemRandom
 from daemon.notifiers import NotifierDependencies
-from daemon.notifiers.slack_socket import SlackSocket
+from daemon.notifiers.slack_buttons import SlackSocket
 from tests import builders
 from tests.builders import Json
 from tests.canary_setup import CANARIES, CanarySetup

@@ -8,10 +8,10 @@ from pathlib import Path
 import pytest
 import yaml
 
-from daemon.model.chart import ChartMetric
+from daemon.model.measurements import ChartMetric
 from daemon.sandbox.programs.packages import AlertingBinaries
 from tests.e2e.test_rules import run
-from tests.unit.clients.test_canary_metrics import CANARY, Prometheus, read
+from tests.unit.clients.test_prometheus import CANARY, Prometheus, read
 
 pytestmark = pytest.mark.e2e
 

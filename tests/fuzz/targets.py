@@ -19,14 +19,12 @@ import yarl
 
 from daemon import settings
 from daemon.app.dependencies import SystemClock
-from daemon.checks import job_template, templates, workflow
-from daemon.checks.image_reference import ImageReference, parse_image
-from daemon.checks.registry import ImageNotFoundError, RegistryClient, RegistryOptions
-from daemon.clients import alertmanager_webhook, gateway_metrics, request_metrics
-from daemon.clients.alertmanager import AlertmanagerAlerts
-from daemon.clients.canary_metrics import PrometheusCanaryMetrics
+from daemon.checks import job, templates, workflow
+from daemon.checks.registry import ImageNotFoundError, ImageReference, RegistryClient, RegistryOptions, parse_image
+from daemon.clients import pod_metrics
+from daemon.clients.alertmanager import AlertmanagerAlerts, BadRequestError, parse
 from daemon.clients.http_client import HttpResponse
-from daemon.clients.prometheus import PrometheusTrafficMetrics
+from daemon.clients.prometheus import PrometheusCanaryMetrics, PrometheusTrafficMetrics
 from daemon.kubernetes import (
     argo_rollouts,
     deployments,
@@ -35,20 +33,27 @@ from daemon.kubernetes import (
     gitops_client,
     helm_client,
     lease_client,
-    list_watch,
     pod_client,
+    responses,
     revision_client,
     rollback_client,
     workload_client,
 )
 from daemon.model import errors, json_reader
-from daemon.model.chart import ChartMetric, ChartRange, ChartSource, SourceLabel
 from daemon.model.gate import WebhookType
 from daemon.model.gitops import GitOpsOwner
-from daemon.model.requests import DetectionLimits, PodInterval, RequestCounters
+from daemon.model.measurements import (
+    ChartMetric,
+    ChartRange,
+    ChartSource,
+    DetectionLimits,
+    PodInterval,
+    RequestCounters,
+    SourceLabel,
+)
 from daemon.model.rollback_status import FollowUpKind
 from daemon.model.route import RouteRef
-from daemon.notifiers import slack_interactions
+from daemon.notifiers import slack_buttons
 from daemon.policy import detection
 from daemon.routing import routes
 from daemon.routing.kinds import ROUTE_KINDS, gateway_api, istio
@@ -77,7 +82,7 @@ def _watched(parse: Callable[[Mapping[str, Any]], object]) -> Callable[[Any], ob
     """Decode an object from the API server in the same way as the informer."""
 
     def read(document: Any) -> object:
-        found = list_watch.decode_event(_encoded({"type": "ADDED", "object": document})).object
+        found = responses.decode_event(_encoded({"type": "ADDED", "object": document})).object
         if found.problem:
             raise errors.Unreadable(found.problem)
         return parse(found.document)
@@ -217,7 +222,7 @@ def _gitops(kind: FollowUpKind, sample: Any) -> Target:
 def _job(document: Any) -> object:
     variables = templates.read_variables(check_setup.TARGET)
     template = yaml.safe_dump(document)
-    return job_template.build_job(template, "test", "smoke", check_setup.TARGET, variables, timeout=60.0, ttl=60.0)
+    return job.build_job(template, "test", "smoke", check_setup.TARGET, variables, timeout=60.0, ttl=60.0)
 
 
 # -- HTTP responses
@@ -298,8 +303,8 @@ def _request_metrics(document: Any) -> object:
     """A pod's metrics, of which every part can be odd, as the next interval of a comparison."""
     lines = document["lines"] if isinstance(document, dict) and isinstance(document.get("lines"), list) else [document]
     text = "\n".join(map(str, lines))
-    gateway_metrics.read_services(text)
-    counters = request_metrics.read_counters(text) or RequestCounters()
+    pod_metrics.read_services(text)
+    counters = pod_metrics.read_counters(text) or RequestCounters()
     pods = [PodInterval("a", counters.since(RequestCounters(5, 1, ((0.1, 2),)))), PodInterval("b", counters)]
     limits = DetectionLimits()
     comparison = detection.add_interval(detection.Comparison(), pods, pods, 1.0, limits)
@@ -386,14 +391,14 @@ SLACK_INTERACTIONS: Any = (
 
 TARGETS: dict[str, Target] = {
     "alertmanager-webhook": Target(
-        lambda document: alertmanager_webhook.parse(_encoded(document)),
+        lambda document: parse(_encoded(document)),
         (builders.webhook(builders.alert("shop")),),
-        (alertmanager_webhook.BadRequestError,),
+        (BadRequestError,),
     ),
     "flagger-webhook": Target(
         lambda document: webhooks.parse_flagger_webhook(WebhookType.ROLLOUT, _encoded(document)),
         (builders.hook("shop"),),
-        (alertmanager_webhook.BadRequestError,),
+        (BadRequestError,),
     ),
     "canary": _object(flagger.read_canary, builders.canary("shop") | {"status": builders.canary_status()}),
     "rollout": _object(lambda one: argo_rollouts.read_rollout(one, lambda *_: None), _ROLLOUT),
@@ -432,7 +437,7 @@ TARGETS: dict[str, Target] = {
         (errors.ExternalError, ImageNotFoundError),
     ),
     "slack-interaction": Target(
-        lambda document: slack_interactions.read_interaction(document) if isinstance(document, dict) else None,
+        lambda document: slack_buttons.read_interaction(document) if isinstance(document, dict) else None,
         SLACK_INTERACTIONS,
         (),
     ),

@@ -14,8 +14,7 @@ import yaml
 
 from daemon import checks, notifiers
 from daemon.routing.kinds import FLAGGER_PROVIDERS, ROUTE_KINDS
-from daemon.server.api import QueryApi
-from daemon.server.dashboard import DashboardServer
+from daemon.server.api import DashboardServer, QueryApi
 from daemon.server.http_server import Health
 from daemon.server.webhooks import Webhooks
 from tests.documents import DOCS, ROOT, Document, command_parser, documents

@@ -24,7 +24,7 @@ from daemon.model.rollback import FINISHED, Rollback, RollbackPhase, Timeline, T
 from daemon.model.rollback_status import MAX_OBJECT_NAME_LENGTH
 from daemon.model.route import PatchOperation, PathWeight, RoutePatch, RouteRef, RouteStatus, WeightChange
 from daemon.model.steps import CreateRecord, SetRouteToZero, UpdateRecord
-from daemon.policy import evaluation, rollback_plan, workload_versions
+from daemon.policy import evaluation, rollback_plan, versions
 
 NOON = datetime.datetime(2026, 11, 23, 12, tzinfo=datetime.UTC)
 REF = CanaryRef("shop", "podinfo")
@@ -296,4 +296,4 @@ def test_record_names_are_short_and_unique(length: int, revision: str, ordinal: 
 def test_image_tags() -> None:
     images = ("app", "app:v4", "repo:5000/app", "repo:5000/app:v4", "app@sha256:12", "repo:5000/a/b:v4@sha256:12")
 
-    assert [workload_versions.image_tag(image) for image in images] == ["", "v4", "", "v4", "sha256:12", "sha256:12"]
+    assert [versions.image_tag(image) for image in images] == ["", "v4", "", "v4", "sha256:12", "sha256:12"]

@@ -9,7 +9,7 @@ import pytest
 from daemon.checks import templates
 from daemon.model import errors
 from daemon.model.alert import LabelNames
-from daemon.policy import rollback_summary, workload_versions
+from daemon.policy import rollback_summary, versions
 from tests.check_setup import TARGET
 from tests.unit import samples
 
@@ -28,7 +28,7 @@ DIGEST = f"sha256:{'0' * 64}"
     ],
 )
 def test_the_version_is_label_or_image_tag(labels: dict[str, str], images: tuple[str, ...], version: str) -> None:
-    assert workload_versions.display_version(samples.workload(labels=labels, images=images), LabelNames()) == version
+    assert versions.display_version(samples.workload(labels=labels, images=images), LabelNames()) == version
 
 
 def test_checks_can_use_the_version() -> None:

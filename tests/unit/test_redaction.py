@@ -10,8 +10,8 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from daemon.evidence.config_map import fit_texts, keep_beginning, keep_end
-from daemon.evidence.template_diff import compare_templates
+from daemon.evidence.store import fit_texts, keep_beginning, keep_end
+from daemon.evidence.summary import compare_templates
 from daemon.model import errors
 from daemon.redaction import DEFAULT_PATTERNS, MAX_LINE_LENGTH, RedactionTimeoutError, Redactor, clean, compile_patterns
 from tests import cpu_time

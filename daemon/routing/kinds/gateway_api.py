@@ -30,11 +30,14 @@ from daemon.routing.kind import (
     describe_pending,
     describe_reason,
     limit_entries,
+    mapping,
     read_hostnames,
+    read_metadata,
     rule_fields,
     select_fields,
+    sequence,
+    text,
 )
-from daemon.routing.metadata import mapping, read_metadata, sequence, text
 from daemon.routing.route_plan import RoutePlan
 
 _GROUP = "gateway.networking.k8s.io"

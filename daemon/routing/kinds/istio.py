@@ -21,8 +21,17 @@ from daemon.model.route import (
 )
 from daemon.model.weights import AllZero, WeightSemantics
 from daemon.routing.backends import host_names, resolve_host
-from daemon.routing.kind import BackendPatcher, limit_entries, read_hostnames, rule_fields
-from daemon.routing.metadata import mapping, read_metadata, sequence, string_map, text
+from daemon.routing.kind import (
+    BackendPatcher,
+    limit_entries,
+    mapping,
+    read_hostnames,
+    read_metadata,
+    rule_fields,
+    sequence,
+    string_map,
+    text,
+)
 from daemon.routing.route_plan import RoutePlan
 
 VIRTUAL_SERVICES_V1 = Resource("networking.istio.io", "v1", "virtualservices", "VirtualService")

@@ -39,8 +39,18 @@ from daemon.model.route import (
 from daemon.model.weights import WeightSemantics
 from daemon.routing import route_plan
 from daemon.routing.backends import CANARY_ANNOTATION, resolve_host
-from daemon.routing.kind import MAX_BACKENDS, TOO_LARGE, PatchBuilder, read_hostnames, rule_fields
-from daemon.routing.metadata import mapping, read_metadata, sequence, string_map, text
+from daemon.routing.kind import (
+    MAX_BACKENDS,
+    TOO_LARGE,
+    PatchBuilder,
+    mapping,
+    read_hostnames,
+    read_metadata,
+    rule_fields,
+    sequence,
+    string_map,
+    text,
+)
 from daemon.routing.route_plan import RoutePlan
 
 INGRESSES = Resource("networking.k8s.io", "v1", "ingresses", "Ingress")

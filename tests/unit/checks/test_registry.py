@@ -7,8 +7,7 @@ from pathlib import Path
 
 import pytest
 
-from daemon.checks.image_reference import parse_image
-from daemon.checks.registry import find_login, read_docker_config
+from daemon.checks.registry import find_login, parse_image, read_docker_config
 
 DIGEST = "sha256:" + "ab" * 32
 

@@ -12,7 +12,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from daemon.clients.alertmanager_webhook import MAX_ALERTS, MAX_LABELS, MAX_VALUE_LENGTH, BadRequestError, parse
+from daemon.clients.alertmanager import MAX_ALERTS, MAX_LABELS, MAX_VALUE_LENGTH, BadRequestError, parse
 from daemon.model.alert import Alert, AlertGroup, MalformedAlert
 
 RECORDED = Path(__file__).parents[2] / "data" / "alertmanager"

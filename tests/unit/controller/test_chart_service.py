@@ -9,7 +9,7 @@ import pytest
 
 from daemon.controller.chart_service import ChartService
 from daemon.model.canary import Canary
-from daemon.model.chart import ChartMetric, ChartRange, ChartSource, Points, Readings
+from daemon.model.measurements import ChartMetric, ChartRange, ChartSource, Points, Readings
 from daemon.model.rollback import RollbackPhase, Trigger
 from tests.unit import samples
 

@@ -11,11 +11,11 @@ from typing import Any
 import pytest
 
 from daemon import protocols
-from daemon.controller import pod_reader, request_monitor
+from daemon.controller import request_monitor, request_readers
 from daemon.controller.request_monitor import MonitorTiming, RequestMonitor
 from daemon.model import errors
 from daemon.model.canary import Canary, Workload
-from daemon.model.requests import DetectionLimits, MeasuredPod, RequestCounters
+from daemon.model.measurements import DetectionLimits, MeasuredPod, RequestCounters
 from tests.daemon_runner import eventually
 from tests.unit import samples
 
@@ -105,7 +105,7 @@ async def test_a_problem_that_has_changed_is_reported_soon(monkeypatch: pytest.M
     """At the start of a revision its pods do not run yet. The report must not say this for a minute."""
     monkeypatch.setattr(request_monitor, "_FIND_CANARIES_SECONDS", 0.01)
     monkeypatch.setattr(request_monitor, "_CHANGE_REPORT_SECONDS", 0.01)
-    monkeypatch.setattr(pod_reader, "_LIST_AFTER_CHANGE_SECONDS", 0.01)
+    monkeypatch.setattr(request_readers, "_LIST_AFTER_CHANGE_SECONDS", 0.01)
     pods, reports = _Pods(), list[str]()
     pods.running = False
     async with _running(pods) as monitor:
@@ -129,7 +129,7 @@ async def test_a_problem_that_has_changed_is_reported_soon(monkeypatch: pytest.M
 
 async def test_a_failed_list_does_not_pause_the_measurement_of_known_pods(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(request_monitor, "_FIND_CANARIES_SECONDS", 0.01)
-    monkeypatch.setattr(pod_reader, "_LIST_AGAIN_SECONDS", 0.01)
+    monkeypatch.setattr(request_readers, "_LIST_AGAIN_SECONDS", 0.01)
     pods = _Pods()
     async with _running(pods) as monitor:
         monitor.is_leader = lambda: True

@@ -7,7 +7,7 @@ import json
 
 from daemon.controller.unreadable_objects import UnreadableObject, UnreadableObjects
 from daemon.kubernetes.informer import Event
-from daemon.kubernetes.list_watch import ReceivedObject, decode_event
+from daemon.kubernetes.responses import ReceivedObject, decode_event
 from daemon.model.canary import CanaryRef
 from daemon.model.decision import Reason, Verdict
 from daemon.model.route import RouteRef

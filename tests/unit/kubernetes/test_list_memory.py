@@ -7,7 +7,7 @@ from collections.abc import AsyncIterator
 from typing import Any, cast
 
 from daemon.kubernetes.client import KubernetesClient
-from daemon.kubernetes.list_watch import Page, decode_page
+from daemon.kubernetes.responses import Page, decode_page
 from daemon.model.resources import PODS
 
 PAGES = 100

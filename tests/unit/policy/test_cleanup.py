@@ -20,17 +20,18 @@ from daemon.model.rollback_status import (
     PausedAutoscaler,
 )
 from daemon.model.steps import RestoreReplicas, ScaleCanaryToZero, Wait
-from daemon.policy import progress_deadline
 from daemon.policy.cleanup import (
     CleanupInput,
     CleanupOptions,
     CleanupStep,
     PauseAutoscalers,
     RecordCleanup,
+    RestoreDeadline,
     ResumeAutoscalers,
+    ShortenDeadline,
     plan_cleanup,
+    plan_orphan_restore,
 )
-from daemon.policy.progress_deadline import RestoreDeadline, ShortenDeadline
 from tests.unit import samples
 
 WAITING = Cleanup(CleanupState.WAITING, "", samples.after(61), template_hash="t1")
@@ -278,28 +279,23 @@ def test_a_short_deadline_is_not_recorded_as_the_original(canary: Canary) -> Non
 
 def test_a_short_deadline_without_a_record_is_restored() -> None:
     short = samples.canary(**SHORT_DEADLINE)
-    assert progress_deadline.plan_orphan_restore(short, []) == RestoreDeadline(1, 600)
-    assert progress_deadline.plan_orphan_restore(short, [record(None), record(WAITING)]) == RestoreDeadline(1, 600)
-    assert progress_deadline.plan_orphan_restore(
+    assert plan_orphan_restore(short, []) == RestoreDeadline(1, 600)
+    assert plan_orphan_restore(short, [record(None), record(WAITING)]) == RestoreDeadline(1, 600)
+    assert plan_orphan_restore(
         samples.canary(progress_deadline=1, saved_progress_deadline=SavedDeadline(None)), []
     ) == (RestoreDeadline(1, None))
 
 
 def test_without_a_record_only_the_saved_value_of_a_changed_deadline_is_removed() -> None:
     changed = samples.canary(progress_deadline=300, saved_progress_deadline=SavedDeadline(600))
-    assert progress_deadline.plan_orphan_restore(changed, []) == RestoreDeadline(300, 300)
+    assert plan_orphan_restore(changed, []) == RestoreDeadline(300, 300)
 
 
 def test_deadlines_with_a_record_or_without_a_saved_value_are_not_changed() -> None:
-    assert progress_deadline.plan_orphan_restore(samples.canary(**SHORT_DEADLINE), [record(ACTIVE_OVERRIDE)]) is None
-    assert (
-        progress_deadline.plan_orphan_restore(
-            samples.canary(**SHORT_DEADLINE), [record(PLANNED_OVERRIDE), record(None)]
-        )
-        is None
-    )
-    assert progress_deadline.plan_orphan_restore(samples.canary(progress_deadline=1), []) is None
-    assert progress_deadline.plan_orphan_restore(None, []) is None
+    assert plan_orphan_restore(samples.canary(**SHORT_DEADLINE), [record(ACTIVE_OVERRIDE)]) is None
+    assert plan_orphan_restore(samples.canary(**SHORT_DEADLINE), [record(PLANNED_OVERRIDE), record(None)]) is None
+    assert plan_orphan_restore(samples.canary(progress_deadline=1), []) is None
+    assert plan_orphan_restore(None, []) is None
 
 
 # -- without a controller

@@ -13,7 +13,7 @@ from daemon.model.alert import DefaultMode, LabelNames
 from daemon.model.canary import CanaryRef
 from daemon.model.decision import Reason
 from daemon.policy.correlation import CanaryIdentity, CanaryIndex, CorrelationResult
-from daemon.policy.workload_versions import UNKNOWN_VALUES
+from daemon.policy.versions import UNKNOWN_VALUES
 
 PODINFO = CanaryRef("shop", "podinfo")
 CART = CanaryRef("shop", "cart")

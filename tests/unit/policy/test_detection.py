@@ -9,7 +9,7 @@ import statistics
 
 import pytest
 
-from daemon.model.requests import DetectionLimits, GatewayInterval, PodInterval, RequestCounters
+from daemon.model.measurements import DetectionLimits, GatewayInterval, PodInterval, RequestCounters
 from daemon.policy import detection
 from daemon.policy.detection import Comparison
 from tests.release_simulation import Disturbance, Release, find_false_alarm, seconds_to_finding

@@ -17,7 +17,7 @@ from daemon.model.rollback import Rollback, RollbackPhase, Timeline
 from daemon.model.rollback_status import FollowUp, FollowUpKind, FollowUpState
 from daemon.model.route import PatchOperation, Route, RoutePatch, RouteRef, RouteStatus
 from daemon.model.steps import ManualAction
-from daemon.policy import gitops_follow_up, gitops_owners
+from daemon.policy import gitops_follow_up
 from daemon.policy.gitops_follow_up import GitOpsAction, IsSuspended, KeepSuspended, NotNeeded, Resume, Suspend
 from tests.unit import samples
 
@@ -42,7 +42,7 @@ def status(manager: str, *paths: str) -> RouteStatus:
 
 
 def find_drift(manager: str, found: Route | None, *paths: str) -> WeightDrift:
-    one = gitops_owners.find_drift(status(manager, *paths), found, "argocd")
+    one = gitops_follow_up.find_drift(status(manager, *paths), found, "argocd")
     assert one is not None
     return one
 
@@ -83,12 +83,12 @@ def test_the_owner_is_read_from_labels_and_annotations(
 
 @pytest.mark.parametrize("manager", ["kubectl-edit", "flagger", "helm", "pullback", "", "argocd"])
 def test_other_clients_are_not_gitops_controllers(manager: str) -> None:
-    assert gitops_owners.find_drift(status(manager), route({**FLUX, **HELM}), "argocd") is None
+    assert gitops_follow_up.find_drift(status(manager), route({**FLUX, **HELM}), "argocd") is None
 
 
 def test_only_the_latest_writer_has_raised_the_canary() -> None:
     one = dataclasses.replace(status("kubectl-edit"), writers=("kubectl-edit", "kustomize-controller"))
-    assert gitops_owners.find_drift(one, route(FLUX), "argocd") is None
+    assert gitops_follow_up.find_drift(one, route(FLUX), "argocd") is None
 
 
 def test_the_owner_of_a_deleted_route_is_unnamed() -> None:
@@ -465,7 +465,7 @@ def test_a_lost_suspension_needs_a_person_and_has_a_command() -> None:
 def test_a_truncated_detail_contains_no_partial_command() -> None:
     far = dataclasses.replace(REF, namespace="n" * 63, name="r" * 253)
     found = find_drift("kustomize-controller", route(FLUX), *(f"/spec/http/{rule}/route/0/weight" for rule in range(6)))
-    long = gitops_owners.describe_ignore_rule(APPS, far, "networking.istio.io", found.pointers)
+    long = gitops_follow_up.describe_ignore_rule(APPS, far, "networking.istio.io", found.pointers)
     before = dataclasses.replace(follow_up(PENDING), detail=long)
     detail = gitops_follow_up.after_attempt(before, "x" * 300, "no answer").detail
     assert len(detail) <= 1024

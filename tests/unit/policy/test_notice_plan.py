@@ -9,14 +9,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from daemon.model.notice import (
-    ChannelStyle,
-    DeliveryState,
-    Fact,
-    Notice,
-    NoticeAction,
-    NoticeSummary,
-)
+from daemon.model.notice import ChannelStyle, DeliveryState, Fact, Notice, NoticeAction, NoticeSummary
 from daemon.model.rollback import Condition, ConditionType, Rollback, RollbackPhase, Trigger
 from daemon.model.rollback_status import Cleanup, CleanupState, EvidenceRecord, FollowUp, FollowUpKind, FollowUpState
 from daemon.policy import notice_plan, rollback_summary

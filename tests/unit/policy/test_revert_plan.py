@@ -9,8 +9,7 @@ from typing import Any
 import pytest
 
 from daemon.model.canary import Canary, CanaryPhase, Controller, Revert, SkippedAnalysis, Workload
-from daemon.model.revert import PodTemplate, RevertState
-from daemon.model.revision import CanaryRevision, EntryKind, RevisionPhase, TimelineEntry
+from daemon.model.revision import CanaryRevision, EntryKind, PodTemplate, RevertState, RevisionPhase, TimelineEntry
 from daemon.model.steps import Wait
 from daemon.policy import revert_plan
 from daemon.policy.revert_plan import (

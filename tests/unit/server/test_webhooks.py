@@ -10,7 +10,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from daemon.clients.alertmanager_webhook import BadRequestError
+from daemon.clients.alertmanager import BadRequestError
 from daemon.model.canary import CanaryRef
 from daemon.model.gate import WebhookType
 from daemon.server.webhooks import parse_flagger_webhook

@@ -1,0 +1,137 @@
+"""Leader tasks that start a rollback without an alert."""
+
+import asyncio
+
+from daemon import protocols
+from daemon.controller.leader_election import Leadership
+from daemon.controller.request_monitor import RequestMonitor
+from daemon.controller.store import Store
+from daemon.model.canary import Canary, CanaryRef
+from daemon.model.decision import Reason
+from daemon.model.measurements import RequestFinding
+from daemon.model.rollback import NewRollback, Trigger
+from daemon.policy import evaluation, rollback_plan
+
+# -- requests of the canary fail or are slow more often than those of stable
+
+REQUESTED_BY = "pullback detection"
+
+
+class DetectionTask:
+    """Implements ``leader_tasks.LeaderTask``. The record starts the rollback on every replica."""
+
+    name = "detection"
+
+    def __init__(
+        self,
+        *,
+        store: Store,
+        monitor: RequestMonitor,
+        rollback_client: protocols.RollbackClient,
+        clock: protocols.Clock,
+        dry_run: bool,
+    ) -> None:
+        self._store = store
+        self._monitor = monitor
+        self._rollback_client = rollback_client
+        self._clock = clock
+        self._dry_run = dry_run
+
+    def concerns(self, ref: CanaryRef) -> bool:
+        canary = self._store.canary(ref)
+        return canary is not None and self._due(canary) is not None
+
+    async def work(self, ref: CanaryRef, leadership: Leadership) -> float | None:
+        canary = self._store.canary(ref)
+        finding = self._due(canary) if canary is not None else None
+        if canary is None or finding is None:
+            return None
+        leadership.check()
+        now = self._clock.now()
+        record = NewRollback(
+            namespace=ref.namespace,
+            name=rollback_plan.next_record_name(canary, self._store.records(ref), dry_run=self._dry_run),
+            canary=ref,
+            revision=canary.revision,
+            trigger=Trigger.DETECTION,
+            reason=f"{Reason.CANARY_IS_WORSE}: {finding.text}",
+            requested_by=REQUESTED_BY,
+            alert=None,
+            dry_run=self._dry_run,
+            started_at=now,
+            decided_at=now,
+            is_drill=canary.is_drill,
+            canary_kind=canary.object_kind,
+        )
+        self._store.put_record(await self._rollback_client.create(record))
+        return None
+
+    def _due(self, canary: Canary) -> RequestFinding | None:
+        """The finding, unless it has already led to a rollback or a dry run of this revision.
+
+        If a person releases a rollback of a finding, later findings about the same revision do not act.
+        """
+        finding = self._monitor.finding(canary)
+        if finding is None or not canary.is_under_analysis:
+            return None
+        records = [record for record in self._store.records(canary.ref) if record.revision == canary.revision]
+        active = any(not record.is_finished for record in records)
+        earlier = [record for record in records if record.trigger is Trigger.DETECTION]
+        is_released = any(record.released_by for record in earlier)
+        return None if active or is_released or (self._dry_run and earlier) else finding
+
+
+# -- the controller has failed a revision by its own criteria
+#
+# A leader task. The record makes every replica remove the paths that the controller does not know, and starts the same
+# cleanup and notices as any other rollback.
+
+_SETTLE_SECONDS = 1.0
+"""Until records of other replicas are in the store: the failure can be the result of an alert."""
+
+
+class ControllerFailureTask:
+    """Implements ``LeaderTask``."""
+
+    name = "controller-failure"
+
+    def __init__(
+        self, *, store: Store, rollback_client: protocols.RollbackClient, clock: protocols.Clock, dry_run: bool
+    ) -> None:
+        self._store = store
+        self._rollback_client = rollback_client
+        self._clock = clock
+        self._dry_run = dry_run
+
+    def concerns(self, ref: CanaryRef) -> bool:
+        canary = self._store.canary(ref)
+        return canary is not None and self._is_unrecorded(canary)
+
+    async def work(self, ref: CanaryRef, leadership: Leadership) -> float | None:
+        await asyncio.sleep(_SETTLE_SECONDS)
+        canary = self._store.canary(ref)
+        if canary is None or not self._is_unrecorded(canary):
+            return None
+        leadership.check()
+        now = self._clock.now()
+        record = NewRollback(
+            namespace=ref.namespace,
+            name=rollback_plan.next_record_name(canary, self._store.records(ref), dry_run=self._dry_run),
+            canary=ref,
+            revision=canary.revision,
+            trigger=Trigger.CONTROLLER,
+            reason=f"{canary.controller} has failed the revision by its own criteria",
+            requested_by=str(canary.controller),
+            alert=None,
+            dry_run=self._dry_run,
+            started_at=now,
+            decided_at=now,
+            is_drill=canary.is_drill,
+            canary_kind=canary.object_kind,
+        )
+        self._store.put_record(await self._rollback_client.create(record))
+        return None
+
+    def _is_unrecorded(self, canary: Canary) -> bool:
+        revisions, records = self._store.revisions(canary.ref), self._store.records(canary.ref)
+        return evaluation.has_unrecorded_failure(canary, revisions, records, self._clock.now())

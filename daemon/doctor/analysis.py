@@ -1,0 +1,168 @@
+"""Examines how Pullback measures canaries: the queries of ``promql`` checks, and detection by requests."""
+
+import asyncio
+from collections.abc import Iterator, Mapping
+from typing import Any
+
+import aiohttp
+
+from daemon.app.cluster_view import ClusterView, build_cluster_view, load_objects
+from daemon.app.dependencies import Dependencies
+from daemon.app.detection import build_sources
+from daemon.checks.templates import VARIABLES
+from daemon.controller.request_readers import GatewayReader, Measurement, PodReader, has_foreign_routes
+from daemon.doctor import flagger_config, promql
+from daemon.doctor.cluster_state import RUN_IN_POD
+from daemon.doctor.context import DoctorContext
+from daemon.doctor.findings import Finding, fail, not_checked, ok, warn
+from daemon.kubernetes.client import KubernetesClient
+from daemon.model import errors
+from daemon.model import promql as model_promql
+from daemon.model.canary import Canary
+from daemon.policy import detection
+from daemon.policy.gate_answers import duration_text
+from daemon.settings import Settings
+from daemon.settings.analysis import DetectionMode
+
+# -- whether the queries of checks measure the canary only
+
+_TEMPLATE_VALUES = dict.fromkeys(VARIABLES, "any") | {
+    "weight": "5",
+    "window": "1m",
+    "primary": "any-primary",
+    "stable_service": "any-primary",
+} | dict.fromkeys(("workload", "canary_service", "revision", "template", "version"), "any-canary")  # fmt: skip
+"""Values by which ``flagger_config.matches_both_versions`` recognizes the fields that differ between the versions."""
+
+
+def examine_queries(context: DoctorContext) -> list[Finding]:
+    """The problems of each check, or one successful finding."""
+    findings: list[Finding] = []
+    for name, check in _promql_checks(context):
+        findings += list(_find_problems(name, check, context)) or [
+            ok("checks/query", f"gates.checks.{name}.query", f"{name} measures the canary only")
+        ]
+    return findings
+
+
+def find_query_problems(context: DoctorContext) -> list[Finding]:
+    return [one for name, check in _promql_checks(context) for one in _find_problems(name, check, context)]
+
+
+def _promql_checks(context: DoctorContext) -> list[tuple[str, Mapping[str, Any]]]:
+    return [(name, check) for name, check in context.checks.items() if check.get("kind") == "promql"]
+
+
+def _find_problems(name: str, check: Mapping[str, Any], context: DoctorContext) -> Iterator[Finding]:
+    """Skips the query ``stable``, which measures the stable version."""
+    where = f"gates.checks.{name}"
+    yield from _examine_query(name, f"{where}.query", check.get("query"), context)
+    sample = check.get("sample")
+    if isinstance(sample, Mapping):
+        yield from _examine_query(name, f"{where}.sample.query", sample.get("query"), context)
+
+
+def _examine_query(name: str, where: str, query: object, context: DoctorContext) -> Iterator[Finding]:
+    try:
+        expression = promql.parse(model_promql.fill(str(query), _TEMPLATE_VALUES))
+    except (promql.PromqlError, KeyError, ValueError) as error:
+        yield warn("checks/invalid-query", where, f"{name}: {error}", "valid PromQL", "test the query in Prometheus")
+        return
+    selectors = flagger_config.find_selectors_of_both_versions(expression, context.labels)
+    if selectors:
+        metrics = ", ".join(dict.fromkeys(one.metric or "a selector without a metric" for one in selectors))
+        yield fail(
+            "checks/whole-service", where, f"{name} measures {metrics} of the whole service: at a weight of 5%, a "
+            "canary with an error rate of 5% shows as 0.25%", "a matcher that selects the canary's pods",
+            'add a matcher such as pod=~"$workload-[a-z0-9]+-[a-z0-9]+" or version="$version" to every selector',
+        )  # fmt: skip
+
+
+# -- whether pods can be read, and how fast Pullback would find a fault
+
+_MEASURED_SECONDS = 3.0
+_MAX_PODS = 10
+_MAX_CANARIES = 50
+_CONCURRENCY = 10
+_SLOW_SECONDS = 600.0
+
+
+async def examine_detection(settings: Settings, client: KubernetesClient) -> list[Finding]:
+    """Measures every canary under analysis for a few seconds, as the daemon does."""
+    if settings.detection.mode is DetectionMode.OFF:
+        return []
+    view = build_cluster_view(settings, client, Dependencies())
+    await load_objects(view, settings, client, permitted=False)
+    canaries = [canary for canary in view.store.canaries() if canary.is_under_analysis and canary.revision]
+    bound = asyncio.Semaphore(_CONCURRENCY)
+    async with aiohttp.ClientSession() as session:
+        pods, metrics, gateways = build_sources(settings, client, session)
+        found = await _examine_gateways(gateways) if gateways is not None else []
+
+        async def measure(canary: Canary) -> Finding:
+            async with bound:
+                reader = PodReader(pods, metrics, gateways)
+                reader.trusts_gateways = not has_foreign_routes(view.store, canary)
+                return await _examine_canary(canary, reader, gateways, view, settings)
+
+        found += await asyncio.gather(*map(measure, canaries[:_MAX_CANARIES]))
+    if len(canaries) > _MAX_CANARIES:
+        left = len(canaries) - _MAX_CANARIES
+        found.append(not_checked("detection/pods", "cluster", f"the pods of {left} more canaries were not read"))
+    return found
+
+
+async def _examine_gateways(gateways: GatewayReader) -> list[Finding]:
+    where, expected = "cluster detection.gateways", "a running pod with metrics"
+    try:
+        await gateways.find()
+    except errors.ExternalError as error:
+        return [warn("detection/gateways", where, str(error), expected, "see the findings about permissions")]
+    await gateways.read()
+    problems = list(gateways.problems.values())
+    if not problems and not gateways.counters:
+        problems = ["no running pod has these labels"]
+    if problems:
+        fix = f"correct namespace, labels, port and path; from outside the cluster run {RUN_IN_POD}"
+        return [warn("detection/gateways", where, problems[0], expected, fix)]
+    services = len({service for found in gateways.counters.values() for service in found})
+    text = f"pods that can be read: {len(gateways.counters)}; Services that got requests: {services}"
+    return [ok("detection/gateways", where, text)]
+
+
+async def _examine_canary(
+    canary: Canary, reader: PodReader, gateways: GatewayReader | None, view: ClusterView, settings: Settings
+) -> Finding:
+    where = f"cluster {canary.object_kind.kind} {canary.ref}"
+    workloads = view.store.workload(canary), view.store.stable_workload(canary)
+    measurement = None
+    try:
+        for pause in (_MEASURED_SECONDS, 0.0):
+            if gateways is not None:
+                await gateways.read()
+            measurement = await reader.measure(canary, workloads, _MAX_PODS)
+            await asyncio.sleep(pause)
+    except errors.ExternalError as error:
+        return warn("detection/pods", where, str(error), "a list of its pods", "see the findings about permissions")
+    finally:
+        await reader.stop()
+    if problem := reader.problem():
+        return warn(
+            "detection/pods", where, problem, "metrics of requests of canary and stable pods",
+            "set the annotation prometheus.io/port on the pods, or detection.port; from outside the cluster run "
+            f"{RUN_IN_POD}",
+        )  # fmt: skip
+    return _describe_speed(where, measurement, settings)
+
+
+def _describe_speed(where: str, measurement: Measurement | None, settings: Settings) -> Finding:
+    canary = stable = 0.0
+    if measurement is not None:
+        canary, stable = (requests / measurement.seconds for requests in measurement.requests)
+    seconds = detection.seconds_to_detection(canary, stable, settings.detection.limits)
+    source = "the gateways" if measurement is not None and measurement.gateway is not None else "its pods"
+    rates = f"{source} can be read; {canary:.1f} requests/s on the canary, {stable:.1f} on stable"
+    if seconds > _SLOW_SECONDS:
+        return ok("detection/speed", where, f"{rates}: too few to find 5% errors in 10 minutes")
+    text = f"{rates}: 5% errors are found in about {duration_text(seconds)}"
+    return ok("detection/speed", where, text)

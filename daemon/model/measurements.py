@@ -1,0 +1,207 @@
+"""Measurements of canary and stable pods: request counters, and the series of charts."""
+
+import dataclasses
+import enum
+import math
+from collections.abc import Mapping
+
+from daemon.model.canary import Canary, CanaryRef
+
+# -- request counters, and the results of comparing them
+
+
+@dataclasses.dataclass(frozen=True, slots=True)
+class RequestCounters:
+    """Requests since the start of a process, or in one interval.
+
+    ``buckets`` are cumulative: by limit in seconds, the number of requests that took no longer. Empty if the source has
+    no histogram. ``source`` is the name of the metric. Different metrics can count different requests.
+    """
+
+    requests: float = 0.0
+    failed: float = 0.0
+    buckets: tuple[tuple[float, float], ...] = ()
+    source: str = ""
+
+    def since(self, before: "RequestCounters") -> "RequestCounters":
+        """The difference. A counter that has decreased was reset, so all that it has now is new."""
+        if self.requests < before.requests or self.failed < before.failed:
+            return self
+        earlier = dict(before.buckets)
+        buckets = tuple((limit, max(0.0, count - earlier.get(limit, 0.0))) for limit, count in self.buckets)
+        return RequestCounters(self.requests - before.requests, self.failed - before.failed, buckets, self.source)
+
+    def slower_than(self, limit: float) -> tuple[int, int] | None:
+        """How many requests took longer, and how many the histogram has. Envoy adds requests to histograms every 5
+        seconds, so this number differs from ``requests``. None if the histogram has no such limit."""
+        by_limit = dict(self.buckets)
+        if limit not in by_limit or math.inf not in by_limit:
+            return None
+        return max(0, round(by_limit[math.inf] - by_limit[limit])), round(by_limit[math.inf])
+
+
+NO_COUNTERS = RequestCounters()
+
+
+@dataclasses.dataclass(frozen=True, slots=True)
+class PodInterval:
+    """What one pod served in one interval. ``seconds_serving``: since it was first seen to serve requests."""
+
+    pod: str
+    counters: RequestCounters
+    seconds_serving: float = math.inf
+
+
+@dataclasses.dataclass(frozen=True, slots=True)
+class GatewayInterval:
+    """What the gateways sent to both versions in one interval, including requests that reached no pod.
+
+    ``seconds_serving``: since the canary's first request. ``has_lost_pod``: most canary pods can be read, but not all.
+    """
+
+    canary: RequestCounters
+    stable: RequestCounters
+    seconds_serving: float = math.inf
+    has_lost_pod: bool = False
+
+
+@dataclasses.dataclass(frozen=True, slots=True)
+class RequestFinding:
+    """The canary is worse than stable. ``text`` gives the numbers and the probability of a false alarm."""
+
+    text: str
+    is_latency: bool = False
+
+
+@dataclasses.dataclass(frozen=True, slots=True)
+class MeasuredPod:
+    """A pod whose counters can be read. ``endpoints`` are URLs, the best one first."""
+
+    name: str
+    endpoints: tuple[str, ...]
+    namespace: str = ""
+
+
+@dataclasses.dataclass(frozen=True, slots=True)
+class GatewayPods:
+    """The pods of one gateway, and where each of them has metrics."""
+
+    namespace: str
+    labels: Mapping[str, str]
+    port: int
+    path: str
+
+
+@dataclasses.dataclass(frozen=True, slots=True)
+class MeasurementState:
+    """``evidence``: 1000 means that the probability of a false alarm is 1 in 1000. ``age``: seconds since the last
+    measurement."""
+
+    canary: CanaryRef
+    evidence: float
+    age: float
+    unreadable_pods: int
+
+
+@dataclasses.dataclass(frozen=True, slots=True)
+class DetectionLimits:
+    """``false_alarm``: the highest probability of a false alarm for one revision. The tolerances are the parts of
+    requests by which the canary can exceed stable. For the first ``warm_up`` seconds in which a canary
+    pod serves requests, ``warm_up_tolerance`` is added, and decreases to 0. Its slow requests do not count for
+    ``latency_warm_up`` seconds."""
+
+    false_alarm: float = 0.001
+    tolerance: float = 0.003
+    latency_tolerance: float = 0.05
+    warm_up: float = 5.0
+    warm_up_tolerance: float = 0.02
+    latency_warm_up: float = 60.0
+
+
+# -- charts of the dashboard
+
+
+class ChartMetric(enum.StrEnum):
+    """What a chart shows."""
+
+    REQUESTS = "requests"
+    """Requests per second."""
+    ERRORS = "errors"
+    """The fraction of requests that failed, from 0 to 1."""
+    P50 = "p50"
+    """Percentiles of the duration of a request, in milliseconds."""
+    P95 = "p95"
+    P99 = "p99"
+
+
+class SourceLabel(enum.StrEnum):
+    """The label of Istio's metrics that tells the two versions of a canary apart."""
+
+    WORKLOAD = "destination_workload"
+    SERVICE = "destination_service_name"
+
+
+@dataclasses.dataclass(frozen=True, slots=True, order=True)
+class ChartSource:
+    """The pods of one version, as Istio's metrics name them."""
+
+    label: SourceLabel
+    namespace: str
+    name: str
+
+
+@dataclasses.dataclass(frozen=True, slots=True)
+class ChartRange:
+    """Seconds since 1970. ``step`` is the time between two points."""
+
+    start: int
+    end: int
+    step: int
+
+    @property
+    def points(self) -> int:
+        return (self.end - self.start) // self.step + 1
+
+
+@dataclasses.dataclass(frozen=True, slots=True)
+class CriterionQuery:
+    """The queries of one PromQL check, for its chart. The limits apply to the canary."""
+
+    name: str
+    canary: str
+    stable: str | None
+    min: float | None
+    max: float | None
+
+
+Points = list[float | None]
+"""One value per step of a range. None where nothing was measured."""
+Readings = Mapping[ChartSource, Points]
+
+
+@dataclasses.dataclass(frozen=True, slots=True)
+class Comparison:
+    """The two versions of a canary."""
+
+    canary: ChartSource
+    stable: ChartSource
+
+
+def compare(canary: Canary) -> Comparison | None:
+    """None if Istio's metrics do not tell the versions apart: they have the same workload and the same Service."""
+    namespace = canary.workload_namespace
+    pairs = (
+        (SourceLabel.WORKLOAD, canary.workload, canary.stable_workload),
+        (SourceLabel.SERVICE, canary.canary_service, canary.stable_service),
+    )
+    for label, new, old in pairs:
+        if new and old and new != old:
+            return Comparison(ChartSource(label, namespace, new), ChartSource(label, namespace, old))
+    return None
+
+
+def align(start: float, end: float, *, points: int, finest: float) -> ChartRange:
+    """A range with at most ``points`` steps of at least ``finest`` seconds. Its ends are multiples of the step, so that
+    requests within one step ask for the same range."""
+    step = max(1, round(finest), -int((start - end) // points))
+    return ChartRange(int(start // step) * step, max(int(end // step), int(start // step) + 1) * step, step)

@@ -1,0 +1,114 @@
+"""Identifies what a canary runs: the version of its workload, and the time at which its analysis started."""
+
+import dataclasses
+import datetime
+from collections.abc import Iterable
+
+from daemon.model.alert import Alert, LabelNames
+from daemon.model.canary import Canary, Controller, Workload
+from daemon.model.revision import CanaryRevision
+
+# -- the version, as people and metrics call it
+
+UNKNOWN_VALUES = frozenset({"", "unknown", "latest"})
+"""Label values and image tags that name no version. Istio writes ``unknown`` where it has no value."""
+
+ALERT_VERSION_LABELS = ("version", "destination_version")
+"""Alert labels with the version of the pods. ``revision`` is not among them: it can be the revision of the mesh."""
+
+
+def image_tag(image: str) -> str:
+    """The digest of an image reference, else its tag: ``v4`` for ``repo:5000/app:v4``. Empty if it has neither."""
+    if "@" in image:
+        return image.split("@", 1)[1]
+    last = image.rsplit("/", 1)[-1]
+    return last.split(":", 1)[1] if ":" in last else ""
+
+
+def display_version(workload: Workload | None, labels: LabelNames) -> str:
+    """The version label of the pods, else the first image tag that names a version. Empty if there is neither."""
+    if workload is None:
+        return ""
+    labelled = [workload.labels.get(name, "") for name in labels.template_version]
+    tags = map(_tag_without_digest, workload.images)
+    return next((version for version in (*labelled, *tags) if version not in UNKNOWN_VALUES), "")
+
+
+def possible_versions(canary: Canary, workload: Workload | None, labels: LabelNames) -> frozenset[str]:
+    """Every value with which a metric label can name the version that a canary runs."""
+    versions = {canary.revision, *canary.version_labels}
+    if workload is not None:
+        versions |= {workload.labels.get(name, "") for name in labels.template_version}
+        versions |= {workload.labels.get("pod-template-hash", "")}
+        versions |= {image_tag(image) for image in workload.images}
+    return frozenset(versions - UNKNOWN_VALUES)
+
+
+def names_version(alert: Alert) -> bool:
+    """Whether the alert is about one version only."""
+    return any(alert.labels.get(name, "") not in UNKNOWN_VALUES for name in ALERT_VERSION_LABELS)
+
+
+def find_other_version(alert: Alert, canary: Canary, workload: Workload, labels: LabelNames) -> str:
+    """Describes a version in the alert's labels that the canary does not run. Empty if there is none.
+
+    Pods without a version label are known by the tags of their images. If one image has no tag that names a version,
+    the alert can mean that image, so the versions are not compared.
+    """
+    is_labelled = any(workload.labels.get(name) for name in labels.template_version)
+    tags = [_tag_without_digest(image) for image in workload.images]
+    if not is_labelled and (not tags or any(tag in UNKNOWN_VALUES for tag in tags)):
+        return ""
+    running = possible_versions(canary, workload, labels)
+    comparable = {_without_prefix(version) for version in running}
+    for name in ALERT_VERSION_LABELS:
+        version = alert.labels.get(name, "")
+        if version not in UNKNOWN_VALUES and _without_prefix(version) not in comparable:
+            return f'{name}="{version}", but {canary.ref} runs {", ".join(sorted(filter(None, running)))}'
+    return ""
+
+
+def describe_revision(version: str, revision: str) -> str:
+    """``version v4 (revision 5f6d)``, or ``revision 5f6d`` if the version is unknown."""
+    return f"version {version} (revision {revision or '?'})" if version else f"revision {revision or '?'}"
+
+
+def _tag_without_digest(image: str) -> str:
+    return image_tag(image.split("@", 1)[0])
+
+
+def _without_prefix(version: str) -> str:
+    """``v4.0.0`` and ``4.0.0`` are the same version."""
+    return version[1:] if version[:1] == "v" and version[1:2].isdigit() else version
+
+
+# -- the start of the analysis
+#
+# Flagger keeps `conditions[0].lastTransitionTime` when a new revision replaces one that is still analysed. So the time
+# of the `Canary` object can be that of an earlier revision, and alerts about that revision would concern the new one.
+
+
+def correct_start(canary: Canary, known: Canary, now: datetime.datetime) -> Canary:
+    """The analysis of a new revision starts when this replica observes it. ``known`` is the earlier observation."""
+    if not known.revision:
+        return canary
+    started_at = canary.analysis_started_at
+    if known.revision == canary.revision:
+        known_start = known.analysis_started_at
+        if started_at is not None and known_start is not None and known_start > started_at:
+            return dataclasses.replace(canary, analysis_started_at=known_start)
+        return canary
+    if known.is_under_analysis and canary.is_under_analysis:
+        later = now if started_at is None else max(started_at, now)
+        return dataclasses.replace(canary, analysis_started_at=later)
+    return canary
+
+
+def use_recorded_start(canary: Canary, revisions: Iterable[CanaryRevision]) -> Canary:
+    """Another replica can have observed the start, and written it to the record of the revision."""
+    started_at = canary.analysis_started_at
+    if canary.controller is not Controller.FLAGGER or not canary.is_under_analysis or started_at is None:
+        return canary
+    starts = (one.started_at for one in revisions if one.revision == canary.revision and one.started_at is not None)
+    latest = max([started_at, *starts])
+    return canary if latest == started_at else dataclasses.replace(canary, analysis_started_at=latest)
