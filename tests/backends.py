@@ -74,5 +74,5 @@ class RouteWriter:
     async def write(self, patch: RoutePatch, backends: CanaryBackends) -> Route:
         return await self._client.write(patch, backends)
 
-    def _refuse(self, patch: RoutePatch, backends: CanaryBackends) -> str:
+    async def _refuse(self, patch: RoutePatch, backends: CanaryBackends) -> str:
         return ownership.refuse_patch(backends, self._known[patch.route], patch, Grants())

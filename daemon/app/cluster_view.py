@@ -1,5 +1,6 @@
 """Builds the store and the informers that fill it, for the daemon and for the commands that only read."""
 
+import asyncio
 import dataclasses
 from collections.abc import Callable, Mapping, Sequence
 from typing import TYPE_CHECKING, Any
@@ -40,10 +41,13 @@ from daemon.routing.kinds import ROUTE_KINDS, gateway_api, istio
 from daemon.settings import Settings
 from daemon.settings.endpoints import Kubernetes
 
+if TYPE_CHECKING:  # commands use this module, and do not need structlog
+    from daemon.telemetry.logs import Logs
+
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class ClusterView:
-    """The observed cluster state. ``daemon.app.cluster_view`` fills it."""
+    """The observed cluster state."""
 
     store: Store
     routes: RouteClient
@@ -138,8 +142,12 @@ class RolloutHandler:
 
     def handle_rule_change(self, namespace: str, name: str) -> None:
         """Called when a DestinationRule is created, changed or deleted."""
-        for document in tuple(self._rollouts_by_rule.get((namespace, name), {}).values()):
-            self.put(document)
+        with self._store.updates.change(namespace):
+            self._store.updates.add(self._read_again, self._rollouts_by_rule.get((namespace, name), ()))
+
+    def _read_again(self, key: Key) -> None:
+        if key in self._rule_by_rollout:
+            self.put(self._rollouts_by_rule[self._rule_by_rollout[key]][key])
 
     def _put_canary(self, canary: Canary) -> None:
         # During a migration to Argo Rollouts, a Flagger Canary can have the same name. It counts while it exists.
@@ -162,9 +170,6 @@ def _key(document: Mapping[str, Any]) -> Key:
 
 
 # -- informers
-
-if TYPE_CHECKING:  # commands use this module, and do not need structlog
-    from daemon.telemetry.logs import Logs
 
 _LARGE_ROUTE_BYTES, _LARGE_BYTES = 64 * 1024, 1024 * 1024
 """Memory from which objects count for ``LargeObjects``. A route object stays in memory as it is, and an ordinary one
@@ -210,6 +215,12 @@ def follow_cluster(
         report_state(str(served), namespace, state)
         informers.update_health()
 
+    async def wait_for_store() -> None:
+        # The first decision needs a complete store. Later, the backlog of one namespace must not stop a watch.
+        if not informers.has_synced:
+            await view.store.updates.wait_for_store()
+
+    view.store.updates.use_time_slices(asyncio.get_running_loop())
     informers = Informers(
         [
             informer.Informer(
@@ -220,6 +231,7 @@ def follow_cluster(
                 report=report,
                 random_source=dependencies.random_source,
                 timing=timing,
+                wait_for_handler=wait_for_store,
             )
             for versions, receive in build_event_handlers(view)
             for namespace in (settings.kubernetes.namespaces or (None,))
@@ -266,7 +278,7 @@ def build_event_handlers(view: ClusterView) -> list[tuple[Sequence[Resource], in
         rollouts.handle_rule_change(rule.namespace, rule.name)
 
     def drop_rule(namespace: str, name: str) -> None:
-        store.discovery.drop_rule(namespace, name)
+        store.discovery.set_rule(namespace, name, None)
         rollouts.handle_rule_change(namespace, name)
 
     def drop_canary(namespace: str, name: str) -> None:

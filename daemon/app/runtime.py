@@ -203,10 +203,8 @@ async def _start(
     event_handlers = EventHandlers(
         store=view.store,
         states=view.states,
-        snapshots=view.snapshots,
-        enqueue=queues.enqueue,
-        enqueue_leader_tasks=task_runner.enqueue,
-        enqueue_revision_record=observing.revision_recorder.enqueue,
+        reconcile_queue=queues,
+        task_queues=(observing.revision_recorder, task_runner),
         observer=observer,
     )
 

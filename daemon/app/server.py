@@ -148,7 +148,7 @@ def build_dashboard(
 ) -> DashboardComponents:
     """Follows the changes of the store, so its event handlers must be there already."""
     changes = ChangeFeed()
-    changes.follow(view.store)
+    view.store.listeners.append(changes)
     url = settings.gates.prometheus_url or settings.proof.prometheus_url
     metrics = None
     if url:

@@ -118,7 +118,7 @@ async def _follow(settings: Settings, selection: Selection) -> None:
     async with cluster.connect(settings) as client:
         view = build_cluster_view(settings, client, dependencies)
         changes = ChangeFeed()
-        changes.follow(view.store)
+        view.store.listeners.append(changes)
         informers = follow_cluster(settings, dependencies, view, client, connection.report, lambda: None)
         reader = StatusReader(settings, view, selection, changes=changes)
         watching = asyncio.create_task(informers.run())

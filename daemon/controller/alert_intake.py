@@ -6,7 +6,6 @@ import datetime
 from collections.abc import Callable, Mapping
 
 from daemon import protocols
-from daemon.controller import workqueue
 from daemon.controller.pending_alerts import PendingAlert
 from daemon.controller.snapshot import SnapshotBuilder
 from daemon.controller.workqueue import WorkQueues
@@ -14,6 +13,7 @@ from daemon.model import errors
 from daemon.model.alert import Alert, AlertGroup, AlertSource, MalformedAlert, PolicyRule, find_rule
 from daemon.model.canary import CanaryRef
 from daemon.model.decision import Decision, Reason, Verdict
+from daemon.time_slices import iterate_in_slices
 
 # -- the Watchdog alert, which always fires: if it does not arrive, real alerts do not arrive either
 
@@ -130,8 +130,7 @@ class AlertIntake:
             self._observer.group_truncated(group.truncated, group.group_key)
             self._request_poll()
         accepted = [
-            (alert, self._accept(alert, received_at, source))
-            async for alert in workqueue.iterate_in_slices(group.alerts)
+            (alert, self._accept(alert, received_at, source)) async for alert in iterate_in_slices(group.alerts)
         ]
         waiting = {pending.answer for _, pending in accepted if isinstance(pending, PendingAlert)}
         if waiting:

@@ -5,9 +5,9 @@ are remembered. A Service that belongs to a canary with a controller is skipped.
 """
 
 import dataclasses
-import heapq
 from collections import defaultdict
-from collections.abc import Iterable, Mapping
+from collections.abc import Hashable, Iterable, Iterator, Mapping
+from typing import Any
 
 from daemon import ownership
 from daemon.controller.discovery_store import DiscoveryStore
@@ -25,10 +25,13 @@ from daemon.model.route import (
     ServiceSubsets,
     used_backends,
 )
-from daemon.ownership import Grants
 from daemon.policy import discovery
 from daemon.policy.discovery import RouteClaim
 from daemon.routing import routes
+from daemon.time_slices import END_SLICE, UpdateQueue
+
+_MAX_UNDONE_VALUES = 200
+"""Replaced backends of one route object that discovery reads to find the canary of a rollback."""
 
 Primaries = dict[RouteRef, RouteClaim | None]
 """The primary route of the canary that a route object belongs to. ``None`` without a canary. Valid for one rebuild."""
@@ -37,11 +40,15 @@ Primaries = dict[RouteRef, RouteClaim | None]
 class CanaryDiscovery:
     """The store calls this for each change. It puts canaries into the store and removes them."""
 
-    def __init__(self, store: DiscoveryStore, grants: Grants) -> None:
+    def __init__(self, store: DiscoveryStore, updates: UpdateQueue) -> None:
         self._store = store
-        self._grants = grants
+        self._updates = updates
+        self._outdated: set[RouteRef] = set()
+        """Route objects whose canary waits for a rebuild."""
         self.refusals: dict[RouteRef, str] = {}
         """Route objects that declare a Service of another namespace without consent, and how to allow it."""
+        self._earlier: dict[RouteRef, tuple[object, CanaryBackends | None]] = {}
+        """Input and result of ``_declared_before_rollback``."""
         self._claims: dict[RouteRef, RouteClaim] = {}
         self._by_backend: defaultdict[Backend, set[RouteRef]] = defaultdict(set)
         self._by_service: defaultdict[Service, set[RouteRef]] = defaultdict(set)
@@ -58,82 +65,65 @@ class CanaryDiscovery:
 
     # -- changes
 
-    def route_changed(self, route: Route) -> None:
-        before = self._claims.get(route.ref)
-        claim = self._build_claim(route)
-        if claim is None:
-            if before is not None:
-                self.route_deleted(route.ref)
-            return
-        related = self._find_related(before) if before is not None else set()
-        self._forget(route.ref)
-        self._remember(claim)
-        self._rebuild(related | self._by_name[_canary_ref(route.ref)])
-
-    def route_deleted(self, ref: RouteRef) -> None:
-        self.refusals.pop(ref, None)
-        before = self._claims.get(ref)
-        if before is None:
-            return
-        related = self._find_related(before) | self._by_name[_canary_ref(ref)]
-        self._forget(ref)
-        canary = self._canary_of.get(ref)
-        self._assign(ref, None)
-        self._rebuild(related)
-        if canary is not None and canary not in self._routes_of:
-            self._drop_canary(canary)
-
-    def grants_changed(self, grants: Grants, known: Iterable[Route]) -> None:
-        """Consent was given or withdrawn. ``known`` are all route objects that it can concern."""
-        self._grants = grants
-        for route in known:
-            self.route_changed(route)
+    def routes_changed(self, refs: Iterable[RouteRef]) -> None:
+        """These route objects have changed, or the grants or records that their declarations depend on."""
+        self._updates.add(self._update_claim, refs)
 
     def services_changed(self, services: Iterable[Service]) -> None:
         """A route object that describes no canary itself sends requests to these Services, or no longer does."""
-        self._rebuild({ref for service in services for ref in self._by_service.get(service, ())})
+        self._updates.add(self._rebuild_service, (one for one in services if one in self._by_service))
 
     def workload_changed(self, *versions: Workload) -> None:
         """A Deployment before the change, after it, or both."""
-        keys = {(one.namespace, key) for one in versions for key in (one.name, discovery.application_key(one))}
-        self._update_workloads({ref for key in keys for ref in self._by_workload_key.get(key, ())})
+        for one in versions:
+            for key in (one.name, discovery.application_key(one)):
+                refs = self._by_workload_key.get((one.namespace, key), ())
+                self._updates.add(self._update_workload, refs)
 
     def controller_changed(self, canary: CanaryRef, services: Iterable[Service]) -> None:
         """A controller's canary takes or frees its name and its Services."""
         self.services_changed(services)
-        self._rebuild(self._by_name.get(canary, ()))
+        self._request_rebuild(self._by_name.get(canary, ()))
 
     def record_changed(self, canary: CanaryRef) -> None:
         """A rollback has become active, or has ended."""
-        self._rebuild(self._by_name.get(canary, ()))
+        self._request_rebuild(self._by_name.get(canary, ()))
 
     def rule(self, namespace: str, name: str) -> ServiceSubsets | None:
         """Returns the latest version of a DestinationRule."""
         return self._rules.get((namespace, name))
 
-    def put_rule(self, rule: ServiceSubsets) -> None:
-        before = self._rules.get((rule.namespace, rule.name))
+    def set_rule(self, namespace: str, name: str, rule: ServiceSubsets | None) -> None:
+        """Adds or replaces a DestinationRule. ``None`` removes it."""
+        before = self._rules.pop((namespace, name), None)
         if before is not None:
-            self._drop_rule(before)
-        self._rules[rule.namespace, rule.name] = rule
-        self._rules_of[rule.service][rule.namespace, rule.name] = rule
-        self._rule_changed({rule.service} | ({before.service} if before is not None else set()))
-
-    def drop_rule(self, namespace: str, name: str) -> None:
-        rule = self._rules.pop((namespace, name), None)
+            del self._rules_of[before.service][namespace, name]
+            if not self._rules_of[before.service]:
+                del self._rules_of[before.service]
         if rule is not None:
-            self._drop_rule(rule)
-            self._rule_changed({rule.service})
-
-    def _drop_rule(self, rule: ServiceSubsets) -> None:
-        del self._rules_of[rule.service][rule.namespace, rule.name]
-        if not self._rules_of[rule.service]:
-            del self._rules_of[rule.service]
-
-    def _rule_changed(self, services: set[Service]) -> None:
-        self._update_workloads({ref for service in services for ref in self._by_service.get(service, ())})
+            self._rules[namespace, name] = self._rules_of[rule.service][namespace, name] = rule
+        with self._updates.change(namespace):
+            for one in filter(None, (before, rule)):
+                self._updates.add(self._update_workload, self._by_service.get(one.service, ()))
 
     # -- claims and their relations
+
+    def _update_claim(self, ref: RouteRef) -> Iterator[object]:
+        self._earlier.pop(ref, None)
+        if (route := self._store.route(ref)) is not None and route.is_large:
+            for fill_cache in (self._declared_before_rollback, self._build_claim):
+                yield END_SLICE
+                fill_cache(route)
+            yield END_SLICE
+        self.refusals.pop(ref, None)
+        route = self._store.route(ref)
+        claim = self._build_claim(route) if route is not None else None
+        self._forget(ref)
+        if claim is not None:
+            self._remember(claim)
+        elif ref in self._canary_of:
+            self._updates.add(self._drop_canary, [self._canary_of[ref]])
+            self._assign(ref, None)
 
     def _build_claim(self, route: Route) -> RouteClaim | None:
         declared = discovery.declared_backends(route)
@@ -144,15 +134,14 @@ class CanaryDiscovery:
                 # One deployment can remove the canary and make its version the stable one.
                 route = dataclasses.replace(route, annotations={**route.annotations, **release.release})
                 declared = discovery.declared_backends(route)
-        backends, refusal = discovery.filter_backends(route, declared, self._grants)
+        backends, refusal = discovery.filter_backends(route, declared, self._store.grants)
         if refusal:
             self.refusals[route.ref] = refusal
-        else:
-            self.refusals.pop(route.ref, None)
         if backends is None:
             return None
         weighted = any(path.weighted for path in self._store.status(route, backends).paths)
-        claim = RouteClaim(route, backends, discovery.is_annotated(route), weighted)
+        named = discovery.named_workloads(route, backends.namespace, self._store.grants)
+        claim = RouteClaim(route, backends, discovery.is_annotated(route), weighted, named=named)
         return dataclasses.replace(claim, workload=self._find_workload_name(claim))
 
     def _find_release(self, route: RouteRef) -> CanaryRevision | None:
@@ -160,18 +149,18 @@ class CanaryDiscovery:
 
     def _declared_before_rollback(self, route: Route) -> CanaryBackends | None:
         originals = self._store.original_values(route.ref)
+        key = route.resource_version, originals
         if not originals:
             return None
-        before = routes.undo_rollback(route, originals)
-        return discovery.declared_backends(before) if before is not None else None
+        if route.ref not in self._earlier or self._earlier[route.ref][0] != key:
+            before = routes.undo_rollback(route, originals[:_MAX_UNDONE_VALUES])
+            self._earlier[route.ref] = key, discovery.declared_backends(before) if before is not None else None
+        return self._earlier[route.ref][1]
 
     def _find_workload_name(self, claim: RouteClaim) -> str:
-        named, _ = self._named_workloads(claim)
+        named, _ = claim.named
         found = self._find_workload(claim.backends, named, stable=False)
         return found.name if found is not None else ""
-
-    def _named_workloads(self, claim: RouteClaim) -> tuple[str, str]:
-        return discovery.named_workloads(claim.route, claim.owner, self._grants)
 
     def _find_workload(self, backends: CanaryBackends, named: str, *, stable: bool) -> Workload | None:
         group = backends.stable if stable else backends.canary
@@ -184,42 +173,44 @@ class CanaryDiscovery:
         rules = [rule for service in services for rule in self._rules_of.get(service, {}).values()]
         return discovery.subset_labels(wanted, rules)
 
-    def _update_workloads(self, refs: Iterable[RouteRef]) -> None:
-        """Other pods can join or separate canaries, so old and new relations are rebuilt."""
-        changed = set(refs)
-        related = set[RouteRef]()
-        for ref in changed:
-            claim = self._claims[ref]
-            workload = self._find_workload_name(claim)
-            if workload != claim.workload:
-                if ref not in related:  # all objects of a canary have the same relations
-                    related |= self._find_related(claim)
-                self._forget(ref)
-                self._remember(dataclasses.replace(claim, workload=workload))
-        self._rebuild(related | changed)
+    def _update_workload(self, ref: RouteRef) -> None:
+        """Other pods can join or separate canaries."""
+        claim = self._claims.get(ref)
+        if claim is not None and (workload := self._find_workload_name(claim)) != claim.workload:
+            self._forget(ref)
+            self._remember(dataclasses.replace(claim, workload=workload))
+        self._request_rebuild([ref])
 
-    def _index_entries(self, claim: RouteClaim) -> list[set[RouteRef]]:
+    def _index_entries(self, claim: RouteClaim) -> list[tuple[dict[Any, set[RouteRef]], Hashable]]:
         backends, owner = claim.backends, claim.owner
-        keys = discovery.workload_keys(backends, self._named_workloads(claim))
         services = {*backends.services, *(one.key for one in backends.stable)}
         return [
-            *(self._by_backend[one] for one in backends.canary),
-            *(self._by_service[one] for one in (*services, *discovery.possible_stable_services(backends))),
-            *(self._by_workload_key[owner, key] for key in keys),
-            *([self._by_workload[owner, claim.workload]] if claim.workload else []),
-            self._by_name[_canary_ref(claim.route.ref)],
+            *((self._by_backend, one) for one in backends.canary),
+            *((self._by_service, one) for one in (*services, *discovery.possible_stable_services(backends))),
+            *((self._by_workload_key, (owner, key)) for key in discovery.workload_keys(backends, claim.named)),
+            *([(self._by_workload, (owner, claim.workload))] if claim.workload else []),
+            (self._by_name, _canary_ref(claim.route.ref)),
         ]
 
     def _remember(self, claim: RouteClaim) -> None:
         self._claims[claim.route.ref] = claim
-        for bucket in self._index_entries(claim):
-            bucket.add(claim.route.ref)
+        for index, key in self._index_entries(claim):
+            index[key].add(claim.route.ref)
+        self._request_rebuild([claim.route.ref])
 
     def _forget(self, ref: RouteRef) -> None:
         claim = self._claims.pop(ref, None)
-        if claim is not None:
-            for bucket in self._index_entries(claim):
-                bucket.discard(ref)
+        if claim is None:
+            return
+        for index, key in self._index_entries(claim):
+            discard(index, key, ref)
+        # The objects of one index entry belong to one canary, so the rebuild needs only one of them.
+        related = [
+            *map(self._by_backend.get, claim.backends.canary),
+            self._by_workload.get((claim.owner, claim.workload)),
+        ]
+        self._request_rebuild(next(iter(refs)) for refs in related if refs)
+        self._request_rebuild(self._by_name.get(_canary_ref(ref), ()))
 
     def _find_related(self, claim: RouteClaim) -> set[RouteRef]:
         """All route objects of the same canary: connected by a canary backend or by the Deployment of its pods."""
@@ -241,27 +232,37 @@ class CanaryDiscovery:
 
     # -- canaries
 
-    def _rebuild(self, refs: Iterable[RouteRef]) -> None:
-        pending, done = sorted({ref for ref in refs if ref in self._claims}), set[RouteRef]()
-        primaries: Primaries = {}
+    def _rebuild_service(self, service: Service) -> None:
+        self._request_rebuild(self._by_service.get(service, ()))
+
+    def _request_rebuild(self, refs: Iterable[RouteRef]) -> None:
+        requested = set(refs)
+        self._outdated |= requested
+        self._updates.add(self._rebuild, requested)
+
+    def _rebuild(self, first: RouteRef) -> Iterator[None]:
+        """Rebuilds the canary of a route object, unless this was done for another of its objects."""
+        pending, done = [first] if first in self._outdated else [], set[RouteRef]()
+        self._outdated.discard(first)
         while pending:
-            ref = heapq.heappop(pending)
-            if ref in done:
+            ref = pending.pop()
+            if ref in done or ref not in self._claims:
                 continue
             group = self._find_related(self._claims[ref])
             done |= group
-            self._put_canary(sorted(group), primaries)
+            self._outdated -= group
+            self._put_canary(group)
             # A name that this canary takes or frees can change the canary of another object with the same name.
-            for other in {other for ref in group for other in self._by_name[_canary_ref(ref)]} - done:
-                heapq.heappush(pending, other)
+            pending += {other for ref in group for other in self._by_name[_canary_ref(ref)]} - done
+            yield
 
-    def _put_canary(self, group: list[RouteRef], primaries: Primaries) -> None:
+    def _put_canary(self, group: set[RouteRef]) -> None:
         claims = [self._claims[ref] for ref in group]
         before = {self._canary_of[ref] for ref in group if ref in self._canary_of}
-        canary = self._build_canary(claims, primaries)
+        canary = self._build_canary(claims)
         for ref in group:
             self._assign(ref, canary.ref if canary is not None else None)
-        for gone in sorted(one for one in before if one not in self._routes_of):
+        for gone in sorted(before):
             self._drop_canary(gone)
         if canary is not None:
             self._store.put_canary(canary)
@@ -275,14 +276,16 @@ class CanaryDiscovery:
             self._routes_of[canary].add(ref)
 
     def _drop_canary(self, ref: CanaryRef) -> None:
+        """Does nothing if a route object or a controller's canary still has the name."""
         known = self._store.canary(ref)
-        if known is not None and known.controller is Controller.NONE:  # else a controller's canary has taken the name
+        if known is not None and known.controller is Controller.NONE and ref not in self._routes_of:
             self._store.drop_canary(ref)
 
-    def _find_primary(self, claims: list[RouteClaim], primaries: Primaries) -> RouteClaim | None:
+    def _find_primary(self, claims: list[RouteClaim]) -> RouteClaim | None:
         """``None`` if every object has the name of another canary."""
         held = self._find_held(claims)
         group = {one.route.ref for one in claims}
+        primaries: Primaries = {}
         free = [one for one in claims if not self._is_name_taken(one, group, primaries)]
         return discovery.find_primary(free, held) if free else None
 
@@ -329,18 +332,15 @@ class CanaryDiscovery:
         return discovery.with_stable(backends, held.explicit_backends.stable)
 
     def _is_used(self, service: Service) -> bool:
-        reaching = self._store.routes_to([service])
-        return any(not ownership.refuse_declaration(route, service, self._grants) for route in reaching)
-
-    def _is_at_zero(self, route: Route, backends: CanaryBackends) -> bool:
-        return not ownership.has_consent(route, backends, self._grants) or self._store.status(route, backends).at_zero
+        reaching = self._store.routes_to(CanaryBackends(service[0], shared=frozenset({service})))
+        return any(not ownership.refuse_declaration(route, service, self._store.grants) for route in reaching)
 
     def _names_canary(self, route: Route, backends: CanaryBackends) -> bool:
         is_named = not backends.canary.isdisjoint(used_backends(route.rules))
         return is_named or self._declared_before_rollback(route) is not None
 
-    def _build_canary(self, claims: list[RouteClaim], primaries: Primaries) -> Canary | None:
-        primary = self._find_primary(claims, primaries)
+    def _build_canary(self, claims: list[RouteClaim]) -> Canary | None:
+        primary = self._find_primary(claims)
         if primary is None:
             return None
         route = primary.route
@@ -350,14 +350,13 @@ class CanaryDiscovery:
         taken = known is not None and known.controller is not Controller.NONE
         if taken or not backends.has_stable or any(map(self._store.is_managed, backends.services)):
             return None
-        canary_named, stable_named = self._named_workloads(primary)
+        canary_named, stable_named = discovery.named_workloads(route, primary.owner, self._store.grants)
         workload = self._find_workload(backends, canary_named, stable=False)
         stable = self._find_workload(backends, stable_named, stable=True)
         if workload is not None and stable is not None and workload.name == stable.name:
             stable = None
-        # The first open path is enough, because each status of a large object takes up to 100 ms of CPU time.
-        reaching = self._store.routes_to(backends.services)
-        at_zero = all(self._is_at_zero(one, backends) for one in reaching)
+        reaching = self._store.routes_to(backends)
+        at_zero = all(status.at_zero for status in self._store.statuses(backends) if status.has_consent)
         is_named = not at_zero or any(self._names_canary(one, backends) for one in reaching)
         staged = is_named and discovery.uses_stage_driver(route)
         phase = discovery.find_phase(at_zero=at_zero, staged=staged, workload=workload, stable=stable)

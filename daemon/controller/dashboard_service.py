@@ -6,7 +6,6 @@ from collections.abc import Iterator
 from typing import Any
 
 from daemon import protocols
-from daemon.controller import workqueue
 from daemon.controller.chart_service import ChartService
 from daemon.controller.gate_service import GateService
 from daemon.controller.health_cache import (
@@ -26,6 +25,7 @@ from daemon.model.canary import Canary, CanaryFilter, CanaryRef
 from daemon.model.rollback import Rollback, RollbackFilter
 from daemon.policy import canary_health, messages, rollback_summary, timeline
 from daemon.policy.canary_health import Health
+from daemon.time_slices import iterate_in_slices
 
 MAX_ROLLBACKS = 50
 """Rollbacks of one canary that its page shows."""
@@ -93,7 +93,7 @@ class DashboardService:
             "states": {state.value: counts[state.value] for state in canary_health.HealthState},
             "affectingUsers": sum(one.health.affects_users for one in chosen),
             "namespaces": sorted({one.canary.ref.namespace for one in known}),
-            "canaries": [self._row(one) async for one in workqueue.iterate_in_slices(page)],
+            "canaries": [self._row(one) async for one in iterate_in_slices(page)],
         }
 
     def canary(self, ref: CanaryRef) -> dict[str, Any] | None:

@@ -7,16 +7,23 @@ from daemon.model.canary import Canary, CanaryRef, Workload
 from daemon.model.revision import CanaryRevision
 from daemon.model.rollback import Rollback
 from daemon.model.route import CanaryBackends, OriginalValue, Route, RouteRef, RouteStatus, Service
+from daemon.ownership import Grants
 
 
 class DiscoveryStore(Protocol):
     """The part of the store that discovery reads and writes."""
 
+    grants: Grants
+
     def canary(self, ref: CanaryRef) -> Canary | None: ...
 
     def workloads(self, namespace: str) -> Mapping[str, Workload]: ...
 
-    def routes_to(self, services: Iterable[Service]) -> list[Route]: ...
+    def route(self, ref: RouteRef) -> Route | None: ...
+
+    def statuses(self, backends: CanaryBackends) -> Iterable[RouteStatus]: ...
+
+    def routes_to(self, backends: CanaryBackends) -> list[Route]: ...
 
     def status(self, route: Route, backends: CanaryBackends) -> RouteStatus: ...
 

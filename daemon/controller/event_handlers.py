@@ -1,63 +1,58 @@
 """Handles changes in the store: enqueues the canary for a pass, for leader tasks and for its revision record."""
 
-from collections.abc import Callable
+from collections.abc import Sequence
+from typing import Protocol
 
 from daemon import protocols
 from daemon.controller.reconcile_state import ReconcileStates
-from daemon.controller.snapshot import SnapshotBuilder
 from daemon.controller.store import Store
 from daemon.model.canary import CanaryRef
 
 
+class CanaryQueue(Protocol):
+    """Does work for canaries in the background."""
+
+    def enqueue(self, ref: CanaryRef) -> None: ...
+
+
 class EventHandlers:
-    """Does nothing until every resource has been listed, because decisions need the complete state (invariant 8)."""
+    """Listens to the store after every resource has been listed, because decisions need all objects (invariant 8)."""
 
     def __init__(
         self,
         *,
         store: Store,
         states: ReconcileStates,
-        snapshots: SnapshotBuilder,
-        enqueue: Callable[[CanaryRef], None],
-        enqueue_leader_tasks: Callable[[CanaryRef], None],
-        enqueue_revision_record: Callable[[CanaryRef], None],
+        reconcile_queue: CanaryQueue,
+        task_queues: Sequence[CanaryQueue],
         observer: protocols.Observer,
     ) -> None:
+        """``reconcile_queue`` gets the canaries that need a pass. ``task_queues`` get every changed canary."""
         self._store = store
         self._states = states
-        self._snapshots = snapshots
-        self._enqueue = enqueue
-        self._enqueue_leader_tasks = enqueue_leader_tasks
-        self._enqueue_revision_record = enqueue_revision_record
+        self._reconcile_queue = reconcile_queue
+        self._task_queues = task_queues
         self._observer = observer
-        self._synced = False
-        store.handle_change = self.handle_change
-        store.handle_deleted_record = self.handle_deleted_record
 
     def handle_sync(self) -> None:
         """Called when every resource has been listed. Continues all unfinished work (invariant 5)."""
-        self._synced = True
+        self._store.listeners.append(self)
         for record in self._store.all_records():
             if not record.is_finished:
-                self._enqueue(record.canary)
-        for canary in self._store.canaries():
-            self.handle_change(canary.ref)
+                self._reconcile_queue.enqueue(record.canary)
+        with self._store.updates.change(namespace=""):  # a separate backlog, so that new changes do not wait
+            self._store.updates.add(self._store.notify, (canary.ref for canary in self._store.canaries()))
 
     def handle_change(self, ref: CanaryRef) -> None:
-        """Called when a canary, or an object that it uses, has changed."""
-        canary = self._store.canary(ref)
-        if self._synced and self._has_work(ref):
-            self._enqueue(ref)
-        elif canary is None:
+        if self._has_work(ref):
+            self._reconcile_queue.enqueue(ref)
+        elif self._store.canary(ref) is None:
             self._states.forget(ref)
-        elif canary.is_under_analysis:
-            self._snapshots.route_statuses(canary)  # cached, so that an alert does not have to wait for the planner
-        if self._synced:
-            for enqueue in (self._enqueue_revision_record, self._enqueue_leader_tasks):
-                try:
-                    enqueue(ref)
-                except Exception as error:  # noqa: BLE001 - reported; the informer that calls this must go on
-                    self._observer.reconcile_failed(ref, error)
+        for queue in self._task_queues:
+            try:
+                queue.enqueue(ref)
+            except Exception as error:  # noqa: BLE001 - reported; the informer that calls this must go on
+                self._observer.reconcile_failed(ref, error)
 
     def handle_deleted_record(self, ref: CanaryRef, name: str) -> None:
         """Deleting the record of an active rollback ends the rollback."""

@@ -31,6 +31,9 @@ from daemon.model.steps import (
 _MAX_UPDATE_ATTEMPTS = 5
 """Attempts to update a record that other replicas update, too."""
 
+_MAX_ROUTE_WRITES = 32
+"""Simultaneous writes to the routes of one canary. The other connections stay free for other rollbacks."""
+
 _SEND_ITERATIONS = 3
 """Iterations of the event loop that an HTTP request needs for its connection, headers and body."""
 
@@ -63,6 +66,10 @@ class Executor:
             handle_result(result)
             return result
 
+        async def execute_further_route(step: Step) -> StepResult:
+            async with slots:
+                return await execute_step(step)
+
         async def execute_after_routes(step: Step) -> StepResult:
             # The writes to the routes are sent first. This step does not wait for their answers.
             for _ in range(_SEND_ITERATIONS):
@@ -73,8 +80,8 @@ class Executor:
         others = [step for step in plan.steps if not isinstance(step, SetRouteToZero)]
         if not routes:
             return PlanResult(tuple(await asyncio.gather(*(execute_step(step) for step in others))))
-        loop = asyncio.get_running_loop()
-        tasks = [loop.create_task(execute_step(step)) for step in routes[1:]]
+        loop, slots = asyncio.get_running_loop(), asyncio.Semaphore(_MAX_ROUTE_WRITES - 1)
+        tasks = [loop.create_task(execute_further_route(step)) for step in routes[1:]]
         tasks += [loop.create_task(execute_after_routes(step)) for step in others]
         try:
             # A task would start one iteration of the event loop later.

@@ -9,7 +9,6 @@ from collections.abc import Callable, Iterator, Sequence
 from contextlib import contextmanager
 from typing import Any
 
-from daemon.controller import workqueue
 from daemon.controller.gate_service import GateService
 from daemon.controller.query_service import timestamp
 from daemon.controller.snapshot import SnapshotBuilder
@@ -20,6 +19,7 @@ from daemon.model.revision import RevisionPhase
 from daemon.policy import canary_health, stages
 from daemon.policy.canary_health import Health
 from daemon.policy.gate_answers import GateAnswer
+from daemon.time_slices import iterate_in_slices
 
 # -- which canaries have changed
 
@@ -67,19 +67,12 @@ class ChangeFeed:
         self._followers: list[Subscription] = []
         self._closed = False
 
-    def follow(self, store: Store) -> None:
-        """Reports every change of the store, after its present handler has run."""
-        handle = store.handle_change
-
-        def handle_change(ref: CanaryRef) -> None:
-            handle(ref)
-            self.report(ref)
-
-        store.handle_change = handle_change
-
-    def report(self, ref: CanaryRef) -> None:
+    def handle_change(self, ref: CanaryRef) -> None:
         for subscription in (*self._followers, *self._subscriptions):
             subscription.add(ref)
+
+    def handle_deleted_record(self, ref: CanaryRef, name: str) -> None:
+        """Does nothing, because ``handle_change`` follows."""
 
     def follow_forever(self, limit: int) -> Subscription:
         """For a part of this process, which takes no subscriber's place."""
@@ -209,7 +202,7 @@ class HealthCache:
             self._known.pop(ref, None)
         found = []
         aged = 0
-        async for canary in workqueue.iterate_in_slices(self._store.canaries()):
+        async for canary in iterate_in_slices(self._store.canaries()):
             known = self._known.get(canary.ref)
             if known is not None and aged < _MAX_AGED and loop.time() - known.at > MAX_AGE_SECONDS:
                 known, aged = None, aged + 1

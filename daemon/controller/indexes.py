@@ -1,9 +1,10 @@
-"""Indexes of the store: rollbacks by canary and by route, and routes by Service."""
+"""Indexes of the store: rollbacks by canary and by route, and routes by Service and by host."""
 
+import asyncio
 import dataclasses
-import heapq
-from collections import defaultdict
-from collections.abc import Collection, Iterable, Iterator
+import itertools
+from collections import Counter, defaultdict
+from collections.abc import Iterable, Iterator
 from typing import TypeVar
 
 from daemon import ownership
@@ -13,15 +14,23 @@ from daemon.model.rollback import Rollback
 from daemon.model.route import CanaryBackends, OriginalValue, Route, RoutePatch, RouteRef, RouteStatus, Service
 from daemon.ownership import Grants
 from daemon.routing import routes
+from daemon.routing.kind import MAX_BACKENDS
 
-_MAX_STATUSES = 1_000
-"""Cached for each route object. A shared one can send requests to hundreds of canaries."""
+MAX_CANARY_BACKENDS = 2 * MAX_BACKENDS
+"""Entries of one canary in all route objects of a namespace."""
+MAX_SERVICE_BACKENDS = 10 * MAX_CANARY_BACKENDS
+"""The same for all canaries of one Service together. Each canary gets an equal part."""
+MAX_FOREIGN_ROUTES, MAX_FOREIGN_BACKENDS = 100, 500
+"""Objects and entries of one canary in a namespace that does not have its consent."""
+
+_CACHED_ITEMS, _CACHED_ITEMS_PER_BACKEND = 1_000, 16
+"""Limits the paths and patch operations that are cached for a route object. Many canaries can share its backends."""
+
+_MAX_CHECKED_ROUTES = 50
+"""Route objects of one canary whose patch to zero is checked in advance."""
 
 _MAX_CHECKED_BACKENDS = 50
 """Of an object whose patch to zero is checked in advance. The check reads the whole object again, for each canary."""
-
-MAX_SHARING_CANARIES = 100
-"""Canaries of one workload or Service that are updated after a change of it."""
 
 _MAX_LINKED_SERVICES = 5_000
 """Of a route object that is too large, from all its versions."""
@@ -37,11 +46,6 @@ def discard(index: dict[Key, set[Value]], key: Key, value: Value) -> None:
         values.discard(value)
         if not values:
             del index[key]
-
-
-def limit_canaries(refs: Collection[CanaryRef]) -> list[CanaryRef]:
-    """The canaries to update after a change of an object that they share. No release needs more."""
-    return list(refs) if len(refs) <= MAX_SHARING_CANARIES else heapq.nsmallest(MAX_SHARING_CANARIES, refs)
 
 
 class RecordIndex:
@@ -61,6 +65,9 @@ class RecordIndex:
 
     def get(self, ref: CanaryRef, name: str) -> Rollback | None:
         return self._records.get(ref, {}).get(name)
+
+    def has_open(self, ref: CanaryRef) -> bool:
+        return any(not record.is_finished for record in self._records.get(ref, {}).values())
 
     def all(self) -> Iterator[Rollback]:
         return (record for records in tuple(self._records.values()) for record in tuple(records.values()))
@@ -127,9 +134,12 @@ class RouteIndex:
 
     def __init__(self) -> None:
         self._routes: dict[RouteRef, Route] = {}
-        self._by_service: defaultdict[Service, set[RouteRef]] = defaultdict(set)
+        self._by_service: defaultdict[Service, dict[tuple[str, str], dict[str, Route]]] = defaultdict(dict)
+        """Then by kind and namespace, then by name."""
         self._services: dict[RouteRef, frozenset[Service]] = {}
         self._statuses: dict[RouteRef, dict[CanaryBackends, RouteStatus]] = {}
+        self._cached_items = Counter[RouteRef]()
+        self._by_host: defaultdict[str, set[RouteRef]] = defaultdict(set)
         self.changes = 0
 
     def get(self, ref: RouteRef) -> Route | None:
@@ -138,31 +148,68 @@ class RouteIndex:
     def all(self) -> Iterator[Route]:
         return iter(tuple(self._routes.values()))
 
-    def routes_to(self, services: Iterable[Service]) -> list[Route]:
-        """Every object that names one of these Services, in a stable order."""
-        refs: set[RouteRef] = set()
-        for service in services:
-            refs |= self._by_service.get(service, set())
-        return [self._routes[ref] for ref in sorted(refs)]
+    def routes_to(self, backends: CanaryBackends, grants: Grants) -> list[Route]:
+        """The objects that name a Service of a canary, in a stable order.
+
+        Those of the canary's namespace come first, so that others cannot delay their writes. For a namespace
+        without consent, the list ends one object after ``MAX_FOREIGN_ROUTES``. ``statuses`` skips and reports that one.
+        """
+        found: dict[tuple[bool, str, str, str], Route] = {}
+        for service in backends.services:
+            for (kind, namespace), by_name in self._by_service.get(service, {}).items():
+                has_consent = ownership.has_consent(next(iter(by_name.values())), backends, grants)
+                for name, route in itertools.islice(by_name.items(), None if has_consent else MAX_FOREIGN_ROUTES + 1):
+                    found[namespace != backends.namespace, kind, namespace, name] = route
+        return [found[key] for key in sorted(found)]
+
+    def services_of_host(self, host: str, grants: Grants) -> set[Service]:
+        """The Services behind the objects that serve this host. A Service of another namespace needs consent."""
+        found = (self._routes[ref] for ref in self._by_host.get(host, ()))
+        pairs = ((route, service) for route in found for service in route.services)
+        return {service for route, service in pairs if not ownership.refuse_declaration(route, service, grants)}
+
+    def statuses(self, backends: CanaryBackends, grants: Grants, canaries: int) -> Iterator[RouteStatus]:
+        """How requests reach a canary through each object. ``canaries`` is the number of canaries of its Service.
+
+        Objects above the limits of their namespace are skipped. Otherwise the users of one namespace could block the
+        daemon with many large objects that lead to any canary.
+        """
+        limit = min(MAX_CANARY_BACKENDS, MAX_SERVICE_BACKENDS // max(1, canaries))
+        sizes, counts = Counter[tuple[str, bool]](), Counter[tuple[str, bool]]()
+        for position, route in enumerate(self.routes_to(backends, grants)):
+            has_consent = ownership.has_consent(route, backends, grants)
+            key = route.ref.namespace, has_consent
+            counts[key] += 1
+            if sizes[key] <= limit:
+                sizes[key] += route.count_backends(backends.services)
+            is_excess = not has_consent and (counts[key] > MAX_FOREIGN_ROUTES or sizes[key] > MAX_FOREIGN_BACKENDS)
+            if is_excess or sizes[key] > limit:
+                status = routes.skip(route)
+            else:
+                status = self.status(route, backends, check=position < _MAX_CHECKED_ROUTES)
+            yield status if has_consent else dataclasses.replace(status, has_consent=False)
 
     def status(self, route: Route, backends: CanaryBackends, *, check: bool = True) -> RouteStatus:
         """How requests reach a canary through this object.
 
         The result is cached until the object changes. Otherwise each change of one object would plan all other objects
-        of the canary again, which takes up to 100 ms of CPU time for each.
+        of the canary again.
         """
         if self._routes.get(route.ref) is not route:
             return routes.inspect(route, backends)
         statuses = self._statuses.setdefault(route.ref, {})
         status = statuses.get(backends)
         if status is None:
-            if len(statuses) >= _MAX_STATUSES:
+            if self._cached_items[route.ref] > _CACHED_ITEMS + _CACHED_ITEMS_PER_BACKEND * route.size:
                 statuses.clear()
+                del self._cached_items[route.ref]
             status = routes.inspect(route, backends)
+            operations = status.zero.operations if status.zero else ()
+            self._cached_items[route.ref] += 1 + len(status.paths) + len(status.shared_paths) + len(operations)
             status = statuses[backends] = _check_zero(route, backends, status) if check else status
         return status
 
-    def refuse_patch(self, patch: RoutePatch, backends: CanaryBackends, grants: Grants) -> str:
+    async def refuse_patch(self, patch: RoutePatch, backends: CanaryBackends, grants: Grants) -> str:
         """The reason against a patch of a route object for a canary. Empty if it is allowed.
 
         Raises NotFound if the object is unknown, and Conflict if the patch does not fit its latest version.
@@ -170,43 +217,54 @@ class RouteIndex:
         route = self._routes.get(patch.route)
         if route is None:
             raise errors.NotFound(f"{patch.route} is unknown")
-        status = self.status(route, backends)
-        if patch is status.zero and status.zero_refusal is not None:
+        status = self._statuses.get(route.ref, {}).get(backends)
+        if status is not None and patch is status.zero and status.zero_refusal is not None:
             return status.zero_refusal
         try:
+            if route.is_large:
+                return await asyncio.to_thread(ownership.refuse_patch, backends, route, patch, grants)
             return ownership.refuse_patch(backends, route, patch, grants)
         except (LookupError, TypeError, ValueError) as error:
             raise errors.Conflict(f"{patch.route} has changed: {error}") from error
 
-    def put(self, route: Route) -> Route | None:
-        """Returns the previous version.
+    def put(self, route: Route) -> None:
+        """Adds or replaces an object.
 
         An object that is too large to read completely stays linked to every Service that it has named. After its
         readable part is set to 0, the rest can still send requests to the canary. A limit is needed, because each
         update can name other Services.
         """
-        self.changes += 1
-        before = self._routes.get(route.ref)
+        self._remove(route.ref)
         self._routes[route.ref] = route
-        self._statuses.pop(route.ref, None)
+        for host in route.hostnames:
+            self._by_host[host].add(route.ref)
         linked = self._services.get(route.ref, frozenset())
         is_linked = route.problem and len(linked) <= _MAX_LINKED_SERVICES
         services = linked | route.services if is_linked else frozenset(route.services)
-        if services != linked:
-            self._services[route.ref] = services
-            self._unlink(route.ref, linked - services)
-            for service in services:
-                self._by_service[service].add(route.ref)
-        return before
+        self._services[route.ref] = services
+        self._unlink(route.ref, linked - services)
+        for service in services:
+            self._by_service[service].setdefault((route.ref.kind, route.ref.namespace), {})[route.ref.name] = route
 
     def drop(self, ref: RouteRef) -> Route | None:
         """Returns the removed object. ``None`` if it was unknown."""
+        self._unlink(ref, self._services.pop(ref, ()))
+        return self._remove(ref)
+
+    def _remove(self, ref: RouteRef) -> Route | None:
         self.changes += 1
         route = self._routes.pop(ref, None)
         self._statuses.pop(ref, None)
-        self._unlink(ref, self._services.pop(ref, ()))
+        del self._cached_items[ref]
+        for host in route.hostnames if route else ():
+            discard(self._by_host, host, ref)
         return route
 
     def _unlink(self, ref: RouteRef, services: Iterable[Service]) -> None:
         for service in services:
-            discard(self._by_service, service, ref)
+            groups = self._by_service[service]
+            del groups[ref.kind, ref.namespace][ref.name]
+            if not groups[ref.kind, ref.namespace]:
+                del groups[ref.kind, ref.namespace]
+            if not groups:
+                del self._by_service[service]

@@ -9,12 +9,12 @@ from collections.abc import Coroutine, Sequence
 from typing import Any, Protocol
 
 from daemon import protocols
-from daemon.controller import workqueue
 from daemon.controller.leader_election import Leadership, NotLeadingError
 from daemon.controller.store import Store
 from daemon.model import errors
 from daemon.model.canary import CanaryRef
 from daemon.policy import retention
+from daemon.time_slices import iterate_in_slices
 
 # -- deletion of old records
 
@@ -147,7 +147,7 @@ class LeaderTaskRunner:
             # Canaries with rollbacks first. Others can need work, too: a saved value stays when its record is deleted.
             refs = dict.fromkeys(record.canary for record in self._store.all_records())
             refs |= dict.fromkeys(canary.ref for canary in self._store.canaries())
-            async for ref in workqueue.iterate_in_slices(refs):
+            async for ref in iterate_in_slices(refs):
                 self.enqueue(ref)
             await self._retention_task.run(leadership)
         finally:

@@ -6,7 +6,6 @@ from collections.abc import AsyncIterator, Callable, Sequence
 from typing import Any
 
 from daemon import protocols
-from daemon.controller import workqueue
 from daemon.controller.gate_service import GateService
 from daemon.controller.reconcile_state import ReconcileStates, WebhookRecord
 from daemon.controller.snapshot import SnapshotBuilder
@@ -17,6 +16,7 @@ from daemon.model.notice import DeliveryState
 from daemon.model.revision import CanaryRevision
 from daemon.model.rollback import Rollback, RollbackFilter
 from daemon.policy import canary_health, messages, notice_plan, revision_notices, stages
+from daemon.time_slices import iterate_in_slices
 
 _GATES = (
     WebhookType.CONFIRM_ROLLOUT,
@@ -73,12 +73,12 @@ class QueryService:
     async def canaries(self, is_selected: Callable[[Canary], bool] = lambda _: True) -> AsyncIterator[dict[str, Any]]:
         """Ordered by namespace and name."""
         found = sorted(filter(is_selected, self._store.canaries()), key=lambda canary: canary.ref)
-        async for canary in workqueue.iterate_in_slices(found):
+        async for canary in iterate_in_slices(found):
             yield self.canary(canary)
 
     async def weights(self) -> AsyncIterator[tuple[Canary, float]]:
         """Every canary with its weight in percent."""
-        async for canary in workqueue.iterate_in_slices(self._store.canaries()):
+        async for canary in iterate_in_slices(self._store.canaries()):
             yield canary, self.weight(canary)
 
     def canary(self, canary: Canary) -> dict[str, Any]:
@@ -190,14 +190,14 @@ class QueryService:
 
     async def rollbacks(self, selection: RollbackFilter) -> AsyncIterator[dict[str, Any]]:
         """Newest first."""
-        async for record in workqueue.iterate_in_slices(selection.select(self._store.all_records())):
+        async for record in iterate_in_slices(selection.select(self._store.all_records())):
             yield rollback_document(record)
 
     async def undelivered(self, channels: Sequence[str]) -> dict[str, int]:
         """Counts the rollbacks with undelivered notices for each of these channels. Rejected ones count for a day."""
         now = self._clock.now()
         counts = dict.fromkeys(channels, 0)
-        async for record in workqueue.iterate_in_slices(self._store.all_records()):
+        async for record in iterate_in_slices(self._store.all_records()):
             for notice in notice_plan.undelivered_states(record, now):
                 if notice.channel in counts:  # a record can name a channel that was removed from the settings
                     counts[notice.channel] += 1
@@ -207,7 +207,7 @@ class QueryService:
         """Returns canary, webhook type and seconds for each gate that is closed for another reason than a soak time."""
         now = self._clock.now()
         found = []
-        async for record in workqueue.iterate_in_slices(self._store.all_revisions()):
+        async for record in iterate_in_slices(self._store.all_revisions()):
             for gate in revision_notices.closed_gates(record, self._store.canary(record.canary)):
                 since = gate.closed_since or gate.at
                 found.append((record.canary, gate.hook, max(0.0, (now - since).total_seconds())))

@@ -1,7 +1,7 @@
 """Reconciles one canary: snapshot, evaluate, plan, execute. Each pass does only the missing steps."""
 
 import dataclasses
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 
 from daemon import protocols
 from daemon.controller.executor import Executor
@@ -13,7 +13,7 @@ from daemon.model import errors
 from daemon.model.canary import CanaryRef
 from daemon.model.decision import ENDING_REASONS, NO_TRAFFIC_CHANGE_REASONS, CanarySnapshot, Decision, Reason, Verdict
 from daemon.model.gitops import WeightDrift
-from daemon.model.route import RouteStatus
+from daemon.model.route import RouteRef, RouteStatus
 from daemon.model.steps import (
     AddAlertPause,
     CreateRecord,
@@ -30,6 +30,7 @@ from daemon.model.steps import (
 )
 from daemon.policy import evaluation, gitops_follow_up, messages, preconditions, rollback_plan
 from daemon.routing import routes
+from daemon.time_slices import TimeSlices
 
 _RELEASE_POLL_SECONDS = 0.25
 """Between two passes while a released rollback waits until its routes can be restored."""
@@ -77,6 +78,11 @@ class Reconciler:
 
     async def reconcile(self, ref: CanaryRef, pending_alerts: Sequence[PendingAlert]) -> float | None:
         """Returns the seconds until the next pass. ``None`` if only a change in the cluster or an alert needs one."""
+        if self._store.updates.has_backlog and (canary := self._store.canary(ref)) is not None:
+            # The store may not have planned the routes yet. The snapshot would plan all of them in one callback.
+            slices = TimeSlices()
+            for _ in self._store.statuses(canary.backends):
+                await slices.pause()
         state = self._states.get_or_create(ref)
         snapshot = self._build_snapshot(ref, state)
         if snapshot.canary is not None:
@@ -167,10 +173,14 @@ class Reconciler:
     def _record_result(
         self, state: ReconcileState, snapshot: CanarySnapshot, decision: Decision | None, result: PlanResult
     ) -> float | None:
+        statuses = {status.ref: status for status in snapshot.routes}
         for step_result in result.steps:
             self._observer.step_done(state.ref, step_result)
-            self._update_state(state, snapshot, step_result)
+            self._update_state(state, snapshot, statuses, step_result)
             self._report_phase(state.ref, snapshot, step_result)
+        has_lowered = any(isinstance(one.step, SetRouteToZero) and one.error is None for one in result.steps)
+        if state.request is not None and has_lowered:
+            state.request = rollback_plan.add_route_changes(state.request, snapshot)
         if state.request is not None and decision is not None:
             after = self._store.record(state.ref, state.request.record_name)
             self._report_escalation(state, snapshot, decision)
@@ -180,7 +190,13 @@ class Reconciler:
                     state.end_rollback()
         return self._requeue_after(state, snapshot, result)
 
-    def _update_state(self, state: ReconcileState, snapshot: CanarySnapshot, result: StepResult) -> None:
+    def _update_state(
+        self,
+        state: ReconcileState,
+        snapshot: CanarySnapshot,
+        statuses: Mapping[RouteRef, RouteStatus],
+        result: StepResult,
+    ) -> None:
         match result.step:
             case SetRouteToZero(patch) if result.error is None:
                 state.write_refused = ""
@@ -188,12 +204,10 @@ class Reconciler:
                 if state.was_zero:
                     state.uncounted_corrections += 1
                     state.last_drift_at = result.at
-                    raised = next(status for status in snapshot.routes if status.ref == patch.route)
-                    by = self._find_drift_source(snapshot, raised)
+                    raised = statuses[patch.route]
+                    by = self._find_drift_source(raised)
                     counted = snapshot.record.drift_corrections if snapshot.record is not None else 0
                     self._observer.drift_corrected(state.ref, raised, by, counted + state.uncounted_corrections)
-                if state.request is not None:
-                    state.request = rollback_plan.add_route_changes(state.request, snapshot)
             case RedirectService(_, namespace, service, stable) if result.error is None:
                 state.fallback = f"Service {namespace}/{service} selects the stable pods, as {stable} does"
             case RedirectService() if isinstance(result.error, errors.Rejected | errors.NotFound):
@@ -211,14 +225,13 @@ class Reconciler:
             case _:
                 pass
 
-    def _find_drift_source(self, snapshot: CanarySnapshot, raised: RouteStatus) -> WeightDrift | None:
+    def _find_drift_source(self, raised: RouteStatus) -> WeightDrift | None:
         """Returns the GitOps controller that raised the weight.
 
         Only routes with the canary's consent count. A route object of another namespace can name any owner, and
         Pullback could suspend that owner.
         """
-        own = self._store.own_routes(snapshot.canary) if snapshot.canary is not None else []
-        route = next((route for route in own if route.ref == raised.ref), None)
+        route = self._store.route(raised.ref) if raised.has_consent else None
         return gitops_follow_up.find_drift(raised, route, self._argocd_namespace) if route is not None else None
 
     def _report_phase(self, ref: CanaryRef, snapshot: CanarySnapshot, result: StepResult) -> None:

@@ -9,7 +9,6 @@ import dataclasses
 from collections.abc import Callable, Iterable
 
 from daemon import protocols
-from daemon.controller import workqueue
 from daemon.controller.request_readers import GatewayReader, Measurement, PodReader, has_foreign_routes
 from daemon.controller.store import Store
 from daemon.model import errors
@@ -18,6 +17,7 @@ from daemon.model.gate import CheckResult, CheckState
 from daemon.model.measurements import DetectionLimits, MeasurementState, RequestFinding
 from daemon.policy import detection
 from daemon.policy.detection import Candidate, Comparison, CpuBudget, NoDifference
+from daemon.time_slices import iterate_in_slices
 
 _FIND_CANARIES_SECONDS = 1.0
 _MANY_CANARIES = 1_000
@@ -188,7 +188,7 @@ class RequestMonitor:
             found: set[CanaryRef] = set()
             now = asyncio.get_running_loop().time()
             self._asked_at = {ref: at for ref, at in self._asked_at.items() if now - at < _CHECK_MEMORY_SECONDS}
-            async for canary in workqueue.iterate_in_slices(self._wanted()):
+            async for canary in iterate_in_slices(self._wanted()):
                 if not (canary.is_under_analysis and canary.revision) or self.is_held(canary):
                     continue
                 found.add(canary.ref)

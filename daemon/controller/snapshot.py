@@ -121,7 +121,7 @@ class SnapshotBuilder:
             return ()
         key = canary, self._store.grants, self._store.route_changes
         if key != self._latest_key:
-            found = self._store.statuses(canary)
+            found = self._store.statuses(canary.backends)
             self._latest_statuses = tuple(one for one in found if one.paths or one.zero is not None or one.shared_paths)
             self._latest_key = key
         return self._latest_statuses

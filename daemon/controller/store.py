@@ -5,12 +5,13 @@ time of each query independent of the number of canaries.
 """
 
 import dataclasses
-from collections import Counter, defaultdict
-from collections.abc import Callable, Iterable, Iterator, Mapping
+from collections import defaultdict
+from collections.abc import Iterable, Iterator, Mapping
+from typing import Protocol
 
 from daemon import ownership, protocols
 from daemon.controller.canary_discovery import CanaryDiscovery
-from daemon.controller.indexes import RecordIndex, RouteIndex, discard, limit_canaries
+from daemon.controller.indexes import RecordIndex, RouteIndex, discard
 from daemon.model.alert import LabelNames
 from daemon.model.canary import Canary, CanaryRef, Controller, Workload
 from daemon.model.resources import is_not_newer
@@ -30,23 +31,26 @@ from daemon.model.route import (
 from daemon.ownership import Grants
 from daemon.policy.correlation import CanaryIndex, CorrelationResult, build_identity
 from daemon.policy.versions import correct_start, display_version, possible_versions, use_recorded_start
-from daemon.routing import routes
 from daemon.routing.backends import host_names
-from daemon.routing.kind import MAX_BACKENDS
 from daemon.routing.kinds import FLAGGER_PROVIDERS, ROUTE_KINDS
 from daemon.routing.kinds.istio import is_trusted_rule
+from daemon.time_slices import UpdatePriority, UpdateQueue
 
-MAX_CANARY_BACKENDS = 2 * MAX_BACKENDS
-"""Entries of one canary in all route objects of a namespace. Planning their changes takes about 100 ms."""
-_MAX_CHECKED_ROUTES = 50
-"""Route objects of one canary whose patch to zero is checked in advance."""
+
+class StoreListener(Protocol):
+    """Receives the changes of a store."""
+
+    def handle_change(self, ref: CanaryRef) -> None:
+        """Called when a canary, or an object that it uses, has changed."""
+
+    def handle_deleted_record(self, ref: CanaryRef, name: str) -> None:
+        """Called when a ``Rollback`` is deleted, before ``handle_change``."""
 
 
 class Store:
     """Canaries, workloads, routes and records.
 
-    After each change, ``handle_change`` is called for every canary that the change concerns. ``handle_deleted_record``
-    is called with the canary and the name of a deleted ``Rollback``.
+    A changed object is visible immediately. ``updates`` then rebuilds discovered canaries and calls the listeners.
     """
 
     def __init__(
@@ -72,9 +76,10 @@ class Store:
         self._routes = RouteIndex()
         self._records = RecordIndex()
         self._revisions: defaultdict[CanaryRef, dict[str, CanaryRevision]] = defaultdict(dict)
-        self.discovery = CanaryDiscovery(self, grants)
-        self.handle_change: Callable[[CanaryRef], None] = lambda _: None
-        self.handle_deleted_record: Callable[[CanaryRef, str], None] = lambda _ref, _name: None
+        self._revision_canaries: dict[tuple[str, str], CanaryRef] = {}
+        self.updates = UpdateQueue()
+        self.discovery = CanaryDiscovery(self, self.updates)
+        self.listeners: list[StoreListener] = []
 
     # -- queries
 
@@ -116,20 +121,16 @@ class Store:
         return self._routes.get(ref)
 
     def routes(self, canary: Canary) -> list[Route]:
-        """Every route object that names a Service of this canary, those of the canary's namespace first.
-
-        Otherwise the objects of other namespaces could delay the writes to these, and take their place in the record.
-        """
-        found = self._routes.routes_to(canary.services)
-        return sorted(found, key=lambda one: one.ref.namespace != canary.workload_namespace)
+        """The route objects that name a Service of this canary, those of the canary's namespace first."""
+        return self.routes_to(canary.backends)
 
     def own_routes(self, canary: Canary) -> list[Route]:
         """The route objects of the canary's namespace, and those that have its consent."""
         return [one for one in self.routes(canary) if ownership.has_consent(one, canary.backends, self.grants)]
 
-    def routes_to(self, services: Iterable[Service]) -> list[Route]:
-        """Every route object that names one of these Services, in a stable order."""
-        return self._routes.routes_to(services)
+    def routes_to(self, backends: CanaryBackends) -> list[Route]:
+        """See ``RouteIndex.routes_to``."""
+        return self._routes.routes_to(backends, self.grants)
 
     def replaced_routes(self, originals: Iterable[OriginalValue]) -> list[Route]:
         """The route objects that these values come from. Those that reach only the stable version are among them."""
@@ -141,34 +142,18 @@ class Store:
         """Increases with every change of a route object."""
         return self._routes.changes
 
-    def statuses(self, canary: Canary) -> Iterator[RouteStatus]:
-        """How requests reach a canary through each route object.
+    def statuses(self, backends: CanaryBackends) -> Iterator[RouteStatus]:
+        """How requests reach a canary through each route object."""
+        canaries = max((len(self._canaries_by_service.get(one, ())) for one in backends.services), default=1)
+        return self._routes.statuses(backends, self.grants, canaries)
 
-        Objects are skipped if those of their namespace have too many backends of this canary together. Otherwise the
-        users of one namespace could block the daemon with many large objects that lead to any canary.
-        """
-        backends, services = canary.backends, canary.services
-        sizes = Counter[str]()
-        for position, route in enumerate(self.routes(canary)):
-            namespace = route.ref.namespace
-            if sizes[namespace] <= MAX_CANARY_BACKENDS:
-                sizes[namespace] += route.count_backends(services)
-            is_skipped, is_checked = sizes[namespace] > MAX_CANARY_BACKENDS, position < _MAX_CHECKED_ROUTES
-            yield self.status(route, backends, skip=is_skipped, check=is_checked)
+    def status(self, route: Route, backends: CanaryBackends) -> RouteStatus:
+        """How requests reach a canary through one route object."""
+        return self._routes.status(route, backends)
 
-    def status(self, route: Route, backends: CanaryBackends, *, skip: bool = False, check: bool = True) -> RouteStatus:
-        """How requests reach a canary through a route object. With ``skip``, the object is not inspected.
-
-        With ``check``, the patch to zero is checked before an alert needs it.
-        """
-        status = routes.skip(route) if skip else self._routes.status(route, backends, check=check)
-        if ownership.has_consent(route, backends, self.grants):
-            return status
-        return dataclasses.replace(status, has_consent=False)
-
-    def refuse_patch(self, patch: RoutePatch, backends: CanaryBackends) -> str:
+    async def refuse_patch(self, patch: RoutePatch, backends: CanaryBackends) -> str:
         """The reason against a patch of a route object for a canary. Raises the same errors as ``RouteIndex``."""
-        return self._routes.refuse_patch(patch, backends, self.grants)
+        return await self._routes.refuse_patch(patch, backends, self.grants)
 
     def routes_known(self, canary: Canary) -> bool:
         """Whether Pullback can read and write the routes of this canary.
@@ -205,7 +190,11 @@ class Store:
         return (one for records in tuple(self._revisions.values()) for one in tuple(records.values()))
 
     def correlate(self, labels: Mapping[str, str]) -> CorrelationResult:
-        return self._index.correlate(labels)
+        return self._index.correlate(labels, self._find_by_route_host)
+
+    def _find_by_route_host(self, host: str) -> set[CanaryRef]:
+        services = self._routes.services_of_host(host, self.grants)
+        return {ref for service in services for ref in self._canaries_by_service.get(service, ())}
 
     def refusal(self, labels: Mapping[str, str]) -> str:
         """Why the route object that an alert names declares no canary. Empty if the alert names none."""
@@ -236,55 +225,53 @@ class Store:
             self._canaries_by_workload[workload].add(canary.ref)
         for service in canary.services:
             self._canaries_by_service[service].add(canary.ref)
-        if canary.controller is not Controller.NONE and (known is None or _claim(known) != _claim(canary)):
-            self.discovery.controller_changed(canary.ref, canary.services | (known.services if known else frozenset()))
         self._update_index(canary)
-        self.handle_change(canary.ref)
+        with self.updates.change(canary.ref.namespace):
+            if canary.controller is not Controller.NONE and (known is None or _claim(known) != _claim(canary)):
+                self.discovery.controller_changed(canary.ref, canary.services | (known or canary).services)
+            self.notify(canary.ref)
 
     def drop_canary(self, ref: CanaryRef) -> None:
         known = self._canaries.pop(ref, None)
         if known is not None:
             self._unlink(known)
             self._index.drop(ref)
-            if known.controller is not Controller.NONE:
-                self.discovery.controller_changed(ref, known.services)
-            self.handle_change(ref)
+            with self.updates.change(ref.namespace):
+                if known.controller is not Controller.NONE:
+                    self.discovery.controller_changed(ref, known.services)
+                self.notify(ref)
 
     def put_workload(self, workload: Workload) -> None:
         known = self._workloads[workload.namespace].get(workload.name)
         self._workloads[workload.namespace][workload.name] = workload
-        if known is None or known.version != workload.version:
-            self.discovery.workload_changed(*filter(None, (known, workload)))
-        self._workload_changed(workload.namespace, workload.name)
+        with self.updates.change(workload.namespace):
+            if known is None or known.version != workload.version:
+                self.discovery.workload_changed(*filter(None, (known, workload)))
+            self.updates.add(self._workload_changed, [(workload.namespace, workload.name)])
 
     def drop_workload(self, namespace: str, name: str) -> None:
         known = self._workloads[namespace].pop(name, None)
         if known is not None:
-            self.discovery.workload_changed(known)
-            self._workload_changed(namespace, name)
+            with self.updates.change(namespace):
+                self.discovery.workload_changed(known)
+                self.updates.add(self._workload_changed, [(namespace, name)])
 
     def put_route(self, route: Route) -> None:
         known = self._routes.get(route.ref)
-        if known is not None and is_not_newer(route.resource_version, known.resource_version):
-            return
-        before = self._routes.put(route)
-        same = before is not None and (before.services, before.hostnames) == (route.services, route.hostnames)
-        self.discovery.route_changed(route)
-        self._services_changed(route.services | (before.services if before else frozenset()), update_index=not same)
+        if known is None or not is_not_newer(route.resource_version, known.resource_version):
+            self._routes.put(route)
+            self._route_changed(route.ref, route.services | (known or route).services)
 
     def drop_route(self, ref: RouteRef) -> None:
         route = self._routes.drop(ref)
         if route is not None:
-            self.discovery.route_deleted(ref)
-            self._services_changed(route.services, update_index=True)
+            self._route_changed(ref, route.services)
 
     def put_rule(self, rule: ServiceSubsets) -> bool:
         """Returns False for a DestinationRule of another namespace than the Service's. It has no effect."""
-        if not is_trusted_rule(rule, self._istio_root_namespace):
-            self.discovery.drop_rule(rule.namespace, rule.name)
-            return False
-        self.discovery.put_rule(rule)
-        return True
+        is_trusted = is_trusted_rule(rule, self._istio_root_namespace)
+        self.discovery.set_rule(rule.namespace, rule.name, rule if is_trusted else None)
+        return is_trusted
 
     def put_grant(self, grant: ReferenceGrant) -> None:
         others = tuple(one for one in self.grants.references.get(grant.namespace, ()) if one.name != grant.name)
@@ -300,89 +287,100 @@ class Store:
         if grants:
             references[namespace] = grants
         self.grants = dataclasses.replace(self.grants, references=references)
-        foreign = (one for one in self._routes.all() if one.ref.namespace != namespace)
-        concerned = [one for one in foreign if any(owner == namespace for owner, _ in one.services)]
-        self.discovery.grants_changed(self.grants, concerned)
-        # Host names, and the stable Service of a canary, can come from a route object that has consent.
-        self._services_changed(frozenset().union(*(one.services for one in concerned)), update_index=True)
+        with self.updates.change(namespace):
+            self.updates.add(self._grants_changed, [namespace])
 
     def put_record(self, record: Rollback) -> None:
         known = self._records.get(record.canary, record.name)
         if known is not None and _is_outdated(record, known):
             return
-        self._rediscover(self._records.put(record))
-        if record.is_active is not (known is not None and known.is_active):
-            self.discovery.record_changed(record.canary)
-        self.handle_change(record.canary)
+        with self.updates.change(record.namespace):
+            self.discovery.routes_changed(self._records.put(record))
+            if record.is_active is not (known is not None and known.is_active):
+                self.discovery.record_changed(record.canary)
+            self.notify(record.canary)
 
     def drop_record(self, namespace: str, name: str) -> None:
         ref, routes = self._records.drop(namespace, name)
         if ref is not None:
-            self.handle_deleted_record(ref, name)
-            self._rediscover(routes)
-            self.discovery.record_changed(ref)
-            self.handle_change(ref)
-
-    def _rediscover(self, routes: Iterable[RouteRef]) -> None:
-        """The record of a rollback or of a revision can declare the canary of a route."""
-        for ref in routes:
-            route = self._routes.get(ref)
-            if route is not None:
-                self.discovery.route_changed(route)
+            for listener in self.listeners:
+                listener.handle_deleted_record(ref, name)
+            with self.updates.change(namespace):
+                self.discovery.routes_changed(routes)
+                self.discovery.record_changed(ref)
+                self.notify(ref)
 
     def put_revision(self, record: CanaryRevision) -> None:
-        known = self._revisions[record.canary].get(record.name)
+        ref = record.canary
+        known = self._revisions.get(ref, {}).get(record.name)
         if known is not None and _is_outdated(record, known):
             return
-        self._revisions[record.canary][record.name] = record
-        if known is None or known.phase is not record.phase:
-            self._rediscover([RouteRef(record.canary_kind.kind, *dataclasses.astuple(record.canary))])
-        canary = self._canaries.get(record.canary)
-        if canary is not None:
-            self._canaries[record.canary] = use_recorded_start(canary, self.revisions(canary.ref))
-        self.handle_change(record.canary)
+        if known is None:
+            self.drop_revision(ref.namespace, record.name)  # the name can have belonged to another canary
+        self._revisions[ref][record.name] = record
+        self._revision_canaries[ref.namespace, record.name] = ref
+        if ref in self._canaries:
+            self._canaries[ref] = use_recorded_start(self._canaries[ref], self.revisions(ref))
+        with self.updates.change(ref.namespace):
+            if known is None or known.phase is not record.phase:
+                self.discovery.routes_changed([RouteRef(record.canary_kind.kind, ref.namespace, ref.name)])
+            self.notify(ref)
 
     def drop_revision(self, namespace: str, name: str) -> None:
-        for ref, records in tuple(self._revisions.items()):
-            if ref.namespace == namespace and records.pop(name, None) is not None and not records:
+        ref = self._revision_canaries.pop((namespace, name), None)
+        if ref is not None:
+            del self._revisions[ref][name]
+            if not self._revisions[ref]:
                 del self._revisions[ref]
 
-    # -- relations between objects
+    # -- updates after a change
+
+    def notify(self, ref: CanaryRef) -> None:
+        """Requests a call of the listeners."""
+        priority = UpdatePriority.OPEN_ROLLBACK if self._records.has_open(ref) else UpdatePriority.OTHER
+        with self.updates.change(ref.namespace):
+            self.updates.add(self._call_listeners, [ref], priority)
+
+    def _call_listeners(self, ref: CanaryRef) -> Iterator[object]:
+        canary = self._canaries.get(ref)
+        if canary is not None and self.listeners:
+            yield from self.statuses(canary.backends)  # cached, so that neither listeners nor alerts have to plan
+        for listener in self.listeners:
+            listener.handle_change(ref)
+
+    def _route_changed(self, ref: RouteRef, services: frozenset[Service]) -> None:
+        with self.updates.change(ref.namespace):
+            self.discovery.routes_changed([ref])
+            self.discovery.services_changed(services)
+            self.updates.add(self._service_changed, self._canaries_by_service.keys() & services)
+
+    def _service_changed(self, service: Service) -> Iterator[None]:
+        return map(self.notify, tuple(self._canaries_by_service.get(service, ())))
+
+    def _workload_changed(self, key: tuple[str, str]) -> Iterator[None]:
+        for canary in filter(None, map(self.canary, tuple(self._canaries_by_workload.get(key, ())))):
+            self._update_index(canary)
+            self.notify(canary.ref)
+            yield
+
+    def _grants_changed(self, namespace: str) -> Iterator[None]:
+        for route in self._routes.all():
+            if route.ref.namespace != namespace and any(owner == namespace for owner, _ in route.services):
+                self._route_changed(route.ref, route.services)
+            yield
 
     def _update_index(self, canary: Canary) -> None:
         """Updates the labels by which alerts name this canary."""
         versions = possible_versions(canary, self.workload(canary), self._labels)
-        self._index.put(build_identity(canary, versions, self._host_names(canary)))
-
-    def _host_names(self, canary: Canary) -> frozenset[str]:
-        names: set[str] = set()
-        for backend in canary.backends.canary:
-            if not backend.subset:
-                names |= set(host_names(backend.key, self._cluster_domain)[1:])
-        for route in self.own_routes(canary):
-            names |= route.hostnames
-        return frozenset(names)
+        services = (backend.key for backend in canary.backends.canary if not backend.subset)
+        hosts = frozenset(name for service in services for name in host_names(service, self._cluster_domain)[1:])
+        self._index.put(build_identity(canary, versions, hosts))
 
     def _unlink(self, canary: Canary) -> None:
         for workload in _workload_names(canary):
             discard(self._canaries_by_workload, workload, canary.ref)
         for service in canary.services:
             discard(self._canaries_by_service, service, canary.ref)
-
-    def _workload_changed(self, namespace: str, name: str) -> None:
-        for ref in limit_canaries(self._canaries_by_workload.get((namespace, name), ())):
-            self._update_index(self._canaries[ref])
-            self.handle_change(ref)
-
-    def _services_changed(self, services: frozenset[Service], *, update_index: bool) -> None:
-        self.discovery.services_changed(services)
-        affected: set[CanaryRef] = set()
-        for service in services:
-            affected.update(limit_canaries(self._canaries_by_service.get(service, ())))
-        for ref in affected:
-            if update_index:
-                self._update_index(self._canaries[ref])
-            self.handle_change(ref)
 
 
 def _is_outdated(record: Rollback | CanaryRevision, known: Rollback | CanaryRevision) -> bool:

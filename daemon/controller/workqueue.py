@@ -5,8 +5,7 @@ alerts cost one snapshot. A queue without work is removed.
 """
 
 import asyncio
-from collections.abc import AsyncIterator, Awaitable, Callable, Iterable, Sequence
-from typing import TypeVar
+from collections.abc import Awaitable, Callable, Sequence
 
 from daemon import protocols
 from daemon.controller.pending_alerts import PendingAlert
@@ -150,23 +149,3 @@ class WorkQueues:
 
     def _remove(self, ref: CanaryRef) -> None:
         self._queues.pop(ref, None)
-
-
-Item = TypeVar("Item")
-
-_SLICE_SECONDS = 0.002
-"""Time that a long iteration may block the event loop: a small part of one write to the API server."""
-
-
-async def iterate_in_slices(items: Iterable[Item], seconds: float = _SLICE_SECONDS) -> AsyncIterator[Item]:
-    """Iterates over a copy of the items. Other tasks run after each slice of ``seconds``.
-
-    A list of ten thousand canaries therefore does not delay an alert.
-    """
-    loop = asyncio.get_running_loop()
-    ends = loop.time() + seconds
-    for item in tuple(items):
-        yield item
-        if loop.time() >= ends:
-            await asyncio.sleep(0)
-            ends = loop.time() + seconds

@@ -14,6 +14,7 @@ from daemon.model import errors, json_reader
 from daemon.model.resources import FIELD_MANAGER, PODS, SELF_SUBJECT_REVIEWS, Resource
 from daemon.model.route import PatchOperation
 from daemon.ownership import DAEMON, Actor, Grants
+from daemon.time_slices import TimeSlices
 
 PAGE_SIZE = 500
 """Objects per page of a list, as in client-go."""
@@ -176,7 +177,7 @@ class KubernetesClient:
             try:
                 if response.status != 200:
                     raise await _read_error(response, request)
-                slices = responses.TimeSlices()
+                slices = TimeSlices()
                 async for line in responses.read_lines(response.content, _MAX_BODY_BYTES):
                     if line is None:
                         problem = f"larger than {_MAX_BODY_BYTES >> 20} MiB"

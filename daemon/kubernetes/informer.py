@@ -13,13 +13,14 @@ never lists again, and can wait for ever on a dead connection. These informers w
 import asyncio
 import dataclasses
 import enum
-from collections.abc import AsyncIterator, Callable, Iterable, Sequence
+from collections.abc import AsyncIterator, Awaitable, Callable, Iterable, Sequence
 
 from daemon import protocols
 from daemon.kubernetes.client import PAGE_SIZE, KubernetesClient
 from daemon.kubernetes.responses import Page, ReceivedObject, WatchEvent
 from daemon.model import errors
 from daemon.model.resources import Resource
+from daemon.time_slices import iterate_in_slices
 
 
 class Event(enum.Enum):
@@ -83,7 +84,10 @@ class Informer:
         report: HealthReporter,
         random_source: protocols.Random,
         timing: InformerTiming,
+        wait_for_handler: Callable[[], Awaitable[None]] | None = None,
     ) -> None:
+        """``wait_for_handler`` is awaited after each list and each event, so that ``receive`` can finish its work."""
+        self._wait_for_handler = wait_for_handler
         self._client = client
         self._versions = tuple(versions)
         self.namespace = namespace
@@ -121,7 +125,7 @@ class Informer:
             except errors.Expired:
                 await asyncio.sleep(self._random_source.between(0, self._timing.backoff_initial))
             except errors.NotFound as error:
-                self._handle_absence(error)
+                await self._handle_absence(error)
                 # A kind that was installed before will probably return soon.
                 interval = self._timing.discovery_interval
                 retry = min(interval, 2.0) if self._known_versions else interval
@@ -139,11 +143,17 @@ class Informer:
             async for item in page.objects():
                 listed[item.key] = item.version
                 self._receive(Event.UPDATED, item)
-        for key in self._known_versions.keys() - listed.keys():
-            self._receive(Event.DELETED, ReceivedObject(*key, ""))
-        self._known_versions = listed
+        await self._replace_known(listed)
         self._handle_success()
         return version
+
+    async def _replace_known(self, versions: dict[tuple[str, str], str]) -> None:
+        """Reports all objects that are not in ``versions`` as deleted."""
+        async for key in iterate_in_slices(self._known_versions.keys() - versions.keys()):
+            self._receive(Event.DELETED, ReceivedObject(*key, ""))
+        self._known_versions = versions
+        if self._wait_for_handler is not None:
+            await self._wait_for_handler()
 
     async def _pages(self) -> AsyncIterator[Page]:
         """The pages of the first version that the API server has."""
@@ -185,6 +195,8 @@ class Informer:
             self._record_contact()
             if event.type != "BOOKMARK":
                 self._handle_event(event)
+                if self._wait_for_handler is not None:
+                    await self._wait_for_handler()
             version = event.object.version or version
             self._handle_success()
         self._record_contact()
@@ -210,15 +222,13 @@ class Informer:
         self.has_synced = True
         self._set_health(Health.SYNCED, "")
 
-    def _handle_absence(self, error: errors.NotFound) -> None:
+    async def _handle_absence(self, error: errors.NotFound) -> None:
         self._record_contact()
         now = asyncio.get_running_loop().time()
         if self._absent_since is None:
             self._absent_since = now
         if now - self._absent_since >= self._timing.forget_after:
-            for key in list(self._known_versions):
-                self._receive(Event.DELETED, ReceivedObject(*key, ""))
-            self._known_versions = {}
+            await self._replace_known({})
         self.has_synced = True
         self._set_health(Health.ABSENT, str(error))
 

@@ -3,7 +3,6 @@
 Lists and watches are decoded one object at a time, so an invalid object does not affect the others.
 """
 
-import asyncio
 import contextlib
 import dataclasses
 import re
@@ -14,25 +13,10 @@ import aiohttp
 import msgspec
 
 from daemon.model import errors, json_reader
+from daemon.time_slices import TimeSlices
 
 _FLATTENED_DEPTH = json_reader.MAX_DEPTH + 8
 """Levels that are kept of a list or event that is too deep. An object in it still counts as too deep."""
-_SLICE_SECONDS = 0.005
-"""Time after which other tasks run."""
-
-
-class TimeSlices:
-    """Divides the work with many objects, so that it does not block the event loop."""
-
-    def __init__(self) -> None:
-        self._loop = asyncio.get_running_loop()
-        self._end = self._loop.time() + _SLICE_SECONDS
-
-    async def pause(self) -> None:
-        """Lets other tasks run, at most once in ``_SLICE_SECONDS``."""
-        if self._loop.time() >= self._end:
-            await asyncio.sleep(0)
-            self._end = self._loop.time() + _SLICE_SECONDS
 
 
 @dataclasses.dataclass(frozen=True, slots=True)

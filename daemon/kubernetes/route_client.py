@@ -1,6 +1,6 @@
 """Reads and writes route objects."""
 
-from collections.abc import Callable
+from collections.abc import Awaitable, Callable
 
 from daemon.kubernetes.client import KubernetesClient
 from daemon.model import errors
@@ -20,7 +20,7 @@ class RouteClient:
     def __init__(
         self,
         client: KubernetesClient,
-        refuse: Callable[[RoutePatch, CanaryBackends], str],
+        refuse: Callable[[RoutePatch, CanaryBackends], Awaitable[str]],
         cluster_domain: str,
     ) -> None:
         """``refuse`` returns the reason against a patch for a canary, or an empty text."""
@@ -37,7 +37,7 @@ class RouteClient:
 
     async def write(self, patch: RoutePatch, backends: CanaryBackends) -> Route:
         ref = patch.route
-        refusal = self._refuse(patch, backends)
+        refusal = await self._refuse(patch, backends)
         if refusal:
             raise errors.Rejected(refusal)
         # The route can be in another namespace than the canary. ``refuse`` has already allowed the change.

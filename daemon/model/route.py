@@ -191,6 +191,11 @@ class Route:
     def __post_init__(self) -> None:
         object.__setattr__(self, "_rules_by_service", index_rules(self.rules))
 
+    @property
+    def is_large(self) -> bool:
+        """Whether it takes more than a few milliseconds to read or plan the object."""
+        return self.size > 200
+
     def find_rules(self, services: Iterable[Service]) -> list[int]:
         """The indexes of the rules that lead to one of these Services, in order.
 

@@ -15,7 +15,7 @@ canary. An alert never matches a canary of another namespace than it names.
 
 import dataclasses
 from collections import defaultdict
-from collections.abc import Collection, Iterable, Mapping
+from collections.abc import Callable, Collection, Iterable, Mapping
 
 from daemon.model.alert import DefaultMode, LabelNames
 from daemon.model.canary import Canary, CanaryRef
@@ -24,6 +24,10 @@ from daemon.policy.versions import UNKNOWN_VALUES
 
 _BOOLEANS = frozenset({"true", "false", "yes", "no", "1", "0"})
 """Values of a label ``canary`` that is a flag and not a name."""
+
+HostLookup = Callable[[str], Iterable[CanaryRef]]
+"""Returns the canaries behind a host of route objects. The index does not contain these hosts, because one object can
+have thousands of hosts and thousands of canaries."""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
@@ -114,13 +118,14 @@ class CanaryIndex:
             bucket.discard(ref)
         self._delete_empty_buckets(identity)
 
-    def correlate(self, labels: Mapping[str, str]) -> CorrelationResult:
+    def correlate(self, labels: Mapping[str, str], find_by_route_host: HostLookup = lambda _: ()) -> CorrelationResult:
         """The canary that an alert with these labels means, or the reason why there is none."""
         namespace = self._labels.find_namespace(labels)
         result = (
             self._find_by_name(labels, namespace)
             or self._find_by_workload(labels, namespace)
-            or self._find_by_version_or_host(labels, namespace)
+            or self._find_by_version(labels, namespace)
+            or self._find_by_host(labels, namespace, find_by_route_host)
             or self._find_by_namespace(namespace)
         )
         if result.reason is Reason.UNMATCHED and namespace and self._watched and namespace not in self._watched:
@@ -166,19 +171,22 @@ class CanaryIndex:
         applications = _known_values(labels, self._labels.application)
         return _match(self._collect(self._by_application, namespace, applications), _describe_labels(applications))
 
-    def _find_by_version_or_host(self, labels: Mapping[str, str], namespace: str) -> CorrelationResult | None:
-        versions = [("version", label, value, self._by_version.get(value, set()))
-                    for label, value in _known_values(labels, self._labels.version)]  # fmt: skip
-        hosts = [("host", label, value, self._by_host.get(_normalise_host(value), set()))
-                 for label, value in _known_values(labels, self._labels.host)]  # fmt: skip
-        for kind, label, value, refs in (*versions, *hosts):
-            found = {
-                ref for ref in refs if not namespace or namespace in {ref.namespace, self._identities[ref].namespace}
-            }
-            result = _match(found, f'{kind} {label}="{value}"')
-            if result is not None:
-                return result
+    def _find_by_version(self, labels: Mapping[str, str], namespace: str) -> CorrelationResult | None:
+        for label, value in _known_values(labels, self._labels.version):
+            if found := self._select_active(self._by_version.get(value, ()), namespace):
+                return _match(found, f'version {label}="{value}"')
         return None
+
+    def _find_by_host(self, labels: Mapping[str, str], namespace: str, lookup: HostLookup) -> CorrelationResult | None:
+        for label, value in _known_values(labels, self._labels.host):
+            host = _normalise_host(value)
+            if found := self._select_active((*self._by_host.get(host, ()), *lookup(host)), namespace):
+                return _match(found, f'host {label}="{value}"')
+        return None
+
+    def _select_active(self, refs: Iterable[CanaryRef], namespace: str) -> set[CanaryRef]:
+        identities = (self._identities[ref] for ref in refs)
+        return {one.ref for one in identities if one.active and namespace in {"", one.ref.namespace, one.namespace}}
 
     def _find_by_namespace(self, namespace: str) -> CorrelationResult:
         if self._fallback is DefaultMode.SINGLE_ACTIVE and namespace:

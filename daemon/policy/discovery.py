@@ -47,6 +47,8 @@ class RouteClaim:
     annotated: bool
     weighted: bool
     workload: str = ""
+    named: tuple[str, str] = ("", "")
+    """See ``named_workloads``."""
 
     @property
     def owner(self) -> str:
@@ -217,8 +219,10 @@ def uses_stage_driver(route: Route) -> bool:
 
 def subset_labels(backends: Iterable[Backend], rules: Iterable[ServiceSubsets]) -> Mapping[str, str]:
     """The pod labels of the first backend whose subset a DestinationRule describes."""
-    labels = {(rule.service, name): found for rule in rules for name, found in rule.labels.items()}
-    return next((labels[one.key, one.subset] for one in sorted(backends) if labels.get((one.key, one.subset))), {})
+    ordered = sorted(backends)
+    subsets = {one.subset for one in ordered}
+    labels = {(rule.service, name): rule.labels[name] for rule in rules for name in rule.labels.keys() & subsets}
+    return next((labels[one.key, one.subset] for one in ordered if labels.get((one.key, one.subset))), {})
 
 
 def find_workload(
@@ -241,10 +245,12 @@ def find_workload(
         for name in _workload_names(one, stable=stable):
             if name in workloads:
                 return workloads[name]
+    if not labels:
+        return None
     applications = {base_name(one.service) for one in backends}
     matching = [
         one for one in workloads.values()
-        if labels and labels.items() <= one.labels.items() and _application(one) in applications
+        if labels.items() <= one.labels.items() and _application(one) in applications
     ]  # fmt: skip
     return matching[0] if len(matching) == 1 else None
 

@@ -18,7 +18,15 @@ from collections.abc import Awaitable, Callable, Sequence
 from dataclasses import asdict
 from pathlib import Path
 
-from tests.bench import bench_dead_channels, bench_detection, bench_gates, bench_intake, bench_rollback, bench_scale
+from tests.bench import (
+    bench_dead_channels,
+    bench_detection,
+    bench_event_loop,
+    bench_gates,
+    bench_intake,
+    bench_rollback,
+    bench_scale,
+)
 from tests.bench.results import Figure, table
 
 BENCHES: dict[str, Callable[[Path], Awaitable[list[Figure]]]] = {
@@ -27,11 +35,12 @@ BENCHES: dict[str, Callable[[Path], Awaitable[list[Figure]]]] = {
     "intake": bench_intake.measure,
     "gates": bench_gates.measure,
     "detection": bench_detection.measure,
+    "event-loop": bench_event_loop.measure,
     "scale": bench_scale.measure,
 }
 RESULTS = Path("bench-results/bench.json")
-LONGEST = 180.0
-"""The timeout of one benchmark. All of them together need about four minutes."""
+LONGEST = 360.0
+"""The timeout of one benchmark. All of them together need about seven minutes."""
 
 
 async def measure(names: Sequence[str], folder: Path) -> list[Figure]:

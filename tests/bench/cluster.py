@@ -4,14 +4,16 @@ from __future__ import annotations
 
 import argparse
 import asyncio
+import json
 import signal
 from pathlib import Path
 
 from daemon.sandbox.kubernetes_api import KubernetesApi
 from tests import builders
+from tests.builders import Json
 from tests.cluster import CRDS
 
-NAMESPACE = "bench"
+NAMESPACE, INTRUDER, TEAM = "bench", "intruder", "team"
 
 
 def fill(api: KubernetesApi, canaries: int) -> None:
@@ -22,11 +24,13 @@ def fill(api: KubernetesApi, canaries: int) -> None:
         api.create(builders.canary(NAMESPACE, name) | {"status": builders.canary_status()})
 
 
-async def serve(port: int, canaries: int, kubeconfig: Path) -> None:
+async def serve(port: int, canaries: int, objects: list[Json], kubeconfig: Path) -> None:
     stopping = asyncio.Event()
     asyncio.get_running_loop().add_signal_handler(signal.SIGTERM, stopping.set)
-    async with KubernetesApi(CRDS, [NAMESPACE], port=port) as api:
+    async with KubernetesApi(CRDS, [NAMESPACE, INTRUDER, TEAM], port=port) as api:
         fill(api, canaries)  # blocks the event loop, so that there are no responses in the meantime
+        for document in objects:
+            api.create(document)
         api.kubeconfig(kubeconfig)
         await stopping.wait()
 
@@ -36,8 +40,9 @@ def main() -> None:
     parser.add_argument("--port", type=int, required=True)
     parser.add_argument("--canaries", type=int, default=0)
     parser.add_argument("--kubeconfig", type=Path, required=True)
+    parser.add_argument("--objects", type=Path, required=True, help="a JSON list of further objects")
     given = parser.parse_args()
-    asyncio.run(serve(given.port, given.canaries, given.kubeconfig))
+    asyncio.run(serve(given.port, given.canaries, json.loads(given.objects.read_bytes()), given.kubeconfig))
 
 
 if __name__ == "__main__":

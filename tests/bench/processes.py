@@ -3,8 +3,9 @@
 from __future__ import annotations
 
 import contextlib
+import json
 import sys
-from collections.abc import AsyncIterator
+from collections.abc import AsyncIterator, Sequence
 from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
@@ -14,6 +15,7 @@ import yaml
 
 from daemon.sandbox.programs.processes import ChildProcess, Children, free_ports, wait_until_ready
 from tests.bench.cluster import NAMESPACE
+from tests.builders import Json
 from tests.cluster import ROOT
 from tests.daemon_runner import TOKEN, WEBHOOK_SECRET
 
@@ -54,20 +56,22 @@ class Launcher:
     folder: Path
     http: aiohttp.ClientSession
 
-    async def api(self, name: str = "api", *, canaries: int = 0) -> Process:
-        """Start the embedded API server with this number of canaries during their analysis."""
+    async def api(self, name: str = "api", *, canaries: int = 0, objects: Sequence[Json] = ()) -> Process:
+        """Start the embedded API server with this number of canaries during their analysis, and further objects."""
+        file = self.folder / f"{name}.json"
+        file.write_text(json.dumps(objects), encoding="utf-8")
         (port,) = free_ports(1)
         child = await self.children.start(
             name,
             [sys.executable, "-m", "tests.bench.cluster", "--port", str(port), "--canaries", str(canaries),
-             "--kubeconfig", self.folder / f"{name}.kubeconfig"],
+             "--objects", file, "--kubeconfig", self.folder / f"{name}.kubeconfig"],
             folder=ROOT,
         )  # fmt: skip
         url = f"http://127.0.0.1:{port}"
         await wait_until_ready(child, f"{url}/readyz", self.http, timeout=90)
         return Process(child, url)
 
-    async def daemon(self, api: str = "api", **groups: Any) -> Process:
+    async def daemon(self, api: str = "api", *, module: str = "daemon", **groups: Any) -> Process:
         """Start ``pullback serve`` with default settings except for port, token, cluster and ``groups``."""
         (port,) = free_ports(1)
         token = self.folder / "token"
@@ -88,7 +92,7 @@ class Launcher:
             encoding="utf-8",
         )
         child = await self.children.start(
-            f"daemon-{api}", [sys.executable, "-m", "daemon", "serve", "--config", config], folder=ROOT
+            f"daemon-{api}", [sys.executable, "-m", module, "serve", "--config", config], folder=ROOT
         )
         url = f"http://127.0.0.1:{port}"
         await wait_until_ready(child, f"{url}/readyz", self.http, timeout=60)

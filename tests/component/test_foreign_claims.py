@@ -12,6 +12,7 @@ from typing import Any
 
 import pytest
 
+from daemon.controller.indexes import MAX_FOREIGN_ROUTES
 from daemon.routing.kind import MAX_BACKENDS
 from daemon.routing.kinds import ROUTE_KINDS
 from tests.builders import Json, pullback_annotations
@@ -421,6 +422,20 @@ class TestTraffic:
             assert await fire(daemon, shop) == "ROLL_BACK alert-fires"
             record = await shop.record("Proved")
         assert any("unknown" in one and "/claim" in one for one in record["status"]["proof"]), record["status"]["proof"]
+
+    async def test_a_rollback_changes_a_limited_number_of_foreign_routes(self, shared_cluster: SharedCluster) -> None:
+        """Each route costs a write, and a read for the proof."""
+        shop, intruder = shared_cluster.shop, shared_cluster.intruder
+        await shop.add_canary(APP, weight=5)
+        rule = {"route": [to(f"{APP}-{track}.{shop.namespace}", 50) for track in ("primary", "canary")]}
+        for number in range(MAX_FOREIGN_ROUTES + 20):
+            await intruder.create(ROUTES, virtual_service(f"claim-{number:03}", rule))
+        async with shared_cluster.running() as daemon:
+            assert await fire(daemon, shop) == "ROLL_BACK alert-fires"
+            record = await shop.record("Proved")
+        (unknown,) = (one for one in record["status"]["proof"] if "another namespace" in one)
+        assert f"/claim-{MAX_FOREIGN_ROUTES}" in unknown
+        assert "/claim-0" not in unknown
 
     async def test_an_own_route_that_is_too_large_to_read_prevents_the_proof(
         self, shared_cluster: SharedCluster

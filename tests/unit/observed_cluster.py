@@ -52,6 +52,24 @@ class ObservedCluster:
         return sorted(canary.ref.name for canary in self.view.store.canaries())
 
 
+class ChangedCanaries:
+    """A listener that collects the canaries that the store reports."""
+
+    def __init__(self, cluster: ObservedCluster) -> None:
+        self.refs: list[CanaryRef] = []
+        cluster.view.store.listeners.append(self)
+
+    def handle_change(self, ref: CanaryRef) -> None:
+        self.refs.append(ref)
+
+    def handle_deleted_record(self, ref: CanaryRef, name: str) -> None:
+        """Does nothing, because ``handle_change`` follows."""
+
+
+def within(namespace: str, document: Json) -> Json:
+    return {**document, "metadata": {**document["metadata"], "namespace": namespace}}
+
+
 def rollback_document(name: str = NAME, *, phase: str = "Proved", kind: str = "VirtualService", **spec: Any) -> Json:
     return {
         "apiVersion": "pullback.dev/v1alpha1",

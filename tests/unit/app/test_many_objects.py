@@ -6,30 +6,27 @@ All changes are handled in the event loop of the daemon, so a long one delays th
 from __future__ import annotations
 
 import functools
+from collections import Counter
 from collections.abc import Callable
 
 import pytest
 
 from daemon.controller.canary_discovery import CanaryDiscovery
-from daemon.controller.indexes import MAX_SHARING_CANARIES
-from daemon.controller.store import MAX_CANARY_BACKENDS
+from daemon.controller.indexes import MAX_CANARY_BACKENDS, MAX_FOREIGN_BACKENDS, MAX_FOREIGN_ROUTES
 from daemon.model.canary import CanaryRef
-from daemon.model.route import RouteRef
+from daemon.model.route import CanaryBackends, RouteRef
 from daemon.policy.discovery import RouteClaim
 from daemon.routing.kind import MAX_BACKENDS
 from tests import builders
 from tests.builders import Json
 from tests.component.tenant_objects import gateway_route, to, virtual_service
 from tests.cpu_time import GROWTH, is_linear
-from tests.unit.observed_cluster import NAME, SHOP, ObservedCluster
+from tests.unit.observed_cluster import NAME, SHOP, ChangedCanaries, ObservedCluster, rollback_document, within
+from tests.unit.stepped_loop import SteppedLoop
 
 INTRUDER = "intruder"
 Build = Callable[[int], tuple[ObservedCluster, Json]]
 """Creates a number of objects. Returns the cluster, and the object that changes."""
-
-
-def within(namespace: str, document: Json) -> Json:
-    return {**document, "metadata": {**document["metadata"], "namespace": namespace}}
 
 
 def split(name: str, service: str) -> Json:
@@ -54,12 +51,7 @@ def with_canaries_in_one_foreign_route(count: int) -> tuple[ObservedCluster, Jso
         route, canary = builders.virtual_service(SHOP, f"app-{number}"), builders.canary(SHOP, f"app-{number}")
         status = {"phase": "Progressing", "lastAppliedSpec": "1"}
         cluster.put(route, canary | {"status": status})
-    store = cluster.view.store
-
-    def plan(ref: CanaryRef) -> None:
-        cluster.view.snapshots.route_statuses(store.canary(ref))
-
-    store.handle_change = plan
+    ChangedCanaries(cluster)  # with a listener, the store plans the routes of each changed canary
     rules = [{"route": [to(f"app-{number}-canary.{SHOP}")]} for number in range(count)]
     return cluster, within(INTRUDER, virtual_service("all", *rules))
 
@@ -107,21 +99,45 @@ def test_only_a_limited_number_of_patches_is_checked_in_advance() -> None:
     backends = [to("web-canary", 5), to("api-canary", 5), to("web-stable", 90)]
     cluster.put(within(INTRUDER, virtual_service("more", {"route": backends})))
     (canary,) = cluster.view.store.canaries()
-    checked = [one.zero_refusal is not None for one in cluster.view.store.statuses(canary)]
+    checked = [one.zero_refusal is not None for one in cluster.view.store.statuses(canary.backends)]
     assert (len(checked), 50 <= sum(checked) < 60) == (121, True)
 
 
-def test_a_changed_deployment_updates_a_limited_number_of_canaries() -> None:
+def test_a_changed_deployment_updates_all_its_canaries_in_time_slices() -> None:
     """A release has one canary. An attacker can create thousands for one Deployment."""
-    cluster = ObservedCluster()
-    for number in range(3 * MAX_SHARING_CANARIES):
+    cluster, loop = ObservedCluster(), SteppedLoop()
+    for number in range(300):
         canary = builders.canary(INTRUDER, f"canary-{number}")
         canary["spec"]["targetRef"]["name"] = "web"
         cluster.put(canary)
-    changed: list[CanaryRef] = []
-    cluster.view.store.handle_change = changed.append
-    cluster.put(builders.deployment(INTRUDER, "web"))
-    assert len(changed) == MAX_SHARING_CANARIES
+    loop.drive(cluster.view.store.updates)
+    changed = ChangedCanaries(cluster)
+
+    cluster.put(builders.deployment(INTRUDER, "web"), builders.canary(SHOP, NAME))
+    assert changed.refs == [CanaryRef(SHOP, NAME)]
+    loop.run()
+    assert len(changed.refs) == len(set(changed.refs)) == 301
+
+
+def test_a_canary_with_an_open_rollback_is_updated_before_the_other_canaries_of_a_route() -> None:
+    (cluster, route), loop = with_canaries_in_one_foreign_route(100), SteppedLoop()
+    cluster.put(rollback_document("app-50", kind="Canary"))
+    loop.drive(cluster.view.store.updates)
+    changed = ChangedCanaries(cluster)
+
+    cluster.put(route)
+    loop.run()
+    assert (changed.refs[0].name, len(changed.refs)) == ("app-50", 100)
+
+
+@pytest.mark.parametrize(("namespace", "matches"), [(SHOP, True), (INTRUDER, False)])
+def test_the_host_of_a_route_names_a_canary_only_with_consent(namespace: str, matches: bool) -> None:
+    cluster, route = with_canaries_in_one_foreign_route(1)
+    route["spec"]["hosts"] = ["shop.example.com"]
+    cluster.put(within(namespace, route))
+    assert (cluster.view.store.correlate({"host": "shop.example.com"}).ref is not None) is matches
+    cluster.delete(within(namespace, route))
+    assert cluster.view.store.correlate({"host": "shop.example.com"}).ref is None
 
 
 def test_only_a_limited_number_of_hosts_is_read() -> None:
@@ -142,7 +158,8 @@ def test_a_large_route_that_names_other_services_in_each_version_is_linked_to_a_
     for version in range(versions):
         rules = [{"route": [to(f"app-{version}-{number}.{SHOP}")]} for number in range(MAX_BACKENDS + 1)]
         cluster.put(within(INTRUDER, virtual_service("large", *rules)))
-    linked = [bool(cluster.view.store.routes_to([(SHOP, f"app-{version}-0")])) for version in range(versions)]
+    canaries = [CanaryBackends(SHOP, shared=frozenset({(SHOP, f"app-{version}-0")})) for version in range(versions)]
+    linked = [bool(cluster.view.store.routes_to(backends)) for backends in canaries]
     assert linked[-1]
     assert sum(linked) < versions
 
@@ -151,7 +168,7 @@ def test_many_large_routes_of_one_namespace_are_not_all_inspected_for_a_canary()
     """The routes of the canary's own namespace are, and the others count as unknown."""
     cluster = ObservedCluster()
     cluster.put(builders.virtual_service(SHOP, NAME), builders.canary(SHOP, NAME))
-    rules = [{"route": [to(f"{NAME}-canary.{SHOP}")]}] * (MAX_CANARY_BACKENDS // 4)
+    rules = [{"route": [to(f"{NAME}-canary.{SHOP}")]}] * (MAX_FOREIGN_BACKENDS // 4)
     cluster.put(*(within(INTRUDER, virtual_service(f"large-{number}", *rules)) for number in range(6)))
 
     own, *foreign = cluster.view.snapshots.route_statuses(cluster.view.store.canary(CanaryRef(SHOP, NAME)))
@@ -159,3 +176,32 @@ def test_many_large_routes_of_one_namespace_are_not_all_inspected_for_a_canary()
     assert own.zero is not None
     assert [one.zero is not None for one in foreign] == [True] * 4 + [False] * 2
     assert all(one.sends_requests and one.at_zero for one in foreign)
+
+
+def test_only_a_limited_number_of_routes_of_a_namespace_without_consent_is_read() -> None:
+    cluster = ObservedCluster()
+    rule = {"route": [to(f"{NAME}-canary.{SHOP}")]}
+    for namespace in (SHOP, INTRUDER):
+        cluster.put(*(within(namespace, virtual_service(f"to-{n}", rule)) for n in range(2 * MAX_FOREIGN_ROUTES)))
+    cluster.put(within("other", virtual_service("gateway", rule)), builders.canary(SHOP, NAME))
+
+    statuses = cluster.view.snapshots.route_statuses(cluster.canary())
+
+    lowered = Counter(one.ref.namespace for one in statuses if one.zero is not None)
+    assert lowered == {SHOP: 2 * MAX_FOREIGN_ROUTES, INTRUDER: MAX_FOREIGN_ROUTES, "other": 1}
+    assert [(one.ref.namespace, one.sends_requests) for one in statuses if one.zero is None] == [(INTRUDER, True)]
+
+
+@pytest.mark.parametrize(("canaries", "inspected"), [(1, 4), (10, 4), (20, 2)])
+def test_own_routes_above_the_limit_count_as_open(canaries: int, inspected: int) -> None:
+    """The canaries of one Service share a limit."""
+    cluster = ObservedCluster()
+    canary = builders.canary(SHOP, NAME)
+    cluster.put(canary, *(canary | {"metadata": {"namespace": SHOP, "name": f"copy-{n}"}} for n in range(1, canaries)))
+    rules = [{"route": [to(f"{NAME}-canary")]}] * (MAX_CANARY_BACKENDS // 4)
+    cluster.put(*(within(SHOP, virtual_service(f"large-{number}", *rules)) for number in range(5)))
+
+    statuses = cluster.view.snapshots.route_statuses(cluster.canary())
+
+    assert [one.zero is not None for one in statuses] == [True] * inspected + [False] * (5 - inspected)
+    assert not any(one.at_zero for one in statuses)

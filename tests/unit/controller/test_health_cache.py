@@ -14,8 +14,8 @@ async def test_changes_are_collected_until_they_are_taken() -> None:
     with feed.subscribe() as one, feed.subscribe() as other:
         assert one is not None
         assert other is not None
-        feed.report(samples.REF)
-        feed.report(samples.REF)
+        feed.handle_change(samples.REF)
+        feed.handle_change(samples.REF)
         await one.wait()
         assert one.take() == frozenset({samples.REF})
         assert one.take() == frozenset()
@@ -26,12 +26,12 @@ async def test_a_subscriber_sleeps_until_the_next_change() -> None:
     feed = ChangeFeed()
     with feed.subscribe() as one:
         assert one is not None
-        feed.report(samples.REF)
+        feed.handle_change(samples.REF)
         one.take()
         waiting = asyncio.create_task(one.wait())
         await asyncio.sleep(0)
         assert not waiting.done()
-        feed.report(samples.REF)
+        feed.handle_change(samples.REF)
         await waiting
 
 
@@ -40,7 +40,7 @@ async def test_too_many_changes_are_not_named() -> None:
     with feed.subscribe() as one:
         assert one is not None
         for number in range(10 * MAX_CHANGES):
-            feed.report(CanaryRef("shop", f"canary-{number}"))
+            feed.handle_change(CanaryRef("shop", f"canary-{number}"))
         assert one.take() is None
         assert one.take() == frozenset()
 

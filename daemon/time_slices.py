@@ -1,0 +1,166 @@
+"""Divides long work into time slices, so that it does not block the event loop."""
+
+import asyncio
+import contextlib
+import enum
+import itertools
+import operator
+from collections import OrderedDict
+from collections.abc import AsyncIterator, Callable, Hashable, Iterable, Iterator
+from typing import Any, TypeVar
+
+Item = TypeVar("Item")
+Key = TypeVar("Key", bound=Hashable)
+Update = Callable[[Key], Iterator[object] | None]
+"""A long update is a generator. Other changes can happen at each ``yield``."""
+
+END_SLICE = object()
+"""An update yields this before a long step, so that the step gets its own iteration of the event loop."""
+
+_IMMEDIATE_SECONDS = 0.01
+"""Time for updates before a change returns. An ordinary change needs less than a tenth of it."""
+_SLICE_SECONDS = 0.002
+"""Time for long work in one iteration of the event loop: a small part of one write to the API server."""
+
+
+class TimeSlices:
+    """Interrupts a loop over many objects."""
+
+    def __init__(self) -> None:
+        self._loop = asyncio.get_running_loop()
+        self._end = self._loop.time() + _SLICE_SECONDS
+
+    async def pause(self) -> None:
+        """Lets other tasks run, at most once in ``_SLICE_SECONDS``."""
+        if self._loop.time() >= self._end:
+            await asyncio.sleep(0)
+            self._end = self._loop.time() + _SLICE_SECONDS
+
+
+async def iterate_in_slices(items: Iterable[Item]) -> AsyncIterator[Item]:
+    """Iterates over a copy of the items. Other tasks run after each time slice."""
+    slices = TimeSlices()
+    for item in tuple(items):
+        yield item
+        await slices.pause()
+
+
+# -- updates after a change in the store
+
+
+class UpdatePriority(enum.IntEnum):
+    """The order of the updates of one namespace."""
+
+    STORE = 0
+    """Updates discovered canaries and indexes."""
+    OPEN_ROLLBACK = 1
+    """Calls the listeners for a canary with an open rollback, which can have drift."""
+    OTHER = 2
+
+
+class _Backlog:
+    """Updates in the order of their arrival, without duplicates."""
+
+    def __init__(self) -> None:
+        self.waiting: OrderedDict[tuple[Update[Any], Hashable], None] = OrderedDict()
+        self._running: Iterator[object] | None = None
+
+    def __bool__(self) -> bool:
+        return self._running is not None or bool(self.waiting)
+
+    def step(self) -> object:
+        """Runs one update until its next ``yield``, and returns that value. An update that fails is removed."""
+        running, self._running = self._running, None
+        if running is None:
+            (update, key), _ = self.waiting.popitem(last=False)
+            running = update(key)
+        for value in running or ():
+            self._running = running
+            return value
+        return None
+
+
+class UpdateQueue:
+    """Runs the updates that follow from a change in the store. One object can concern thousands of canaries.
+
+    The updates of an ordinary change finish before the change returns. The updates of a larger change continue in later
+    iterations of the event loop. Each namespace has its own backlog, so it does not wait for the changes of others.
+    """
+
+    def __init__(self) -> None:
+        self._loop: asyncio.AbstractEventLoop | None = None
+        self._backlogs: dict[str, tuple[_Backlog, ...]] = {}
+        """By the namespace of the changed object, then by priority. The first namespace runs next."""
+        self._current: tuple[_Backlog, ...] | None = None
+        self._is_scheduled = False
+        self._store_updated = asyncio.Event()
+
+    @property
+    def has_backlog(self) -> bool:
+        return bool(self._backlogs)
+
+    def use_time_slices(self, loop: asyncio.AbstractEventLoop) -> None:
+        """Until this call, every change finishes all its updates. Commands that read the cluster once need that."""
+        self._loop = loop
+
+    @contextlib.contextmanager
+    def change(self, namespace: str) -> Iterator[None]:
+        """Collects the updates for a changed object, then starts them. A nested change belongs to the outer one."""
+        if self._current is not None:
+            yield
+            return
+        self._current = self._backlogs.setdefault(namespace, tuple(_Backlog() for _ in UpdatePriority))
+        # A backlog that is not empty waits for its time slice. It then handles repeated changes only once.
+        startable = tuple(itertools.takewhile(operator.not_, self._current))
+        try:
+            yield
+        finally:
+            self._run(namespace, startable, _IMMEDIATE_SECONDS)
+
+    def add(self, update: Update[Key], keys: Iterable[Key], priority: UpdatePriority = UpdatePriority.STORE) -> None:
+        """Requests ``update(key)`` for each key. Only a change or another update can call this."""
+        if self._current is None:
+            raise RuntimeError("an update was added outside of UpdateQueue.change")
+        waiting = self._current[priority].waiting
+        for key in keys:
+            waiting[update, key] = None
+
+    async def wait_for_store(self) -> None:
+        """Waits until no update of priority ``STORE`` is left."""
+        if self._has_store_updates():
+            self._store_updated.clear()
+            await self._store_updated.wait()
+
+    def _has_store_updates(self) -> bool:
+        return any(backlogs[UpdatePriority.STORE] for backlogs in self._backlogs.values())
+
+    def _run_slice(self) -> None:
+        self._is_scheduled = False
+        if self._backlogs:
+            namespace = next(iter(self._backlogs))
+            self._current = self._backlogs[namespace] = self._backlogs.pop(namespace)
+            self._run(namespace, self._current, _SLICE_SECONDS)
+
+    def _run(self, namespace: str, backlogs: tuple[_Backlog, ...], seconds: float) -> None:
+        """Runs at least one step. If updates fail, the others still run, and the first error is raised at the end."""
+        loop, failure = self._loop, None
+        end = loop.time() + seconds if loop else 0.0
+        while backlog := next(filter(None, backlogs), None):
+            try:
+                if backlog.step() is END_SLICE and loop:
+                    break
+            except Exception as error:  # noqa: BLE001 - raised below
+                failure = failure or error
+            if loop and loop.time() >= end:
+                break
+        self._current = None
+        if not any(self._backlogs[namespace]):
+            del self._backlogs[namespace]
+        if not self._store_updated.is_set() and not self._has_store_updates():
+            self._store_updated.set()
+        if self._backlogs and loop and not self._is_scheduled:
+            self._is_scheduled = True
+            # An alert needs many iterations of the event loop, so a long step is followed by an equal pause.
+            loop.call_later(max(0.0, loop.time() - end), self._run_slice)
+        if failure is not None:
+            raise failure
