@@ -12,7 +12,7 @@ from daemon.model.alert import Alert, AlertGroup, AlertSource, MalformedAlert
 from daemon.model.canary import AlertPause, Approval, Canary, CanaryRef, Revert, Workload
 from daemon.model.decision import Decision, Reason, RollbackRequest
 from daemon.model.errors import ExternalError
-from daemon.model.gate import CheckResult, CheckTarget, FlaggerWebhook, RejectedWebhook
+from daemon.model.gate import CheckResult, CheckStatus, CheckTarget, FlaggerWebhook, RejectedWebhook
 from daemon.model.gitops import WeightDrift
 from daemon.model.measurements import (
     ChartMetric,
@@ -47,6 +47,32 @@ class Random(Protocol):
     """Randomness for jitter. No decision depends on it."""
 
     def between(self, low: float, high: float) -> float: ...
+
+
+class CacheStatus(Protocol):
+    """Whether the cached objects are complete and up to date."""
+
+    @property
+    def has_synced(self) -> bool:
+        """Every kind was listed once, or is not installed."""
+        ...
+
+    def is_current(self, kind: str, namespace: str) -> bool: ...
+
+    def are_current(self, *namespaces: str) -> bool:
+        """Whether all kinds are up to date, and these namespaces can be read."""
+        ...
+
+    def describe_problem(self) -> str:
+        """One line about the first kind that is missing or out of date. Empty if there is none."""
+        ...
+
+
+class LeaderStatus(Protocol):
+    """Whether this replica is the leader."""
+
+    @property
+    def is_leading(self) -> bool: ...
 
 
 class RouteClient(Protocol):
@@ -389,6 +415,13 @@ class Observer:
 
     def gate_answered(self, webhook: FlaggerWebhook, decision: Decision, *, opened: bool) -> None: ...
 
+    def check_finished(self, gate: str, target: CheckTarget, status: CheckStatus) -> None: ...
+
+    def request_answered(self, route: str, method: str, status: int, seconds: float) -> None: ...
+
+    def request_refused(self, route: str, reason: str) -> None:
+        """The HTTP server has refused a request. ``reason`` contains no credentials."""
+
     def webhook_rejected(self, webhook: RejectedWebhook) -> None: ...
 
     def button_clicked(self, canary: CanaryRef, revision: str, button: Button, person: str, result: str) -> None:
@@ -399,6 +432,9 @@ class Observer:
 
     def task_failed(self, canary: CanaryRef, leader_task: str, error: ExternalError) -> None:
         """A leader task has failed and is retried. Other tasks continue."""
+
+    def requests_compared(self, canary: CanaryRef, result: CheckResult) -> None:
+        """The leader reports the comparison of a canary's requests with those of stable, at an interval."""
 
     def canary_found_worse(self, canary: CanaryRef, finding: RequestFinding) -> None:
         """The requests of a canary fail, or take long, more often than those of stable."""

@@ -44,12 +44,11 @@ async def main(
             client=KubernetesLeaseClient(client, namespace=namespace, name=name),
             identity=identity,
             config=terms,
-            work=work,
             report=lambda event, detail: print(identity, event, detail, flush=True),
             clock=SystemClock(),
             random_source=SystemRandom(),
         )
-        running = asyncio.create_task(elector.run())
+        running = asyncio.create_task(elector.run(work))
         asyncio.get_running_loop().add_signal_handler(signal.SIGTERM, running.cancel)
         with contextlib.suppress(asyncio.CancelledError):
             await running

@@ -30,6 +30,7 @@ from daemon.model.rollback import RollbackPhase, Trigger
 from daemon.model.steps import Step
 from daemon.options import Group, KindOptions, Regex, Seconds
 from daemon.settings import PREFIX, Settings
+from daemon.telemetry.metrics import GAUGES
 from tests.documents import command_parser
 
 ROOT = pathlib.Path(__file__).parents[1]
@@ -315,17 +316,16 @@ def metrics() -> str:
 
 
 def _metrics() -> Iterator[tuple[str, str, tuple[str, ...], str]]:
+    yield from ((name, "gauge", tuple(labels), text) for name, (labels, text) in GAUGES.items())
     for _, tree in _modules():
         for node in ast.walk(tree):
             if not (isinstance(node, ast.Call) and isinstance(node.func, ast.Name) and len(node.args) > 1):
                 continue
-            kind = node.func.id.removesuffix("MetricFamily").lower()
+            kind = node.func.id.lower()
             if kind not in {"counter", "gauge", "histogram"}:
                 continue
             name, text = (ast.literal_eval(one) for one in node.args[:2])
-            label_keyword = next((one.value for one in node.keywords if one.arg == "labels"), None)
-            label_node = label_keyword or (node.args[2] if len(node.args) > 2 else None)
-            labels = tuple(ast.literal_eval(label_node)) if label_node is not None else ()
+            labels = tuple(ast.literal_eval(node.args[2])) if len(node.args) > 2 else ()
             yield name + ("_total" if kind == "counter" else ""), kind, labels, text
 
 

@@ -5,7 +5,7 @@ Commands only preview the answers of gates. Functions for the daemon therefore i
 
 # ruff: noqa: PLC0415
 
-from collections.abc import Callable, Mapping
+from collections.abc import Mapping
 from typing import TYPE_CHECKING
 
 from daemon import protocols
@@ -18,7 +18,7 @@ from daemon.controller.query_service import QueryService
 from daemon.kubernetes.canary_client import KubernetesCanaryClient
 from daemon.kubernetes.client import KubernetesClient
 from daemon.kubernetes.revision_client import KubernetesRevisionClient
-from daemon.model.canary import Canary, CanaryRef
+from daemon.model.canary import CanaryRef
 from daemon.settings import Settings
 
 if TYPE_CHECKING:
@@ -30,14 +30,15 @@ if TYPE_CHECKING:
 _MIN_RESULT_AGE_SECONDS = 10.0
 
 
-def build_checks(
+def build_check_runner(
     settings: Settings,
     dependencies: Dependencies,
     view: ClusterView,
     client: KubernetesClient,
     session: "aiohttp.ClientSession",
     requests: protocols.RequestComparison | None,
-) -> dict[str, protocols.Check]:
+    observer: protocols.Observer,
+) -> CheckRunner:
     """Raises ConfigurationError."""
     from daemon import checks, redaction
     from daemon.app.rollbacks import build_alert_query
@@ -45,7 +46,7 @@ def build_checks(
     def find_canary(labels: Mapping[str, str]) -> CanaryRef | None:
         return view.snapshots.correlate(labels).ref
 
-    return checks.build(
+    configured_checks = checks.build(
         settings.gates.checks,
         checks.CheckDependencies(
             session=session,
@@ -58,14 +59,6 @@ def build_checks(
             secret_patterns=redaction.compile_patterns([*redaction.DEFAULT_PATTERNS, *settings.evidence.redact]),
         ),
     )
-
-
-def build_check_runner(
-    settings: Settings,
-    dependencies: Dependencies,
-    configured_checks: Mapping[str, protocols.Check],
-    observer: protocols.Observer,
-) -> CheckRunner:
     return CheckRunner(
         checks=configured_checks,
         clock=dependencies.clock,
@@ -80,11 +73,11 @@ def build_gate_service(
     view: ClusterView,
     *,
     observer: protocols.Observer,
-    is_store_current: Callable[[Canary], bool],
+    cache: protocols.CacheStatus | None = None,
     check_runner: CheckRunner | None = None,
     canaries: protocols.CanaryClient | None = None,
 ) -> GateService:
-    """Without ``check_runner`` and ``canaries``, the service can only preview answers."""
+    """Without ``cache``, ``check_runner`` and ``canaries``, the service can only preview answers."""
     limits = GateLimits(
         profiles=settings.profiles,
         response_timeout=settings.gates.response_timeout,
@@ -98,7 +91,7 @@ def build_gate_service(
         snapshots=view.snapshots,
         check_runner=check_runner,
         clock=dependencies.clock,
-        is_store_current=is_store_current,
+        cache=cache,
         limits=limits,
     )
     return GateService(
@@ -124,7 +117,7 @@ def build_revision_recorder(
     view: ClusterView,
     client: KubernetesClient,
     observer: protocols.Observer,
-    is_store_synced: Callable[[], bool],
+    cache: protocols.CacheStatus,
 ) -> "RevisionRecorder":
     from daemon.controller.revision_recorder import RevisionRecorder
 
@@ -132,8 +125,8 @@ def build_revision_recorder(
         store=view.store,
         revisions=KubernetesRevisionClient(client),
         canaries=KubernetesCanaryClient(client, view.store.canary),
-        read_weight=view.snapshots.weight,
-        is_store_synced=is_store_synced,
+        snapshots=view.snapshots,
+        cache=cache,
         observer=observer,
         clock=dependencies.clock,
         random_source=dependencies.random_source,
@@ -147,7 +140,6 @@ def build_stage_driver(
     client: KubernetesClient,
     gates: GateService,
     revision_recorder: "RevisionRecorder",
-    is_store_current: Callable[[Canary], bool],
 ) -> "StageDriver":
     from daemon.controller.stage_driver import StageDriver, StageDriverTiming
     from daemon.kubernetes.rollback_client import KubernetesRollbackClient
@@ -161,7 +153,6 @@ def build_stage_driver(
         rollback_client=KubernetesRollbackClient(client),
         revision_recorder=revision_recorder,
         clock=dependencies.clock,
-        is_store_current=is_store_current,
         dry_run=settings.rollback.dry_run,
         timing=StageDriverTiming(settings.gates.stage_driver_interval, settings.gates.stage_driver_failure_threshold),
     )
@@ -173,7 +164,6 @@ def build_finish_task(
     view: ClusterView,
     client: KubernetesClient,
     gates: GateService,
-    is_store_current: Callable[[Canary], bool],
 ) -> "FinishTask":
     from daemon.controller.record_updater import RevisionUpdater
     from daemon.controller.stage_driver import FinishTask
@@ -187,6 +177,5 @@ def build_finish_task(
         routes=view.routes,
         workloads=KubernetesWorkloadClient(client),
         clock=dependencies.clock,
-        is_store_current=is_store_current,
         dry_run=settings.rollback.dry_run,
     )

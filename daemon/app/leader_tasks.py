@@ -278,7 +278,6 @@ def build_leader_elector(
     settings: Settings,
     dependencies: Dependencies,
     client: KubernetesClient,
-    task_runner: LeaderTaskRunner,
     observer: protocols.Observer,
 ) -> LeaderElector:
     lease = settings.lease
@@ -292,7 +291,6 @@ def build_leader_elector(
         config=LeaderElectionConfig(
             duration=lease.duration, renew_deadline=lease.renew_deadline, retry=lease.retry_period
         ),
-        work=task_runner.run,
         report=report,
         clock=dependencies.clock,
         random_source=dependencies.random_source,

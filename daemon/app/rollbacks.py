@@ -1,4 +1,4 @@
-"""Builds the path from an alert to a write: alert intake, work queues, reconciler, and the proof of zero."""
+"""Builds the path to a rollback: alert intake, detection, work queues, reconciler, and the proof of zero."""
 
 from collections.abc import Callable, Mapping, Sequence
 
@@ -6,25 +6,32 @@ import aiohttp
 
 from daemon import protocols
 from daemon.app.cluster_view import ClusterView
-from daemon.app.dependencies import Dependencies
+from daemon.app.dependencies import Dependencies, cpu_time
 from daemon.clients import alertmanager
-from daemon.controller.alert_intake import AlertIntake, GroupAnswer, WatchdogMonitor
+from daemon.clients.pod_metrics import PodMetricsClient
+from daemon.clients.prometheus import PrometheusTrafficMetrics
+from daemon.controller.alert_intake import AlertIntake, WatchdogMonitor
 from daemon.controller.alert_poller import AlertPoller, StalePauseRemover
 from daemon.controller.executor import Executor
+from daemon.controller.leader_tasks import LeaderTask
 from daemon.controller.pending_alerts import AlertEvaluator, PendingAlert
 from daemon.controller.reconciler import Reconciler, ReconcileTiming
+from daemon.controller.request_monitor import MonitorTiming, RequestMonitor
+from daemon.controller.request_readers import GatewayReader
+from daemon.controller.rollback_triggers import DetectionTask
 from daemon.controller.workqueue import WorkQueues
 from daemon.controller.zero_proof import ProofTiming, ZeroProver
 from daemon.kubernetes.canary_client import KubernetesCanaryClient
 from daemon.kubernetes.client import KubernetesClient
 from daemon.kubernetes.informer import Informers
+from daemon.kubernetes.pod_client import PodClient, find_gateways
 from daemon.kubernetes.rollback_client import KubernetesRollbackClient
 from daemon.kubernetes.workload_client import KubernetesFallbackClient
 from daemon.model import alert
-from daemon.model.alert import AlertGroup, AlertSource, find_rule
+from daemon.model.alert import find_rule
 from daemon.model.canary import CanaryRef
-from daemon.model.resources import CANARIES
 from daemon.settings import Settings
+from daemon.settings.analysis import CounterSource, DetectionMode
 
 # -- alerts
 
@@ -36,21 +43,16 @@ def build_alert_intake(
     informers: Informers,
     watchdog: WatchdogMonitor,
     observer: protocols.Observer,
-    request_poll: Callable[[], None],
 ) -> AlertIntake:
-    """``request_poll`` is called when a webhook lacks alerts."""
     return AlertIntake(
         snapshots=view.snapshots,
         queues=queues,
         observer=observer,
         rules=settings.rules,
         watchdog=watchdog,
-        request_poll=request_poll,
+        cache=informers,
+        labels=settings.label_names,
         response_timeout=settings.web.response_timeout,
-        describe_startup=lambda: "" if informers.has_synced else f"starting: {informers.describe_problem()}",
-        has_current_canaries=lambda labels: informers.is_current(
-            CANARIES.kind, settings.label_names.find_namespace(labels)
-        ),
     )
 
 
@@ -70,16 +72,12 @@ def build_alert_poller(
     if alerts is None:
         return None
     stale_pauses = StalePauseRemover(store=view.store, canaries=canaries, clock=dependencies.clock, observer=observer)
-
-    async def receive(group: AlertGroup) -> GroupAnswer:
-        answer = await intake.receive(group, dependencies.clock.now(), AlertSource.POLL)
-        await stale_pauses.update(group)
-        return answer
-
     return AlertPoller(
         alerts=alerts,
-        receive=receive,
-        is_ready=lambda: informers.has_synced,
+        intake=intake,
+        stale_pauses=stale_pauses,
+        cache=informers,
+        clock=dependencies.clock,
         observer=observer,
         random_source=dependencies.random_source,
         interval=settings.alert_polling.interval,
@@ -108,7 +106,82 @@ def build_alert_query(
     )
 
 
+# -- detection, which compares the requests of canaries with those of stable
+
+
+def build_sources(
+    settings: Settings, client: KubernetesClient, session: aiohttp.ClientSession
+) -> tuple[PodClient | None, PodMetricsClient, GatewayReader | None]:
+    """What reads the pods of canaries, and the gateways. None for a source that is not used."""
+    configured = settings.detection
+    metrics = PodMetricsClient(session, timeout=configured.timeout)
+    pods = PodClient(client, port=configured.port, path=configured.path)
+    gateways = configured.used_gateways
+    reader = GatewayReader(lambda: find_gateways(client, gateways), metrics.read_gateway) if gateways else None
+    return None if configured.source is CounterSource.GATEWAYS else pods, metrics, reader
+
+
+def build_monitor(
+    settings: Settings,
+    view: ClusterView,
+    client: KubernetesClient,
+    session: aiohttp.ClientSession,
+    leader: protocols.LeaderStatus,
+    observer: protocols.Observer,
+) -> RequestMonitor | None:
+    """None if ``detection.mode`` is off. ``session`` connects to the pods."""
+    configured = settings.detection
+    if configured.mode is DetectionMode.OFF:
+        return None
+    pods, metrics, gateways = build_sources(settings, client, session)
+    return RequestMonitor(
+        store=view.store,
+        states=view.states,
+        snapshots=view.snapshots,
+        leader=leader,
+        pods=pods,
+        metrics=metrics,
+        gateways=gateways,
+        observer=observer,
+        cpu_time=cpu_time,
+        limits=configured.limits,
+        timing=MonitorTiming(configured.interval, configured.cpu_share),
+    )
+
+
+def build_detection_tasks(
+    settings: Settings,
+    dependencies: Dependencies,
+    view: ClusterView,
+    client: KubernetesClient,
+    monitor: RequestMonitor | None,
+) -> tuple[LeaderTask, ...]:
+    """The leader task that rolls back. Empty unless ``detection.mode`` is act."""
+    if monitor is None or settings.detection.mode is not DetectionMode.ACT:
+        return ()
+    return (
+        DetectionTask(
+            store=view.store,
+            monitor=monitor,
+            rollback_client=KubernetesRollbackClient(client),
+            clock=dependencies.clock,
+            dry_run=settings.rollback.dry_run,
+        ),
+    )
+
+
 # -- reconciliation
+
+
+def build_traffic_metrics(settings: Settings, session: aiohttp.ClientSession) -> protocols.TrafficMetrics | None:
+    if not settings.proof.prometheus_url:
+        return None
+    return PrometheusTrafficMetrics(
+        session,
+        url=settings.proof.prometheus_url,
+        query=settings.proof.prometheus_query,
+        timeout=settings.proof.prometheus_timeout,
+    )
 
 
 def build_work_queues(
@@ -119,7 +192,7 @@ def build_work_queues(
     background: KubernetesClient,
     traffic_metrics: protocols.TrafficMetrics | None,
     observer: protocols.Observer,
-    is_leading: Callable[[], bool],
+    leader: protocols.LeaderStatus,
 ) -> tuple[WorkQueues, ZeroProver]:
     """``background`` reads the routes for the proof, so that these reads do not delay the writes of ``client``."""
     reconciler = _build_reconciler(settings, dependencies, view, client, observer)
@@ -138,7 +211,7 @@ def build_work_queues(
         traffic_metrics=traffic_metrics,
         clock=dependencies.clock,
         enqueue=queues.enqueue,
-        is_leading=is_leading,
+        leader=leader,
         timing=ProofTiming(
             settings.proof.window, settings.proof.read_interval, settings.proof.read_interval_after_proof
         ),

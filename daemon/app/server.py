@@ -1,39 +1,40 @@
-"""Builds the parts of the HTTP server: authentication, TLS, limits, and the services of the dashboard."""
+"""Builds what handles requests: authentication, TLS and limits of the HTTP server, the dashboard, and chat buttons."""
 
 import contextlib
 import dataclasses
 import ssl
-from collections.abc import Callable, Sequence
+from collections import defaultdict
+from collections.abc import Callable, Mapping, Sequence
 from typing import NamedTuple
 
 import aiohttp
 
+from daemon import protocols
 from daemon.app.cluster_view import ClusterView
 from daemon.app.dependencies import Dependencies
 from daemon.checks import promql
 from daemon.clients.prometheus import PrometheusCanaryMetrics
+from daemon.controller.button_service import ButtonService
 from daemon.controller.chart_service import ChartService
 from daemon.controller.dashboard_service import DashboardService
 from daemon.controller.gate_service import GateService
 from daemon.controller.health_cache import ChangeFeed
 from daemon.controller.query_service import QueryService
+from daemon.kubernetes.client import KubernetesClient
+from daemon.kubernetes.user_client import KubernetesUserClient
 from daemon.model import errors
 from daemon.model.canary import Canary
 from daemon.model.gate import WebhookType
 from daemon.model.measurements import CriterionQuery
+from daemon.notifiers.slack import SlackNotifier
+from daemon.notifiers.slack_buttons import SlackInteractions, SlackSocket
+from daemon.options import Secret
 from daemon.policy.rollback_summary import SummaryOptions
-from daemon.server.authentication import TokenAuthenticator, WebhookAuthenticator
+from daemon.server.authentication import Authenticators, TokenAuthenticator, WebhookAuthenticator
 from daemon.server.dependencies import Queries, ServerLimits
 from daemon.settings import Settings
 from daemon.settings.endpoints import Tls, TokenAuthentication, Web, WebhookAuthentication
-
-
-class Authenticators(NamedTuple):
-    """One for each kind of caller."""
-
-    alertmanager: TokenAuthenticator
-    flagger: WebhookAuthenticator
-    console: TokenAuthenticator
+from daemon.telemetry.logs import Logs
 
 
 def build_authenticators(web: Web) -> Authenticators:
@@ -144,7 +145,6 @@ def build_dashboard(
     gates: GateService,
     query_service: QueryService,
     session: aiohttp.ClientSession,
-    status: Callable[[], tuple[str, str]],
 ) -> DashboardComponents:
     """Follows the changes of the store, so its event handlers must be there already."""
     changes = ChangeFeed()
@@ -168,12 +168,46 @@ def build_dashboard(
         clock=dependencies.clock,
         summary_options=SummaryOptions(severity=settings.policy.severity, dashboard=settings.notices.dashboard_url),
     )
-    queries = Queries(
-        canaries=query_service.canaries,
-        rollbacks=query_service.rollbacks,
-        dashboard=dashboard,
-        charts=charts,
-        now=dependencies.clock.now,
-        status=status,
+    return DashboardComponents(Queries(query_service, dashboard, charts, dependencies.clock), changes, charts)
+
+
+# -- buttons in chat messages, for channels with ``buttons`` in their settings
+
+
+def build_slack_sockets(
+    settings: Settings,
+    dependencies: Dependencies,
+    view: ClusterView,
+    client: KubernetesClient,
+    channels: Mapping[str, protocols.Notifier],
+    session: aiohttp.ClientSession,
+    queries: QueryService,
+    observer: protocols.Observer,
+    logs: Logs,
+) -> list[SlackSocket]:
+    """One connection for each Slack app, because Slack can send a click to every connection of the app."""
+    apps: defaultdict[str, dict[str, SlackNotifier]] = defaultdict(dict)
+    for name, channel in channels.items():
+        if isinstance(channel, SlackNotifier) and channel.options.buttons is not None:
+            apps[Secret(channel.options.buttons.app_token_file).read()][name] = channel
+    if not apps:
+        return []
+    service = ButtonService(
+        store=view.store,
+        snapshots=view.snapshots,
+        queries=queries,
+        connect=lambda user: KubernetesUserClient(client, user, view.store.canary),
+        observer=observer,
+        clock=dependencies.clock,
+        clock_tolerance=settings.correlation.clock_tolerance,
     )
-    return DashboardComponents(queries, changes, charts)
+    return [
+        SlackSocket(
+            channels_of_app,
+            SlackInteractions(channels_of_app, service).handle,
+            session,
+            report=logs.slack_connection_changed,
+            random_source=dependencies.random_source,
+        )
+        for channels_of_app in apps.values()
+    ]

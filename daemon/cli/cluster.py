@@ -97,9 +97,7 @@ def build_query_service(view: ClusterView, settings: Settings) -> QueryService:
 
 def build_gate_service(view: ClusterView, settings: Settings) -> GateService:
     """Its gates answer as those of the daemon, but they run no check and use no approval."""
-    return gates.build_gate_service(
-        settings, Dependencies(), view, observer=Observer(), is_store_current=lambda _: True
-    )
+    return gates.build_gate_service(settings, Dependencies(), view, observer=Observer())
 
 
 def no_canary(ref: CanaryRef) -> errors.PullbackError:

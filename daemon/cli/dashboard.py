@@ -31,6 +31,7 @@ from daemon.model.canary import CanaryRef
 from daemon.model.resources import CONFIG_MAPS
 from daemon.server.api import DashboardServer, QueryApi
 from daemon.server.authentication import LocalAccess
+from daemon.server.dependencies import HealthStatus
 from daemon.settings import Settings
 
 # -- actions; each runs the command of the same name
@@ -247,16 +248,13 @@ async def serving(settings: Settings, connection: Sequence[str], *, port: int = 
         informers = follow_cluster(settings, dependencies, view, client, lambda *_: None, lambda: None)
         gates = cluster.build_gate_service(view, settings)
         queries = build_query_service(dependencies, view, gates)
-        shown = build_dashboard(
-            settings, dependencies, view, gates, queries, session,
-            lambda: (informers.describe_problem(), view.unreadable.warning()),
-        )  # fmt: skip
+        shown = build_dashboard(settings, dependencies, view, gates, queries, session)
         access = LocalAccess(secrets.token_urlsafe(32))
         actions = DashboardActions(settings, view, queries, dependencies.clock, user, connection)
         about = {"user": user, "cluster": client.server, "actions": list(NAMES)}
         app = web.Application(middlewares=[access.middleware()])
         app.add_routes([
-            *QueryApi(shown.queries, _allow).routes(),
+            *QueryApi(shown.queries, _CacheHealth(informers, view), _allow).routes(),
             *DashboardServer(shown.queries.dashboard, _allow, about).routes(),
             *ActionApi(actions, client).routes(),
         ])  # fmt: skip
@@ -273,6 +271,17 @@ async def serving(settings: Settings, connection: Sequence[str], *, port: int = 
             await runner.cleanup()
             watching.cancel()
             await asyncio.gather(watching, return_exceptions=True)
+
+
+@dataclasses.dataclass(frozen=True, slots=True)
+class _CacheHealth:
+    """Implements ``HealthChecker``."""
+
+    cache: protocols.CacheStatus
+    view: ClusterView
+
+    def check_health(self) -> HealthStatus:
+        return HealthStatus(readiness=self.cache.describe_problem(), warning=self.view.unreadable.warning())
 
 
 def _allow(_: web.Request) -> None:

@@ -133,7 +133,7 @@ async def _read_progress(settings: Settings, client: KubernetesClient, ref: Cana
         raise cluster.no_canary(ref)
     dependencies = Dependencies()
     gate_service = cluster.build_gate_service(view, settings)
-    task = gates.build_finish_task(settings, dependencies, view, client, gate_service, lambda _: True)
+    task = gates.build_finish_task(settings, dependencies, view, client, gate_service)
     scene = task.build_input(canary)
     return Progress(canary, scene, stage_plan.plan_finish(scene))
 

@@ -10,7 +10,6 @@ import datetime
 import os
 import signal
 import sys
-from collections.abc import Callable
 from typing import Any
 
 from daemon.app.cluster_view import build_cluster_view, follow_cluster
@@ -114,7 +113,8 @@ async def _watch(settings: Settings, selection: Selection) -> None:
 
 
 async def _follow(settings: Settings, selection: Selection) -> None:
-    dependencies, connection = Dependencies(), ConnectionState()
+    is_terminal = terminal.is_terminal(sys.stdout)
+    dependencies, connection = Dependencies(), ConnectionState(prints_changes=not is_terminal)
     async with cluster.connect(settings) as client:
         view = build_cluster_view(settings, client, dependencies)
         changes = ChangeFeed()
@@ -125,10 +125,10 @@ async def _follow(settings: Settings, selection: Selection) -> None:
         try:
             with changes.subscribe() as subscription:
                 assert subscription is not None  # noqa: S101 - this is the only subscriber
-                if terminal.is_terminal(sys.stdout):
+                if is_terminal:
                     await _draw_changes(reader, selection, subscription, connection, informers.synced)
                 else:
-                    await _print_changes(reader, subscription, connection, informers.synced)
+                    await _print_changes(reader, subscription, informers.synced)
         finally:
             watching.cancel()
             await asyncio.gather(watching, return_exceptions=True)
@@ -137,10 +137,10 @@ async def _follow(settings: Settings, selection: Selection) -> None:
 class ConnectionState:
     """The resources that cannot be read at present."""
 
-    def __init__(self) -> None:
+    def __init__(self, *, prints_changes: bool) -> None:
+        """``prints_changes``: prints a line when the first resource fails, and when all can be read again."""
+        self._prints_changes = prints_changes
         self._problems: dict[tuple[str, str | None], str] = {}
-        self.report_change: Callable[[str], None] = lambda _: None
-        """Called with the problem when the first resource fails, and with an empty text when all can be read again."""
 
     def report(self, resource: str, namespace: str | None, state: str) -> None:
         """Receives the state of an informer, such as ``synced`` or ``failing: no route to host``."""
@@ -150,8 +150,8 @@ class ConnectionState:
             self._problems[resource, namespace] = problem
         else:
             self._problems.pop((resource, namespace), None)
-        if bool(before) != bool(self.problem):
-            self.report_change(self.problem)
+        if self._prints_changes and bool(before) != bool(self.problem):
+            _report_connection(self.problem)
 
     @property
     def problem(self) -> str:
@@ -204,11 +204,8 @@ async def _format_body(reader: StatusReader, selection: Selection, size: os.term
 # -- in a file or pipe
 
 
-async def _print_changes(
-    reader: StatusReader, subscription: Subscription, connection: ConnectionState, synced: asyncio.Event
-) -> None:
+async def _print_changes(reader: StatusReader, subscription: Subscription, synced: asyncio.Event) -> None:
     """Prints one line for each change of a canary. At first, those that the overview shows."""
-    connection.report_change = _report_connection
     await synced.wait()
     printed: dict[CanaryRef, str] = {}
     is_first = True

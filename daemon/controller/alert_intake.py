@@ -3,16 +3,16 @@
 import asyncio
 import dataclasses
 import datetime
-from collections.abc import Callable, Mapping
 
 from daemon import protocols
 from daemon.controller.pending_alerts import PendingAlert
 from daemon.controller.snapshot import SnapshotBuilder
 from daemon.controller.workqueue import WorkQueues
 from daemon.model import errors
-from daemon.model.alert import Alert, AlertGroup, AlertSource, MalformedAlert, PolicyRule, find_rule
+from daemon.model.alert import Alert, AlertGroup, AlertSource, LabelNames, MalformedAlert, PolicyRule, find_rule
 from daemon.model.canary import CanaryRef
-from daemon.model.decision import Decision, Reason, Verdict
+from daemon.model.decision import AlertAnswer, Decision, GroupAnswer, Reason, Verdict
+from daemon.model.resources import CANARIES
 from daemon.time_slices import iterate_in_slices
 
 # -- the Watchdog alert, which always fires: if it does not arrive, real alerts do not arrive either
@@ -55,35 +55,8 @@ class WatchdogMonitor:
 # -- alert groups
 
 
-@dataclasses.dataclass(frozen=True, slots=True)
-class AlertAnswer:
-    """The decision about one alert. ``retry``: it is not stored yet, so the sender must send the alert again."""
-
-    fingerprint: str
-    decision: Decision
-    canary: CanaryRef | None = None
-    retry: bool = False
-
-
-@dataclasses.dataclass(frozen=True, slots=True)
-class GroupAnswer:
-    """The answer to one webhook."""
-
-    alerts: tuple[AlertAnswer, ...]
-    truncated: int
-
-    @property
-    def retry(self) -> bool:
-        """Whether the sender must send the group again."""
-        return any(answer.retry for answer in self.alerts)
-
-    @property
-    def malformed(self) -> bool:
-        return any(answer.decision.reason is Reason.MALFORMED for answer in self.alerts)
-
-
 _NEEDS_CURRENT_CANARIES = frozenset({Reason.UNMATCHED, Reason.NO_ACTIVE_CANARY, Reason.NAMES_ANOTHER_VERSION})
-"""Reasons to ignore an alert that are only valid while the cached canaries are up to date."""
+"""Reasons to ignore an alert that are only valid while the cached canaries are up to date (invariant 8)."""
 
 
 class AlertIntake:
@@ -97,30 +70,23 @@ class AlertIntake:
         observer: protocols.Observer,
         rules: tuple[PolicyRule, ...],
         watchdog: WatchdogMonitor,
-        request_poll: Callable[[], None],
+        cache: protocols.CacheStatus,
+        labels: LabelNames,
         response_timeout: float,
-        describe_startup: Callable[[], str],
-        has_current_canaries: Callable[[Mapping[str, str]], bool],
     ) -> None:
-        """``request_poll`` is called when a webhook lacks alerts because Alertmanager truncated it.
-
-        ``response_timeout``: seconds until every webhook is answered. Alertmanager has no timeout of its own, and sends
-        nothing else of the group in the meantime.
-
-        ``describe_startup`` returns what the daemon waits for before it can evaluate alerts. Empty if it is ready.
-
-        ``has_current_canaries`` gets the labels of an alert. It returns whether the canaries that the alert can concern
-        are up to date. Otherwise Pullback cannot know that a canary does not exist (invariant 8).
+        """``response_timeout``: seconds until every webhook is answered. Alertmanager has no timeout of its own, and
+        sends nothing else of the group in the meantime.
         """
         self._snapshots = snapshots
         self._queues = queues
         self._observer = observer
         self._rules = rules
         self._watchdog = watchdog
-        self._request_poll = request_poll
+        self._cache = cache
+        self._labels = labels
         self._response_timeout = response_timeout
-        self._describe_startup = describe_startup
-        self._has_current_canaries = has_current_canaries
+        self.alerts_missing = asyncio.Event()
+        """Set when Alertmanager has truncated a webhook. The next poll clears it."""
 
     async def receive(
         self, group: AlertGroup, received_at: datetime.datetime, source: AlertSource = AlertSource.ALERTMANAGER
@@ -128,7 +94,7 @@ class AlertIntake:
         """Evaluates each alert separately: a firing group can contain resolved alerts."""
         if group.truncated:
             self._observer.group_truncated(group.truncated, group.group_key)
-            self._request_poll()
+            self.alerts_missing.set()
         accepted = [
             (alert, self._accept(alert, received_at, source)) async for alert in iterate_in_slices(group.alerts)
         ]
@@ -144,7 +110,7 @@ class AlertIntake:
     def _require_current_canaries(self, alert: Alert | MalformedAlert, answer: AlertAnswer) -> AlertAnswer:
         if isinstance(alert, MalformedAlert) or answer.decision.reason not in _NEEDS_CURRENT_CANARIES:
             return answer
-        if self._has_current_canaries(alert.labels):
+        if self._cache.is_current(CANARIES.kind, self._labels.find_namespace(alert.labels)):
             return answer
         detail = f"the known canaries are not up to date: {answer.decision.detail}"
         return dataclasses.replace(answer, decision=Decision(Verdict.IGNORE, Reason.STATE_UNKNOWN, detail), retry=True)
@@ -175,9 +141,8 @@ class AlertIntake:
         rule = find_rule(self._rules, alert.labels)
         if rule is None:
             return self._ignore(alert, source, Reason.NO_RULE_MATCHES, "no rule of policy.rules matches")
-        startup = self._describe_startup()
-        if startup:
-            return _retry(alert, startup)
+        if not self._cache.has_synced:
+            return _retry(alert, f"starting: {self._cache.describe_problem()}")
         match = self._snapshots.correlate(alert.labels)
         if match.ref is None:
             return self._ignore(alert, source, match.reason or Reason.UNMATCHED, match.detail)

@@ -5,13 +5,12 @@ The alerts are evaluated like those of a webhook. Alerts that Pullback has handl
 
 import asyncio
 import datetime
-from collections.abc import Awaitable, Callable
 
 from daemon import protocols
-from daemon.controller.alert_intake import GroupAnswer
+from daemon.controller.alert_intake import AlertIntake
 from daemon.controller.store import Store
 from daemon.model import errors
-from daemon.model.alert import AlertGroup
+from daemon.model.alert import AlertGroup, AlertSource
 from daemon.model.canary import Canary, CanaryRef
 
 _RETRY_SECONDS = 2.0
@@ -19,48 +18,49 @@ _RETRY_SECONDS = 2.0
 _STARTUP_SECONDS = 0.2
 """Between two checks whether the daemon is ready to evaluate alerts."""
 _MIN_INTERVAL_SECONDS = 0.5
-"""Between two polls, however often ``poll_soon`` is called."""
+"""Between two polls, however many webhooks are truncated."""
 
 
 class AlertPoller:
-    """``run`` polls at an interval. ``poll_soon`` requests an additional poll."""
+    """Polls at an interval, and after a truncated webhook."""
 
     def __init__(
         self,
         *,
         alerts: protocols.AlertQuery,
-        receive: Callable[[AlertGroup], Awaitable[GroupAnswer]],
-        is_ready: Callable[[], bool],
+        intake: AlertIntake,
+        stale_pauses: "StalePauseRemover",
+        cache: protocols.CacheStatus,
+        clock: protocols.Clock,
         observer: protocols.Observer,
         random_source: protocols.Random,
         interval: float,
     ) -> None:
-        """``receive`` evaluates the alerts. ``is_ready``: whether it can. ``interval``: seconds between two polls."""
+        """``interval``: seconds between two polls."""
         self._alerts = alerts
-        self._receive = receive
-        self._is_ready = is_ready
+        self._intake = intake
+        self._stale_pauses = stale_pauses
+        self._cache = cache
+        self._clock = clock
         self._observer = observer
         self._random_source = random_source
         self._interval = interval
-        self._wakeup = asyncio.Event()
         self._failures = 0
-
-    def poll_soon(self) -> None:
-        self._wakeup.set()
 
     async def run(self) -> None:
         """Runs until cancelled."""
         while True:
-            self._wakeup.clear()
+            self._intake.alerts_missing.clear()
             await self._wait(await self._poll())
 
     async def _poll(self) -> float:
         """Returns the seconds until the next poll."""
-        if not self._is_ready():
+        if not self._cache.has_synced:
             return _STARTUP_SECONDS
         try:
             group = await self._alerts.read_firing_alerts()
-            answer = await self._receive(group)
+            answer = await self._intake.receive(group, self._clock.now(), AlertSource.POLL)
+            await self._stale_pauses.update(group)
         except errors.ExternalError as error:
             return self._record_failure(error)
         except Exception as error:  # noqa: BLE001 - reported and retried: one bad alert must not end the polling
@@ -80,7 +80,7 @@ class AlertPoller:
     async def _wait(self, seconds: float) -> None:
         try:
             async with asyncio.timeout(seconds):
-                await self._wakeup.wait()
+                await self._intake.alerts_missing.wait()
         except TimeoutError:
             return
         await asyncio.sleep(min(seconds, _MIN_INTERVAL_SECONDS))

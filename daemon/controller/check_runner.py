@@ -9,7 +9,7 @@ import dataclasses
 import datetime
 import itertools
 from collections import OrderedDict, defaultdict
-from collections.abc import AsyncIterator, Callable, Mapping, Sequence
+from collections.abc import AsyncIterator, Mapping, Sequence
 
 from daemon import protocols
 from daemon.model import errors
@@ -59,7 +59,7 @@ class CheckTiming:
 
 
 class CheckRunner:
-    """Never runs a check twice at the same time. ``handle_result`` is called with the gate after each run."""
+    """Never runs a check twice at the same time."""
 
     def __init__(
         self,
@@ -76,7 +76,6 @@ class CheckRunner:
         self._entries: OrderedDict[Key, _Entry] = OrderedDict()
         self._slots = asyncio.Semaphore(_CONCURRENCY)
         self._slots_by_namespace = defaultdict[str, asyncio.Semaphore](lambda: asyncio.Semaphore(_MAX_OF_NAMESPACE))
-        self.handle_result: Callable[[str, CheckTarget, CheckStatus], None] = lambda _gate, _target, _status: None
 
     async def run(
         self,
@@ -194,7 +193,7 @@ class CheckRunner:
         finally:
             entry.ended = asyncio.get_running_loop().time()
             entry.task, entry.began, entry.missed = None, None, False
-        self.handle_result(gate, target, self._status(name, entry))
+        self._observer.check_finished(gate, target, self._status(name, entry))
 
     @contextlib.asynccontextmanager
     async def _slot(self, name: str, target: CheckTarget) -> AsyncIterator[None]:

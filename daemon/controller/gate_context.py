@@ -1,7 +1,7 @@
 """Collects the facts that a gate needs: the canary, the record of its revision, its weight and its check results."""
 
 import dataclasses
-from collections.abc import Callable, Mapping
+from collections.abc import Mapping
 from typing import Any
 
 from daemon import protocols
@@ -9,10 +9,10 @@ from daemon.controller.check_runner import CheckRunner
 from daemon.controller.reconcile_state import ReconcileStates
 from daemon.controller.snapshot import SnapshotBuilder
 from daemon.controller.store import Store
-from daemon.model.canary import PRIMARY_CHANGING, Canary, CanaryPhase, Workload
+from daemon.model.canary import Canary, Workload
 from daemon.model.gate import CheckResult, CheckState, CheckStatus, CheckTarget, GateProfile, WebhookType
 from daemon.model.revision import CanaryRevision
-from daemon.policy import gate_rules, preconditions, revert_plan, revision_updates, stages
+from daemon.policy import gate_rules, revert_plan, revision_updates, stages
 from daemon.policy.gate_answers import GateSnapshot
 
 INCREASES = frozenset({WebhookType.CONFIRM_TRAFFIC_INCREASE, WebhookType.CONFIRM_PROMOTION})
@@ -53,15 +53,16 @@ class GateContext:
         snapshots: SnapshotBuilder,
         check_runner: CheckRunner | None,
         clock: protocols.Clock,
-        is_store_current: Callable[[Canary], bool],
+        cache: protocols.CacheStatus | None,
         limits: GateLimits,
     ) -> None:
+        """``cache`` is None for commands, which take the objects that they have read as current."""
         self._store = store
         self._states = states
         self._snapshots = snapshots
         self._check_runner = check_runner
         self._clock = clock
-        self._is_store_current = is_store_current
+        self._cache = cache
         self._limits = limits
 
     def build_snapshot(
@@ -75,7 +76,7 @@ class GateContext:
             record=self.record(canary, webhook_type),
             weight=self._snapshots.weight(canary),
             rollback=self.active_rollback(canary),
-            fresh=self._is_store_current(canary),
+            fresh=self.is_current(canary),
             ours=ours,
             unreached=self._is_unreached(canary),
             results=results.checks,
@@ -84,6 +85,10 @@ class GateContext:
             is_revert=self._is_revert(canary),
             skips_other_version=revert_plan.skips_other_version(canary, self._store.workload(canary)),
         )
+
+    def is_current(self, canary: Canary) -> bool:
+        """Whether the cached objects of the canary are up to date."""
+        return self._cache is None or self._cache.are_current(canary.ref.namespace, canary.workload_namespace)
 
     def _is_unreached(self, canary: Canary) -> bool:
         statuses = self._snapshots.route_statuses(canary)
@@ -166,29 +171,7 @@ class GateContext:
 
     def active_rollback(self, canary: Canary) -> str | None:
         """Returns the name of the record of the active rollback."""
-        if canary.phase in PRIMARY_CHANGING or canary.promotion_failed or _is_promoted(canary):
-            return None
-        state = self._states.get(canary.ref)
-        request = state.request if state else None
-        if request is not None and not request.dry_run and request.revision == canary.revision:
-            return request.record_name
-        # After a restart, a record can exist before the first pass.
-        return next((
-            record.name
-            for record in self._store.records(canary.ref)
-            if not (record.is_finished or record.dry_run)
-            and record.revision == canary.revision
-            and not preconditions.is_superseded(
-                record.revision, record.started_at, canary, self._limits.clock_tolerance
-            )
-        ), None)  # fmt: skip
-
-
-def _is_promoted(canary: Canary) -> bool:
-    """Whether the revision in the status is the stable version. A rollback of it would change no traffic."""
-    settled = canary.phase in {CanaryPhase.SUCCEEDED, CanaryPhase.INITIALIZED}
-    waiting = canary.phase is CanaryPhase.WAITING and canary.revision == canary.promoted_revision
-    return settled or waiting
+        return self._snapshots.active_rollback(canary, self._states.get(canary.ref))
 
 
 def check_names(webhook_type: WebhookType, profile: GateProfile | None) -> tuple[str, ...]:

@@ -9,7 +9,7 @@ observe a lease that was deleted before this process started.
 
 import asyncio
 import math
-from collections.abc import Awaitable, Callable
+from collections.abc import Callable, Coroutine
 
 from daemon import protocols
 from daemon.controller.lease import LeaderEvent, LeaseClaim, LeaseClient
@@ -62,7 +62,7 @@ class Leadership:
 
 
 class LeaderElector:
-    """Runs ``work`` while, and only while, this replica holds the lease."""
+    """Runs the leader tasks while, and only while, this replica holds the lease."""
 
     def __init__(
         self,
@@ -70,7 +70,6 @@ class LeaderElector:
         client: LeaseClient,
         identity: str,
         config: LeaderElectionConfig,
-        work: Callable[[Leadership], Awaitable[None]],
         report: Callable[[str, str], None],
         clock: protocols.Clock,
         random_source: protocols.Random,
@@ -78,7 +77,6 @@ class LeaderElector:
         """``identity`` must be unique to this process. ``report`` is called with a ``LeaderEvent`` and its detail."""
         self._identity = identity
         self._config = config
-        self._work = work
         self._report = report
         self._claim = LeaseClaim(
             client=client, identity=identity, config=config, report=report, clock=clock, random_source=random_source
@@ -100,11 +98,11 @@ class LeaderElector:
         """Whether no replica can be the leader, because the lease has expired or was released."""
         return not self.is_leading and self._claim.is_expired
 
-    async def run(self) -> None:
+    async def run(self, run_tasks: Callable[[Leadership], Coroutine[None, None, None]]) -> None:
         """Runs until cancelled, then releases the lease. Raises WorkDoesNotEndError."""
         try:
             while True:
-                await self._lead(await self._acquire())
+                await self._lead(await self._acquire(), run_tasks)
         except WorkDoesNotEndError:
             raise  # without a release: the tasks could still write
         except BaseException:
@@ -119,12 +117,12 @@ class LeaderElector:
                 return sent_at
             await asyncio.sleep(self._claim.retry_delay())
 
-    async def _lead(self, sent_at: float) -> None:
+    async def _lead(self, sent_at: float, run_tasks: Callable[[Leadership], Coroutine[None, None, None]]) -> None:
         loop = asyncio.get_running_loop()
         began = loop.time()
         self._leadership = Leadership(loop.time, sent_at + self._config.renew_deadline)
         self._report(LeaderEvent.ACQUIRED, self._identity)
-        work = loop.create_task(self._run_work(self._leadership), name="leader tasks")
+        work = loop.create_task(run_tasks(self._leadership), name="leader tasks")
         try:
             problem = await self._renew_until_lost(self._leadership, work)
         finally:
@@ -139,9 +137,6 @@ class LeaderElector:
         if failure or not problem:
             await self._claim.release()
             await self._back_off(_now() - began)
-
-    async def _run_work(self, leadership: Leadership) -> None:
-        await self._work(leadership)
 
     async def _renew_until_lost(self, leadership: Leadership, work: "asyncio.Task[None]") -> str:
         """Returns why the lease was lost. Empty if the work has ended first."""

@@ -13,7 +13,7 @@ from daemon.controller.store import Store
 from daemon.model.canary import PRIMARY_CHANGING, UNDER_ANALYSIS, Canary, CanaryPhase, CanaryRef, Controller
 from daemon.model.gate import GateProfile, WebhookType
 from daemon.model.notice import DeliveryState
-from daemon.model.revision import CanaryRevision
+from daemon.model.revision import DETECTION_GATE, CanaryRevision
 from daemon.model.rollback import Rollback, RollbackFilter
 from daemon.policy import canary_health, messages, notice_plan, revision_notices, stages
 from daemon.time_slices import iterate_in_slices
@@ -45,10 +45,6 @@ class ReleaseStatus:
     """The name of the record of the active rollback."""
     succeeded: bool
     """Whether the workload has a newer pod template than this revision."""
-
-
-DETECTION_GATE = "detection"
-"""In place of a gate, in the record of the comparison of requests."""
 
 
 class QueryService:

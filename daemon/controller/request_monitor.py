@@ -9,7 +9,9 @@ import dataclasses
 from collections.abc import Callable, Iterable
 
 from daemon import protocols
+from daemon.controller.reconcile_state import ReconcileStates
 from daemon.controller.request_readers import GatewayReader, Measurement, PodReader, has_foreign_routes
+from daemon.controller.snapshot import SnapshotBuilder
 from daemon.controller.store import Store
 from daemon.model import errors
 from daemon.model.canary import Canary, CanaryRef
@@ -68,7 +70,9 @@ class RequestMonitor:
         self,
         *,
         store: Store,
-        weight: Callable[[Canary], float | None],
+        states: ReconcileStates,
+        snapshots: SnapshotBuilder,
+        leader: protocols.LeaderStatus,
         pods: protocols.PodClient | None,
         metrics: protocols.PodMetrics,
         observer: protocols.Observer,
@@ -80,7 +84,9 @@ class RequestMonitor:
         """``pods`` is None if only gateways are read. ``cpu_time`` returns the CPU seconds that the event loop's thread
         has used."""
         self._store = store
-        self._weight = weight
+        self._states = states
+        self._snapshots = snapshots
+        self._leader = leader
         self._pods = pods
         self._metrics = metrics
         self._observer = observer
@@ -92,11 +98,6 @@ class RequestMonitor:
         self._measured: dict[CanaryRef, _Measured] = {}
         self._asked_at: dict[CanaryRef, float] = {}
         self._reads = 0
-        self.is_leader: Callable[[], bool] = lambda: False
-        self.is_held: Callable[[Canary], bool] = lambda _: False
-        """Whether a rollback of the canary is active."""
-        self.found: Callable[[CanaryRef], None] = lambda _: None
-        self.report: Callable[[Canary, CheckResult], None] = lambda _canary, _result: None
 
     # -- what is known
 
@@ -189,7 +190,9 @@ class RequestMonitor:
             now = asyncio.get_running_loop().time()
             self._asked_at = {ref: at for ref, at in self._asked_at.items() if now - at < _CHECK_MEMORY_SECONDS}
             async for canary in iterate_in_slices(self._wanted()):
-                if not (canary.is_under_analysis and canary.revision) or self.is_held(canary):
+                if not (canary.is_under_analysis and canary.revision):
+                    continue
+                if self._snapshots.active_rollback(canary, self._states.get(canary.ref)) is not None:
                     continue
                 found.add(canary.ref)
                 measured = self._measured.get(canary.ref)
@@ -197,7 +200,7 @@ class RequestMonitor:
                     await self._forget(canary.ref)
                     reader = PodReader(self._pods, self._metrics, self._gateways)
                     measured = self._measured[canary.ref] = _Measured(canary.revision, reader)
-                measured.has_traffic = self._weight(canary) != 0
+                measured.has_traffic = self._snapshots.weight(canary) != 0
                 if self._gateways is not None:
                     measured.reader.trusts_gateways = not has_foreign_routes(self._store, canary)
             for ref in set(self._measured) - found:
@@ -209,7 +212,7 @@ class RequestMonitor:
         return max(1.0, len(self._measured) / _MANY_CANARIES)
 
     def _wanted(self) -> Iterable[Canary]:
-        if self.is_leader():
+        if self._leader.is_leading:
             return self._store.canaries()
         return [canary for ref in self._asked_at if (canary := self._store.canary(ref)) is not None]
 
@@ -274,20 +277,20 @@ class RequestMonitor:
         if measured.finding is not None:
             measured.reported_at = float("-inf")
             self._observer.canary_found_worse(canary.ref, measured.finding)
-            self.found(canary.ref)
+            self._store.notify(canary.ref)  # starts the leader task that rolls back
 
     def _report(self, canary: Canary, measured: _Measured) -> None:
         """For ``pullback status``, which reads the record of the revision."""
         now = asyncio.get_running_loop().time()
         problem = measured.reader.problem()
         interval = _REPORT_SECONDS if problem == measured.reported_problem else _CHANGE_REPORT_SECONDS
-        if now - measured.reported_at < interval or not self.is_leader():
+        if now - measured.reported_at < interval or not self._leader.is_leading:
             return
         if not measured.comparison.seconds and not problem:
             return
         measured.reported_at, measured.reported_problem = now, problem
         if measured.finding is not None:
-            self.report(canary, CheckResult(CheckState.FAILED, measured.finding.text))
+            self._observer.requests_compared(canary.ref, CheckResult(CheckState.FAILED, measured.finding.text))
             return
         text = problem or detection.summarize(measured.comparison, self._limits)
-        self.report(canary, CheckResult(CheckState.UNDECIDED, text))
+        self._observer.requests_compared(canary.ref, CheckResult(CheckState.UNDECIDED, text))

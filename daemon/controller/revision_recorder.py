@@ -7,19 +7,19 @@ record does not show enough. All replicas write. Each write adds to the latest v
 import asyncio
 import datetime
 from collections import defaultdict
-from collections.abc import Callable
 
 from daemon import protocols
+from daemon.controller.snapshot import SnapshotBuilder
 from daemon.controller.store import Store
 from daemon.model import errors
 from daemon.model.alert import Alert, AlertSource
 from daemon.model.canary import Canary, CanaryRef, Controller
 from daemon.model.decision import Decision, Reason, Verdict, without_reason
-from daemon.model.gate import CheckStatus, CheckTarget, FlaggerWebhook, WebhookType
+from daemon.model.gate import CheckResult, CheckStatus, CheckTarget, FlaggerWebhook, WebhookType
 from daemon.model.gitops import WeightDrift
 from daemon.model.measurements import RequestFinding
 from daemon.model.notice import Button
-from daemon.model.revision import CanaryRevision, CheckRecord, EntryKind, GateRecord, TimelineEntry
+from daemon.model.revision import DETECTION_GATE, CanaryRevision, CheckRecord, EntryKind, GateRecord, TimelineEntry
 from daemon.model.rollback import Rollback, RollbackPhase
 from daemon.model.route import RouteStatus
 from daemon.policy import approvals, revision_updates, timeline
@@ -53,18 +53,17 @@ class RevisionRecorder:
         store: Store,
         revisions: protocols.RevisionClient,
         canaries: protocols.CanaryClient,
-        read_weight: Callable[[Canary], float | None],
-        is_store_synced: Callable[[], bool],
+        snapshots: SnapshotBuilder,
+        cache: protocols.CacheStatus,
         observer: protocols.Observer,
         clock: protocols.Clock,
         random_source: protocols.Random,
     ) -> None:
-        """``read_weight`` returns the weight of a canary in percent, ``None`` if it is unknown."""
         self._store = store
         self._revisions = revisions
         self._canaries = canaries
-        self._read_weight = read_weight
-        self._is_store_synced = is_store_synced
+        self._snapshots = snapshots
+        self._cache = cache
         self._observer = observer
         self._clock = clock
         self._random_source = random_source
@@ -77,7 +76,7 @@ class RevisionRecorder:
 
     def enqueue(self, ref: CanaryRef) -> None:
         """Called when the canary, or an object that it uses, has changed."""
-        if self._stopping or not self._is_store_synced() or not self._has_work(ref):
+        if self._stopping or not self._cache.has_synced or not self._has_work(ref):
             return
         running = self._tasks.get(ref)
         if running is not None:
@@ -137,7 +136,7 @@ class RevisionRecorder:
             now=self._clock.now(),
             canary=canary,
             workload=self._store.workload(canary),
-            weight=self._read_weight(canary),
+            weight=self._snapshots.weight(canary),
             version=highest,
             known_as=self._store.version(canary),
             stable=self._store.stable_workload(canary) if canary.controller is Controller.NONE else None,
@@ -363,12 +362,15 @@ class TimelineObserver(Observer):
         template = next((one.template_hash for one in records if one.revision == revision), CURRENT_REVISION)
         self._revision_recorder.add_entries(canary, template, PendingEntries(entries=(entry,)))
 
+    def requests_compared(self, canary: CanaryRef, result: CheckResult) -> None:
+        check = CheckRecord(DETECTION_GATE, "requests", result.state, result.detail, self._clock.now())
+        self._revision_recorder.add_entries(canary, CURRENT_REVISION, PendingEntries(checks=(check,)))
+
     def canary_found_worse(self, canary: CanaryRef, finding: RequestFinding) -> None:
         entry = TimelineEntry(self._clock.now(), EntryKind.CHECK, "requests", f"requests: {finding.text}")
         self._add_entry(canary, entry)
 
     def check_finished(self, gate: str, target: CheckTarget, status: CheckStatus) -> None:
-        """Called by the check runner."""
         result, now = status.result, status.finished_at or self._clock.now()
         if result is None:
             return

@@ -9,7 +9,7 @@ from daemon.controller.reconcile_state import ReconcileState
 from daemon.controller.store import Store
 from daemon.controller.unreadable_objects import UnreadableObjects
 from daemon.model import formats
-from daemon.model.canary import Canary, CanaryPhase, CanaryRef, Controller
+from daemon.model.canary import PRIMARY_CHANGING, Canary, CanaryPhase, CanaryRef, Controller
 from daemon.model.decision import CanarySnapshot, Reason, RollbackLimits, RollbackRequest, has_no_pods
 from daemon.model.gate import GateProfile, PromotionPolicy, WebhookType
 from daemon.model.resources import FLAGGER_CANARY
@@ -159,6 +159,24 @@ class SnapshotBuilder:
             found.append(routes.plan_restore(route, backends, originals if consents else without_mirrors))
         return tuple(patch for patch in found if patch is not None)
 
+    def active_rollback(self, canary: Canary, state: ReconcileState | None) -> str | None:
+        """Returns the name of the record of the active rollback."""
+        if canary.phase in PRIMARY_CHANGING or canary.promotion_failed or _is_promoted(canary):
+            return None
+        request = state.request if state else None
+        if request is not None and not request.dry_run and request.revision == canary.revision:
+            return request.record_name
+        # After a restart, a record can exist before the first pass.
+        return next((
+            record.name
+            for record in self._store.records(canary.ref)
+            if not (record.is_finished or record.dry_run)
+            and record.revision == canary.revision
+            and not preconditions.is_superseded(
+                record.revision, record.started_at, canary, self._limits.clock_tolerance
+            )
+        ), None)  # fmt: skip
+
     def weight(self, canary: Canary) -> float | None:
         """Returns the canary's weight in percent. ``None`` if it is unknown.
 
@@ -292,3 +310,10 @@ def _checksum(request: RollbackRequest | None, canary: Canary | None) -> str:
     if canary is None or (request is not None and request.revision not in {"", canary.revision}):
         return ""
     return canary.checksum
+
+
+def _is_promoted(canary: Canary) -> bool:
+    """Whether the revision in the status is the stable version. A rollback of it would change no traffic."""
+    settled = canary.phase in {CanaryPhase.SUCCEEDED, CanaryPhase.INITIALIZED}
+    waiting = canary.phase is CanaryPhase.WAITING and canary.revision == canary.promoted_revision
+    return settled or waiting

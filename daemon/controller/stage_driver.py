@@ -5,7 +5,6 @@ change of the leader. A write fails if a route has changed since it was read, fo
 """
 
 import dataclasses
-from collections.abc import Callable
 
 from daemon import protocols
 from daemon.controller.gate_context import GateContext, check_names
@@ -67,7 +66,6 @@ class StageDriver:
         rollback_client: protocols.RollbackClient,
         revision_recorder: RevisionRecorder,
         clock: protocols.Clock,
-        is_store_current: Callable[[Canary], bool],
         dry_run: bool,
         timing: StageDriverTiming,
     ) -> None:
@@ -80,7 +78,6 @@ class StageDriver:
         self._rollback_client = rollback_client
         self._revision_recorder = revision_recorder
         self._clock = clock
-        self._is_store_current = is_store_current
         self._dry_run = dry_run
         self._timing = timing
         self._failures: dict[CanaryRef, CheckFailures] = {}
@@ -128,7 +125,7 @@ class StageDriver:
                 leadership.check()
                 await self._start_rollback(canary, detail)
             case steps.Wait():
-                if self._is_store_current(canary) and not canary.stage_driven:
+                if self._context.is_current(canary) and not canary.stage_driven:
                     return None  # the next change of the canary starts this task again
         return self._timing.interval
 
@@ -148,7 +145,7 @@ class StageDriver:
             record=record,
             rollback=self._context.active_rollback(canary),
             workload=self._store.workload(canary),
-            fresh=self._is_store_current(canary),
+            fresh=self._context.is_current(canary),
             failed=failures.describe(self._timing.failure_threshold),
             checked=self._gates_with_checks(canary),
             accepted=self._accepted_gates(canary),
@@ -266,7 +263,6 @@ class FinishTask:
         routes: protocols.RouteClient,
         workloads: protocols.WorkloadClient,
         clock: protocols.Clock,
-        is_store_current: Callable[[Canary], bool],
         dry_run: bool,
     ) -> None:
         self._store = store
@@ -276,7 +272,6 @@ class FinishTask:
         self._routes = routes
         self._workloads = workloads
         self._clock = clock
-        self._is_store_current = is_store_current
         self._dry_run = dry_run
 
     def concerns(self, ref: CanaryRef) -> bool:
@@ -319,7 +314,7 @@ class FinishTask:
             record=revision_updates.find_current(self._store.revisions(canary.ref), canary),
             finished=self._find_finished(canary),
             rollback=self._context.active_rollback(canary),
-            fresh=self._is_store_current(canary),
+            fresh=self._context.is_current(canary),
         )
 
     def _find_finished(self, canary: Canary) -> CanaryRevision | None:

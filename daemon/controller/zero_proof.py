@@ -58,7 +58,7 @@ class ZeroProver:
         traffic_metrics: protocols.TrafficMetrics | None,
         clock: protocols.Clock,
         enqueue: Callable[[CanaryRef], None],
-        is_leading: Callable[[], bool],
+        leader: protocols.LeaderStatus,
         timing: ProofTiming,
         namespaces: Sequence[str] = (),
     ) -> None:
@@ -70,7 +70,7 @@ class ZeroProver:
         self._traffic_metrics = traffic_metrics
         self._clock = clock
         self._enqueue = enqueue
-        self._is_leading = is_leading
+        self._leader = leader
         self._timing = timing
         self._namespaces = tuple(namespaces)
         self._tasks: dict[CanaryRef, asyncio.Task[None]] = {}
@@ -106,7 +106,7 @@ class ZeroProver:
             await asyncio.sleep(
                 self._timing.read_interval_after_proof if proved else self._seconds_until_next_read(state)
             )
-            if await self._read_routes(canary, state) and not proved and self._is_leading():
+            if await self._read_routes(canary, state) and not proved and self._leader.is_leading:
                 await self._prove(ref, canary, state)
 
     def _has_recorded_proof(self, state: ReconcileState) -> bool:
@@ -173,7 +173,7 @@ class ZeroProver:
         unapplied = "" if traffic.has_stopped else pending or await self._describe_propagation(seconds)
         state.proof_blocked_by = "; ".join(filter(None, (pending or unapplied, traffic.problem)))
         # The routes or the leadership can have changed while Prometheus answered.
-        if unapplied or traffic.problem or state.zero_since != since or not self._is_leading():
+        if unapplied or traffic.problem or state.zero_since != since or not self._leader.is_leading:
             return
         statements = [self._describe_routes(canary, state, seconds)]
         statements += [f"the canary has no pods, so {shared} reaches stable pods only"] if shared else []

@@ -8,7 +8,7 @@ import aiohttp
 
 from daemon.app.cluster_view import ClusterView, build_cluster_view, load_objects
 from daemon.app.dependencies import Dependencies
-from daemon.app.detection import build_sources
+from daemon.app.rollbacks import build_sources
 from daemon.checks.templates import VARIABLES
 from daemon.controller.request_readers import GatewayReader, Measurement, PodReader, has_foreign_routes
 from daemon.doctor import flagger_config, promql

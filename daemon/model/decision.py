@@ -160,6 +160,33 @@ class Decision:
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
+class AlertAnswer:
+    """The decision about one alert. ``retry``: it is not stored yet, so the sender must send the alert again."""
+
+    fingerprint: str
+    decision: Decision
+    canary: CanaryRef | None = None
+    retry: bool = False
+
+
+@dataclasses.dataclass(frozen=True, slots=True)
+class GroupAnswer:
+    """The answer to one webhook."""
+
+    alerts: tuple[AlertAnswer, ...]
+    truncated: int
+
+    @property
+    def retry(self) -> bool:
+        """Whether the sender must send the group again."""
+        return any(answer.retry for answer in self.alerts)
+
+    @property
+    def malformed(self) -> bool:
+        return any(answer.decision.reason is Reason.MALFORMED for answer in self.alerts)
+
+
+@dataclasses.dataclass(frozen=True, slots=True)
 class RollbackRequest:
     """A decided rollback in memory. The ``Rollback`` object ``record_name`` may not exist yet."""
 

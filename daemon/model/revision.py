@@ -84,6 +84,10 @@ class WeightRecord:
     version: str = ""
 
 
+DETECTION_GATE = "detection"
+"""In place of a gate, in the record of the comparison of requests."""
+
+
 @dataclasses.dataclass(frozen=True, slots=True)
 class CheckRecord:
     """The newest result of one check for one gate."""

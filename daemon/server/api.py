@@ -15,7 +15,7 @@ from aiohttp import web
 
 from daemon.model.canary import CanaryFilter, CanaryRef
 from daemon.model.rollback import RollbackFilter, RollbackPhase, Trigger
-from daemon.server.dependencies import Dashboard, Queries, Subscription
+from daemon.server.dependencies import Dashboard, HealthChecker, Queries, Subscription
 
 Authorize = Callable[[web.Request], web.StreamResponse | None]
 """Returns the answer for a caller without access; None for a caller with access."""
@@ -51,8 +51,9 @@ async def answer(request: web.Request, authorize: Authorize, read: Answer) -> we
 class QueryApi:
     """The handlers. Long lists are written in parts, so that no alert waits for them."""
 
-    def __init__(self, queries: Queries, authorize: Authorize) -> None:
+    def __init__(self, queries: Queries, health: HealthChecker, authorize: Authorize) -> None:
         self._queries = queries
+        self._health = health
         self._authorize = authorize
 
     def routes(self) -> list[web.RouteDef]:
@@ -85,13 +86,14 @@ class QueryApi:
             offset=_parse_number("offset", given.get("offset"), least=0, most=_MAX_ROLLBACKS) or 0,
             limit=_parse_number("limit", given.get("limit"), most=MAX_PAGE) or 50,
         )
-        problem, warning = self._queries.status()
+        health = self._health.check_health()
+        problem, warning = health.liveness or health.readiness, health.warning
         document = await self._queries.dashboard.overview(wanted)
         return _json_response(json.dumps(document | {"problem": problem or None, "warning": warning or None}))
 
     async def _canaries(self, request: web.Request) -> web.Response:
         namespace = read_parameters(request, "namespace").get("namespace")
-        found = self._queries.canaries(lambda one: namespace in {None, one.ref.namespace})
+        found = self._queries.lister.canaries(lambda one: namespace in {None, one.ref.namespace})
         return await _list_response("canaries", found)
 
     async def _canary(self, request: web.Request) -> web.Response:
@@ -101,14 +103,14 @@ class QueryApi:
 
     async def _canary_charts(self, request: web.Request) -> web.Response:
         given = read_parameters(request, "since", "until")
-        until = _parse_time("until", given.get("until")) or self._queries.now()
+        until = _parse_time("until", given.get("until")) or self._queries.clock.now()
         since = _parse_time("since", given.get("since")) or until - _DAY / 24
         if not datetime.timedelta(0) < until - since <= 31 * _DAY:
             raise BadQueryError("since: expected a time before until, and at most 31 days before it")
         return _json_response(json.dumps(await self._queries.charts.compare(_ref(request), since, until)))
 
     async def _rollbacks(self, request: web.Request) -> web.Response:
-        return await _list_response("rollbacks", self._queries.rollbacks(read_rollback_filter(request)))
+        return await _list_response("rollbacks", self._queries.lister.rollbacks(read_rollback_filter(request)))
 
     async def _rollback(self, request: web.Request) -> web.Response:
         read_parameters(request)

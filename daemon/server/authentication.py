@@ -13,6 +13,7 @@ import hmac
 import pathlib
 import secrets
 from collections.abc import Sequence
+from typing import NamedTuple
 
 from aiohttp import web
 from aiohttp.typedefs import Handler, Middleware
@@ -101,6 +102,14 @@ class WebhookAuthenticator:
     def password(self, namespace: str) -> str:
         """The password for new webhooks of this namespace. It is derived from the first secret."""
         return webhook_password(self._secrets[0].read(), namespace)
+
+
+class Authenticators(NamedTuple):
+    """One for each kind of caller."""
+
+    alertmanager: TokenAuthenticator
+    flagger: WebhookAuthenticator
+    console: TokenAuthenticator
 
 
 def webhook_password(secret: str, namespace: str) -> str:

@@ -2,54 +2,18 @@
 
 import dataclasses
 import datetime
-from collections.abc import AsyncIterator, Awaitable, Callable, Collection, Sequence
+from collections.abc import AsyncIterator, Callable, Collection
 from contextlib import AbstractContextManager
 from typing import Any, Protocol
 
 from daemon import protocols
 from daemon.model.alert import AlertGroup
 from daemon.model.canary import Canary, CanaryFilter, CanaryRef
-from daemon.model.decision import Decision
+from daemon.model.decision import GroupAnswer
 from daemon.model.gate import FlaggerWebhook
 from daemon.model.rollback import RollbackFilter
 from daemon.policy.gate_answers import GateAnswer
-from daemon.server.authentication import TokenAuthenticator, WebhookAuthenticator
-
-
-class AlertAnswer(Protocol):
-    """The decision about one alert."""
-
-    @property
-    def fingerprint(self) -> str: ...
-
-    @property
-    def decision(self) -> Decision: ...
-
-    @property
-    def canary(self) -> object | None: ...
-
-    @property
-    def retry(self) -> bool:
-        """Whether Alertmanager must send the alert again, because the decision is not stored yet."""
-        ...
-
-
-class GroupAnswer(Protocol):
-    """The decisions about all alerts of one webhook."""
-
-    @property
-    def alerts(self) -> Sequence[AlertAnswer]: ...
-
-    @property
-    def truncated(self) -> int:
-        """Number of alerts that Alertmanager left out."""
-        ...
-
-    @property
-    def retry(self) -> bool: ...
-
-    @property
-    def malformed(self) -> bool: ...
+from daemon.server.authentication import Authenticators
 
 
 class AlertHandler(Protocol):
@@ -103,27 +67,50 @@ class Charts(Protocol):
     async def compare(self, ref: CanaryRef, since: datetime.datetime, until: datetime.datetime) -> dict[str, Any]: ...
 
 
+class Lister(Protocol):
+    """Documents for the lists of the JSON API."""
+
+    def canaries(self, is_selected: Callable[[Canary], bool]) -> AsyncIterator[dict[str, Any]]:
+        """By namespace and name."""
+        ...
+
+    def rollbacks(self, selection: RollbackFilter) -> AsyncIterator[dict[str, Any]]:
+        """Newest first."""
+        ...
+
+
+@dataclasses.dataclass(frozen=True, slots=True)
+class HealthStatus:
+    """The problems of a process. A text is empty if there is no such problem."""
+
+    liveness: str = ""
+    """Why the pod must be restarted."""
+    readiness: str = ""
+    """Why the replica must not get requests."""
+    warning: str = ""
+    """What people must know although the replica is ready."""
+
+
+class HealthChecker(Protocol):
+    """Reads only memory."""
+
+    def check_health(self) -> HealthStatus: ...
+
+
+class MetricsExporter(Protocol):
+    """Renders the body of ``/metrics``."""
+
+    async def render(self) -> bytes: ...
+
+
 @dataclasses.dataclass(frozen=True, slots=True)
 class Queries:
     """What the JSON API and the dashboard read."""
 
-    canaries: Callable[[Callable[[Canary], bool]], AsyncIterator[dict[str, Any]]]
-    """By namespace and name."""
-    rollbacks: Callable[[RollbackFilter], AsyncIterator[dict[str, Any]]]
-    """Newest first."""
+    lister: Lister
     dashboard: Dashboard
     charts: Charts
-    now: Callable[[], datetime.datetime]
-    status: Callable[[], tuple[str, str]]
-    """Why the answers may be incomplete, and a warning; both can be empty."""
-
-
-class RequestMetrics(Protocol):
-    """The metrics endpoint, and the metrics of requests."""
-
-    def render(self) -> Awaitable[bytes]: ...
-
-    def observe_request(self, route: str, method: str, status: int, seconds: float) -> None: ...
+    clock: protocols.Clock
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
@@ -133,22 +120,11 @@ class ServerDependencies:
     alerts: AlertHandler
     gates: GateHandler
     queries: Queries
-    metrics: RequestMetrics
+    health: HealthChecker
+    metrics: MetricsExporter
+    authenticators: Authenticators
     observer: protocols.Observer
     clock: protocols.Clock
-
-    alertmanager: TokenAuthenticator
-    flagger: WebhookAuthenticator
-    console: TokenAuthenticator
-
-    liveness: Callable[[], str]
-    """The problem because of which the pod must be restarted. Empty if there is none."""
-    readiness: Callable[[], str]
-    """The problem because of which the replica must not get requests. Empty if there is none."""
-    warning: Callable[[], str]
-    """A problem that people must know about although the replica is ready. Empty if there is none."""
-    log_refusal: Callable[[str, str], None]
-    """Logs a refused request: the route and the reason, without credentials."""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)

@@ -4,16 +4,16 @@ import asyncio
 import logging
 import socket
 import ssl
-from collections.abc import Callable
 
 from aiohttp import web
 from aiohttp.http_exceptions import HttpProcessingError
 from aiohttp.typedefs import Handler, Middleware
 
+from daemon import protocols
 from daemon.server import authentication
 from daemon.server.api import READ_ONLY, STREAM_BEGAN, DashboardServer, QueryApi
 from daemon.server.connections import READ_BUFFER_BYTES, Connections
-from daemon.server.dependencies import RequestMetrics, ServerDependencies, ServerLimits
+from daemon.server.dependencies import HealthChecker, MetricsExporter, ServerDependencies, ServerLimits
 from daemon.server.webhooks import Webhooks
 
 _BACKLOG = 512
@@ -47,7 +47,7 @@ class Server:
             total=limits.connections, per_address=limits.connections_per_address, make_http=self._make_http
         )
         self._webhooks = Webhooks(dependencies, limits, self._connections)
-        self._health = Health(dependencies)
+        self._health = Health(dependencies.health, dependencies.metrics)
         self._runner: web.AppRunner | None = None
         self._listening: socket.socket | None = None
         self._closes_connections = False
@@ -60,9 +60,9 @@ class Server:
         return address[1]
 
     async def start(self) -> None:
-        app = web.Application(middlewares=[_measure_requests(self._dependencies.metrics), self._close_connection])
+        app = web.Application(middlewares=[_measure_requests(self._dependencies.observer), self._close_connection])
         queries = self._dependencies.queries
-        api = QueryApi(queries, self._authorize)
+        api = QueryApi(queries, self._dependencies.health, self._authorize)
         dashboard = DashboardServer(queries.dashboard, self._authorize, READ_ONLY)
         app.add_routes([*self._webhooks.routes(), *self._health.routes(), *api.routes(), *dashboard.routes()])
         self._runner = web.AppRunner(
@@ -71,7 +71,7 @@ class Server:
             keepalive_timeout=self._limits.keep_alive,
             lingering_time=_LINGER_SECONDS,
             access_log=None,
-            logger=_logger_without_headers(self._dependencies.log_refusal),
+            logger=_logger_without_headers(self._dependencies.observer),
             max_headers=_MAX_HEADERS,
             read_bufsize=READ_BUFFER_BYTES,
             # A small compressed body can become very large. The webhooks refuse Content-Encoding instead.
@@ -100,8 +100,8 @@ class Server:
         self._connections.close()
 
     def _authorize(self, request: web.Request) -> web.Response | None:
-        if not self._dependencies.console.accepts(request.headers.get("Authorization", "")):
-            self._dependencies.log_refusal(request.path, "no valid credentials")
+        if not self._dependencies.authenticators.console.accepts(request.headers.get("Authorization", "")):
+            self._dependencies.observer.request_refused(request.path, "no valid credentials")
             return authentication.unauthorized("expected valid credentials; see web.console in the configuration")
         self._connections.mark_authenticated(request.transport)
         return None
@@ -118,7 +118,7 @@ class Server:
         return self._runner.server()
 
 
-def _measure_requests(metrics: RequestMetrics) -> Middleware:
+def _measure_requests(observer: protocols.Observer) -> Middleware:
     @web.middleware
     async def measure(request: web.Request, handler: Handler) -> web.StreamResponse:
         loop = asyncio.get_running_loop()
@@ -134,19 +134,19 @@ def _measure_requests(metrics: RequestMetrics) -> Middleware:
             status = response.status
             raise
         finally:
-            metrics.observe_request(route, request.method, status, request.get(STREAM_BEGAN, loop.time()) - started)
+            observer.request_answered(route, request.method, status, request.get(STREAM_BEGAN, loop.time()) - started)
 
     return measure
 
 
-def _logger_without_headers(log_refusal: Callable[[str, str], None]) -> logging.Logger:
+def _logger_without_headers(observer: protocols.Observer) -> logging.Logger:
     """A logger for aiohttp. Its message about invalid HTTP quotes the headers, and with them credentials."""
 
     def filter_invalid_http(record: logging.LogRecord) -> bool:
         error = record.exc_info[1] if record.exc_info else None
         if not isinstance(error, HttpProcessingError):
             return True
-        log_refusal("other", f"not valid HTTP: {type(error).__name__}")
+        observer.request_refused("other", f"not valid HTTP: {type(error).__name__}")
         return False
 
     logger = logging.getLogger("pullback.http")
@@ -157,8 +157,9 @@ def _logger_without_headers(log_refusal: Callable[[str, str], None]) -> logging.
 class Health:
     """``/healthz``, ``/readyz`` and ``/metrics``. These paths need no credentials."""
 
-    def __init__(self, dependencies: ServerDependencies) -> None:
-        self._dependencies = dependencies
+    def __init__(self, checker: HealthChecker, metrics: MetricsExporter) -> None:
+        self._checker = checker
+        self._metrics = metrics
         self._closing = False
         self._rendering: asyncio.Future[bytes] | None = None
 
@@ -174,16 +175,16 @@ class Health:
         self._closing = True
 
     async def healthz(self, _: web.Request) -> web.Response:
-        return _health_response(self._dependencies.liveness())
+        return _health_response(self._checker.check_health().liveness)
 
     async def readyz(self, _: web.Request) -> web.Response:
-        problem = "shutting down" if self._closing else self._dependencies.readiness()
-        return _health_response(problem, warning=self._dependencies.warning())
+        status = self._checker.check_health()
+        return _health_response("shutting down" if self._closing else status.readiness, warning=status.warning)
 
     async def metrics(self, _: web.Request) -> web.Response:
         # Simultaneous requests share one rendering, because unauthenticated callers could send many.
         if self._rendering is None or self._rendering.done():
-            self._rendering = asyncio.ensure_future(self._dependencies.metrics.render())
+            self._rendering = asyncio.ensure_future(self._metrics.render())
         return web.Response(
             body=await asyncio.shield(self._rendering),
             headers={"Content-Type": "text/plain; version=0.0.4; charset=utf-8"},

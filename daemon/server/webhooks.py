@@ -12,10 +12,11 @@ from aiohttp import web
 from daemon.clients import alertmanager
 from daemon.clients.alertmanager import BadRequestError
 from daemon.model.canary import CanaryRef
+from daemon.model.decision import AlertAnswer, GroupAnswer
 from daemon.model.gate import FlaggerWebhook, RejectedWebhook, WebhookType
 from daemon.server import authentication
 from daemon.server.connections import Connections
-from daemon.server.dependencies import AlertAnswer, GroupAnswer, ServerDependencies, ServerLimits
+from daemon.server.dependencies import ServerDependencies, ServerLimits
 
 MAX_GATE_ANSWER_BYTES = 1024
 """Flagger writes the answer into an event."""
@@ -45,15 +46,15 @@ class Webhooks:
         received_at = self._dependencies.clock.now()
         if self._closing:
             return _error_response(503, "shutting down")
-        if not self._dependencies.alertmanager.accepts(request.headers.get("Authorization", "")):
-            self._dependencies.log_refusal("/webhooks/alertmanager", "no valid credentials")
+        if not self._dependencies.authenticators.alertmanager.accepts(request.headers.get("Authorization", "")):
+            self._dependencies.observer.request_refused("/webhooks/alertmanager", "no valid credentials")
             return authentication.unauthorized("expected valid credentials: a bearer token, or basic auth")
         self._connections.mark_authenticated(request.transport)
         body = await self._read_body(request, self._limits.body)
         try:
             group = alertmanager.parse(body)
         except BadRequestError as problem:
-            self._dependencies.log_refusal("/webhooks/alertmanager", str(problem))
+            self._dependencies.observer.request_refused("/webhooks/alertmanager", str(problem))
             return _error_response(400, str(problem))
         answer = await self._dependencies.alerts.receive(group, received_at)
         status = 503 if answer.retry else 400 if answer.malformed else 200
@@ -65,7 +66,7 @@ class Webhooks:
             # connection for each webhook and does not close it, so the response closes it.
             if self._closing and kind is not WebhookType.EVENT:
                 return _text_response(503, "shutting down")
-            authenticator = self._dependencies.flagger
+            authenticator = self._dependencies.authenticators.flagger
             namespace = (
                 "" if authenticator.anonymous else authenticator.authenticate(request.headers.get("Authorization", ""))
             )
@@ -80,7 +81,7 @@ class Webhooks:
             try:
                 webhook = parse_flagger_webhook(kind, await self._read_body(request, self._limits.webhook_body))
             except BadRequestError as problem:
-                self._dependencies.log_refusal(request.path, str(problem))
+                self._dependencies.observer.request_refused(request.path, str(problem))
                 return _text_response(400, str(problem))
             if namespace not in {"", webhook.canary.namespace}:
                 self._report_rejection(kind, request, 403, webhook.canary)

@@ -97,7 +97,7 @@ class _LineLimiter:
 
 
 class Logs(Observer):
-    """Writes one log line for each event of ``protocols.Observer``, and for other events of the daemon."""
+    """Writes log lines for the events of ``protocols.Observer``, and for other events of the daemon."""
 
     def __init__(self) -> None:
         self.log: Any = structlog.get_logger("pullback")

@@ -1,25 +1,28 @@
-"""An observer that counts events as Prometheus metrics.
+"""Prometheus metrics: counters of events, and gauges of the current state.
 
 Label values come from enums, the configuration and the cluster, never from requests. A caller cannot create series.
 """
 
-from collections.abc import Sequence
+import dataclasses
+from collections.abc import AsyncIterator, Iterable, Mapping, Sequence
+from typing import Protocol
 
 from prometheus_client import CollectorRegistry, Counter, Gauge, Histogram, disable_created_metrics, generate_latest
+from prometheus_client.core import GaugeMetricFamily
+from prometheus_client.registry import Collector
 
 from daemon import protocols
 from daemon.model.alert import Alert, AlertSource, MalformedAlert
-from daemon.model.canary import CanaryRef
+from daemon.model.canary import Canary, CanaryRef
 from daemon.model.decision import Decision, Reason, RollbackRequest, Verdict
 from daemon.model.errors import ExternalError, Rejected
 from daemon.model.gate import FlaggerWebhook, RejectedWebhook
 from daemon.model.gitops import WeightDrift
-from daemon.model.measurements import RequestFinding
+from daemon.model.measurements import MeasurementState, RequestFinding
 from daemon.model.rollback import Rollback, RollbackPhase, Timeline, Trigger
 from daemon.model.route import RouteStatus
 from daemon.model.steps import StepResult
 from daemon.protocols import Observer
-from daemon.telemetry import gauges
 
 _ROLLBACK_BUCKETS = (0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10, 20, 30, 60, 90, 120)
 """Seconds, from the duration of one API write to the default deadline."""
@@ -33,7 +36,6 @@ class Metrics(Observer):
         # The client would export a second series for each counter.
         disable_created_metrics()  # type: ignore[no-untyped-call]
         self._clock = clock
-        self._source: gauges.MetricsSource | None = None
         self.registry = CollectorRegistry()
         registry = self.registry
         self._decisions = Counter(
@@ -118,20 +120,11 @@ class Metrics(Observer):
         )
         self._leader = Gauge("pullback_leader", "1 if this replica is the leader.", registry=registry)
 
-    def set_source(self, source: gauges.MetricsSource) -> None:
-        """Sets the source of the gauges. Without it only counters are rendered."""
-        self._source = source
+    # Events
 
-    async def render(self) -> bytes:
-        """All metrics in the Prometheus text format 0.0.4."""
-        counters = generate_latest(self.registry)
-        return counters if self._source is None else counters + await gauges.render(self._source)
-
-    def observe_request(self, route: str, method: str, status: int, seconds: float) -> None:
+    def request_answered(self, route: str, method: str, status: int, seconds: float) -> None:
         method_label = method if method in _HTTP_METHODS else "other"
         self._requests.labels(route, method_label, str(status)).observe(seconds)
-
-    # Events
 
     def alert_evaluated(self, source: AlertSource, decision: Decision, canary: CanaryRef | None, alert: Alert) -> None:
         self._count_decision(source, decision.verdict, decision.reason)
@@ -214,3 +207,128 @@ class Metrics(Observer):
 
     def _count_decision(self, source: AlertSource, verdict: Verdict, reason: Reason) -> None:
         self._decisions.labels(source.value, verdict.value, reason.value).inc()
+
+
+# -- gauges, which are computed at each scrape, so that deleted canaries leave no series
+
+_BATCH_SIZE = 50
+"""Canaries that are written before other tasks can run, so that alerts do not wait for a scrape. A batch takes about
+1 ms, and ten thousand canaries take about 0.2 s."""
+
+_CANARY = ("namespace", "canary")
+GAUGES: Mapping[str, tuple[Sequence[str], str]] = {
+    "pullback_canary_weight": (_CANARY, "Percent of traffic that the routes send to the canary."),
+    "pullback_canary_phase": ((*_CANARY, "phase"), "1 for the current phase of the canary."),
+    "pullback_watch_age_seconds": (["kind"], "Seconds since a watch last received data."),
+    "pullback_rollbacks_in_progress": ([], "Active rollbacks."),
+    "pullback_notices_undelivered": (["channel"], "Rollbacks with messages that the channel has not accepted."),
+    "pullback_gate_closed_seconds": (
+        (*_CANARY, "hook"),
+        "Seconds for which a gate has been closed for another reason than a soak time.",
+    ),
+    "pullback_last_drill_timestamp_seconds": (
+        ["outcome"],
+        "Unix time at which the last drill with this outcome ended.",
+    ),
+    "pullback_unreadable_objects": (
+        ["kind"],
+        "Objects that exceed a size limit or have an unexpected form. Their last readable state stays in use.",
+    ),
+    "pullback_detection_evidence": (
+        _CANARY,
+        "Evidence that the canary is worse than stable. 1000: the probability of a false alarm is 1 in 1000.",
+    ),
+    "pullback_detection_age_seconds": (_CANARY, "Seconds since the requests of the canary were last measured."),
+    "pullback_detection_unreadable_pods": (_CANARY, "Pods whose request metrics cannot be read."),
+    "pullback_watchdog_age_seconds": ([], "Seconds since the Watchdog alert last arrived, or since the start."),
+}
+"""The label names and the description of each gauge."""
+
+
+@dataclasses.dataclass(frozen=True, slots=True)
+class GaugeValues:
+    """The state of a replica at one scrape. ``GAUGES`` describes the keys and values."""
+
+    in_progress: int
+    watch_ages: Sequence[tuple[str, float]]
+    watchdog_age: float | None
+    undelivered: Mapping[str, int]
+    closed_gates: Sequence[tuple[CanaryRef, str, float]]
+    drills: Mapping[str, float]
+    unreadable: Mapping[str, int]
+    measurements: Sequence[MeasurementState]
+
+
+class GaugeSource(Protocol):
+    """Reads the current state."""
+
+    def weights(self) -> AsyncIterator[tuple[Canary, float]]:
+        """Every canary with its weight in percent."""
+        ...
+
+    async def read_gauges(self) -> GaugeValues: ...
+
+
+class PrometheusExporter:
+    """Renders all metrics in the Prometheus text format 0.0.4."""
+
+    def __init__(self, metrics: Metrics, source: GaugeSource) -> None:
+        self._metrics = metrics
+        self._source = source
+
+    async def render(self) -> bytes:
+        counters = generate_latest(self._metrics.registry)
+        weights, phases = _GaugeWriter("pullback_canary_weight"), _GaugeWriter("pullback_canary_phase")
+        async for canary, weight in self._source.weights():
+            weights.add(canary.ref.namespace, canary.ref.name, weight)
+            phases.add(canary.ref.namespace, canary.ref.name, canary.phase.value or "None", 1)
+        gauges = [weights, phases, *_build_gauges(await self._source.read_gauges())]
+        return counters + b"".join(gauge.render() for gauge in gauges)
+
+
+class _GaugeWriter(Collector):
+    """Writes the series of one gauge in batches. A series is given as its label values, followed by its value."""
+
+    def __init__(self, name: str, series: Iterable[Sequence[str | float]] = ()) -> None:
+        self._name = name
+        self._batch = list(series)
+        self._parts: list[bytes] = []
+
+    def add(self, *series: str | float) -> None:
+        self._batch.append(series)
+        if len(self._batch) >= _BATCH_SIZE:
+            self._flush()
+
+    def render(self) -> bytes:
+        self._flush()
+        return b"".join(self._parts)
+
+    def collect(self) -> Iterable[GaugeMetricFamily]:
+        """The current batch, for ``generate_latest``."""
+        label_names, description = GAUGES[self._name]
+        family = GaugeMetricFamily(self._name, description, labels=label_names)
+        for *labels, value in self._batch:
+            family.add_metric(list(map(str, labels)), float(value))
+        yield family
+
+    def _flush(self) -> None:
+        text = generate_latest(self)
+        # Only the first part has the HELP and TYPE lines.
+        self._parts.append(text.split(b"\n", 2)[2] if self._parts else text)
+        self._batch.clear()
+
+
+def _build_gauges(values: GaugeValues) -> Iterable[_GaugeWriter]:
+    closed_gates = [(ref.namespace, ref.name, gate, seconds) for ref, gate, seconds in values.closed_gates]
+    measured = [((one.canary.namespace, one.canary.name), one) for one in values.measurements]
+    yield _GaugeWriter("pullback_watch_age_seconds", values.watch_ages)
+    yield _GaugeWriter("pullback_rollbacks_in_progress", [(values.in_progress,)])
+    yield _GaugeWriter("pullback_notices_undelivered", values.undelivered.items())
+    yield _GaugeWriter("pullback_gate_closed_seconds", closed_gates)
+    yield _GaugeWriter("pullback_last_drill_timestamp_seconds", values.drills.items())
+    yield _GaugeWriter("pullback_unreadable_objects", values.unreadable.items())
+    yield _GaugeWriter("pullback_detection_evidence", [(*ref, one.evidence) for ref, one in measured])
+    yield _GaugeWriter("pullback_detection_age_seconds", [(*ref, one.age) for ref, one in measured])
+    yield _GaugeWriter("pullback_detection_unreadable_pods", [(*ref, one.unreadable_pods) for ref, one in measured])
+    if values.watchdog_age is not None:
+        yield _GaugeWriter("pullback_watchdog_age_seconds", [(values.watchdog_age,)])

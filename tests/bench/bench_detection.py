@@ -8,12 +8,14 @@ import time
 from collections.abc import Iterator
 from multiprocessing import get_context
 from pathlib import Path
+from types import SimpleNamespace
 from typing import Any, cast
 
 import aiohttp
 
 from daemon import protocols
 from daemon.clients.pod_metrics import PodMetricsClient
+from daemon.controller.reconcile_state import ReconcileStates
 from daemon.controller.request_monitor import MonitorTiming, RequestMonitor
 from daemon.model.canary import Canary, CanaryRef, Workload
 from daemon.model.measurements import DetectionLimits, MeasuredPod
@@ -96,12 +98,13 @@ async def measure(folder: Path) -> list[Figure]:
     connector = aiohttp.TCPConnector(limit=128)
     try:
         async with aiohttp.ClientSession(connector=connector) as session:
+            snapshots: Any = SimpleNamespace(weight=lambda _: 10.0, active_rollback=lambda *_: None)
             monitor = RequestMonitor(
-                store=cast("Any", _Store()), weight=lambda _: 10.0, pods=_Pods(port),
+                store=cast("Any", _Store()), states=ReconcileStates(), snapshots=snapshots,
+                leader=SimpleNamespace(is_leading=True), pods=_Pods(port),
                 metrics=PodMetricsClient(session, timeout=30.0), observer=protocols.Observer(),
                 cpu_time=time.thread_time, limits=DetectionLimits(), timing=MonitorTiming(),
             )  # fmt: skip
-            monitor.is_leader = lambda: True
             task = asyncio.create_task(monitor.run())
             await asyncio.sleep(_WARM_UP_SECONDS)
             began, cpu = time.monotonic(), time.thread_time()

@@ -78,12 +78,11 @@ async def member(
             client=KubernetesLeaseClient(client, namespace=namespace, name=NAME),
             identity=identity,
             config=CONFIG,
-            work=created_member.work,
             report=created_member.report,
             clock=SystemClock(),
             random_source=SystemRandom(),
         )
-        created_member.task = asyncio.create_task(created_member.elector.run())
+        created_member.task = asyncio.create_task(created_member.elector.run(created_member.work))
         try:
             yield created_member
         finally:

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import contextlib
+import functools
 import itertools
 import math
 import os
@@ -85,13 +86,12 @@ async def run(number: int, seed: int, cluster: Cluster, folder: Path) -> Replica
                 client=KubernetesLeaseClient(client, namespace="default", name=f"pair-{number}"),
                 identity=identity,
                 config=CONFIG,
-                work=lambda leadership, identity=identity: replicas.work(identity, leadership),  # type: ignore[misc]
                 report=_ignore_event,
                 clock=SystemClock(),
                 random_source=SystemRandom(),
             )
             proxies.append(proxy)
-            electors.append(asyncio.create_task(elector.run()))
+            electors.append(asyncio.create_task(elector.run(functools.partial(replicas.work, identity))))
         deadline = asyncio.get_running_loop().time() + SECONDS
         while asyncio.get_running_loop().time() < deadline:
             await asyncio.sleep(random_source.uniform(0.1, 0.6))

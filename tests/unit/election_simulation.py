@@ -212,12 +212,11 @@ class ElectionSimulation:
             client=replica.client,
             identity=name,
             config=config or self._terms,
-            work=replica.lead,
             report=report,
             clock=replica.clock,
             random_source=SeededRandom(random.Random(f"{self._seed} {name}")),
         )
-        replica.task = loop.start(replica.elector.run())
+        replica.task = loop.start(replica.elector.run(replica.lead))
         self.replicas.append(replica)
         return replica
 

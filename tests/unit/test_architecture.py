@@ -107,17 +107,14 @@ def test_a_file_over_400_lines_has_a_reason() -> None:
     assert too_long <= set(LONG_FILES), "split the file into modules, or add it with the reason to LONG_FILES"
 
 
-LONG_FUNCTIONS = {"_start": "starts all parts of the daemon in order, one line per part"}
-
-
-def test_a_function_over_60_lines_has_a_reason() -> None:
+def test_no_function_has_over_60_lines() -> None:
     too_long = {
         node.name
         for path in sources()
         for node in ast.walk(ast.parse(path.read_text("utf-8")))
         if isinstance(node, ast.FunctionDef | ast.AsyncFunctionDef) and (node.end_lineno or 0) - node.lineno + 1 > 60
     }
-    assert too_long <= set(LONG_FUNCTIONS), "split the function, or add it with the reason to LONG_FUNCTIONS"
+    assert not too_long, "split the function"
 
 
 def test_only_these_packages_import_the_policy() -> None:

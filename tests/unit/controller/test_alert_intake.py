@@ -36,10 +36,9 @@ async def receive(alert: Alert, source: AlertSource = AlertSource.ALERTMANAGER) 
         observer=Observer(),
         rules=(),
         watchdog=watchdog,
-        request_poll=lambda: None,
+        cache=unused,
+        labels=unused,
         response_timeout=1.0,
-        describe_startup=lambda: "",
-        has_current_canaries=lambda _: True,
     )
     answer = await intake.receive(
         AlertGroup(alerts=(alert,), truncated=0, group_key="", receiver=""), samples.after(0), source

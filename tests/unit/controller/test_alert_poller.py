@@ -9,15 +9,15 @@ import datetime
 from collections.abc import Awaitable, Callable, Sequence
 from types import SimpleNamespace
 from typing import Any
+from unittest import mock
 
 import pytest
 
-from daemon.controller.alert_intake import AlertAnswer, GroupAnswer
 from daemon.controller.alert_poller import AlertPoller, StalePauseRemover
 from daemon.model import errors
 from daemon.model.alert import AlertGroup
 from daemon.model.canary import Canary, CanaryRef
-from daemon.model.decision import Decision, Reason, Verdict
+from daemon.model.decision import AlertAnswer, Decision, GroupAnswer, Reason, Verdict
 from tests.unit import samples
 
 NO_ALERTS = AlertGroup(alerts=(), truncated=0, group_key="", receiver="")
@@ -67,10 +67,14 @@ async def poll(
 ) -> list[errors.ExternalError | None]:
     """Returns the results of all polls in ``seconds``."""
     observer: Any = PollObserver()
+    cache = mock.Mock()
+    type(cache).has_synced = mock.PropertyMock(side_effect=is_ready)
     poller = AlertPoller(
         alerts=alerts,
-        receive=receive,
-        is_ready=is_ready,
+        intake=mock.Mock(receive=lambda group, *_: receive(group), alerts_missing=asyncio.Event()),
+        stale_pauses=mock.AsyncMock(),
+        cache=cache,
+        clock=mock.Mock(),
         observer=observer,
         random_source=NoJitter(),
         interval=interval,

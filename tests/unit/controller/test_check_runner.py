@@ -49,10 +49,14 @@ class FakeCheck:
 
 
 @dataclasses.dataclass
-class ErrorObserver:
+class RecordingObserver:
     """Remembers unexpected errors."""
 
     errors: list[Exception] = dataclasses.field(default_factory=list)
+    results: list[tuple[str, CheckStatus]] = dataclasses.field(default_factory=list)
+
+    def check_finished(self, gate: str, _target: object, status: CheckStatus) -> None:
+        self.results.append((gate, status))
 
     def reconcile_failed(self, _canary: CanaryRef, error: Exception) -> None:
         self.errors.append(error)
@@ -64,11 +68,11 @@ class Simulation:
     def __init__(self, **fakes: FakeCheck) -> None:
         self.time = VirtualTime()
         self.loop: VirtualLoop = self.time.loop()
-        self.observer, self.reported = ErrorObserver(), list[tuple[str, CheckStatus]]()
+        self.observer = RecordingObserver()
+        self.reported = self.observer.results
         checks: dict[str, protocols.Check] = dict(fakes)
         observer: Any = self.observer
         self.runner = CheckRunner(checks=checks, clock=self, observer=observer, timing=CheckTiming(retry=30, recheck=5))
-        self.runner.handle_result = lambda gate, _target, result: self.reported.append((gate, result))
 
     def now(self) -> datetime.datetime:
         return samples.after(self.time.now - 1000.0)

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import contextlib
+import dataclasses
 import time
 from collections.abc import AsyncIterator
 from typing import Any
@@ -12,15 +13,33 @@ import pytest
 
 from daemon import protocols
 from daemon.controller import request_monitor, request_readers
+from daemon.controller.reconcile_state import ReconcileStates
 from daemon.controller.request_monitor import MonitorTiming, RequestMonitor
 from daemon.model import errors
-from daemon.model.canary import Canary, Workload
+from daemon.model.canary import Canary, CanaryRef, Workload
+from daemon.model.gate import CheckResult
 from daemon.model.measurements import DetectionLimits, MeasuredPod, RequestCounters
 from tests.daemon_runner import eventually
 from tests.unit import samples
 
 
-class _Store:
+@dataclasses.dataclass
+class _Replica(protocols.Observer):
+    """The store, the snapshots, the leader status and the observer of a monitor."""
+
+    is_leading: bool = True
+    rollback: str | None = None
+    reports: list[str] = dataclasses.field(default_factory=list)
+
+    def requests_compared(self, canary: CanaryRef, result: CheckResult) -> None:
+        self.reports.append(result.detail)
+
+    def active_rollback(self, *_: object) -> str | None:
+        return self.rollback
+
+    def weight(self, _: object) -> float:
+        return 10.0
+
     def canaries(self) -> list[Canary]:
         return [samples.canary()]
 
@@ -55,11 +74,10 @@ class _Pods:
 
 
 @contextlib.asynccontextmanager
-async def _running(pods: _Pods) -> AsyncIterator[RequestMonitor]:
-    store: Any = _Store()
+async def _running(pods: _Pods, replica: Any) -> AsyncIterator[RequestMonitor]:
     monitor = RequestMonitor(
-        store=store, weight=lambda _: 10.0, pods=pods, metrics=pods, observer=protocols.Observer(),
-        cpu_time=time.thread_time, limits=DetectionLimits(), timing=MonitorTiming(0.02),
+        store=replica, states=ReconcileStates(), snapshots=replica, leader=replica, pods=pods, metrics=pods,
+        observer=replica, cpu_time=time.thread_time, limits=DetectionLimits(), timing=MonitorTiming(0.02),
     )  # fmt: skip
     task = asyncio.create_task(monitor.run())
     try:
@@ -71,17 +89,17 @@ async def _running(pods: _Pods) -> AsyncIterator[RequestMonitor]:
 
 async def test_only_the_leader_measures_unless_a_check_asks(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(request_monitor, "_FIND_CANARIES_SECONDS", 0.01)
-    pods = _Pods()
-    async with _running(pods) as monitor:
+    pods, replica = _Pods(), _Replica(is_leading=False)
+    async with _running(pods, replica) as monitor:
 
         async def measured() -> bool:
             return bool(monitor.measurements())
 
         await asyncio.sleep(0.1)
         assert pods.reads == 0
-        monitor.is_leader = lambda: True
+        replica.is_leading = True
         await eventually(measured)
-        monitor.is_leader = lambda: False
+        replica.is_leading = False
 
         async def forgotten() -> bool:
             return not monitor.measurements()
@@ -94,9 +112,7 @@ async def test_only_the_leader_measures_unless_a_check_asks(monkeypatch: pytest.
 async def test_a_canary_with_an_active_rollback_is_not_measured(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(request_monitor, "_FIND_CANARIES_SECONDS", 0.01)
     pods = _Pods()
-    async with _running(pods) as monitor:
-        monitor.is_held = lambda _: True
-        monitor.is_leader = lambda: True
+    async with _running(pods, _Replica(rollback="podinfo-1")):
         await asyncio.sleep(0.1)
         assert pods.reads == 0
 
@@ -108,9 +124,7 @@ async def test_a_problem_that_has_changed_is_reported_soon(monkeypatch: pytest.M
     monkeypatch.setattr(request_readers, "_LIST_AFTER_CHANGE_SECONDS", 0.01)
     pods, reports = _Pods(), list[str]()
     pods.running = False
-    async with _running(pods) as monitor:
-        monitor.report = lambda _, result: reports.append(result.detail)
-        monitor.is_leader = lambda: True
+    async with _running(pods, _Replica(reports=reports)):
 
         async def reported() -> int:
             return len(reports)
@@ -131,8 +145,7 @@ async def test_a_failed_list_does_not_pause_the_measurement_of_known_pods(monkey
     monkeypatch.setattr(request_monitor, "_FIND_CANARIES_SECONDS", 0.01)
     monkeypatch.setattr(request_readers, "_LIST_AGAIN_SECONDS", 0.01)
     pods = _Pods()
-    async with _running(pods) as monitor:
-        monitor.is_leader = lambda: True
+    async with _running(pods, _Replica()):
 
         async def read_again() -> bool:
             return pods.reads > known + 10

@@ -72,7 +72,7 @@ class CanaryAtZero:
             traffic_metrics=metrics,
             clock=clock,
             enqueue=self.enqueued.append,
-            is_leading=lambda: self.is_leading,
+            leader=self,
             timing=ProofTiming(0.0, 0.01, 0.01),
         )
         prover.start(samples.REF)

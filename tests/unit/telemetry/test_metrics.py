@@ -14,15 +14,14 @@ from structlog.testing import CapturingLogger
 
 from daemon.model import errors
 from daemon.model.alert import AlertSource, MalformedAlert
-from daemon.model.canary import CanaryPhase, CanaryRef
+from daemon.model.canary import Canary, CanaryPhase, CanaryRef
 from daemon.model.decision import Decision, Reason, Verdict
 from daemon.model.gate import FlaggerWebhook, WebhookType
 from daemon.model.rollback import RollbackPhase, Timeline, Trigger
 from daemon.model.steps import CreateRecord, StepResult
 from daemon.policy import rollback_plan
 from daemon.telemetry import observers
-from daemon.telemetry.gauges import CanaryMetrics, MetricsSource
-from daemon.telemetry.metrics import Metrics
+from daemon.telemetry.metrics import GaugeValues, Metrics, PrometheusExporter
 from tests.unit import samples
 
 
@@ -41,34 +40,33 @@ def build_metrics() -> tuple[Metrics, Clock]:
     return Metrics(clock=clock, version="1.2.3"), clock
 
 
-def scrape(metrics: Metrics) -> str:
-    return asyncio.run(metrics.render()).decode()
+@dataclasses.dataclass
+class Source:
+    """Implements ``GaugeSource``."""
+
+    canaries: Sequence[tuple[CanaryRef, float]] = ()
+    closed_gates: Sequence[tuple[CanaryRef, str, float]] = ()
+    watchdog: float | None = 12.0
+
+    async def weights(self) -> AsyncIterator[tuple[Canary, float]]:
+        for ref, weight in self.canaries:
+            yield dataclasses.replace(samples.canary(), ref=ref, phase=CanaryPhase.PROGRESSING), weight
+
+    async def read_gauges(self) -> GaugeValues:
+        return GaugeValues(
+            in_progress=1, watch_ages=[("Canary", 3.0)], watchdog_age=self.watchdog, undelivered={"slack": 2},
+            closed_gates=self.closed_gates, drills={}, unreadable={"Rollback": 1}, measurements=(),
+        )  # fmt: skip
 
 
-def source(
-    *canaries: CanaryMetrics, closed_gates: Sequence[tuple[CanaryRef, str, float]] = (), watchdog: float | None = 12.0
-) -> MetricsSource:
-    async def list_canaries() -> AsyncIterator[CanaryMetrics]:
-        for canary in canaries:
-            yield canary
-
-    async def undelivered() -> dict[str, int]:
-        return {"slack": 2}
-
-    async def list_closed_gates() -> Sequence[tuple[CanaryRef, str, float]]:
-        return closed_gates
-
-    return MetricsSource(
-        canaries=list_canaries, in_progress=lambda: 1, watch_ages=lambda: [("Canary", 3.0)],
-        watchdog_age=lambda: watchdog, undelivered=undelivered,
-        closed_gates=list_closed_gates, drills=dict, unreadable=lambda: {"Rollback": 1},
-    )  # fmt: skip
+def scrape(metrics: Metrics, source: Source | None = None) -> str:
+    return asyncio.run(PrometheusExporter(metrics, source or Source()).render()).decode()
 
 
-def series(metrics: Metrics) -> dict[str, float]:
+def series(metrics: Metrics, source: Source | None = None) -> dict[str, float]:
     """All samples by ``name{label=value}``."""
     found = {}
-    for family in text_string_to_metric_families(scrape(metrics)):
+    for family in text_string_to_metric_families(scrape(metrics, source)):
         for sample in family.samples:
             labels = ",".join(f"{key}={value}" for key, value in sorted(sample.labels.items()))
             found[f"{sample.name}{{{labels}}}" if labels else sample.name] = sample.value
@@ -77,14 +75,12 @@ def series(metrics: Metrics) -> dict[str, float]:
 
 def test_the_names_of_all_metrics() -> None:
     metrics, _ = build_metrics()
-    metrics.set_source(
-        source(
-            CanaryMetrics(samples.REF, CanaryPhase.PROGRESSING, 12.5),
-            closed_gates=[(samples.REF, "confirm-promotion", 90.0)],
-        )
+    source = Source([(samples.REF, 12.5)], closed_gates=[(samples.REF, "confirm-promotion", 90.0)])
+    assert (
+        series(metrics, source)["pullback_gate_closed_seconds{canary=podinfo,hook=confirm-promotion,namespace=shop}"]
+        == 90
     )
-    assert series(metrics)["pullback_gate_closed_seconds{canary=podinfo,hook=confirm-promotion,namespace=shop}"] == 90
-    names = {family.name for family in text_string_to_metric_families(scrape(metrics))}
+    names = {family.name for family in text_string_to_metric_families(scrape(metrics, source))}
     assert names >= {
         f"pullback_{name}"
         for name in (
@@ -95,7 +91,7 @@ def test_the_names_of_all_metrics() -> None:
         )
     }  # fmt: skip
     assert {name for name in names if not name.startswith("pullback_")} == set()
-    shown = series(metrics)
+    shown = series(metrics, source)
     assert shown["pullback_canary_weight{canary=podinfo,namespace=shop}"] == 12.5
     assert shown["pullback_canary_phase{canary=podinfo,namespace=shop,phase=Progressing}"] == 1
     assert shown["pullback_build_info{version=1.2.3}"] == 1
@@ -168,28 +164,25 @@ def test_a_failed_rollback_does_not_count_as_completed() -> None:
 def test_unknown_http_methods_share_one_series() -> None:
     metrics, _ = build_metrics()
     for number in range(50):
-        metrics.observe_request("other", f"BREW{number}", 404, 0.001)
+        metrics.request_answered("other", f"BREW{number}", 404, 0.001)
     assert series(metrics)["pullback_http_request_seconds_count{method=other,route=other,status=404}"] == 50
 
 
 def test_the_watchdog_has_no_age_if_none_is_configured() -> None:
     metrics, _ = build_metrics()
-    metrics.set_source(source(watchdog=None))
-    assert "pullback_watchdog_age_seconds" not in series(metrics)
-    assert series(metrics)["pullback_notices_undelivered{channel=slack}"] == 2
+    source = Source(watchdog=None)
+    assert "pullback_watchdog_age_seconds" not in series(metrics, source)
+    assert series(metrics, source)["pullback_notices_undelivered{channel=slack}"] == 2
 
 
 def test_batches_of_canaries_share_one_header() -> None:
     metrics, _ = build_metrics()
-    many = [
-        CanaryMetrics(CanaryRef("shop", f"canary-{number}"), CanaryPhase.PROGRESSING, number) for number in range(333)
-    ]
-    metrics.set_source(source(*many))
-    shown = series(metrics)
+    source = Source([(CanaryRef("shop", f"canary-{number}"), number) for number in range(333)])
+    shown = series(metrics, source)
     for number in range(333):
         assert shown[f"pullback_canary_weight{{canary=canary-{number},namespace=shop}}"] == number
         assert shown[f"pullback_canary_phase{{canary=canary-{number},namespace=shop,phase=Progressing}}"] == 1
-    headers = [line for line in scrape(metrics).splitlines() if line.startswith("# TYPE ")]
+    headers = [line for line in scrape(metrics, source).splitlines() if line.startswith("# TYPE ")]
     assert len(headers) == len(set(headers))
 
 
