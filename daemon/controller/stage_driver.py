@@ -84,12 +84,15 @@ class StageDriver:
         """A restart resets the count. The rollback then comes later, never earlier."""
         self._accepted: dict[CanaryRef, tuple[str, frozenset[WebhookType]]] = {}
         """A revision, and the acceptance gates that have opened for it."""
+        self._increases: dict[CanaryRef, tuple[Leadership, tuple[str, float]]] = {}
+        """The revision and the weight of the last increase. It is outdated when its leadership has ended."""
 
     def concerns(self, ref: CanaryRef) -> bool:
         canary = self._store.canary(ref)
         if canary is None:
             self._failures.pop(ref, None)
             self._accepted.pop(ref, None)
+            self._increases.pop(ref, None)
         return canary is not None and stage_plan.is_relevant(canary, self._gates_with_checks(canary))
 
     async def work(self, ref: CanaryRef, leadership: Leadership) -> float | None:
@@ -97,12 +100,13 @@ class StageDriver:
         if canary is None or not stage_plan.is_relevant(canary, self._gates_with_checks(canary)):
             return None
         weight = self._snapshots.weight(canary)
-        step = stage_plan.plan_stage(self._build_input(canary, weight))
+        step = stage_plan.plan_stage(self._build_input(canary, weight, leadership))
         match step:
             case AskGates(health, gates, ahead):
                 healthy = await self._is_healthy(canary, weight or 0.0, health)
                 if healthy and await self._are_open(canary, gates):
                     leadership.check()
+                    self._increases[ref] = leadership, (canary.revision, ahead)
                     await self._set_weight(canary, weight, ahead)
             case CheckHealth(health):
                 await self._is_healthy(canary, weight or 0.0, health)
@@ -135,10 +139,10 @@ class StageDriver:
             kind for kind in (*stage_plan.ACCEPTANCE_GATES, WebhookType.ROLLOUT) if check_names(kind, profile)
         )
 
-    def _build_input(self, canary: Canary, weight: float | None) -> StageInput:
+    def _build_input(self, canary: Canary, weight: float | None, leadership: Leadership) -> StageInput:
         failures = self._failures.get(canary.ref, CheckFailures()).at(canary.revision, weight or 0.0)
         record, stable = self._context.record(canary), self._store.stable_workload(canary)
-        return StageInput(
+        state = StageInput(
             canary=canary,
             weight=weight,
             profile=self._context.profile(canary),
@@ -149,9 +153,12 @@ class StageDriver:
             failed=failures.describe(self._timing.failure_threshold),
             checked=self._gates_with_checks(canary),
             accepted=self._accepted_gates(canary),
-            restarts=stage_plan.must_restart(record, self._store.revisions(canary.ref), stable),
             finishing=self._snapshots.is_finishing(canary),
         )
+        known = self._increases.get(canary.ref)
+        increase = known[1] if known is not None and known[0] is leadership else None
+        restarts = stage_plan.must_restart(state, self._store.revisions(canary.ref), stable, increase)
+        return dataclasses.replace(state, restarts=restarts)
 
     def _accepted_gates(self, canary: Canary) -> frozenset[WebhookType]:
         """Returns the acceptance gates that have opened, from the record and from memory if there is no record yet."""

@@ -140,19 +140,30 @@ def is_relevant(canary: Canary, checked: frozenset[WebhookType]) -> bool:
     return is_requested or canary.paused or canary.paused_weight is not None or bool(checked)
 
 
-def must_restart(record: CanaryRevision | None, records: Iterable[CanaryRevision], stable: Workload | None) -> bool:
-    """Whether the revision still has the weight of another one that it has replaced during its release.
+def must_restart(
+    state: StageInput, records: Sequence[CanaryRevision], stable: Workload | None, increase: tuple[str, float] | None
+) -> bool:
+    """Whether the revision has the weight of another one that it has replaced during its release.
 
+    ``increase`` is the revision and the weight of this leader's last increase. Its write can end after the deployment.
     Without ready stable pods, the requests stay where they are (invariant 9).
     """
-    if record is None or len(record.weights) != 1 or is_same_weight(record.weights[0].weight, 0):
+    record = state.record
+    if record is None or (stable is not None and stable.has_status and not stable.ready_replicas):
         return False
-    if stable is not None and stable.has_status and not stable.ready_replicas:
-        return False
+    if increase is not None and is_same_weight(increase[1], state.weight or 0.0):
+        # The revision of the increase can have been replaced before it got a record.
+        is_replaced = all(one.phase is RevisionPhase.SUPERSEDED for one in records if one.revision == increase[0])
+        return is_replaced and increase[0] != record.revision
     previous = newest(one for one in records if one.name != record.name)
-    if previous is None or previous.phase is not RevisionPhase.SUPERSEDED or not previous.weights:
+    if previous is None or previous.phase is not RevisionPhase.SUPERSEDED:
         return False
-    return is_same_weight(previous.weights[-1].weight, record.weights[0].weight)
+    if len(record.weights) != 1 or is_same_weight(record.weights[0].weight, 0):
+        return False
+    # A record is written after the routes, so it can lack the last increase.
+    last = previous.weights[-1].weight if previous.weights else 0.0
+    following = next_stage_weight([stage.weight for stage in state.profile.stages], last) if state.profile else last
+    return any(is_same_weight(record.weights[0].weight, weight) for weight in (last, following))
 
 
 def plan_stage(state: StageInput) -> StageStep:

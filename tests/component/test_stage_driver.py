@@ -146,7 +146,6 @@ async def test_a_new_revision_starts_with_the_first_stage(cluster: Cluster, setu
         groups["policy"]["stages"] = [{"weight": 0, "soak": 0.3}, {"weight": 25, "soak": 3600}]
         async with running(cluster, tmp_path, **groups):
             await wait_for_weight(setup, 25)
-            await wait_for_record(setup, [0, 25])
             stub.smoke_status = 500
             new = discovered_canary.workload(setup.namespace, "canary", "v5")["spec"]["template"]
             await setup.merge(DEPLOYMENTS, f"{NAME}-canary", {"spec": {"template": new}})
