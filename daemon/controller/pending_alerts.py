@@ -12,7 +12,7 @@ from daemon.controller.snapshot import SnapshotBuilder
 from daemon.model import errors
 from daemon.model.alert import Alert, AlertSource, LabelNames, PolicyRule
 from daemon.model.canary import CanaryRef
-from daemon.model.decision import CanarySnapshot, Decision, RollbackRequest, Verdict
+from daemon.model.decision import CanarySnapshot, Decision, Reason, RollbackRequest, Verdict
 from daemon.model.rollback import AlertRecord, Trigger
 from daemon.model.steps import AddAlertPause, CreateRecord, RemoveAlertPause, Step, StepResult
 from daemon.policy import evaluation, preconditions, rollback_plan
@@ -120,6 +120,8 @@ class AlertEvaluator:
                 continue
             if not pending.alert.firing:
                 state.remember_resolved(pending.alert.key)
+            if decision.reason is Reason.RESOLVED_KEEPS_ROLLBACK:
+                state.expect_late_pauses(snapshot.now)
             replies.reports.append(
                 functools.partial(self._observer.alert_evaluated, pending.source, decision, state.ref, pending.alert)
             )

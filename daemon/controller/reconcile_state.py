@@ -12,6 +12,8 @@ from daemon.model.canary import AlertPause, CanaryRef
 from daemon.model.decision import Decision, RollbackRequest, ZeroProof
 from daemon.model.gate import FlaggerWebhook
 
+_LATE_PAUSE_DELAY = datetime.timedelta(seconds=60)
+"""The time that another replica gets to write its pauses after the proof, retries included."""
 _MAX_RESOLVED = 256
 _MAX_ALERT_PAUSES = 32
 _MAX_WEBHOOKS = 32
@@ -67,6 +69,8 @@ class ReconcileState:
     resolved: OrderedDict[AlertKey, None] = dataclasses.field(default_factory=OrderedDict)
     pending_alert_pauses: OrderedDict[str, AlertPause] = dataclasses.field(default_factory=OrderedDict)
     """By fingerprint."""
+    late_pauses_until: datetime.datetime | None = None
+    """Until then, another replica can still write the pause of an alert in ``resolved``."""
     hooks: list[WebhookRecord] = dataclasses.field(default_factory=list)
 
     def begin_rollback(self, request: RollbackRequest, *, durable: bool, accepted: bool) -> None:
@@ -97,6 +101,9 @@ class ReconcileState:
         self.resolved[key] = None
         while len(self.resolved) > _MAX_RESOLVED:
             self.resolved.popitem(last=False)
+
+    def expect_late_pauses(self, now: datetime.datetime) -> None:
+        self.late_pauses_until = now + _LATE_PAUSE_DELAY
 
     def remember_webhook(self, webhook: WebhookRecord) -> None:
         self.hooks.append(webhook)

@@ -21,6 +21,7 @@ from daemon.model.steps import (
     Plan,
     PlanResult,
     RedirectService,
+    RemoveAlertPause,
     RestoreRoute,
     ScaleCanaryToZero,
     SetRouteToZero,
@@ -34,6 +35,8 @@ from daemon.time_slices import TimeSlices
 
 _RELEASE_POLL_SECONDS = 0.25
 """Between two passes while a released rollback waits until its routes can be restored."""
+_LATE_PAUSE_POLL_SECONDS = 5.0
+"""Between two passes while another replica can write the pause of a resolved alert."""
 _MAX_IMMEDIATE_RETRIES = 5
 """Passes that follow each other without a pause after conflicts, or while another client changes the routes back."""
 
@@ -92,7 +95,7 @@ class Reconciler:
             snapshot = self._build_snapshot(ref, state)  # an alert may have started a rollback
         decision = self._decide(state, snapshot)
         steps = [
-            *replies.for_gate,
+            *(replies.for_gate or self._plan_late_pauses(state, snapshot)),  # both can concern the same annotation
             *rollback_plan.plan_alert_pauses(snapshot),
             *rollback_plan.plan_superseded_records(snapshot),
         ]
@@ -114,7 +117,24 @@ class Reconciler:
         requeue_after = self._record_result(state, snapshot, decision, result)
         if state.is_empty:
             self._states.forget(ref)
+        if state.late_pauses_until is not None and (requeue_after is None or requeue_after > _LATE_PAUSE_POLL_SECONDS):
+            return _LATE_PAUSE_POLL_SECONDS
         return requeue_after
+
+    @staticmethod
+    def _plan_late_pauses(state: ReconcileState, snapshot: CanarySnapshot) -> tuple[Step, ...]:
+        """Removes pauses that another replica writes after this one has received the end of their alert.
+
+        That replica waits for the proof. Later pauses stay, because an alert can fire again with the same start.
+        """
+        if state.late_pauses_until is None:
+            return ()
+        resolved = evaluation.find_resolved_pauses(snapshot)
+        if snapshot.awaits_proof:
+            state.expect_late_pauses(snapshot.now)
+        elif not resolved and snapshot.now >= state.late_pauses_until:
+            state.late_pauses_until = None
+        return (RemoveAlertPause(state.ref, resolved),) if resolved else ()
 
     def _with_guard(self, step: Step) -> Step:
         """Adds a guard to a drift correction: every replica tries to write it, and only the one that succeeds reports

@@ -299,3 +299,9 @@ class CanarySnapshot:
     def receives_no_traffic(self) -> bool:
         """All routes are at zero, or the routes are unknown and the canary has no pods."""
         return self.routes_at_zero or (not self.routes_known and has_no_pods(self.workload))
+
+    @property
+    def awaits_proof(self) -> bool:
+        """A rollback is active, and zero is not proved yet."""
+        is_recorded = self.record is not None and self.record.timeline.proved_at is not None
+        return self.request is not None and self.proof is None and not is_recorded

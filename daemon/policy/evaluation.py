@@ -69,6 +69,17 @@ def build_lasting_pause(snapshot: CanarySnapshot, alert: Alert, decision: Decisi
     return None if pause.revision != ANY_REVISION or is_known else pause
 
 
+def find_resolved_pauses(snapshot: CanarySnapshot) -> tuple[str, ...]:
+    """The fingerprints of pauses whose alert is resolved and does not fire again."""
+    firing = {pause.fingerprint for pause in snapshot.pending_alert_pauses}
+    resolved = [key for key in snapshot.resolved_alerts if key[0] not in firing]
+    return tuple(
+        pause.fingerprint
+        for pause in (snapshot.canary.alert_pauses if snapshot.canary else ())
+        if any(pause.fingerprint == fingerprint and pause.starts_at <= start for fingerprint, start in resolved)
+    )
+
+
 def _evaluate_drill(snapshot: CanarySnapshot, alert: Alert, rule: PolicyRule, labels: LabelNames) -> Decision:
     """Evaluates the alert of a drill like a real one, but never escalates and closes no gate."""
     if rule.action is not AlertAction.ROLLBACK:

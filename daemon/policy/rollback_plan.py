@@ -120,15 +120,14 @@ def plan_alert_pauses(snapshot: CanarySnapshot) -> tuple[Step, ...]:
 
     New pauses wait until zero is proved. They are not urgent, and the routes of other canaries are.
     """
-    canary, record = snapshot.canary, snapshot.record
+    canary = snapshot.canary
     if canary is None:
         return ()
     steps: list[Step] = []
     outdated = tuple(pause.fingerprint for pause in canary.alert_pauses if pause not in canary.active_alert_pauses)
     if outdated:
         steps.append(RemoveAlertPause(canary.ref, outdated))
-    is_proved = snapshot.proof is not None or (record is not None and record.timeline.proved_at is not None)
-    if snapshot.request is None or is_proved:
+    if not snapshot.awaits_proof:
         missing = [pause for pause in snapshot.pending_alert_pauses if pause not in canary.alert_pauses]
         free = max(0, _MAX_ALERT_PAUSES - len(canary.alert_pauses))
         steps += [AddAlertPause(canary.ref, pause) for pause in missing[:free]]
