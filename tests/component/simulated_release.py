@@ -74,17 +74,23 @@ class Release:
         """The phases of all Rollback objects."""
         return [one.get("status", {}).get("phase", "") for one in self.api.list("rollbacks.pullback.dev", NAMESPACE)]
 
+    @property
+    def is_paused_by_alert(self) -> bool:
+        """For the Canary of Flagger."""
+        annotations = self._read("canaries.flagger.app")["metadata"].get("annotations", {})
+        return any(key.startswith("paused-by.pullback.dev/") for key in annotations)
+
     def _read(self, resource: str, name: str = "") -> dict[str, Any]:
         found = self.api.read(resource, name or self.name, NAMESPACE)
         assert found is not None, resource
         return found
 
-    async def wait_for(self, condition: Callable[[], bool], *, within: float) -> None:
+    async def wait_for(self, condition: Callable[[], bool], *, within: float, every: float = 0.05) -> None:
         """Wait in virtual time."""
         deadline = self.loop.time() + within
         while not condition():
             assert self.loop.time() < deadline, f"weight {self.weight}, rollbacks {self.rollbacks}"
-            await asyncio.sleep(0.05)
+            await asyncio.sleep(every)
 
     async def alert(self, started_at: datetime.datetime, *, status: str = "firing", port: int = 0) -> int:
         """Send an alert. Return the status of the response, or 0 without a response."""

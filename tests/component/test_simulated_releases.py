@@ -161,6 +161,89 @@ def test_a_canary_that_fails_in_a_stage_is_set_to_zero_despite_faults(seed: int,
     simulated_release.run_staged(fail_in_a_stage, tmp_path, seed)
 
 
+async def starts_again(release: Release) -> None:
+    release.api.faults.slow(1, verb="patch", resource="virtualservices", times=None)  # each weight lasts a second
+    await release.wait_for(lambda: release.weight == 0, within=15)
+    await release.wait_for(lambda: release.weight > 0, within=60)
+    assert release.weight == 5
+    await release.wait_for(lambda: release.weight != 5, within=90)
+    assert release.weight == 25
+
+
+@pytest.mark.parametrize("weight", [5, 25])
+def test_a_new_revision_does_not_keep_a_weight_that_is_not_recorded_yet(weight: int, tmp_path: Path) -> None:
+    async def scenario(release: Release) -> None:
+        async with release.daemon(), release.replica():
+            await release.wait_for(lambda: release.weight == weight, within=120, every=0.005)
+            release.deploy("v5")
+            await starts_again(release)
+
+    simulated_release.run_staged(scenario, tmp_path, seed=0)
+
+
+@pytest.mark.parametrize(("weight", "restarts"), [(5, True), (25, True), (10, False)])
+def test_a_new_leader_keeps_only_a_weight_that_the_stage_driver_cannot_have_written(
+    weight: int, restarts: bool, tmp_path: Path
+) -> None:
+    async def scenario(release: Release) -> None:
+        async with release.daemon():
+            await release.wait_for(lambda: release.weight == 5, within=60)
+        release.set_weight(weight)
+        release.deploy("v5")
+        release.api.faults.slow(1, verb="patch", resource="virtualservices", times=None)  # each weight lasts a second
+        async with release.daemon():
+            await release.wait_for(lambda: release.weight != weight, within=120)
+            assert release.weight == (0 if restarts else 25)
+
+    simulated_release.run_staged(scenario, tmp_path, seed=0)
+
+
+@pytest.mark.parametrize(("before", "after"), [(0, 5), (5, 25)])
+def test_a_new_revision_does_not_keep_a_weight_that_is_being_written(before: int, after: int, tmp_path: Path) -> None:
+    async def scenario(release: Release) -> None:
+        async with release.daemon(), release.replica():
+            await release.wait_for(lambda: release.weight == before, within=60)
+            await asyncio.sleep(1 if before else 0)  # the first increase does not wait for a soak time
+            fault = release.api.faults.slow(1, verb="patch", resource="virtualservices", times=1)
+            await release.wait_for(lambda: fault.hits > 0, within=120)
+            release.deploy("v5")
+            await release.wait_for(lambda: release.weight == after, within=2, every=0.0001)
+            await starts_again(release)
+
+    simulated_release.run_staged(scenario, tmp_path, seed=0)
+
+
+@pytest.mark.parametrize("pause_delay", [0, 40], ids=["during the rollback", "after the rollback"])
+@pytest.mark.parametrize("leader_rolls_back", [True, False])
+def test_an_alert_that_is_resolved_at_another_replica_before_the_proof_leaves_no_pause(
+    leader_rolls_back: bool, pause_delay: float, tmp_path: Path
+) -> None:
+    async def scenario(release: Release) -> None:
+        async with release.daemon() as leader:
+            release.deploy("2")
+            await release.wait_for(lambda: release.weight > 0, within=120)
+            async with release.replica() as follower:
+                await asyncio.sleep(2)
+                first, second = (leader, follower) if leader_rolls_back else (follower, leader)
+                started_at = release.loop.now()
+                release.api.faults.fail(503, user_agent="pullback", verb="patch", resource="canaries", times=1_000)
+                assert await release.alert(started_at, port=first) == 200
+                assert await release.alert(started_at, status="resolved", port=second) == 200
+                await asyncio.sleep(pause_delay)
+                assert (release.rollbacks == ["Completed"]) is (pause_delay > 0)
+                release.api.faults.clear()
+                await asyncio.sleep(70)
+                assert not release.is_paused_by_alert
+                release.deploy("3")
+                await release.wait_for(lambda: release.weight > 0, within=120)
+                # Alertmanager also resolves an alert while Prometheus is unreachable. It returns with the same start.
+                assert await release.alert(started_at, port=first) == 200
+                await asyncio.sleep(20)
+                assert release.is_paused_by_alert
+
+    simulated_release.run(scenario, tmp_path, seed=0)
+
+
 @pytest.mark.slow
 @pytest.mark.parametrize("seed", MANY_SEEDS)
 def test_a_failing_canary_is_set_to_zero_in_any_order_of_events(seed: int, tmp_path: Path) -> None:
