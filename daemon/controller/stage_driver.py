@@ -119,6 +119,7 @@ class StageDriver:
                 by = canary.paused_by or "a person"
                 self._record_reset(canary, weight or 0.0, held, f"the canary is paused by {by}")
             case RestartStages():
+                self._failures.pop(ref, None)  # they must not count when the revision reaches this weight again
                 leadership.check()
                 await self._set_weight(canary, weight, 0.0)
                 self._record_reset(canary, weight or 0.0, 0.0, "a new revision starts with the first stage")

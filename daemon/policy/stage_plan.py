@@ -148,17 +148,18 @@ def must_restart(
     ``increase`` is the revision and the weight of this leader's last increase. Its write can end after the deployment.
     Without ready stable pods, the requests stay where they are (invariant 9).
     """
-    record = state.record
-    if record is None or (stable is not None and stable.has_status and not stable.ready_replicas):
+    canary, record = state.canary, state.record
+    if stable is not None and stable.has_status and not stable.ready_replicas:
         return False
     if increase is not None and is_same_weight(increase[1], state.weight or 0.0):
-        # The revision of the increase can have been replaced before it got a record.
-        is_replaced = all(one.phase is RevisionPhase.SUPERSEDED for one in records if one.revision == increase[0])
-        return is_replaced and increase[0] != record.revision
+        # The records of both revisions can still be missing or outdated.
+        phases = {one.phase for one in records if one.revision == increase[0]}
+        is_replaced = canary.is_under_analysis and canary.revision not in {"", increase[0]}
+        return is_replaced and phases <= {RevisionPhase.ANALYSING, RevisionPhase.SUPERSEDED}
+    if record is None or len(record.weights) != 1 or is_same_weight(record.weights[0].weight, 0):
+        return False
     previous = newest(one for one in records if one.name != record.name)
     if previous is None or previous.phase is not RevisionPhase.SUPERSEDED:
-        return False
-    if len(record.weights) != 1 or is_same_weight(record.weights[0].weight, 0):
         return False
     # A record is written after the routes, so it can lack the last increase.
     last = previous.weights[-1].weight if previous.weights else 0.0
