@@ -1,7 +1,7 @@
 """Field types for the configuration, shared by settings, checks and notification channels.
 
 An entry of ``gates.checks`` or ``notices.channels`` has a ``kind``. Each kind is a module of a package, with a constant
-``KIND`` and a class ``Options``. ``find_kinds`` finds these modules, and ``parse_entries`` validates the entries.
+``KIND`` and a class ``Options``. ``import_kinds`` finds these modules, and ``parse_entries`` validates the entries.
 """
 
 import importlib
@@ -165,7 +165,7 @@ class Kind(Protocol):
 K = TypeVar("K", bound=Kind)
 
 
-def find_kinds(package: str, path: Iterable[str]) -> dict[str, Any]:
+def import_kinds(package: str, path: Iterable[str]) -> dict[str, Any]:
     """The modules of a package that have a ``KIND``, by that name."""
     kinds: dict[str, Any] = {}
     for found in pkgutil.iter_modules(path):

@@ -25,6 +25,7 @@ from daemon.model.measurements import (
     RequestFinding,
 )
 from daemon.model.notice import Button, ChannelStyle, Notice
+from daemon.model.resources import LeaderElectionRecord
 from daemon.model.revision import CanaryRevision, NewRevision, PodTemplate, RevertState
 from daemon.model.rollback import NewRollback, Rollback, StatusPatch
 from daemon.model.rollback_status import PausedAutoscaler
@@ -270,6 +271,22 @@ class RollbackClient(Protocol):
 
     async def delete(self, record: Rollback) -> None:
         """Raises Conflict if the object has changed since it was read."""
+        ...
+
+
+class LeaseClient(Protocol):
+    """Reads and writes one ``Lease``. Raises ExternalError."""
+
+    async def read(self) -> LeaderElectionRecord:
+        """Raises NotFound."""
+        ...
+
+    async def create(self, lease: LeaderElectionRecord) -> LeaderElectionRecord:
+        """Raises AlreadyExists."""
+        ...
+
+    async def replace(self, lease: LeaderElectionRecord) -> LeaderElectionRecord:
+        """Raises Conflict or NotFound if ``lease.resource_version`` is not the current version."""
         ...
 
 

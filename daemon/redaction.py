@@ -106,7 +106,9 @@ class Redactor:
 
     def redact(self, text: str) -> str:
         """Redacts a short text."""
-        return "\n".join(map(self._redact_line, hide_private_keys(clean(text).split("\n"), headless=False)))
+        return "\n".join(
+            map(self._redact_line, hide_private_keys(remove_control_characters(text).split("\n"), headless=False))
+        )
 
     async def redact_long(self, text: str, *, deadline: float, headless: bool = False) -> str:
         """Redacts a text of any length. ``headless``: its beginning was cut off.
@@ -116,7 +118,7 @@ class Redactor:
         loop = asyncio.get_running_loop()
         lines: list[str] = []
         characters = 0
-        for line in hide_private_keys(clean(text).split("\n"), headless=headless):
+        for line in hide_private_keys(remove_control_characters(text).split("\n"), headless=headless):
             if loop.time() > deadline:
                 raise RedactionTimeoutError("redaction took too long")
             lines.append(self._redact_line(line))
@@ -143,7 +145,7 @@ class Redactor:
         return f"{kept} ... cut: {cut} more characters ..." if cut else kept
 
 
-def clean(text: str) -> str:
+def remove_control_characters(text: str) -> str:
     """Removes control characters, colours and invalid UTF-8, which a ConfigMap or a terminal does not accept."""
     lines = _ESCAPE_SEQUENCES.sub("", text).replace("\r\n", "\n").replace("\r", "\n")
     return _CONTROL_CHARACTERS.sub("", lines).encode(errors="replace").decode()

@@ -7,7 +7,7 @@ from typing import Any
 
 from daemon import ownership
 from daemon.kubernetes.client import KubernetesClient
-from daemon.kubernetes.route_client import RouteClient
+from daemon.kubernetes.route_client import KubernetesRouteClient
 from daemon.model.route import (
     Backend,
     CanaryBackends,
@@ -63,7 +63,7 @@ class RouteWriter:
 
     def __init__(self, client: KubernetesClient) -> None:
         self._known: dict[RouteRef, Route] = {}
-        self._client = RouteClient(client, self._refuse, "cluster.local")
+        self._client = KubernetesRouteClient(client, self._refuse, "cluster.local")
 
     async def read(self, ref: RouteRef) -> Route | None:
         route = await self._client.read(ref)

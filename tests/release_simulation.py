@@ -177,7 +177,7 @@ def seconds_to_finding(release: Release, seconds: float, limits: DetectionLimits
     comparison = Comparison()
     for now, canary, stable in release.intervals(seconds):
         comparison = detection.add_interval(comparison, canary, stable, release.interval, limits)
-        finding = detection.find(comparison, limits)
+        finding = detection.find_fault(comparison, limits)
         if finding is not None:
             return now, finding.text
     return math.inf, ""

@@ -11,12 +11,12 @@ from daemon.controller.reconcile_state import ReconcileStates
 from daemon.controller.snapshot import SnapshotBuilder
 from daemon.controller.store import Store
 from daemon.controller.unreadable_objects import LargeObjects, UnreadableObjects
-from daemon.kubernetes import argo_rollouts, deployments, flagger, informer, revision_client, rollback_client
+from daemon.kubernetes import argo_rollouts, flagger, informer, revision_client, rollback_client, workload_client
 from daemon.kubernetes.client import KubernetesClient
 from daemon.kubernetes.informer import Informers
 from daemon.kubernetes.object_parser import describe_error
 from daemon.kubernetes.responses import ReceivedObject
-from daemon.kubernetes.route_client import RouteClient
+from daemon.kubernetes.route_client import KubernetesRouteClient
 from daemon.model import errors
 from daemon.model.alert import DefaultMode, LabelNames
 from daemon.model.canary import Canary, CanaryRef, Controller
@@ -39,7 +39,7 @@ from daemon.policy.correlation import CanaryIndex
 from daemon.routing import routes
 from daemon.routing.kinds import ROUTE_KINDS, gateway_api, istio
 from daemon.settings import Settings
-from daemon.settings.endpoints import Kubernetes
+from daemon.settings.endpoints import KubernetesSettings
 
 if TYPE_CHECKING:  # commands use this module, and do not need structlog
     from daemon.telemetry.logs import Logs
@@ -50,7 +50,7 @@ class ClusterView:
     """The observed cluster state."""
 
     store: Store
-    routes: RouteClient
+    routes: KubernetesRouteClient
     states: ReconcileStates
     snapshots: SnapshotBuilder
     cluster_domain: str
@@ -75,12 +75,12 @@ def build_cluster_view(settings: Settings, client: KubernetesClient, dependencie
     )
     client.grants = lambda: store.grants
     cluster_domain = settings.kubernetes.cluster_domain
-    routes = RouteClient(client, store.refuse_patch, cluster_domain)
+    routes = KubernetesRouteClient(client, store.refuse_patch, cluster_domain)
     return ClusterView(store, routes, ReconcileStates(), snapshots, cluster_domain, unreadable)
 
 
 def build_empty_store(
-    clock: protocols.Clock, labels: LabelNames, fallback: DefaultMode, kubernetes: Kubernetes
+    clock: protocols.Clock, labels: LabelNames, fallback: DefaultMode, kubernetes: KubernetesSettings
 ) -> Store:
     return Store(
         clock=clock,
@@ -301,7 +301,7 @@ def build_event_handlers(view: ClusterView) -> list[tuple[Sequence[Resource], in
         ((DESTINATION_RULES_V1, DESTINATION_RULES_V1BETA1), put_rule, drop_rule),
         (
             (DEPLOYMENTS,),
-            lambda document: store.put_workload(deployments.read_workload(document)),
+            lambda document: store.put_workload(workload_client.read_deployment(document)),
             store.drop_workload,
         ),
         ((ROLLOUTS,), rollouts.put, rollouts.drop),

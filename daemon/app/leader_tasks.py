@@ -1,7 +1,6 @@
 """Builds the leader tasks, and the election of the replica that runs them."""
 
 import datetime
-import pathlib
 from collections.abc import Mapping, Sequence
 
 from daemon import protocols, redaction
@@ -23,6 +22,7 @@ from daemon.evidence.collector import EvidenceLimits
 from daemon.evidence.store import ConfigMapEvidenceStore
 from daemon.kubernetes.canary_client import KubernetesCanaryClient
 from daemon.kubernetes.client import KubernetesClient
+from daemon.kubernetes.connection import read_own_namespace
 from daemon.kubernetes.gitops_client import GitOpsClient
 from daemon.kubernetes.helm_client import HelmClient
 from daemon.kubernetes.lease_client import KubernetesLeaseClient
@@ -37,8 +37,6 @@ from daemon.policy.cleanup import CleanupOptions
 from daemon.policy.retention import Retention
 from daemon.policy.rollback_summary import SummaryOptions
 from daemon.settings import Settings
-
-_NAMESPACE_FILE = pathlib.Path("/var/run/secrets/kubernetes.io/serviceaccount/namespace")
 
 
 def build_leader_task_runner(
@@ -286,7 +284,7 @@ def build_leader_elector(
         observer.leadership_changed(event, detail, leading=elector.is_leading)
 
     elector = LeaderElector(
-        client=KubernetesLeaseClient(client, namespace=lease.namespace or _read_own_namespace(), name=lease.name),
+        client=KubernetesLeaseClient(client, namespace=lease.namespace or read_own_namespace(), name=lease.name),
         identity=dependencies.identity,
         config=LeaderElectionConfig(
             duration=lease.duration, renew_deadline=lease.renew_deadline, retry=lease.retry_period
@@ -296,10 +294,3 @@ def build_leader_elector(
         random_source=dependencies.random_source,
     )
     return elector
-
-
-def _read_own_namespace() -> str:
-    try:
-        return _NAMESPACE_FILE.read_text(encoding="utf-8").strip()
-    except OSError:
-        return "default"

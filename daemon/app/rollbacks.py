@@ -24,7 +24,7 @@ from daemon.controller.zero_proof import ProofTiming, ZeroProver
 from daemon.kubernetes.canary_client import KubernetesCanaryClient
 from daemon.kubernetes.client import KubernetesClient
 from daemon.kubernetes.informer import Informers
-from daemon.kubernetes.pod_client import PodClient, find_gateways
+from daemon.kubernetes.pod_client import KubernetesPodClient, find_gateways
 from daemon.kubernetes.rollback_client import KubernetesRollbackClient
 from daemon.kubernetes.workload_client import KubernetesFallbackClient
 from daemon.model import alert
@@ -111,11 +111,11 @@ def build_alert_query(
 
 def build_sources(
     settings: Settings, client: KubernetesClient, session: aiohttp.ClientSession
-) -> tuple[PodClient | None, PodMetricsClient, GatewayReader | None]:
+) -> tuple[KubernetesPodClient | None, PodMetricsClient, GatewayReader | None]:
     """What reads the pods of canaries, and the gateways. None for a source that is not used."""
     configured = settings.detection
     metrics = PodMetricsClient(session, timeout=configured.timeout)
-    pods = PodClient(client, port=configured.port, path=configured.path)
+    pods = KubernetesPodClient(client, port=configured.port, path=configured.path)
     gateways = configured.used_gateways
     reader = GatewayReader(lambda: find_gateways(client, gateways), metrics.read_gateway) if gateways else None
     return None if configured.source is CounterSource.GATEWAYS else pods, metrics, reader

@@ -33,11 +33,16 @@ from daemon.policy.rollback_summary import SummaryOptions
 from daemon.server.authentication import Authenticators, TokenAuthenticator, WebhookAuthenticator
 from daemon.server.dependencies import Queries, ServerLimits
 from daemon.settings import Settings
-from daemon.settings.endpoints import Tls, TokenAuthentication, Web, WebhookAuthentication
+from daemon.settings.endpoints import (
+    TlsSettings,
+    TokenAuthenticationSettings,
+    WebhookAuthenticationSettings,
+    WebSettings,
+)
 from daemon.telemetry.logs import Logs
 
 
-def build_authenticators(web: Web) -> Authenticators:
+def build_authenticators(web: WebSettings) -> Authenticators:
     """Raises ConfigurationError if a secret file is invalid, or if no caller could authenticate."""
     return Authenticators(
         alertmanager=_build_token_authenticator("alertmanager", web.alertmanager),
@@ -47,7 +52,7 @@ def build_authenticators(web: Web) -> Authenticators:
 
 
 def _build_token_authenticator(
-    name: str, configured: TokenAuthentication, *, optional: bool = False
+    name: str, configured: TokenAuthenticationSettings, *, optional: bool = False
 ) -> TokenAuthenticator:
     authenticator = TokenAuthenticator(
         bearer_files=configured.bearer_token_files,
@@ -64,7 +69,7 @@ def _build_token_authenticator(
     return authenticator
 
 
-def _build_webhook_authenticator(configured: WebhookAuthentication) -> WebhookAuthenticator:
+def _build_webhook_authenticator(configured: WebhookAuthenticationSettings) -> WebhookAuthenticator:
     authenticator = WebhookAuthenticator(secret_files=configured.secret_files, anonymous=configured.allow_anonymous)
     authenticator.validate()
     if not authenticator.has_secrets and not configured.allow_anonymous:
@@ -74,7 +79,7 @@ def _build_webhook_authenticator(configured: WebhookAuthentication) -> WebhookAu
     return authenticator
 
 
-def build_server_limits(web: Web) -> ServerLimits:
+def build_server_limits(web: WebSettings) -> ServerLimits:
     return ServerLimits(
         body=web.body_limit,
         body_seconds=web.body_timeout,
@@ -84,7 +89,7 @@ def build_server_limits(web: Web) -> ServerLimits:
     )
 
 
-def build_tls_context(tls: Tls) -> ssl.SSLContext | None:
+def build_tls_context(tls: TlsSettings) -> ssl.SSLContext | None:
     """Returns ``None`` for plain HTTP. Raises ConfigurationError if a file is invalid."""
     if tls.certificate_file is None:
         return None

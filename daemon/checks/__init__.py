@@ -1,23 +1,26 @@
-"""Checks that a gate can require: one module per kind.
+"""Checks that a gate can require: one module per kind. This module has their shared options and results.
 
 A module is a kind if it has the names of ``CheckKind``. Nothing else must know about it.
 """
 
+import asyncio
+import contextlib
 import dataclasses
 import enum
 import pathlib
 import ssl
-from collections.abc import Callable, Mapping
+from collections.abc import AsyncIterator, Callable, Iterable, Mapping
 from typing import Annotated, Any, ClassVar, Protocol
 
 import aiohttp
 import pydantic
 
+from daemon import http_responses, protocols
 from daemon import options as daemon_options
-from daemon import protocols
 from daemon.kubernetes.client import KubernetesClient
-from daemon.model import errors
+from daemon.model import errors, text
 from daemon.model.canary import CanaryRef
+from daemon.model.gate import CheckResult, CheckState, ImageDigest
 from daemon.model.patterns import Pattern
 from daemon.options import KindOptions, parse_seconds
 from daemon.redaction import DEFAULT_PATTERNS, compile_patterns
@@ -74,7 +77,7 @@ class CheckKind(Protocol):
 
 def find_kinds() -> dict[str, CheckKind]:
     """All kinds of checks, by name."""
-    return daemon_options.find_kinds(__name__, __path__)
+    return daemon_options.import_kinds(__name__, __path__)
 
 
 def validate(configured: Mapping[str, Mapping[str, Any]]) -> None:
@@ -144,3 +147,59 @@ def build_ssl(ca_file: pathlib.Path | None, *, verify: bool = True) -> ssl.SSLCo
     if not verify:
         return False
     return True if ca_file is None else ssl.create_default_context(cafile=str(ca_file))
+
+
+# -- results, with a detail of bounded length, and the time limit of a check
+
+
+MAX_DETAIL_LENGTH = 300
+"""Characters. The answer to Flagger has 1 KiB for the details of several checks."""
+
+_NO_DATA_STATES = {
+    NoDataResult.UNDECIDED: CheckState.UNDECIDED,
+    NoDataResult.PASS: CheckState.PASSED,
+    NoDataResult.FAIL: CheckState.FAILED,
+}
+
+
+def passed(detail: str, images: Iterable[ImageDigest] = ()) -> CheckResult:
+    return CheckResult(CheckState.PASSED, shorten_detail(detail), tuple(images))
+
+
+def failed(detail: str, images: Iterable[ImageDigest] = ()) -> CheckResult:
+    return CheckResult(CheckState.FAILED, shorten_detail(detail), tuple(images))
+
+
+def undecided(detail: str) -> CheckResult:
+    return CheckResult(CheckState.UNDECIDED, shorten_detail(detail))
+
+
+def unanswered(detail: str, error: Exception) -> CheckResult:
+    """The canary does not answer, so the check fails. It is undecided if DNS does not answer."""
+    return undecided(f"cannot decide: {detail}") if http_responses.is_dns_unavailable(error) else failed(detail)
+
+
+def without_data(configured: NoDataResult, detail: str) -> CheckResult:
+    """The result that the options define for missing data."""
+    return CheckResult(_NO_DATA_STATES[configured], shorten_detail(detail), no_data=True)
+
+
+def shorten_detail(detail: str, limit: int = MAX_DETAIL_LENGTH) -> str:
+    """The beginning of a text, on one line."""
+    return text.truncate_line(detail, limit)
+
+
+def shorten_to_end(output: str, limit: int) -> str:
+    """The end of a text, on one line. The last output of a program usually contains the reason of its failure."""
+    line = text.to_single_line(output)
+    return line if len(line) <= limit else text.ELLIPSIS + line[len(line) - limit + 1 :]
+
+
+@contextlib.asynccontextmanager
+async def time_limit(seconds: float, service: str) -> AsyncIterator[None]:
+    """Raises Unavailable if the block takes longer: the check has no result."""
+    try:
+        async with asyncio.timeout(seconds):
+            yield
+    except TimeoutError as error:
+        raise errors.Unavailable(f"{service}: no answer within {seconds:g} s") from error

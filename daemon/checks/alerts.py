@@ -6,8 +6,15 @@ from typing import Annotated
 import pydantic
 
 from daemon import protocols
-from daemon.checks import TIMEOUT_MARGIN_SECONDS, CheckDependencies, CheckOptions, LimitedSeconds
-from daemon.checks.results import failed, passed, time_limit
+from daemon.checks import (
+    TIMEOUT_MARGIN_SECONDS,
+    CheckDependencies,
+    CheckOptions,
+    LimitedSeconds,
+    failed,
+    passed,
+    time_limit,
+)
 from daemon.checks.templates import check_template, fill_query, fill_sample
 from daemon.model import errors, text
 from daemon.model.alert import Alert, AlertGroup, Matcher

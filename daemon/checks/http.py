@@ -29,8 +29,12 @@ from daemon.checks import (
     LimitedSeconds,
     Texts,
     build_ssl,
+    failed,
+    passed,
+    shorten_detail,
+    unanswered,
+    undecided,
 )
-from daemon.checks.results import failed, passed, shorten, unanswered, undecided
 from daemon.checks.templates import DocumentTemplate, Template, UrlTemplate, fill, fill_document
 from daemon.model import errors, json_reader
 from daemon.model.gate import CheckResult, CheckTarget
@@ -224,7 +228,7 @@ class HttpCheck:
 
     def _redact(self, text: str) -> str:
         token = () if self._token is None else (self._token.read(),)
-        return http_responses.hide(self._redactor.redact(shorten(text, 2_000)), token)
+        return http_responses.hide(self._redactor.redact(shorten_detail(text, 2_000)), token)
 
 
 class _OtherHostError(aiohttp.ClientError):
@@ -324,4 +328,4 @@ def _is_equal_json(value: Any, expected: Any) -> bool:
 
 
 def _quote(text: str) -> str:
-    return shorten(text, _MAX_QUOTED_CHARACTERS)
+    return shorten_detail(text, _MAX_QUOTED_CHARACTERS)

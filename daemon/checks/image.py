@@ -1,9 +1,8 @@
 """Passes if the images of the release exist in their registries. Their digests are recorded."""
 
-from daemon.checks import TIMEOUT_MARGIN_SECONDS, CheckDependencies, LimitedSeconds
+from daemon.checks import TIMEOUT_MARGIN_SECONDS, CheckDependencies, LimitedSeconds, passed, time_limit, undecided
 from daemon.checks.registry import RegistryClient
 from daemon.checks.release_images import ImageOptions, resolve_images
-from daemon.checks.results import failed, passed, time_limit, undecided
 from daemon.model.gate import CheckResult, CheckTarget
 
 KIND = "image"
@@ -35,9 +34,7 @@ class ImageCheck:
             return undecided(f"expected images to look for, got none of {len(target.images)}")
         async with time_limit(self._options.timeout, "registry"):
             resolved = await resolve_images(self._registry, images)
-        if resolved.problems:
-            return failed("; ".join(resolved.problems), resolved.digests)
-        if resolved.error is not None:
-            raise resolved.error
+        if (failure := resolved.find_failure()) is not None:
+            return failure
         found = ", ".join(f"{one.image} is {one.digest[:19]}" for one in resolved.digests)
         return passed(f"found {found}", resolved.digests)

@@ -15,8 +15,15 @@ from typing import Annotated, Any
 
 import pydantic
 
-from daemon.checks import TIMEOUT_MARGIN_SECONDS, CheckDependencies, CheckOptions, LimitedSeconds
-from daemon.checks.results import failed, passed, shorten_to_end
+from daemon.checks import (
+    TIMEOUT_MARGIN_SECONDS,
+    CheckDependencies,
+    CheckOptions,
+    LimitedSeconds,
+    failed,
+    passed,
+    shorten_to_end,
+)
 from daemon.checks.templates import fill_known, read_variables
 from daemon.kubernetes.client import KubernetesClient
 from daemon.model import errors, formats, strict_yaml
@@ -40,7 +47,7 @@ _MAX_NAME_LENGTH = 63
 """The pods of a Job have its name as a label."""
 
 
-def build_name(check: str, target: CheckTarget, *, per_weight: bool) -> str:
+def build_job_name(check: str, target: CheckTarget, *, per_weight: bool) -> str:
     """The name of the Job. All replicas compute the same name for the same check of the same release.
 
     A Job that runs at each weight also runs again when the release is analysed again.
@@ -225,7 +232,7 @@ class JobCheck:
         self.once = options.once
 
     async def run(self, target: CheckTarget) -> CheckResult:
-        name = build_name(self._name, target, per_weight=self._options.per_weight)
+        name = build_job_name(self._name, target, per_weight=self._options.per_weight)
         job = await self._find_or_create(name, target)
         loop = asyncio.get_running_loop()
         deadline = loop.time() + self._options.timeout - self._age(job)

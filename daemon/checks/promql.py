@@ -12,8 +12,18 @@ import aiohttp
 import pydantic
 import yarl
 
-from daemon.checks import TIMEOUT_MARGIN_SECONDS, CheckDependencies, CheckOptions, LimitedSeconds, NoDataResult, Number
-from daemon.checks.results import failed, passed, time_limit, without_data
+from daemon.checks import (
+    TIMEOUT_MARGIN_SECONDS,
+    CheckDependencies,
+    CheckOptions,
+    LimitedSeconds,
+    NoDataResult,
+    Number,
+    failed,
+    passed,
+    time_limit,
+    without_data,
+)
 from daemon.checks.templates import QueryTemplate, fill_query
 from daemon.clients.http_client import HttpResponse, send
 from daemon.model import errors, json_reader

@@ -1,4 +1,4 @@
-"""A client for image registries: digests and labels of images (OCI distribution specification)."""
+"""Parses image names, and reads digests and labels of images from registries (OCI distribution specification)."""
 
 import asyncio
 import base64

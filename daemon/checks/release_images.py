@@ -7,11 +7,11 @@ from typing import Annotated
 
 import pydantic
 
-from daemon.checks import CompiledRegex
+from daemon.checks import CompiledRegex, failed
 from daemon.checks.registry import AccessDeniedError, ImageNotFoundError, RegistryClient, RegistryOptions, parse_image
 from daemon.checks.templates import SAMPLE, check_template, fill
 from daemon.model import errors
-from daemon.model.gate import CheckTarget, ImageDigest
+from daemon.model.gate import CheckResult, CheckTarget, ImageDigest
 from daemon.model.patterns import Pattern
 
 _MAX_PARALLEL_REQUESTS = 4
@@ -48,6 +48,14 @@ class ResolvedImages:
     digests: list[ImageDigest] = dataclasses.field(default_factory=list)
     problems: list[str] = dataclasses.field(default_factory=list)
     error: errors.ExternalError | None = None
+
+    def find_failure(self) -> CheckResult | None:
+        """The failed result if an image has a problem. Otherwise raises the error of a registry, if there is one."""
+        if self.problems:
+            return failed("; ".join(self.problems), self.digests)
+        if self.error is not None:
+            raise self.error
+        return None
 
 
 def filter_images(images: tuple[str, ...], only: Pattern | None) -> list[str]:

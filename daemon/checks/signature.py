@@ -16,10 +16,17 @@ from typing import Annotated, Any, Self
 
 import pydantic
 
-from daemon.checks import TIMEOUT_MARGIN_SECONDS, CheckDependencies, LimitedSeconds
+from daemon.checks import (
+    TIMEOUT_MARGIN_SECONDS,
+    CheckDependencies,
+    LimitedSeconds,
+    failed,
+    passed,
+    time_limit,
+    undecided,
+)
 from daemon.checks.registry import RegistryClient, parse_image
 from daemon.checks.release_images import ImageOptions, resolve_images
-from daemon.checks.results import failed, passed, time_limit, undecided
 from daemon.model import errors
 from daemon.model.gate import CheckResult, CheckTarget, ImageDigest
 from daemon.options import Regex, require_exactly_one
@@ -102,10 +109,8 @@ class SignatureCheck:
         async with time_limit(self._options.timeout, "cosign"):
             # cosign verifies the digest, because the tag could change before it runs.
             resolved = await resolve_images(self._registry, images)
-            if resolved.problems:
-                return failed("; ".join(resolved.problems), resolved.digests)
-            if resolved.error is not None:
-                raise resolved.error
+            if (failure := resolved.find_failure()) is not None:
+                return failure
             async with _home_directory(self._options.docker_config) as home:
                 for image in resolved.digests:
                     if problem := await self._verify(image, home):

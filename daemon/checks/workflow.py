@@ -12,12 +12,21 @@ import pydantic
 import yarl
 
 from daemon import http_responses, protocols
-from daemon.checks import TIMEOUT_MARGIN_SECONDS, CheckDependencies, CompiledRegex, LimitedSeconds, Texts
+from daemon.checks import (
+    TIMEOUT_MARGIN_SECONDS,
+    CheckDependencies,
+    CompiledRegex,
+    LimitedSeconds,
+    Texts,
+    failed,
+    passed,
+    time_limit,
+    undecided,
+)
 from daemon.checks.registry import AccessDeniedError, ImageNotFoundError, RegistryClient, RegistryOptions, parse_image
 from daemon.checks.release_images import filter_images
-from daemon.checks.results import failed, passed, time_limit, undecided
 from daemon.clients.http_client import HttpResponse, send
-from daemon.kubernetes.deployments import read_workload
+from daemon.kubernetes.workload_client import read_deployment
 from daemon.model import errors
 from daemon.model.gate import CheckResult, CheckTarget
 from daemon.model.resources import DEPLOYMENTS
@@ -123,7 +132,7 @@ class WorkflowCheck:
         """The value of the label or annotation, and its place for messages."""
         source, name = self._options.commit, target.canary.workload
         document = await self._client.get(DEPLOYMENTS, target.canary.workload_namespace, name)
-        if read_workload(document).template_hash != target.template_hash:
+        if read_deployment(document).template_hash != target.template_hash:
             raise _UndecidedError(f"the Deployment {name} has changed in the meantime")
         metadata = ((document.get("spec") or {}).get("template") or {}).get("metadata") or {}
         part, key = ("labels", source.label) if source.label else ("annotations", source.annotation)
@@ -184,7 +193,7 @@ class GitHubClient:
         if answer.status == 422:
             return _FailedError(f"expected commit {commit} in {self._options.repo}, but it has no such commit")
         if answer.status in {403, 429} and _is_rate_limit(answer):
-            return errors.RateLimited(problem, _retry_after(answer, self._clock.now()))
+            return errors.RateLimited(problem, _seconds_until_reset(answer, self._clock.now()))
         if answer.status == 404:
             return errors.Rejected(f"{problem}: no such repository, or the token has no access to it")
         return http_responses.error_for_status(problem, answer.status, answer.headers, self._clock)
@@ -201,7 +210,7 @@ def _is_rate_limit(answer: HttpResponse) -> bool:
     )
 
 
-def _retry_after(answer: HttpResponse, now: datetime.datetime) -> float:
+def _seconds_until_reset(answer: HttpResponse, now: datetime.datetime) -> float:
     reset = answer.headers.get("X-RateLimit-Reset", "")
     if "Retry-After" not in answer.headers and reset.isascii() and reset.isdigit():
         return min(max(float(reset[:12]) - now.timestamp(), 1.0), 3600.0)

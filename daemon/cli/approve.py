@@ -20,10 +20,10 @@ from daemon.controller.user_actions import ApprovalRequest, plan_approval
 from daemon.kubernetes.client import KubernetesClient
 from daemon.model import errors, formats, text
 from daemon.model.canary import CanaryRef
+from daemon.model.formats import describe_duration
 from daemon.model.gate import GateProfile
 from daemon.model.revision import CanaryRevision
 from daemon.policy import messages, stages
-from daemon.policy.gate_answers import duration_text
 from daemon.settings import Settings
 
 GATE = "confirm-promotion"
@@ -33,7 +33,7 @@ def run_approve(options: argparse.Namespace) -> int:
     """Exit code 1 if the approval is refused or not confirmed, 2 if it cannot ask for confirmation."""
     if not options.yes and not terminal.can_confirm("approve"):
         return 2
-    settings = cluster.load_settings(options)
+    settings = cluster.load_daemon_settings(options)
     ref = arguments.read_canary_ref(options, settings)
     request = ApprovalRequest(options.reason, options.revision, options.expires)
     analysis = asyncio.run(_read_analysis(settings, ref, request, options.by))
@@ -202,15 +202,15 @@ def _format_image(image: dict[str, Any]) -> str:
 def _format_stage(stage: dict[str, Any]) -> str:
     if stage["since"] is None:
         return f"{stage['stage']:g}%: not reached"
-    soak = f" of {duration_text(stage['soak'])}" if stage["soak"] else ""
+    soak = f" of {describe_duration(stage['soak'])}" if stage["soak"] else ""
     remaining = ""
     if stage["left"] > 0:
-        remaining = ", ended before its soak time" if stage["over"] else f", {duration_text(stage['left'])} left"
-    return f"{stage['weight']:g}%: {duration_text(stage['lasted'])}{soak}{remaining}"
+        remaining = ", ended before its soak time" if stage["over"] else f", {describe_duration(stage['left'])} left"
+    return f"{stage['weight']:g}%: {describe_duration(stage['lasted'])}{soak}{remaining}"
 
 
 def _format_check(check: dict[str, Any]) -> str:
-    age = f" ({duration_text(check['age'])} ago)" if check["age"] is not None else ""
+    age = f" ({describe_duration(check['age'])} ago)" if check["age"] is not None else ""
     return f"{check['gate']} {check['name']} {check['state']}: {check['detail']}{age}"
 
 

@@ -27,7 +27,7 @@ def add_config(parser: argparse._ActionsContainer, otherwise: str = "the built-i
 
 
 def add_connection(parser: argparse._ActionsContainer) -> None:
-    """For commands that load their settings with ``cluster.load_settings``."""
+    """For commands that load their settings with ``cluster.load_daemon_settings``."""
     add_config(parser, "the ConfigMap pullback in the namespace pullback")
     add_kubeconfig(parser)
 
@@ -112,7 +112,7 @@ def parse_count(text: str) -> int:
     return int(text)
 
 
-def parse_duration(text: str) -> float:
+def parse_positive_duration(text: str) -> float:
     """Seconds, more than 0."""
     try:
         seconds = float(formats.parse_duration(text))

@@ -29,7 +29,7 @@ _PAUSE_EFFECTS = {
 
 
 def run_pause(options: argparse.Namespace) -> int:
-    settings = cluster.load_settings(options)
+    settings = cluster.load_daemon_settings(options)
     ref = arguments.read_canary_ref(options, settings)
     document, controller = asyncio.run(_pause(settings, ref, options.reason))
     state = "paused" if document["changed"] else "already paused"
@@ -44,8 +44,8 @@ def run_pause(options: argparse.Namespace) -> int:
 
 async def _pause(settings: Settings, ref: CanaryRef, reason: str) -> tuple[dict[str, Any], Controller]:
     async with cluster.connect(settings) as client:
-        user = annotations.shorten(await cluster.read_user_or_login(client))
-        values = ("true", user, annotations.shorten(reason) or None, None)
+        user = annotations.limit_text(await cluster.read_user_or_login(client))
+        values = ("true", user, annotations.limit_text(reason) or None, None)
 
         async def plan() -> AnnotationChange:
             canary = await cluster.read_canary(settings, client, ref)
@@ -60,7 +60,7 @@ async def _pause(settings: Settings, ref: CanaryRef, reason: str) -> tuple[dict[
 
 
 def run_resume(options: argparse.Namespace) -> int:
-    settings = cluster.load_settings(options)
+    settings = cluster.load_daemon_settings(options)
     ref = arguments.read_canary_ref(options, settings)
     document = asyncio.run(_resume(settings, ref, end_alert_pauses=options.alerts))
     lines = [f"{ref} {'resumed' if document['changed'] else 'was not paused'}"]
@@ -97,7 +97,7 @@ async def _resume(settings: Settings, ref: CanaryRef, *, end_alert_pauses: bool)
 
 
 def run_promote(options: argparse.Namespace) -> int:
-    settings = cluster.load_settings(options)
+    settings = cluster.load_daemon_settings(options)
     ref = arguments.read_canary_ref(options, settings)
     document = asyncio.run(_promote(settings, ref, options.weight, options.revision))
     is_manual = document["controller"] == Controller.NONE

@@ -33,7 +33,7 @@ DAEMON_NAMESPACE, _DAEMON_CONFIG_MAP, _CONFIG_KEY = "pullback", "pullback", "pul
 """The names that the chart uses if the release and its namespace are called pullback."""
 
 
-def load_settings(options: argparse.Namespace) -> Settings:
+def load_daemon_settings(options: argparse.Namespace) -> Settings:
     """The settings of the daemon, with the cluster that the arguments select.
 
     Without a file, they come from the daemon's ConfigMap, so that stages, rules and gates are those of the cluster.

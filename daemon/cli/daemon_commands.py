@@ -1,14 +1,25 @@
-"""``pullback serve``, ``check-config`` and ``demo``."""
+"""Runs the daemon (``serve``, ``demo``) and sets it up (``check-config``, ``hooks``, ``doctor``, ``drill``)."""
 
 import argparse
 import asyncio
+import base64
+import pathlib
+import sys
+
+import yaml
 
 from daemon import settings
-from daemon.cli import arguments, terminal
+from daemon.cli import arguments, cluster, parser, terminal
+from daemon.cli.terminal import ProgressLine
+from daemon.kubernetes import flagger
+from daemon.model import errors
+from daemon.model.resources import Resource
+from daemon.server.authentication import WebhookAuthenticator, webhook_password
+from daemon.settings import Settings
 
 
 def run_serve(options: argparse.Namespace) -> int:
-    from daemon.app import runtime  # noqa: PLC0415 - the demo does not need it
+    from daemon.app import runtime  # noqa: PLC0415 - the other commands do not need it
 
     return asyncio.run(runtime.run(arguments.load_settings(options)))
 
@@ -16,12 +27,12 @@ def run_serve(options: argparse.Namespace) -> int:
 def run_check_config(options: argparse.Namespace) -> int:
     """Raises ConfigurationError if ``serve`` would not start with this file."""
     from daemon.app import runtime  # noqa: PLC0415
-    from daemon.doctor import analysis, context  # noqa: PLC0415
+    from daemon.doctor import analysis, examination  # noqa: PLC0415
 
     path = options.file or options.config
     loaded = settings.load(path)
     runtime.validate_settings(loaded)
-    for finding in analysis.find_query_problems(context.build_context(loaded)):
+    for finding in analysis.find_query_problems(examination.build_context(loaded)):
         terminal.print_warning(f"{finding.where}: {finding.observed}; {finding.fix}")
     terminal.print_text(f"{path or 'built-in defaults'}: ok, {len(loaded.policy.rules)} alert rules")
     return 0
@@ -38,3 +49,83 @@ def run_demo(options: argparse.Namespace) -> int:
         return 2
     code: int = command.run_demo(keep=options.keep, alerting=not options.no_alerting, error_share=options.errors)
     return code
+
+
+# -- connecting Pullback, and testing the setup
+
+_SECRETS, _KEY = Resource("", "v1", "secrets", "Secret"), "secret"
+_HEADER = """\
+# spec.analysis.webhooks of every Canary in namespace {namespace}.
+# The credentials are valid for this namespace only. Everybody who can read the Canary can read them.
+"""
+
+
+def run_hooks(options: argparse.Namespace) -> int:
+    settings = arguments.load_settings(options)
+    password = _read_password_from_files(settings, options.namespace, options.secret_file)
+    if password is None:
+        password = webhook_password(asyncio.run(_read_secret(settings, options.secret)), options.namespace)
+    webhooks = flagger.build_webhooks(options.url, options.namespace, password, with_counted=options.all)
+    document = yaml.safe_dump(webhooks, sort_keys=False, width=1000)
+    sys.stdout.write(_HEADER.format(namespace=options.namespace) + document)
+    return 0
+
+
+def _read_password_from_files(settings: Settings, namespace: str, secret_file: pathlib.Path | None) -> str | None:
+    """None if the configuration names files that exist only in the pod of the daemon. Raises ConfigurationError."""
+    files = (secret_file,) if secret_file is not None else settings.web.flagger.secret_files[:1]
+    if secret_file is None and not all(map(pathlib.Path.exists, files)):
+        return None
+    credentials = WebhookAuthenticator(secret_files=files, anonymous=False)
+    credentials.validate()
+    return credentials.password(namespace) if credentials.has_secrets else None
+
+
+async def _read_secret(settings: Settings, secret: str) -> str:
+    namespace, _, name = secret.partition("/")
+    try:
+        async with cluster.connect(settings) as client:
+            found = await client.get(_SECRETS, namespace, name)
+    except errors.ExternalError as error:
+        raise errors.PullbackError(
+            f"cannot read Secret {secret}: {error}; use --secret-file, or run this command in the pod: "
+            f"kubectl -n {namespace} exec deployment/pullback -- pullback hooks -n NAMESPACE"
+        ) from error
+    try:
+        value = base64.b64decode((found.get("data") or {})[_KEY]).decode().strip()
+    except (KeyError, ValueError):
+        value = ""
+    if not value:
+        raise errors.PullbackError(f"Secret {secret}: expected a text under the key {_KEY!r}")
+    return value
+
+
+def run_doctor(options: argparse.Namespace) -> int:
+    from daemon.doctor import engine  # noqa: PLC0415 - either command needs one package only
+
+    files = [path for name in parser.DOCTOR_FILES for path in getattr(options, name)]
+    return engine.run(
+        arguments.load_settings(options) if files else cluster.load_daemon_settings(options),
+        files=files,
+        budget=options.budget,
+        daemon_url=options.daemon_url,
+        output=options.output,
+    )
+
+
+def run_drill(options: argparse.Namespace) -> int:
+    from daemon.drill import runner  # noqa: PLC0415
+    from daemon.drill.progress import format_result  # noqa: PLC0415
+
+    settings = cluster.load_daemon_settings(options)
+    with ProgressLine("Starting the drill") as progress:
+        drill_run = runner.run(settings, runner.DrillOptions(
+            namespace=arguments.read_namespace(options, settings),
+            canary=options.canary,
+            alertmanager_urls=tuple(options.alertmanager_url),
+            timeout=options.timeout,
+            keep=options.keep,
+            report=progress.update,
+        ))  # fmt: skip
+    terminal.print_text(format_result(drill_run, options.output))
+    return 0 if drill_run.has_passed else 1

@@ -119,7 +119,7 @@ class DashboardActions:
         )
 
     def _pause(self, release: ReleaseStatus, asked: ActionRequest) -> tuple[str, Mapping[str, Any]]:
-        values = ("true", self._user, annotations.shorten(asked.reason) or None, None)
+        values = ("true", self._user, annotations.limit_text(asked.reason) or None, None)
         written = {name: value for name, value in zip(canary_commands._PAUSE, values, strict=True) if value}
         effect = "The weight of the canary does not rise until you resume it. Alerts still roll it back."
         return effect, {_object(release): _annotations(written)}
@@ -222,7 +222,7 @@ _SHUTDOWN_SECONDS = 0.5
 
 def run_dashboard(options: argparse.Namespace) -> int:
     """Serves the pages until the user presses Ctrl-C."""
-    settings = _apply_options(cluster.load_settings(options), options)
+    settings = _apply_options(cluster.load_daemon_settings(options), options)
 
     async def run() -> None:
         stop = asyncio.Event()

@@ -22,7 +22,7 @@ from daemon.settings import Settings
 
 def run_explain(options: argparse.Namespace) -> int:
     """Exit code 1 if an alert is malformed."""
-    settings = cluster.load_settings(options)
+    settings = cluster.load_daemon_settings(options)
     group = _read_payload(options.payload)
     results = asyncio.run(_explain(settings, group))
     document = {"alerts": results, "truncatedAlerts": group.truncated}
@@ -32,7 +32,7 @@ def run_explain(options: argparse.Namespace) -> int:
 
 def _read_payload(path: pathlib.Path) -> AlertGroup:
     try:
-        return alertmanager.parse(path.read_bytes())
+        return alertmanager.parse_webhook(path.read_bytes())
     except OSError as error:
         raise errors.ConfigurationError(f"{path}: {error.strerror}") from error
     except alertmanager.BadRequestError as error:
@@ -118,7 +118,7 @@ def _format_explanation(group: AlertGroup, results: list[dict[str, Any]]) -> str
 
 
 def run_plan(options: argparse.Namespace) -> int:
-    settings = cluster.load_settings(options)
+    settings = cluster.load_daemon_settings(options)
     ref = arguments.read_canary_ref(options, settings)
     view = asyncio.run(_read_cluster(settings))
     canary = view.store.canary(ref)
@@ -159,7 +159,7 @@ def _format_patch(patch: dict[str, Any]) -> str:
 
 
 def run_history(options: argparse.Namespace) -> int:
-    settings = cluster.load_settings(options)
+    settings = cluster.load_daemon_settings(options)
     selection = RollbackFilter(
         namespace=options.namespace,
         canary=options.name,

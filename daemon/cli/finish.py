@@ -25,7 +25,7 @@ _POLL_SECONDS = 1.0
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
-class Progress:
+class FinishProgress:
     """The canary, and the next step to finish its release."""
 
     canary: Canary
@@ -51,7 +51,7 @@ class Progress:
 def run_finish(options: argparse.Namespace) -> int:
     """Exit code 0 if the release is finished (with ``--wait 0``: if it is requested), 1 if it takes too long or is not
     confirmed, 2 if it cannot ask for confirmation."""
-    settings = cluster.load_settings(options)
+    settings = cluster.load_daemon_settings(options)
     ref = arguments.read_canary_ref(options, settings)
     progress = asyncio.run(_check(settings, ref))
     if not progress.is_finished and not _runs_same_version(progress) and not options.yes:
@@ -66,7 +66,7 @@ def run_finish(options: argparse.Namespace) -> int:
     return 0 if progress.is_finished or options.wait == 0 else 1
 
 
-async def _check(settings: Settings, ref: CanaryRef) -> Progress:
+async def _check(settings: Settings, ref: CanaryRef) -> FinishProgress:
     """Raises PullbackError if the release cannot be finished."""
     async with cluster.connect(settings) as client:
         progress = await _read_progress(settings, client, ref)
@@ -90,14 +90,14 @@ async def _check(settings: Settings, ref: CanaryRef) -> Progress:
     return progress
 
 
-def _runs_same_version(progress: Progress) -> bool:
+def _runs_same_version(progress: FinishProgress) -> bool:
     scene = progress.scene
     if scene.workload is None or scene.stable is None:
         return False
     return stage_plan.has_taken_over(progress.canary, scene.workload, scene.stable, scene.record)
 
 
-async def _execute(settings: Settings, progress: Progress, wait: float) -> Progress:
+async def _execute(settings: Settings, progress: FinishProgress, wait: float) -> FinishProgress:
     canary, stable = progress.canary, progress.scene.stable
     async with cluster.connect(settings) as client:
         if stable is not None and not _runs_same_version(progress):
@@ -126,7 +126,7 @@ async def _request_finish(settings: Settings, client: KubernetesClient, canary: 
     await cluster.change_annotations(client, plan)
 
 
-async def _read_progress(settings: Settings, client: KubernetesClient, ref: CanaryRef) -> Progress:
+async def _read_progress(settings: Settings, client: KubernetesClient, ref: CanaryRef) -> FinishProgress:
     view = await cluster.read_cluster(settings, client)
     canary = view.store.canary(ref)
     if canary is None:
@@ -135,10 +135,10 @@ async def _read_progress(settings: Settings, client: KubernetesClient, ref: Cana
     gate_service = cluster.build_gate_service(view, settings)
     task = gates.build_finish_task(settings, dependencies, view, client, gate_service)
     scene = task.build_input(canary)
-    return Progress(canary, scene, stage_plan.plan_finish(scene))
+    return FinishProgress(canary, scene, stage_plan.plan_finish(scene))
 
 
-def _format_question(progress: Progress) -> str:
+def _format_question(progress: FinishProgress) -> str:
     workload, stable = progress.scene.workload, progress.scene.stable
     assert workload is not None  # noqa: S101 - ``_check`` requires both
     assert stable is not None  # noqa: S101
@@ -151,7 +151,7 @@ def _format_question(progress: Progress) -> str:
     )
 
 
-def _describe_result(progress: Progress) -> dict[str, Any]:
+def _describe_result(progress: FinishProgress) -> dict[str, Any]:
     stable, workload = progress.scene.stable, progress.scene.workload
     return {
         "namespace": progress.canary.ref.namespace, "name": progress.canary.ref.name,

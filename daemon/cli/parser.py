@@ -192,7 +192,7 @@ def _add_approve(commands: Commands) -> None:
     parser.add_argument("--reason", type=arguments.parse_text, required=True, help="stored in an annotation")
     parser.add_argument("--by", metavar="USER", help="fail unless the API server knows you by this name")
     parser.add_argument(
-        "--expires", type=arguments.parse_duration, metavar="DURATION",
+        "--expires", type=arguments.parse_positive_duration, metavar="DURATION",
         help="how long the approval is valid, such as 30m; default and maximum: policy.promotion.expires",
     )  # fmt: skip
     _add_revision(parser)
@@ -264,11 +264,11 @@ def _add_doctor(commands: Commands) -> None:
         )
     parser.add_argument("--daemon-url", metavar="URL", help="URL of a running daemon, to check its watches")
     parser.add_argument(
-        "--budget", type=arguments.parse_duration, default=60.0, metavar="DURATION",
+        "--budget", type=arguments.parse_positive_duration, default=60.0, metavar="DURATION",
         help="maximum time from the first failed request to 0%%, at an error rate of 5%% (default 60s)",
     )  # fmt: skip
     arguments.add_cluster(parser)
-    parser.set_defaults(run=_run("setup_commands.run_doctor"))
+    parser.set_defaults(run=_run("daemon_commands.run_doctor"))
 
 
 def _add_drill(commands: Commands) -> None:
@@ -291,11 +291,11 @@ def _add_drill(commands: Commands) -> None:
     )  # fmt: skip
     parser.add_argument("--keep", action="store_true", help="keep the test canary until the next drill")
     arguments.add_cluster(parser)
-    parser.set_defaults(run=_run("setup_commands.run_drill"))
+    parser.set_defaults(run=_run("daemon_commands.run_drill"))
 
 
 def _parse_drill_timeout(text: str) -> float:
-    seconds = arguments.parse_duration(text)
+    seconds = arguments.parse_positive_duration(text)
     if seconds > _MAX_DRILL_SECONDS:
         raise argparse.ArgumentTypeError(f"expected at most 1h, got {text!r}")
     return seconds
@@ -328,7 +328,7 @@ def _add_hooks(commands: Commands) -> None:
     )  # fmt: skip
     arguments.add_config(parser)
     arguments.add_kubeconfig(parser)
-    parser.set_defaults(run=_run("setup_commands.run_hooks"))
+    parser.set_defaults(run=_run("daemon_commands.run_hooks"))
 
 
 def _add_check_config(commands: Commands) -> None:

@@ -27,7 +27,7 @@ _MAX_ROLLBACK_WAIT = 30.0
 def run_revert(options: argparse.Namespace) -> int:
     """Exit code 0 if the version serves (with ``--wait 0``: if its pod template is written), 1 if it fails, takes too
     long or is not confirmed, 2 if it cannot ask for confirmation."""
-    settings = cluster.load_settings(options)
+    settings = cluster.load_daemon_settings(options)
     ref = arguments.read_canary_ref(options, settings)
     plan = asyncio.run(_plan(settings, ref, options.to_revision))
     if plan is None:

@@ -31,7 +31,7 @@ _UNSUCCESSFUL = frozenset({RollbackPhase.FAILED, RollbackPhase.ESCALATED})
 
 
 def run_rollback(options: argparse.Namespace) -> int:
-    settings = cluster.load_settings(options)
+    settings = cluster.load_daemon_settings(options)
     ref = arguments.read_canary_ref(options, settings)
     return request_rollback(
         settings, ref, reason=options.reason, dry_run=options.dry_run, wait=options.wait, output=options.output
@@ -130,7 +130,7 @@ def _format_rollback(
 
 def run_release(options: argparse.Namespace) -> int:
     """Exit code 0 if the rollback has ended (with ``--wait 0``: if the release is requested), else 1."""
-    settings = cluster.load_settings(options)
+    settings = cluster.load_daemon_settings(options)
     ref = arguments.read_canary_ref(options, settings)
     rollback, document = asyncio.run(_release(settings, ref, options.reason, options.wait))
     table = _format_release(rollback, document, has_waited=options.wait > 0)

@@ -25,10 +25,10 @@ from daemon.kubernetes.lease_client import KubernetesLeaseClient
 from daemon.kubernetes.object_parser import parse_readable
 from daemon.model import errors, text
 from daemon.model.canary import CanaryRef
+from daemon.model.formats import describe_duration
 from daemon.model.resources import CANARY_REVISIONS
 from daemon.policy import messages, versions
 from daemon.policy.canary_health import HealthState
-from daemon.policy.gate_answers import duration_text
 from daemon.settings import Settings
 
 _MISSED_RENEWALS = 2
@@ -36,7 +36,7 @@ _MISSED_RENEWALS = 2
 
 
 def run_status(options: argparse.Namespace) -> int:
-    settings = cluster.load_settings(options)
+    settings = cluster.load_daemon_settings(options)
     selection = Selection(options.name, options.namespace)
     if options.watch:
         if options.output != "table":
@@ -71,7 +71,7 @@ async def _warn_if_stopped(settings: Settings, client: KubernetesClient) -> None
     age = (Dependencies().clock.now() - renewed_at).total_seconds() if renewed_at is not None else 0.0
     if age > _MISSED_RENEWALS * settings.lease.duration:
         terminal.print_warning(
-            f"no replica of Pullback has been active for {duration_text(age)}, so alerts cause no rollback; see "
+            f"no replica of Pullback has been active for {describe_duration(age)}, so alerts cause no rollback; see "
             f"`kubectl -n {namespace} get pods`"
         )
 
@@ -159,7 +159,7 @@ class ConnectionState:
         return next(iter(self._problems.values()), "")
 
 
-async def _wait(subscription: Subscription) -> None:
+async def _wait_for_change(subscription: Subscription) -> None:
     with contextlib.suppress(TimeoutError):
         async with asyncio.timeout(_REDRAW_SECONDS):
             await subscription.wait()
@@ -181,7 +181,7 @@ async def _draw_changes(
             body = await _format_body(reader, selection, size) if synced.is_set() else ""
             screen.draw([header, "", *body.splitlines()], size)
             await asyncio.sleep(_MIN_REDRAW_SECONDS)
-            await _wait(subscription)
+            await _wait_for_change(subscription)
 
 
 def _describe_connection(connection: ConnectionState, now: datetime.datetime, *, is_synced: bool) -> str:
@@ -214,14 +214,14 @@ async def _print_changes(reader: StatusReader, subscription: Subscription, synce
         rows = {one.ref: one for one in overview.canaries}
         for ref in printed.keys() - rows.keys():
             del printed[ref]
-            terminal.print_text(f"{_format_time(overview.now)}  {ref}  deleted")
+            terminal.print_text(f"{_format_entry_time(overview.now)}  {ref}  deleted")
         for ref, row in rows.items():
             state = _format_state(row)
             if printed.get(ref) != state and not (is_first and row.health.state is HealthState.IDLE):
-                terminal.print_text(f"{_format_time(overview.now)}  {ref}  {state}  {row.health.why}")
+                terminal.print_text(f"{_format_entry_time(overview.now)}  {ref}  {state}  {row.health.why}")
             printed[ref] = state
         is_first = False
-        await _wait(subscription)
+        await _wait_for_change(subscription)
 
 
 def _format_state(row: CanaryRow) -> str:
@@ -229,7 +229,7 @@ def _format_state(row: CanaryRow) -> str:
     return f"{row.weight:g}%  {status_report.STATE_LABELS[row.health.state]}"
 
 
-def _format_time(time: datetime.datetime) -> str:
+def _format_entry_time(time: datetime.datetime) -> str:
     return f"{time:%Y-%m-%d %H:%M:%SZ}"
 
 
@@ -243,7 +243,7 @@ def _report_connection(problem: str) -> None:
 
 def run_timeline(options: argparse.Namespace) -> int:
     """Prints the newest revision last for people, and first for scripts."""
-    settings = cluster.load_settings(options)
+    settings = cluster.load_daemon_settings(options)
     ref = arguments.read_canary_ref(options, settings)
     revisions = asyncio.run(_read_revisions(settings, ref, options.revision))
     if not revisions:

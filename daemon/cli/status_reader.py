@@ -18,7 +18,7 @@ from daemon.model.canary import Canary, CanaryRef
 from daemon.model.revision import EntryKind
 from daemon.model.rollback import Rollback, RollbackFilter
 from daemon.policy import canary_health
-from daemon.policy.canary_health import Health, HealthState
+from daemon.policy.canary_health import CanaryHealth, HealthState
 from daemon.settings import Settings
 
 _FROM_WEBHOOKS = frozenset({EntryKind.HOOK, EntryKind.FLAGGER})
@@ -44,7 +44,7 @@ class CanaryRow:
 
     ref: CanaryRef
     weight: float
-    health: Health
+    health: CanaryHealth
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
@@ -113,7 +113,7 @@ class StatusReader:
             "rollbacks": [rollback_document(one) for one in self._read_rollbacks()],
         }
 
-    def _read_health(self, canary: Canary) -> Health:
+    def _read_health(self, canary: Canary) -> CanaryHealth:
         health, rejected_at = self._health.read(canary), self._rejected_at.get(canary.ref)
         return health if rejected_at is None else canary_health.add_rejected_webhook(health, canary, rejected_at)
 

@@ -12,11 +12,11 @@ from daemon.cli import terminal
 from daemon.cli.status_reader import CanaryRow, Overview
 from daemon.controller.query_service import IN_PROGRESS_PHASES
 from daemon.model import text
+from daemon.model.formats import describe_duration
 from daemon.model.rollback import FINISHED, Rollback
 from daemon.model.rollback_status import FollowUpState
 from daemon.policy import messages, notice_plan, versions
 from daemon.policy.canary_health import NEEDS_ATTENTION, HealthState
-from daemon.policy.gate_answers import duration_text
 
 STATE_LABELS = {
     HealthState.ACTION_REQUIRED: "action required",
@@ -49,7 +49,7 @@ def format_overview(overview: Overview, size: os.terminal_size) -> str:
     if not overview.canaries:
         return "\n\n".join(["no canaries", *filter(None, ["\n".join(_list_problems(overview))])])
     above = textwrap.wrap(_describe_counts(overview), size.columns)
-    problems = [terminal.shorten(one, _MAX_PROBLEM_ROWS * size.columns) for one in _list_problems(overview)]
+    problems = [terminal.fit_to_width(one, _MAX_PROBLEM_ROWS * size.columns) for one in _list_problems(overview)]
     below = [*(["", *problems] if problems else []), "", _FOOTER]
     height = size.lines - 2 - len(above) - sum(len(terminal.wrap(line, size.columns)) for line in below)
     return "\n".join([*above, "", *_format_rows(overview, height, size.columns), *below])
@@ -67,13 +67,13 @@ def _format_rows(overview: Overview, height: int, width: int) -> list[str]:
     """As many canaries as fit. If not all details fit, only the most urgent canaries have them."""
     active = [one for one in overview.canaries if one.health.state is not HealthState.IDLE]
     if len(overview.canaries) < height:
-        head, rows = _format_table(overview.canaries, overview.now, width)
+        head, rows = _format_canary_table(overview.canaries, overview.now, width)
         lines = [head, *itertools.chain.from_iterable(row.full for row in rows)]
         if len(lines) <= height:
             return lines
     if not active:
         return ["No canary needs attention, and no revision is under analysis."]
-    head, rows = _format_table(active[:height], overview.now, width)
+    head, rows = _format_canary_table(active[:height], overview.now, width)
     left = height - 1 - sum(len(row.short) for row in rows)
     is_cut = left < 0 or len(active) > len(rows)
     left -= is_cut
@@ -94,7 +94,7 @@ class _Row:
     full: list[str]
 
 
-def _format_table(canaries: Sequence[CanaryRow], now: datetime.datetime, width: int) -> tuple[str, list[_Row]]:
+def _format_canary_table(canaries: Sequence[CanaryRow], now: datetime.datetime, width: int) -> tuple[str, list[_Row]]:
     """A long name has a line of its own, so that it leaves space for the cause of every row."""
     names = [str(one.ref) for one in canaries]
     long = [terminal.measure(name) > width * _LONGEST_NAME for name in names]
@@ -110,13 +110,13 @@ def _format_table(canaries: Sequence[CanaryRow], now: datetime.datetime, width: 
         above = [name] if is_long else []
         # The cell of a long name is empty, which the table shows as a dash.
         cells = line.replace("-", " ", 1) if is_long else line
-        short = [*above, terminal.shorten(cells, width)]
+        short = [*above, terminal.fit_to_width(cells, width)]
         if one.health.state not in NEEDS_ATTENTION:
             rows.append(_Row(short, short))
             continue
         full = short
         if terminal.measure(cells) > width:
-            why = terminal.shorten(f"  why:  {text.to_single_line(one.health.why)}", width)
+            why = terminal.fit_to_width(f"  why:  {text.to_single_line(one.health.why)}", width)
             full = [*above, cells[: head.index("WHY")].rstrip(), why]
         rows.append(_Row(short, [*full, *_format_step(one, width)]))
     return head, rows
@@ -126,7 +126,7 @@ def _format_step(row: CanaryRow, width: int) -> list[str]:
     """A command is never shortened, because people copy it."""
     step, command = row.health.next_step, row.health.command
     if not command:
-        return [terminal.shorten(f"  next: {step}", width)]
+        return [terminal.fit_to_width(f"  next: {step}", width)]
     line = f"  next: {step.removesuffix('.')}: {command}"
     return [line] if terminal.measure(line) <= width else [f"  next: {step}", f"        {command}"]
 
@@ -190,7 +190,7 @@ def _format_canaries(canaries: list[dict[str, Any]]) -> str:
             "gate": None if gate is None else "open" if gate["open"] else gate["reason"],
             "weight": f"{one['weight']:g}%",
             "stage": f"{stage['weight']:g}%" if stage else None,
-            "left": None if stage is None else duration_text(stage["left"]) if stage["left"] > 0 else "done",
+            "left": None if stage is None else describe_duration(stage["left"]) if stage["left"] > 0 else "done",
         })  # fmt: skip
     return terminal.format_table(
         rows,

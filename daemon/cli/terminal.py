@@ -125,7 +125,7 @@ def _measure_character(character: str) -> int:
     return 2 if unicodedata.east_asian_width(character) in "WF" else 1
 
 
-def shorten(line: str, columns: int) -> str:
+def fit_to_width(line: str, columns: int) -> str:
     """The line with at most this width. A shortened line ends with an ellipsis."""
     if measure(line) <= columns:
         return line
@@ -242,7 +242,7 @@ class ProgressLine:
     def _draw(self) -> None:
         columns = os.get_terminal_size(sys.stderr.fileno()).columns or _DEFAULT_COLUMNS
         elapsed = f" ({self._seconds} s)"
-        message = shorten(text.to_single_line(self._message), max(10, columns - len(elapsed) - 1))
+        message = fit_to_width(text.to_single_line(self._message), max(10, columns - len(elapsed) - 1))
         self._write(f"{_CLEAR_LINE}{message}{elapsed}")
 
     @staticmethod

@@ -60,12 +60,12 @@ class _Alert(pydantic.BaseModel):
     fingerprint: pydantic.StrictStr = ""
 
 
-def parse(body: bytes) -> AlertGroup:
+def parse_webhook(body: bytes) -> AlertGroup:
     """Parses the body of one webhook. Raises BadRequestError."""
     try:
         webhook = _Webhook.model_validate_json(body)
     except pydantic.ValidationError as error:
-        raise BadRequestError(describe_error(error)) from error
+        raise BadRequestError(describe_validation_error(error)) from error
     if webhook.version != "4":
         raise BadRequestError(
             f'version: expected "4" (Alertmanager\'s own webhook payload), got {webhook.version[:32]!r}; '
@@ -91,10 +91,10 @@ def _parse_alert(document: Any, position: int, external_url: str) -> Alert | Mal
     try:
         alert = _Alert.model_validate(document)
         _check_size(alert)
-        starts_at = _parse_time(alert.startsAt, "startsAt")
-        ends_at = _parse_time(alert.endsAt, "endsAt") if alert.endsAt else None
+        starts_at = _parse_alert_time(alert.startsAt, "startsAt")
+        ends_at = _parse_alert_time(alert.endsAt, "endsAt") if alert.endsAt else None
     except pydantic.ValidationError as error:
-        return MalformedAlert(position, quoted_fingerprint, f"alerts[{position}].{describe_error(error)}")
+        return MalformedAlert(position, quoted_fingerprint, f"alerts[{position}].{describe_validation_error(error)}")
     except BadRequestError as error:
         return MalformedAlert(position, quoted_fingerprint, f"alerts[{position}].{error}")
     if starts_at is None:
@@ -124,7 +124,7 @@ def _check_size(alert: _Alert) -> None:
                 )
 
 
-def _parse_time(text: str, field: str) -> datetime.datetime | None:
+def _parse_alert_time(text: str, field: str) -> datetime.datetime | None:
     """The time in UTC. None for Go's zero time, which Alertmanager sends for a time that is not known yet."""
     quoted = repr(text[:_MAX_QUOTED_LENGTH])
     try:
@@ -150,7 +150,7 @@ def _to_valid_fingerprint(alert: _Alert) -> str:
     return hashlib.sha256(labels.encode(errors="surrogatepass")).hexdigest()[:16]
 
 
-def describe_error(error: pydantic.ValidationError) -> str:
+def describe_validation_error(error: pydantic.ValidationError) -> str:
     """The first error with its field, for example ``labels.severity: Input should be a valid string``."""
     first = error.errors(include_url=False, include_input=False)[0]
     field = ".".join(str(part)[:_MAX_QUOTED_LENGTH] for part in first["loc"])
@@ -216,7 +216,9 @@ class AlertmanagerAlerts:
 
     def _parse(self, responses: Mapping[str, list[Any]]) -> AlertGroup:
         try:
-            groups = [parse(json.dumps(webhook).encode()) for webhook in _to_webhooks(responses, self._is_selected)]
+            groups = [
+                parse_webhook(json.dumps(webhook).encode()) for webhook in _to_webhooks(responses, self._is_selected)
+            ]
         except BadRequestError as error:
             raise errors.Rejected(f"Alertmanager's alerts cannot be read: {error}") from error
         return AlertGroup(

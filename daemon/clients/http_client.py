@@ -1,4 +1,4 @@
-"""Sends one HTTP request and reads a limited response. Error messages contain no part of the response.
+"""Sends HTTP requests with limited responses, to registries only at allowed addresses. Errors quote no response.
 
 Results of checks are visible to the users of a canary's namespace, who may not have access to the service itself.
 """

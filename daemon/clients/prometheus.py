@@ -17,8 +17,6 @@ from daemon.model import errors, json_reader, promql
 from daemon.model.canary import Canary, Controller
 from daemon.model.measurements import ChartMetric, ChartRange, ChartSource, Points, Readings, SourceLabel
 
-FIELDS = frozenset({"namespace", "name", "workload", "service", "canary_service", "revision"})
-"""Placeholders of the query. They are names of Kubernetes objects, never labels of an alert (invariant 10)."""
 _CANARY_FIELDS = frozenset({"canary_service", "revision"})
 """Placeholders that distinguish the canary of a Rollout from its stable version."""
 
@@ -39,7 +37,7 @@ class PrometheusTrafficMetrics:
     """Implements ``protocols.TrafficMetrics`` with one configured query."""
 
     def __init__(self, session: aiohttp.ClientSession, *, url: str, query: str, timeout: float) -> None:
-        """``query`` is PromQL with placeholders such as ``$workload`` (see ``FIELDS``). ``timeout`` is in seconds."""
+        """``query`` is PromQL with placeholders such as ``$workload``. ``timeout`` is in seconds."""
         self._session = session
         self._url = url.rstrip("/") + "/api/v1"
         # The URL can contain credentials, and error messages are stored.
@@ -117,13 +115,6 @@ class PrometheusTrafficMetrics:
             return convert(data)
         except _UNEXPECTED_FORM as error:
             raise errors.Rejected(f"{self._name}: expected an instant vector or a scalar") from error
-
-
-def check_query(query: str) -> None:
-    """Raises ValueError if the query has an unknown placeholder."""
-    unknown = set(string.Template(query).get_identifiers()) - FIELDS
-    if unknown:
-        raise ValueError(f"unknown field ${min(unknown)}; expected some of {', '.join(sorted(FIELDS))}")
 
 
 def _sum(data: dict[str, Any]) -> float | None:

@@ -1,4 +1,4 @@
-"""Polls Alertmanager for firing alerts, in case a webhook was lost.
+"""Polls Alertmanager for firing alerts in case a webhook was lost, and removes the pauses of ended alerts.
 
 The alerts are evaluated like those of a webhook. Alerts that Pullback has handled already change nothing.
 """
@@ -6,7 +6,7 @@ The alerts are evaluated like those of a webhook. Alerts that Pullback has handl
 import asyncio
 import datetime
 
-from daemon import protocols
+from daemon import backoff, protocols
 from daemon.controller.alert_intake import AlertIntake
 from daemon.controller.store import Store
 from daemon.model import errors
@@ -78,12 +78,8 @@ class AlertPoller:
         return self._random_source.between(0.8 * self._interval, self._interval)
 
     async def _wait(self, seconds: float) -> None:
-        try:
-            async with asyncio.timeout(seconds):
-                await self._intake.alerts_missing.wait()
-        except TimeoutError:
-            return
-        await asyncio.sleep(min(seconds, _MIN_INTERVAL_SECONDS))
+        if await backoff.sleep(seconds, self._intake.alerts_missing):
+            await asyncio.sleep(min(seconds, _MIN_INTERVAL_SECONDS))
 
 
 _STALE_AFTER_SECONDS = 180.0

@@ -1,4 +1,4 @@
-"""Carries out the actions of buttons in chat messages with the permissions of the person who clicks.
+"""Runs the actions of chat buttons with the permissions of the person who clicks, and removes outdated buttons.
 
 A click is data from another system. So each one is compared with the record that its message is about, and with the
 present state of the canary. The API server decides whether the person may do it.

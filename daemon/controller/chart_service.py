@@ -11,7 +11,15 @@ from daemon import protocols
 from daemon.controller.store import Store
 from daemon.model import errors, measurements
 from daemon.model.canary import Canary, CanaryRef
-from daemon.model.measurements import ChartMetric, ChartRange, ChartSource, Comparison, CriterionQuery, Points, Readings
+from daemon.model.measurements import (
+    ChartMetric,
+    ChartRange,
+    ChartSource,
+    ComparedVersions,
+    CriterionQuery,
+    Points,
+    Readings,
+)
 from daemon.model.rollback import Rollback, Trigger
 from daemon.policy import canary_health
 
@@ -56,7 +64,7 @@ class ChartService:
         last 15 minutes."""
         now = self._clock.now()
         since = now - datetime.timedelta(seconds=self._overview_seconds(refs, now))
-        span = measurements.align(
+        span = measurements.align_range(
             since.timestamp(), now.timestamp(), points=_OVERVIEW_POINTS, finest=self._finest(since, now)
         )
         pairs = {ref: pair for ref, pair in self._comparisons(refs) if pair is not None}
@@ -79,7 +87,7 @@ class ChartService:
 
     async def compare(self, ref: CanaryRef, since: datetime.datetime, until: datetime.datetime) -> dict[str, Any]:
         """All series of one canary. ``problem`` says why there are none."""
-        span = measurements.align(
+        span = measurements.align_range(
             since.timestamp(), until.timestamp(), points=_POINTS, finest=self._finest(since, until)
         )
         document: dict[str, Any] = {
@@ -90,7 +98,7 @@ class ChartService:
             return document | {"problem": NOT_CONFIGURED}
         if canary is not None:
             document["criteria"] = [await self._criterion(one, span) for one in self._criteria(canary, span.step * 4)]
-        pair = measurements.compare(canary) if canary is not None else None
+        pair = measurements.select_versions(canary) if canary is not None else None
         if pair is None:
             return document | {"problem": NOT_COMPARABLE}
         sources = frozenset({pair.canary, pair.stable})
@@ -107,12 +115,16 @@ class ChartService:
     ) -> tuple[datetime.datetime | None, datetime.datetime | None]:
         """Of the canary, as exact as Prometheus scrapes. None where that is unknown."""
         canary = self._store.canary(record.canary)
-        pair = measurements.compare(canary) if canary is not None and canary.revision == record.revision else None
+        pair = (
+            measurements.select_versions(canary) if canary is not None and canary.revision == record.revision else None
+        )
         if self._metrics is None or pair is None:
             return None, None
         onset = canary_health.began_at(record).timestamp()
         reached = (record.timeline.proved_at or self._clock.now()).timestamp()
-        span = measurements.align(onset - _BEFORE_ALERT, min(reached, onset + _BEFORE_ALERT) + 5, points=1200, finest=1)
+        span = measurements.align_range(
+            onset - _BEFORE_ALERT, min(reached, onset + _BEFORE_ALERT) + 5, points=1200, finest=1
+        )
         try:
             every, failed = await self._metrics.read_counters(pair.canary, span)
         except errors.ExternalError:
@@ -135,11 +147,11 @@ class ChartService:
         # Whole minutes, so that requests at about the same time ask for the same range.
         return min(_OVERVIEW_SECONDS, max(2, math.ceil(age / 60)) * 60)
 
-    def _comparisons(self, refs: Iterable[CanaryRef]) -> Iterable[tuple[CanaryRef, Comparison | None]]:
+    def _comparisons(self, refs: Iterable[CanaryRef]) -> Iterable[tuple[CanaryRef, ComparedVersions | None]]:
         for ref in refs:
             canary: Canary | None = self._store.canary(ref)
             if canary is not None:
-                yield ref, measurements.compare(canary)
+                yield ref, measurements.select_versions(canary)
 
     async def _criterion(self, query: CriterionQuery, span: ChartRange) -> dict[str, Any]:
         document: dict[str, Any] = {"name": query.name, "min": query.min, "max": query.max, "problem": None}
@@ -182,7 +194,7 @@ def _retrieve_error(query: asyncio.Task[Any]) -> None:
         query.exception()
 
 
-def _pair(readings: Readings, pair: Comparison) -> dict[str, Points | None]:
+def _pair(readings: Readings, pair: ComparedVersions) -> dict[str, Points | None]:
     return {"canary": _rounded(readings.get(pair.canary)), "stable": _rounded(readings.get(pair.stable))}
 
 

@@ -14,8 +14,8 @@ from collections.abc import AsyncIterator, Mapping, Sequence
 from daemon import protocols
 from daemon.model import errors
 from daemon.model.canary import CanaryRef
+from daemon.model.formats import describe_duration
 from daemon.model.gate import CheckResult, CheckState, CheckStatus, CheckTarget
-from daemon.policy.gate_answers import duration_text
 
 _CONCURRENCY = 32
 """Checks that run at the same time, for all canaries."""
@@ -210,7 +210,7 @@ class CheckRunner:
             async with asyncio.timeout(check.timeout):
                 return await check.run(target), 0.0
         except errors.RateLimited as error:
-            pause = f"asked for a pause of {duration_text(error.retry_after)}"
+            pause = f"asked for a pause of {describe_duration(error.retry_after)}"
             return CheckResult(CheckState.UNDECIDED, f"no result: {error}; {pause}"), error.retry_after
         except errors.ExternalError as error:
             problem = str(error)

@@ -24,7 +24,7 @@ from daemon.controller.store import Store
 from daemon.model.canary import Canary, CanaryFilter, CanaryRef
 from daemon.model.rollback import Rollback, RollbackFilter
 from daemon.policy import canary_health, messages, rollback_summary, timeline
-from daemon.policy.canary_health import Health
+from daemon.policy.canary_health import CanaryHealth
 from daemon.time_slices import iterate_in_slices
 
 MAX_ROLLBACKS = 50
@@ -157,7 +157,7 @@ class DashboardService:
             known.row = self._overview_row(known.canary, known.health)
         return known.row
 
-    def _overview_row(self, canary: Canary, health: Health) -> dict[str, Any]:
+    def _overview_row(self, canary: Canary, health: CanaryHealth) -> dict[str, Any]:
         return {
             "namespace": canary.ref.namespace,
             "name": canary.ref.name,

@@ -111,8 +111,8 @@ class Executor:
                 await self._fallback_client.scale_down(canary, workload)
             case CreateRecord(record):
                 self._store.put_record(await self._rollback_client.create(record))
-            case UpdateRecord(record, amendment):
-                self._store.put_record(await self._update_record(record, amendment))
+            case UpdateRecord(record, status_patch):
+                self._store.put_record(await self._update_record(record, status_patch))
             case AddAlertPause(canary, pause):
                 self._store.put_canary(await self._canaries.add_alert_pause(canary, pause))
             case RemoveAlertPause(canary, fingerprints):
@@ -120,7 +120,7 @@ class Executor:
             case _:
                 assert_never(step)
 
-    async def _update_record(self, record: Rollback, amendment: StatusPatch) -> Rollback:
+    async def _update_record(self, record: Rollback, status_patch: StatusPatch) -> Rollback:
         """Raises Conflict if another replica has changed the progress of the rollback since the plan was made.
 
         The leader writes evidence, cleanup and notices into the same record. A conflict with these writes needs no new
@@ -132,7 +132,7 @@ class Executor:
                 raise errors.Conflict(f"another replica has updated Rollback {record.namespace}/{record.name}")
             try:
                 return await self._rollback_client.update_status(
-                    record.namespace, record.name, amendment, resource_version=latest.resource_version
+                    record.namespace, record.name, status_patch, resource_version=latest.resource_version
                 )
             except errors.Conflict:
                 fresh = await self._rollback_client.read(record.namespace, record.name)

@@ -10,10 +10,10 @@ from daemon.controller.reconcile_state import ReconcileStates
 from daemon.controller.snapshot import SnapshotBuilder
 from daemon.controller.store import Store
 from daemon.model.canary import Canary, Workload
+from daemon.model.decision import GateSnapshot
 from daemon.model.gate import CheckResult, CheckState, CheckStatus, CheckTarget, GateProfile, WebhookType
 from daemon.model.revision import CanaryRevision
 from daemon.policy import gate_rules, revert_plan, revision_updates, stages
-from daemon.policy.gate_answers import GateSnapshot
 
 INCREASES = frozenset({WebhookType.CONFIRM_TRAFFIC_INCREASE, WebhookType.CONFIRM_PROMOTION})
 

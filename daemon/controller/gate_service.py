@@ -11,19 +11,21 @@ from collections.abc import Callable, Mapping
 
 from daemon import protocols
 from daemon.controller.check_runner import CheckRunner
-from daemon.controller.gate_context import (
-    INCREASES,
-    GateContext,
-    GateLimits,
-    GateResults,
-    check_names,
-    passed_checks,
-)
+from daemon.controller.gate_context import INCREASES, GateContext, GateLimits, GateResults, check_names, passed_checks
 from daemon.controller.reconcile_state import ReconcileStates, WebhookRecord
 from daemon.controller.store import Store
 from daemon.model import errors
 from daemon.model.canary import PRIMARY_CHANGING, Canary, CanaryPhase
-from daemon.model.decision import Decision, Reason, Verdict
+from daemon.model.decision import (
+    Decision,
+    GateAnswer,
+    GateSnapshot,
+    Reason,
+    Verdict,
+    closed_as_unknown,
+    closed_gate,
+    open_gate,
+)
 from daemon.model.gate import (
     CheckResult,
     CheckState,
@@ -34,7 +36,6 @@ from daemon.model.gate import (
     WebhookType,
 )
 from daemon.policy import gate_rules
-from daemon.policy.gate_answers import GateAnswer, GateSnapshot, closed_as_unknown, closed_gate, open_gate
 
 _NOTIFICATIONS = frozenset({WebhookType.EVENT, WebhookType.POST_ROLLOUT})
 """Webhooks that ask no question."""

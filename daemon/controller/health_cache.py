@@ -14,11 +14,11 @@ from daemon.controller.query_service import timestamp
 from daemon.controller.snapshot import SnapshotBuilder
 from daemon.controller.store import Store
 from daemon.model.canary import Canary, CanaryPhase, CanaryRef
+from daemon.model.decision import GateAnswer
 from daemon.model.gate import WebhookType
 from daemon.model.revision import RevisionPhase
 from daemon.policy import canary_health, stages
-from daemon.policy.canary_health import Health
-from daemon.policy.gate_answers import GateAnswer
+from daemon.policy.canary_health import CanaryHealth
 from daemon.time_slices import iterate_in_slices
 
 # -- which canaries have changed
@@ -111,7 +111,7 @@ class HealthReader:
         self._snapshots = snapshots
         self._gates = gates
 
-    def read(self, canary: Canary) -> Health:
+    def read(self, canary: Canary) -> CanaryHealth:
         """Evaluates the newest rollback of the revision, and the gate that the revision must pass next."""
         records = [one for one in self._store.records(canary.ref) if one.revision == canary.revision]
         revisions = self._store.revisions(canary.ref)
@@ -135,7 +135,7 @@ class HealthReader:
         return self._gates.preview(kind, canary)
 
 
-def health_document(health: Health) -> dict[str, Any]:
+def health_document(health: CanaryHealth) -> dict[str, Any]:
     """Returns the health as JSON values."""
     return {
         "state": health.state.value,
@@ -165,7 +165,7 @@ class KnownHealth:
     """``row`` is the canary as the overview shows it. It is None until a request needs it."""
 
     canary: Canary
-    health: Health
+    health: CanaryHealth
     at: float
     row: dict[str, Any] | None = None
 
@@ -176,7 +176,7 @@ Ranking = Sequence[KnownHealth]
 class HealthCache:
     """Evaluates a canary again when it has changed, and otherwise every few seconds while requests arrive."""
 
-    def __init__(self, store: Store, evaluate: Callable[[Canary], Health], changes: ChangeFeed) -> None:
+    def __init__(self, store: Store, evaluate: Callable[[Canary], CanaryHealth], changes: ChangeFeed) -> None:
         self._store = store
         self._evaluate = evaluate
         self._changes = changes.follow_forever(_MAX_CHANGES)

@@ -1,4 +1,4 @@
-"""Runs the leader tasks: work for a canary that only one replica may do, such as cleanup and notices.
+"""Runs the work that only the leader may do: the tasks for each canary, and the deletion of old records.
 
 Each task runs separately for each canary that needs it, so a slow or failing task delays no other (invariant 2). A new
 leader continues what the previous one has not finished (invariant 5).
@@ -8,7 +8,7 @@ import asyncio
 from collections.abc import Coroutine, Sequence
 from typing import Any, Protocol
 
-from daemon import protocols
+from daemon import backoff, protocols
 from daemon.controller.leader_election import Leadership, NotLeadingError
 from daemon.controller.store import Store
 from daemon.model import errors
@@ -61,14 +61,12 @@ class RetentionTask:
 
     async def _delete_old_records(self, leadership: Leadership) -> None:
         now = self._clock.now()
-        for record in retention.find_expired_rollbacks(self._store.all_records(), self._retention, now)[
-            :_MAX_DELETIONS
-        ]:
+        rollbacks = retention.find_expired_rollbacks(self._store.all_records(), self._retention, now)
+        for record in rollbacks[:_MAX_DELETIONS]:
             if not await self._delete(record.canary, record.name, self._rollback_client.delete(record), leadership):
                 return
-        for revision in retention.find_expired_revisions(self._store.all_revisions(), self._retention, now)[
-            :_MAX_DELETIONS
-        ]:
+        revisions = retention.find_expired_revisions(self._store.all_revisions(), self._retention, now)
+        for revision in revisions[:_MAX_DELETIONS]:
             if not await self._delete(revision.canary, revision.name, self._revisions.delete(revision), leadership):
                 return
 
@@ -203,16 +201,18 @@ class LeaderTaskRunner:
                     self._observer.reconcile_failed(ref, error)
                     await asyncio.sleep(_UNEXPECTED_ERROR_SECONDS)
                     continue
-                if not await _wait(wakeup, requeue_after):
+                if requeue_after is not None:
+                    await backoff.sleep(requeue_after, wakeup)
+                elif not wakeup.is_set():
                     return
         finally:
             # Without an await since the last check of ``wakeup``, so that no change is lost between two tasks.
             self._running.pop((leader_task.name, ref), None)
 
     def _backoff(self, failures: int, error: errors.ExternalError) -> float:
-        longest = min(_BACKOFF_MAX_SECONDS, _BACKOFF_INITIAL_SECONDS * 2 ** min(failures - 1, 10))
+        delay = backoff.delay(failures - 1, _BACKOFF_INITIAL_SECONDS, _BACKOFF_MAX_SECONDS, self._random_source)
         retry_after = error.retry_after if isinstance(error, errors.RateLimited) else 0.0
-        return max(retry_after, self._random_source.between(longest / 2, longest))
+        return max(retry_after, delay)
 
 
 async def _wait_after_failure(wakeup: asyncio.Event, seconds: float) -> None:
@@ -221,16 +221,4 @@ async def _wait_after_failure(wakeup: asyncio.Event, seconds: float) -> None:
     wakeup.clear()
     await asyncio.sleep(shortest)
     if not wakeup.is_set():
-        await _wait(wakeup, seconds - shortest)
-
-
-async def _wait(wakeup: asyncio.Event, requeue_after: float | None) -> bool:
-    """Returns False if there is no more work."""
-    if requeue_after is None:
-        return wakeup.is_set()
-    try:
-        async with asyncio.timeout(requeue_after):
-            await wakeup.wait()
-    except TimeoutError:
-        pass
-    return True
+        await backoff.sleep(seconds - shortest, wakeup)

@@ -3,7 +3,7 @@
 import dataclasses
 from collections.abc import Mapping, Sequence
 
-from daemon import protocols
+from daemon import backoff, protocols
 from daemon.controller.executor import Executor
 from daemon.controller.pending_alerts import AlertEvaluator, PendingAlert
 from daemon.controller.reconcile_state import ReconcileState, ReconcileStates
@@ -238,8 +238,10 @@ class Reconciler:
                 state.write_refused = str(result.error)
             case AddAlertPause(_, pause) if result.error is None:
                 state.pending_alert_pauses.pop(pause.fingerprint, None)
-            case UpdateRecord(record, amendment) if result.error is None and amendment.drift_corrections is not None:
-                state.uncounted_corrections -= amendment.drift_corrections - record.drift_corrections
+            case UpdateRecord(record, status_patch) if (
+                result.error is None and status_patch.drift_corrections is not None
+            ):
+                state.uncounted_corrections -= status_patch.drift_corrections - record.drift_corrections
             case UpdateRecord(record) if isinstance(result.error, errors.NotFound):
                 self._store.drop_record(record.namespace, record.name)
             case _:
@@ -294,8 +296,7 @@ class Reconciler:
         return min(max(throttled, self._backoff(state.failures)), 2 * self._timing.backoff_max)
 
     def _backoff(self, failures: int) -> float:
-        longest = min(self._timing.backoff_max, self._timing.backoff_initial * 2 ** min(failures, 10))
-        return self._random_source.between(longest / 2, longest)
+        return backoff.delay(failures, self._timing.backoff_initial, self._timing.backoff_max, self._random_source)
 
     @staticmethod
     def _seconds_until_deadline(state: ReconcileState, snapshot: CanarySnapshot) -> float | None:

@@ -273,7 +273,7 @@ class RequestMonitor:
             )
         if measured.finding is not None:
             return
-        measured.finding = detection.find(measured.comparison, self._limits)
+        measured.finding = detection.find_fault(measured.comparison, self._limits)
         if measured.finding is not None:
             measured.reported_at = float("-inf")
             self._observer.canary_found_worse(canary.ref, measured.finding)

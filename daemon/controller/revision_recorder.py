@@ -8,7 +8,7 @@ import asyncio
 import datetime
 from collections import defaultdict
 
-from daemon import protocols
+from daemon import backoff, protocols
 from daemon.controller.snapshot import SnapshotBuilder
 from daemon.controller.store import Store
 from daemon.model import errors
@@ -161,8 +161,8 @@ class RevisionRecorder:
                     self._observer.task_failed(ref, "revision-record", error)
                     if self._stopping:
                         return
-                    longest = min(_BACKOFF_MAX_SECONDS, _BACKOFF_INITIAL_SECONDS * 2 ** min(failures, 10))
-                    await asyncio.sleep(self._random_source.between(longest / 2, longest))
+                    delay = backoff.delay(failures, _BACKOFF_INITIAL_SECONDS, _BACKOFF_MAX_SECONDS, self._random_source)
+                    await asyncio.sleep(delay)
                     continue
                 except Exception as error:  # noqa: BLE001 - reported; the records of other canaries are still written
                     self._observer.reconcile_failed(ref, error)
@@ -170,7 +170,7 @@ class RevisionRecorder:
                     return
                 if not has_more:
                     return
-                await _wait(wakeup, max(_BATCH_SECONDS, next_count_at - loop.time()))
+                await backoff.sleep(max(_BATCH_SECONDS, next_count_at - loop.time()), wakeup)
         finally:
             # Without an await since the last check of the pending entries, so that no change is lost between two tasks.
             self._tasks.pop(ref, None)
@@ -269,14 +269,6 @@ class RevisionRecorder:
                 self._store.drop_revision(record.namespace, record.name)
             elif fresh.resource_version != record.resource_version:
                 self._store.put_revision(fresh)
-
-
-async def _wait(wakeup: asyncio.Event, seconds: float) -> None:
-    try:
-        async with asyncio.timeout(seconds):
-            await wakeup.wait()
-    except TimeoutError:
-        return
 
 
 # -- events of this replica as timeline entries

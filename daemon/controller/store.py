@@ -30,7 +30,7 @@ from daemon.model.route import (
 )
 from daemon.ownership import Grants
 from daemon.policy.correlation import CanaryIndex, CorrelationResult, build_identity
-from daemon.policy.versions import correct_start, display_version, possible_versions, use_recorded_start
+from daemon.policy.versions import correct_analysis_start, display_version, possible_versions, use_recorded_start
 from daemon.routing.backends import host_names
 from daemon.routing.kinds import FLAGGER_PROVIDERS, ROUTE_KINDS
 from daemon.routing.kinds.istio import is_trusted_rule
@@ -216,7 +216,7 @@ class Store:
             derived = canary.controller is Controller.ARGO and canary.resource_version == known.resource_version
             if canary == known or (is_not_newer(canary.resource_version, known.resource_version) and not derived):
                 return
-            canary = correct_start(canary, known, self._clock.now())
+            canary = correct_analysis_start(canary, known, self._clock.now())
         canary = use_recorded_start(canary, self.revisions(canary.ref))
         if known is not None:
             self._unlink(known)

@@ -126,7 +126,7 @@ def plan_approval(
         return {
             annotations.APPROVED: revision, annotations.APPROVED_BY: user,
             annotations.APPROVED_UNTIL: formats.format_time(until),
-            annotations.APPROVAL_REASON: annotations.shorten(reason),
+            annotations.APPROVAL_REASON: annotations.limit_text(reason),
         }  # fmt: skip
     if user in existing.by:
         end = (
@@ -144,7 +144,7 @@ def plan_approval(
             f"{release.canary.ref}: {len(existing.by)} people have approved it, and the annotation has no space for "
             "another name"
         )
-    reasons = annotations.shorten("; ".join(filter(None, (existing.reason, reason))))
+    reasons = annotations.limit_text("; ".join(filter(None, (existing.reason, reason))))
     added: dict[str, str | None] = {annotations.APPROVED_BY: names, annotations.APPROVAL_REASON: reasons}
     if existing.expires_at is not None:
         return added

@@ -7,7 +7,7 @@ alerts cost one snapshot. A queue without work is removed.
 import asyncio
 from collections.abc import Awaitable, Callable, Sequence
 
-from daemon import protocols
+from daemon import backoff, protocols
 from daemon.controller.pending_alerts import PendingAlert
 from daemon.model import errors
 from daemon.model.canary import CanaryRef
@@ -90,11 +90,7 @@ class WorkQueue:
             return True
         if requeue_after is None:
             return False
-        try:
-            async with asyncio.timeout(requeue_after):
-                await self._wakeup.wait()
-        except TimeoutError:
-            pass
+        await backoff.sleep(requeue_after, self._wakeup)
         return not self._closing
 
 

@@ -1,4 +1,4 @@
-"""Reads the routes of an active rollback again and again, and proves that no traffic reaches the canary.
+"""Proves that no traffic reaches a rolled-back canary, and checks that Prometheus has the metrics for the proof.
 
 An informer can miss changes without an error. Therefore every replica also reads the routes from the API server during
 the whole rollback. Only the leader proves. All of this runs beside the passes, so a slow Prometheus delays only the
@@ -289,7 +289,7 @@ class MetricCheck:
             except errors.ExternalError:
                 await asyncio.sleep(_RETRY_SECONDS)  # the metrics are unknown, not missing
                 continue
-            warning = describe_missing(tuple(one for one in missing if one in before))
+            warning = describe_missing_metrics(tuple(one for one in missing if one in before))
             before = missing
             if warning != self.warning:
                 self.warning = warning
@@ -297,7 +297,7 @@ class MetricCheck:
             await asyncio.sleep(_RETRY_SECONDS if missing else _INTERVAL_SECONDS)
 
 
-def describe_missing(metrics: tuple[str, ...]) -> str:
+def describe_missing_metrics(metrics: tuple[str, ...]) -> str:
     """Empty if no metric is missing."""
     if not metrics:
         return ""

@@ -1,4 +1,4 @@
-"""Reads alert rules from rule files and PrometheusRule objects, and examines them.
+"""Reads alert rules from rule files, PrometheusRule objects and the API of Prometheus, and examines them.
 
 A rule must name the canary, must not use up the time budget, and must agree with the metrics of the Canary.
 """
@@ -10,9 +10,8 @@ from typing import Any
 
 from daemon.doctor import promql, promql_analysis
 from daemon.doctor.canaries import FlaggerCanary
-from daemon.doctor.context import DoctorContext
 from daemon.doctor.documents import Document, Path
-from daemon.doctor.findings import Finding, fail, ok, warn
+from daemon.doctor.examination import DoctorContext, Finding, fail, ok, warn
 from daemon.doctor.promql import Expression
 from daemon.doctor.promql_analysis import Labels
 from daemon.model.alert import AlertAction, DefaultMode
@@ -363,3 +362,22 @@ def _measures_latency(metric: Mapping[str, Any]) -> bool:
         return promql_analysis.is_quantile(promql.parse(str(metric.get("query") or "0")), {})
     except promql.PromqlError:
         return False
+
+
+def to_rule_file(answer: Mapping[str, Any]) -> dict[str, Any]:
+    """Converts the answer of Prometheus' ``/api/v1/rules``."""
+    data = answer.get("data")
+    groups = data.get("groups") if isinstance(data, Mapping) else None
+    return {"groups": [
+        {"name": group.get("name"), "interval": group.get("interval"),
+         "rules": list(map(_to_rule, group.get("rules") or ()))}
+        for group in (groups if isinstance(groups, list) else ()) if isinstance(group, Mapping)
+    ]}  # fmt: skip
+
+
+def _to_rule(rule: Mapping[str, Any]) -> dict[str, Any]:
+    common = {"expr": rule.get("query"), "labels": rule.get("labels") or {}}
+    if rule.get("type") == "recording":
+        return {"record": rule.get("name"), **common}
+    annotations = rule.get("annotations") or {}
+    return {"alert": rule.get("name"), "for": rule.get("duration"), "annotations": annotations, **common}

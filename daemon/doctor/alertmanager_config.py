@@ -10,9 +10,8 @@ from collections.abc import Iterator, Mapping, Sequence
 from typing import Any
 
 from daemon.doctor.alert_rules import AlertingRule, Rules
-from daemon.doctor.context import ALERTMANAGER_PATH, DoctorContext
 from daemon.doctor.documents import Document, Path
-from daemon.doctor.findings import Finding, fail, ok, warn
+from daemon.doctor.examination import ALERTMANAGER_PATH, DoctorContext, Finding, fail, ok, warn
 from daemon.model.alert import AlertAction, Matcher
 from daemon.model.formats import duration_or_default, format_duration
 

@@ -13,14 +13,13 @@ from daemon.checks.templates import VARIABLES
 from daemon.controller.request_readers import GatewayReader, Measurement, PodReader, has_foreign_routes
 from daemon.doctor import flagger_config, promql
 from daemon.doctor.cluster_state import RUN_IN_POD
-from daemon.doctor.context import DoctorContext
-from daemon.doctor.findings import Finding, fail, not_checked, ok, warn
+from daemon.doctor.examination import DoctorContext, Finding, fail, not_checked, ok, warn
 from daemon.kubernetes.client import KubernetesClient
 from daemon.model import errors
 from daemon.model import promql as model_promql
 from daemon.model.canary import Canary
+from daemon.model.formats import describe_duration
 from daemon.policy import detection
-from daemon.policy.gate_answers import duration_text
 from daemon.settings import Settings
 from daemon.settings.analysis import DetectionMode
 
@@ -164,5 +163,5 @@ def _describe_speed(where: str, measurement: Measurement | None, settings: Setti
     rates = f"{source} can be read; {canary:.1f} requests/s on the canary, {stable:.1f} on stable"
     if seconds > _SLOW_SECONDS:
         return ok("detection/speed", where, f"{rates}: too few to find 5% errors in 10 minutes")
-    text = f"{rates}: 5% errors are found in about {duration_text(seconds)}"
+    text = f"{rates}: 5% errors are found in about {describe_duration(seconds)}"
     return ok("detection/speed", where, text)

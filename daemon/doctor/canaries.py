@@ -1,18 +1,21 @@
-"""Finds the canaries that documents describe."""
+"""Finds the canaries that documents describe, and examines those without a controller."""
 
 import dataclasses
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from typing import Any
 
 from daemon.app.cluster_view import RolloutHandler, build_empty_store
 from daemon.app.dependencies import SystemClock
-from daemon.doctor.context import DoctorContext
 from daemon.doctor.documents import Document, Path
-from daemon.kubernetes import deployments, flagger
+from daemon.doctor.examination import DoctorContext, Finding, fail, ok, warn
+from daemon.kubernetes import flagger, workload_client
 from daemon.model import errors
+from daemon.model.canary import Canary, CanaryRef, Controller
 from daemon.model.formats import duration_or_default
-from daemon.model.route import RouteRef, ServiceSubsets
+from daemon.model.route import CanaryBackends, Route, RouteRef, ServiceSubsets
+from daemon.policy import discovery
 from daemon.routing import routes
+from daemon.routing.backends import CANARY_ANNOTATION, STABLE_ANNOTATION, has_canary_annotation
 from daemon.routing.kinds import ROUTE_KINDS, gateway_api, istio
 
 # -- Flagger's Canary objects, whose parts can be in several documents
@@ -147,7 +150,7 @@ class DocumentStore:
                 self.store.put_route(route)
             case "Deployment":
                 self._namespaces_with_deployments.add(document.namespace)
-                self.store.put_workload(deployments.read_workload(data))
+                self.store.put_workload(workload_client.read_deployment(data))
             case "DestinationRule":
                 rule = istio.read_subsets(data, self._cluster_domain)
                 if rule is not None:
@@ -175,3 +178,169 @@ class DocumentStore:
     def has_all_deployments(self, namespace: str) -> bool:
         """Whether a Deployment of this namespace that is not in the documents does not exist."""
         return self.is_complete or namespace in self._namespaces_with_deployments
+
+
+# -- canaries without a controller, which the daemon discovers from route objects
+
+
+def examine_discovered(store: DocumentStore, context: DoctorContext) -> Iterator[Finding]:
+    yield from _find_foreign_rules(store)
+    canaries = {
+        RouteRef(one.object_kind.kind, one.ref.namespace, one.ref.name): one
+        for one in store.store.canaries() if one.controller is Controller.NONE
+    }  # fmt: skip
+    canary_routes = {route.ref for canary in store.store.canaries() for route in store.store.routes(canary)}
+    for ref, document in store.routes.items():
+        if ref in canaries:
+            yield from _examine_canary(canaries[ref], document, store, context)
+        elif ref not in canary_routes:
+            yield from _explain_missing_canary(ref, document, store, context)
+
+
+def _examine_canary(
+    canary: Canary, document: Document, store: DocumentStore, context: DoctorContext
+) -> Iterator[Finding]:
+    problems = [
+        *_examine_paths(canary, document, store), *_examine_workloads(canary, document, store),
+        *_examine_profile(canary, document, context),
+    ]  # fmt: skip
+    if canary.stage_driven:
+        problems += _examine_stage_driver(canary, document, store, context)
+    yield from problems
+    if not problems:
+        control = "weights by the stage driver" if canary.stage_driven else "manual weights"
+        workload = f", Deployment {canary.workload}" if canary.workload else ""
+        yield ok("canary/found", document.locate(), f"canary {_describe(canary.backends)}{workload}, {control}")
+
+
+def _examine_paths(canary: Canary, document: Document, store: DocumentStore) -> Iterator[Finding]:
+    """An annotation can name a backend that no rule uses, for example after a typing error."""
+    if not any(routes.inspect(route, canary.backends).paths for route in store.store.routes(canary)):
+        yield fail(
+            "canary/no-route", document.locate("metadata", "annotations", CANARY_ANNOTATION),
+            f"no rule sends requests to this canary: {_describe(canary.backends)}",
+            "a destination as in the routes: HOST, HOST/SUBSET or SUBSET",
+            f"{CANARY_ANNOTATION}: the host or subset in the canary's rules",
+        )  # fmt: skip
+
+
+def _examine_workloads(canary: Canary, document: Document, store: DocumentStore) -> Iterator[Finding]:
+    if not store.has_all_deployments(canary.workload_namespace):
+        return
+    if not canary.workload:
+        yield fail(
+            "canary/no-workload",
+            document.locate(),
+            f"no Deployment found for the canary {_describe(canary.backends)}: its "
+            "revision is unknown, so alerts do not match it, and a rollback does not end with a new version",
+            "a Deployment with the name of the destination, or with the labels of its subset",
+            f"{discovery.WORKLOAD_ANNOTATION}: DEPLOYMENT on this object",
+        )
+    elif canary.stage_driven and not canary.stable_workload:
+        yield warn(
+            "canary/no-stable-workload", document.locate(), "no Deployment found for the stable version: the stage "
+            "driver also starts a release for the version that is already stable", "the Deployment of the stable pods",
+            f"{discovery.STABLE_WORKLOAD_ANNOTATION}: DEPLOYMENT on this object",
+        )  # fmt: skip
+
+
+def _examine_profile(canary: Canary, document: Document, context: DoctorContext) -> Iterator[Finding]:
+    if canary.profile and canary.profile not in context.profiles:
+        yield fail(
+            "canary/unknown-profile", document.locate("metadata", "annotations", "pullback.dev/profile"),
+            f"gates.profiles has no profile {canary.profile!r}: the gates of this canary stay closed",
+            f"one of {', '.join(sorted(context.profiles))}", "use one of them, or add the profile to gates.profiles",
+        )  # fmt: skip
+
+
+def _examine_stage_driver(
+    canary: Canary, document: Document, store: DocumentStore, context: DoctorContext
+) -> Iterator[Finding]:
+    profile = context.profiles.get(canary.profile or "default")
+    if profile is None:
+        return
+    where = document.locate("metadata", "annotations", discovery.STAGE_DRIVER_ANNOTATION)
+    if not profile.stages:
+        yield fail(
+            "canary/driver-without-stages", where, f"profile {profile.name} has no stages: the stage driver sets no "
+            "weight",
+            "at least one stage", f"policy.stages, or stages in gates.profiles.{profile.name}",
+        )  # fmt: skip
+    if not profile.promotion.approvals:
+        last_weight = max((stage.weight for stage in profile.stages), default=0)
+        yield warn(
+            "canary/driver-without-approval", where, f"profile {profile.name} requires no approval: the stage driver "
+            f"goes from {last_weight:g}% to 100% without a person", "an approval before 100%",
+            "promotion: {approval: required} in this profile; ignore this if it is intended",
+        )  # fmt: skip
+    statuses = [routes.inspect(route, canary.backends) for route in store.store.routes(canary)]
+    if not any(path.weighted for status in statuses for path in status.paths):
+        yield fail(
+            "canary/driver-without-weights", where, "no rule has both the stable version and the canary: the stage "
+            "driver has no weight to raise", "a rule with both destinations, and weight 0 for the canary",
+            "add the canary to the rule for all users",
+        )  # fmt: skip
+
+
+def _explain_missing_canary(
+    ref: RouteRef, document: Document, store: DocumentStore, context: DoctorContext
+) -> Iterator[Finding]:
+    """For a route object that declares a canary which the daemon does not accept."""
+    refusal = store.store.discovery.refusals.get(ref)
+    if refusal:
+        if store.is_complete:  # else the ReferenceGrant can be missing in the files
+            yield fail(
+                "canary/not-permitted",
+                document.locate(),
+                f"this object declares a canary of another namespace: {refusal}",
+                "a route object in the namespace of the canary's Service, or the consent of that namespace",
+                refusal,
+            )
+        return
+    route = routes.parse(ref.kind, document.data, context.kubernetes.cluster_domain)
+    backends = discovery.declared_backends(route)
+    if backends is not None and not any(map(store.store.is_managed, backends.services)):
+        yield from _explain_unaccepted_backends(route, backends, document, store)
+
+
+def _explain_unaccepted_backends(
+    route: Route, backends: CanaryBackends, document: Document, store: DocumentStore
+) -> Iterator[Finding]:
+    same_name = store.store.canary(CanaryRef(route.ref.namespace, route.ref.name))
+    if same_name is not None and same_name.controller is Controller.NONE:
+        yield fail(
+            "canary/duplicate-name",
+            document.locate("metadata", "name"),
+            f"{same_name.object_kind.kind} {same_name.ref} "
+            f"already declares a canary with this name. Pullback ignores this one ({_describe(backends)}) and its "
+            "alerts",
+            "a unique name for each canary of a namespace",
+            "rename this object",
+        )
+        return
+    is_annotated = has_canary_annotation(route)
+    if not is_annotated and not store.is_complete:
+        return  # the object of its controller can be missing in the files
+    yield (fail if is_annotated else warn)(
+        "canary/no-stable", document.locate(), f"no stable version found for the canary {_describe(backends)}: "
+        "Pullback ignores the canary and its alerts",
+        "a stable destination in the same rule, a Service named …-primary or …-stable, or an annotation",
+        f"{STABLE_ANNOTATION}: DESTINATION on this object",
+    )  # fmt: skip
+
+
+def _find_foreign_rules(store: DocumentStore) -> Iterator[Finding]:
+    for document, rule in store.foreign_rules:
+        namespace, name = rule.service
+        yield warn(
+            "routes/foreign-destination-rule", document.locate("spec", "host"),
+            f"Pullback ignores this DestinationRule, because Service {name} is in namespace {namespace}",
+            "a DestinationRule in the namespace of its Service, or in kubernetes.istio_root_namespace",
+            f"move it to namespace {namespace}",
+        )  # fmt: skip
+
+
+def _describe(backends: CanaryBackends) -> str:
+    """For example ``checkout/canary (stable: checkout/stable)``."""
+    canary, stable = (", ".join(sorted(map(str, group))) for group in (backends.canary, backends.stable))
+    return f"{canary} (stable: {stable})" if stable else canary

@@ -1,16 +1,17 @@
-"""Examines the cluster: permissions, installed resources, and objects that the daemon cannot read."""
+"""Examines the cluster: permissions, installed resources, unreadable objects, and Events about rejected webhooks."""
 
 import asyncio
 import dataclasses
-import pathlib
 from collections.abc import Collection, Iterator, Mapping, Sequence
 from typing import Any
 
 from daemon.app.cluster_view import build_cluster_view, load_objects
 from daemon.app.dependencies import Dependencies
 from daemon.doctor.documents import Document
-from daemon.doctor.findings import Finding, fail, not_checked, ok, warn
+from daemon.doctor.examination import Finding, fail, not_checked, ok, warn
+from daemon.kubernetes import event_recorder
 from daemon.kubernetes.client import KubernetesClient
+from daemon.kubernetes.connection import POD_NAMESPACE_FILE, read_own_namespace
 from daemon.model import errors
 from daemon.model.gate import OnAlert
 from daemon.model.resources import (
@@ -33,7 +34,6 @@ from daemon.settings import Settings
 
 _ACCESS_REVIEWS = Resource("authorization.k8s.io", "v1", "selfsubjectaccessreviews", "SelfSubjectAccessReview")
 _REVIEW_CONCURRENCY = 16
-_POD_NAMESPACE = pathlib.Path("/var/run/secrets/kubernetes.io/serviceaccount/namespace")
 RUN_IN_POD = "kubectl -n pullback exec deployment/pullback -- pullback doctor"
 RUN_AS_ADMINISTRATOR = "run this command as an administrator"
 
@@ -113,7 +113,7 @@ def list_permissions(settings: Settings) -> tuple[Permission, ...]:
 def list_namespaced_permissions(settings: Settings, documents: Sequence[Document] = ()) -> list[tuple[Permission, str]]:
     """What the daemon needs in other namespaces: for its Lease, Helm releases, gateways, and the GitOps owners of the
     routes."""
-    lease_namespace = settings.lease.namespace or _read_own_namespace()
+    lease_namespace = settings.lease.namespace or read_own_namespace()
     group, purpose = "coordination.k8s.io", "leader election"
     helm_namespaces = {release.namespace for release in settings.follow_ups.helm_values.values()}
     gateway_namespaces = {gateway.namespace for gateway in settings.detection.used_gateways}
@@ -200,15 +200,7 @@ async def _is_allowed(client: KubernetesClient, permission: Permission, verb: st
 
 
 def runs_in_pod() -> bool:
-    return _POD_NAMESPACE.exists()
-
-
-def _read_own_namespace() -> str:
-    """The default namespace of the daemon's Lease."""
-    try:
-        return _POD_NAMESPACE.read_text(encoding="utf-8").strip()
-    except OSError:
-        return "default"
+    return POD_NAMESPACE_FILE.exists()
 
 
 async def _read_user(client: KubernetesClient) -> str:
@@ -334,3 +326,21 @@ async def examine_objects(settings: Settings, client: KubernetesClient) -> list[
         findings.append(warn("cluster/unreadable", _SOURCE, f"{count} more objects that the daemon cannot read",
                              "none", "see the metric pullback_unreadable_objects"))  # fmt: skip
     return findings
+
+
+async def examine_rejected_webhooks(settings: Settings, client: KubernetesClient) -> list[Finding]:
+    """Reads the Events of the last hour in which the daemon reports rejected webhooks."""
+    try:
+        rejected = await event_recorder.list_rejections(client, settings.kubernetes.namespaces or (None,))
+    except errors.ExternalError as error:
+        return [warn(
+            "hooks/rejected-unknown", "cluster", f"cannot read whether webhooks were rejected: {error}",
+            "permission to list events", "kubectl auth can-i list events -A",
+        )]  # fmt: skip
+    return [
+        warn(
+            "hooks/rejected", f"cluster: Canary {one.canary}", f"at {one.at}: {one.message}",
+            "webhooks with the credentials of their namespace", f"pullback hooks -n {one.canary.namespace}",
+        )
+        for one in rejected
+    ]  # fmt: skip

@@ -22,21 +22,17 @@ from daemon.doctor import (
     analysis,
     canaries,
     cluster_state,
-    context,
-    discovered_canaries,
     documents,
-    findings,
+    examination,
     flagger_config,
     live_endpoints,
     route_config,
     runbook_scripts,
     time_budget,
-    webhook_endpoints,
 )
 from daemon.doctor.canaries import DocumentStore
-from daemon.doctor.context import DoctorContext
 from daemon.doctor.documents import Document, Script
-from daemon.doctor.findings import Finding, Severity
+from daemon.doctor.examination import DoctorContext, Finding, FindingSeverity
 from daemon.doctor.time_budget import TimePath
 from daemon.kubernetes.client import KubernetesClient
 from daemon.model import errors, text
@@ -82,8 +78,8 @@ async def examine_cluster(settings: Settings, context: DoctorContext, daemon_url
             live_endpoints.read_documents(settings, session, context),
             live_endpoints.examine_notifiers(settings),
             live_endpoints.examine_daemon(settings, session, daemon_url),
-            webhook_endpoints.examine_webhook_endpoints(state.documents, session),
-            webhook_endpoints.examine_rejected_webhooks(settings, client),
+            live_endpoints.examine_webhook_endpoints(state.documents, session),
+            cluster_state.examine_rejected_webhooks(settings, client),
             route_config.examine_unwatched(settings, client, state.documents, context),
         )
         measured = await analysis.examine_detection(settings, client)
@@ -112,7 +108,7 @@ def examine_documents(
     other_writer = _find_other_writer(flagger_canaries, scripts)
     findings += route_config.examine_routes(found, context, other_writer, store.find_shared_paths())
     findings += route_config.examine_canaries(store)
-    findings += discovered_canaries.examine(store, context)
+    findings += canaries.examine_discovered(store, context)
     for document in found:
         findings += time_budget.examine_prometheus(document)
         if not document.kind:
@@ -152,13 +148,13 @@ def run(
 
     Raises ConfigurationError for an unreadable file, and ExternalError if the cluster does not answer.
     """
-    known = context.build_context(settings, budget)
+    known = examination.build_context(settings, budget)
     if files:
         report = examine_files(list(dict.fromkeys(files)), known)
     else:
         report = asyncio.run(examine_cluster(settings, known, daemon_url))
     sys.stdout.write(text.clean(format_report(report, output)))
-    return 1 if findings.has_failure(report.findings) else 0
+    return 1 if examination.has_failure(report.findings) else 0
 
 
 def format_report(report: Report, output: str) -> str:
@@ -172,7 +168,7 @@ def format_report(report: Report, output: str) -> str:
 
 def describe_report(report: Report) -> dict[str, Any]:
     """The document for scripts."""
-    found = findings.sort_by_severity(report.findings)
+    found = examination.sort_by_severity(report.findings)
     return {
         "findings": [one.as_json() for one in found],
         "budget": [path.as_json() for path in report.time_paths],
@@ -182,21 +178,21 @@ def describe_report(report: Report) -> dict[str, Any]:
 
 def _format_text(report: Report) -> str:
     """Problems first, then one line for each successful check, the time budget and a summary."""
-    found = findings.sort_by_severity(report.findings)
-    parts = [_format_finding(one) for one in found if one.severity is not Severity.OK]
-    successful = [f"ok    {one.id}  {one.where}: {one.observed}" for one in found if one.severity is Severity.OK]
+    found = examination.sort_by_severity(report.findings)
+    parts = [_format_finding(one) for one in found if one.severity is not FindingSeverity.OK]
+    successful = [f"ok    {one.id}  {one.where}: {one.observed}" for one in found if one.severity is FindingSeverity.OK]
     if successful:
         parts.append("\n".join(successful))
     parts += [_format_time_path(path) for path in report.time_paths]
     counts = _count(found)
-    parts.append(f"{counts[Severity.FAIL]} failed, {counts[Severity.WARN]} warnings, "
-                 f"{counts[Severity.NOT_CHECKED]} not checked, {counts[Severity.OK]} ok")  # fmt: skip
+    parts.append(f"{counts[FindingSeverity.FAIL]} failed, {counts[FindingSeverity.WARN]} warnings, "
+                 f"{counts[FindingSeverity.NOT_CHECKED]} not checked, {counts[FindingSeverity.OK]} ok")  # fmt: skip
     return "\n\n".join(parts)
 
 
-def _count(found: Sequence[Finding]) -> dict[Severity, int]:
+def _count(found: Sequence[Finding]) -> dict[FindingSeverity, int]:
     counts = Counter(one.severity for one in found)
-    return {severity: counts[severity] for severity in Severity}
+    return {severity: counts[severity] for severity in FindingSeverity}
 
 
 def _format_finding(finding: Finding) -> str:

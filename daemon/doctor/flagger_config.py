@@ -10,9 +10,8 @@ from typing import Any
 
 from daemon.doctor import promql, promql_analysis
 from daemon.doctor.canaries import FlaggerCanary
-from daemon.doctor.context import FLAGGER_PATH, MAX_ROLLBACK_SECONDS, DoctorContext
 from daemon.doctor.documents import Document
-from daemon.doctor.findings import Finding, fail, ok, warn
+from daemon.doctor.examination import FLAGGER_PATH, MAX_ROLLBACK_SECONDS, DoctorContext, Finding, fail, ok, warn
 from daemon.doctor.promql import Expression, LabelMatcher, Selector
 from daemon.kubernetes.flagger import COUNTED_WEBHOOKS
 from daemon.model.alert import LabelNames

@@ -1,4 +1,4 @@
-"""Examines running systems: Prometheus, Alertmanager, the hosts of notifiers, and the daemon.
+"""Examines running systems: Prometheus, Alertmanager, the hosts of notifiers, the daemon and its webhooks.
 
 It sends GET requests only, and no messages.
 """
@@ -10,22 +10,21 @@ import json
 import re
 import urllib.parse
 import urllib.request
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterator, Mapping, Sequence
 from typing import Any
 
 import aiohttp
 
 from daemon import http_responses, notifiers, options
 from daemon.clients import alertmanager
-from daemon.doctor import alert_rules, alertmanager_config, cluster_state, documents
-from daemon.doctor.context import DoctorContext
+from daemon.doctor import alert_rules, alertmanager_config, canaries, cluster_state, documents, flagger_config
 from daemon.doctor.documents import Document
-from daemon.doctor.findings import Finding, fail, not_checked, ok, warn
+from daemon.doctor.examination import DoctorContext, Finding, fail, not_checked, ok, warn
 from daemon.doctor.flagger_config import hide_credentials
 from daemon.model import errors, promql
 from daemon.model.formats import format_duration
 from daemon.settings import Settings
-from daemon.settings.rollbacks import Proof
+from daemon.settings.rollbacks import ProofSettings
 
 _MIN_VERSIONS = {"Prometheus": (2, 42), "Alertmanager": (0, 25)}
 _VERSION = re.compile(r"(\d+)\.(\d+)")
@@ -141,7 +140,7 @@ async def _read_prometheus(url: str, session: aiohttp.ClientSession) -> tuple[li
         findings.append(warn("endpoints/no-rules", f"{shown}/api/v1/rules", rules.error, "the active alert rules",
                              "allow requests to /api/v1/rules"))  # fmt: skip
         return found, findings
-    return [*found, Document(f"{shown}/api/v1/rules", _to_rule_file(rules.json()))], findings
+    return [*found, Document(f"{shown}/api/v1/rules", alert_rules.to_rule_file(rules.json()))], findings
 
 
 def _examine_answer(name: str, url: str, answer: Answer, version: str) -> Finding:
@@ -166,7 +165,7 @@ def _examine_answer(name: str, url: str, answer: Answer, version: str) -> Findin
     return ok("endpoints/reached", where, f"{name} {version or '(unknown version)'}")
 
 
-async def _examine_metrics(proof: Proof, session: aiohttp.ClientSession) -> list[Finding]:
+async def _examine_metrics(proof: ProofSettings, session: aiohttp.ClientSession) -> list[Finding]:
     """The metrics with which the daemon proves that a canary gets no traffic."""
     where, findings = "proof.prometheus_query", []
     for name in promql.metric_names(proof.prometheus_query):
@@ -184,25 +183,6 @@ async def _examine_metrics(proof: Proof, session: aiohttp.ClientSession) -> list
                                  "the metric that counts requests in your mesh",
                                  "use it in proof.prometheus_query, or leave proof.prometheus_url empty"))  # fmt: skip
     return findings
-
-
-def _to_rule_file(answer: Mapping[str, Any]) -> dict[str, Any]:
-    """Converts the answer of ``/api/v1/rules``."""
-    data = answer.get("data")
-    groups = data.get("groups") if isinstance(data, Mapping) else None
-    return {"groups": [
-        {"name": group.get("name"), "interval": group.get("interval"),
-         "rules": list(map(_to_rule, group.get("rules") or ()))}
-        for group in (groups if isinstance(groups, list) else ()) if isinstance(group, Mapping)
-    ]}  # fmt: skip
-
-
-def _to_rule(rule: Mapping[str, Any]) -> dict[str, Any]:
-    common = {"expr": rule.get("query"), "labels": rule.get("labels") or {}}
-    if rule.get("type") == "recording":
-        return {"record": rule.get("name"), **common}
-    annotations = rule.get("annotations") or {}
-    return {"alert": rule.get("name"), "for": rule.get("duration"), "annotations": annotations, **common}
 
 
 def _select_canary_rules(
@@ -353,3 +333,53 @@ def _examine_ages(where: str, metrics: str, settings: Settings) -> Iterator[Find
             f"at most {format_duration(timeout)}",
             "check the alert rule, the route and the log of Alertmanager, and the credentials of the webhook",
         )
+
+
+# -- where the webhooks of Canaries lead
+
+
+_EXPECTED_STATUSES = frozenset({401, 403, 405})
+
+
+async def examine_webhook_endpoints(documents: Sequence[Document], session: aiohttp.ClientSession) -> list[Finding]:
+    """A GET changes nothing in Pullback, which answers 405. Its effect on other services is unknown: they get none."""
+    locations: dict[str, str] = {}
+    others = 0
+    for canary in canaries.read_canaries(documents):
+        for index, webhook in enumerate(canary.webhooks):
+            url = str(webhook.get("url") or "")
+            if flagger_config.is_pullback_webhook(webhook):
+                locations.setdefault(url, canary.locate("webhooks", index, "url"))
+            else:
+                others += 1
+    results = await asyncio.gather(*(_examine_webhook_url(session, url, where) for url, where in locations.items()))
+    findings = [finding for finding in results if finding is not None]
+    if others:
+        reason = f"{others} webhooks call other services: a request could have an effect there"
+        findings.append(not_checked("hooks/not-checked", "cluster", reason))
+    return findings
+
+
+async def _examine_webhook_url(session: aiohttp.ClientSession, url: str, where: str) -> Finding | None:
+    parts = urllib.parse.urlsplit(url)
+    without_credentials = urllib.parse.urlunsplit(parts._replace(netloc=parts.netloc.rpartition("@")[2]))
+    answer = await get(session, without_credentials)
+    shown = hide_credentials(url)
+    if answer.problem:
+        return warn(
+            "hooks/unreachable", where, f"{shown}: {answer.problem}", "an answer",
+            "run this command in the cluster, where the name of the Service is known; then check the Service and its "
+            "NetworkPolicy",
+        )  # fmt: skip
+    if 300 <= answer.status < 400:
+        return fail(
+            "hooks/redirected", where, f"{shown} redirects to {hide_credentials(answer.location)} ({answer.status}). "
+            "Flagger follows redirects, and a login page that answers 200 rolls back every canary",
+            "no redirect", "use the URL of Pullback's Service",
+        )  # fmt: skip
+    if answer.status not in _EXPECTED_STATUSES:
+        return fail(
+            "hooks/unexpected-status", where, f"{shown} answers {answer.status} to a GET without credentials",
+            "405, as Pullback answers", "use the URL of Pullback's Service",
+        )  # fmt: skip
+    return None

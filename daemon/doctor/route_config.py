@@ -6,15 +6,15 @@ from typing import Any
 
 from daemon.doctor.canaries import DocumentStore
 from daemon.doctor.cluster_state import RUN_AS_ADMINISTRATOR
-from daemon.doctor.context import DoctorContext
 from daemon.doctor.documents import Document, Path, format_path
-from daemon.doctor.findings import Finding, fail, not_checked, ok, warn
+from daemon.doctor.examination import DoctorContext, Finding, fail, not_checked, ok, warn
 from daemon.kubernetes.client import KubernetesClient
 from daemon.model import errors
 from daemon.model.canary import Canary, Controller
 from daemon.model.route import Backend, CanaryBackends, Route, RouteRef, RouteStatus
 from daemon.routing import routes
 from daemon.routing.backends import STABLE_ANNOTATION, base_name, infer_backends, is_canary_name, is_stable_name
+from daemon.routing.kind import mapping
 from daemon.routing.kinds import ROUTE_KINDS, describe_kinds
 from daemon.settings import Settings
 
@@ -57,7 +57,7 @@ def _find_duplicate_hosts(documents: Sequence[Document]) -> Iterator[Finding]:
     for document in documents:
         if document.kind != "VirtualService":
             continue
-        spec = _to_mapping(document.data.get("spec"))
+        spec = mapping(document.data.get("spec"))
         for host in _to_texts(spec.get("hosts")):
             # A short name means a Service in the namespace of the object.
             namespace = document.namespace if "." not in host else ""
@@ -94,15 +94,15 @@ def _find_missing_subsets(documents: Sequence[Document]) -> Iterator[Finding]:
     """Only for hosts that have a DestinationRule among the documents."""
     subsets: defaultdict[str, set[str]] = defaultdict(set)
     for document in documents:
-        spec = _to_mapping(document.data.get("spec")) if document.kind == "DestinationRule" else {}
+        spec = mapping(document.data.get("spec")) if document.kind == "DestinationRule" else {}
         listed = spec.get("subsets")
         if isinstance(listed, list):
             host = str(spec.get("host")).partition(".")[0]
-            subsets[host] |= {str(_to_mapping(one).get("name")) for one in listed}
+            subsets[host] |= {str(mapping(one).get("name")) for one in listed}
     for document in documents:
         for path, _, entries in _iterate_rules(document) if document.kind == "VirtualService" else ():
             for index, entry in enumerate(entries):
-                destination = _to_mapping(entry.get("destination"))
+                destination = mapping(entry.get("destination"))
                 host, subset = str(destination.get("host")).partition(".")[0], destination.get("subset")
                 if subset and host in subsets and subset not in subsets[host]:
                     yield fail(
@@ -117,14 +117,14 @@ def _find_missing_subsets(documents: Sequence[Document]) -> Iterator[Finding]:
 
 def _iterate_rules(document: Document) -> Iterator[tuple[Path, Mapping[str, Any], list[Mapping[str, Any]]]]:
     """Path, body and destinations of each rule, for Istio and the Gateway API."""
-    spec = _to_mapping(document.data.get("spec"))
+    spec = mapping(document.data.get("spec"))
     is_istio = document.kind == "VirtualService"
     for section in _VIRTUAL_SERVICE_SECTIONS if is_istio else ("rules",):
         rules = spec.get(section)
         for index, body in enumerate(rules if isinstance(rules, list) else ()):
             if isinstance(body, Mapping):
                 listed = body.get("route" if is_istio else "backendRefs")
-                entries = list(map(_to_mapping, listed)) if isinstance(listed, list) else []
+                entries = list(map(mapping, listed)) if isinstance(listed, list) else []
                 yield ("spec", section, index), body, entries
 
 
@@ -282,10 +282,6 @@ def _iterate_names(entry: Mapping[str, Any]) -> Iterator[str]:
             yield str(destination["subset"])
     elif entry.get("name"):
         yield str(entry["name"])
-
-
-def _to_mapping(value: object) -> Mapping[str, Any]:
-    return value if isinstance(value, Mapping) else {}
 
 
 def _to_texts(value: object) -> list[str]:

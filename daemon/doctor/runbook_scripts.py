@@ -4,7 +4,7 @@ import re
 from collections.abc import Iterator
 
 from daemon.doctor.documents import Script
-from daemon.doctor.findings import Finding, fail, warn
+from daemon.doctor.examination import Finding, fail, warn
 
 _HELM_UPGRADE = re.compile(r"\bhelm\s+upgrade\b")
 _WAIT_OPTION = re.compile(r"(^|\s)--(wait|atomic)\b")

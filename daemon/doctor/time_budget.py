@@ -15,9 +15,8 @@ from typing import Any
 
 from daemon.doctor import alertmanager_config, promql_analysis
 from daemon.doctor.alert_rules import AlertingRule, Rules
-from daemon.doctor.context import DoctorContext
 from daemon.doctor.documents import Document
-from daemon.doctor.findings import Finding, fail, ok, warn
+from daemon.doctor.examination import DoctorContext, Finding, fail, ok, warn
 from daemon.model.alert import AlertAction
 from daemon.model.formats import duration_or_default, format_duration
 

@@ -8,7 +8,7 @@ import dataclasses
 import datetime
 from typing import Any
 
-from daemon.drill.result import DrillFailedError, DrillStep
+from daemon.drill.progress import DrillFailedError, DrillStep
 from daemon.kubernetes import flagger
 from daemon.kubernetes.client import KubernetesClient
 from daemon.model import errors, formats

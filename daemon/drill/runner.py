@@ -1,4 +1,4 @@
-"""Runs a drill, deletes its test canary, and stores the result in a Rollback object."""
+"""Runs a drill: sends the test alert, deletes the test canary, and stores the result in a Rollback object."""
 
 import asyncio
 import contextlib
@@ -14,10 +14,9 @@ import aiohttp
 from daemon import http_responses, protocols
 from daemon.app.dependencies import Dependencies
 from daemon.clients import alertmanager
-from daemon.drill import objects, result
+from daemon.drill import objects
 from daemon.drill.objects import TestCanary
-from daemon.drill.progress import ProgressTracker
-from daemon.drill.result import DrillFailedError, DrillRun, DrillStep
+from daemon.drill.progress import DrillFailedError, DrillRun, DrillStep, ProgressTracker, find_missed_deadline
 from daemon.kubernetes import flagger, rollback_client
 from daemon.kubernetes.client import KubernetesClient
 from daemon.model import alert as model_alert
@@ -36,7 +35,9 @@ _PATH = "/api/v2/alerts"
 _MAX_BODY_BYTES = 1024 * 1024
 
 
-def build_labels(namespace: str, canary: str, identity: str, names: LabelNames, *, dry_run: bool) -> dict[str, str]:
+def build_alert_labels(
+    namespace: str, canary: str, identity: str, names: LabelNames, *, dry_run: bool
+) -> dict[str, str]:
     """Labels that both the configuration (``names``) and the shipped Alertmanager route understand."""
     labels = {
         "alertname": model_alert.DRILL_ALERTNAME, "severity": "critical", "namespace": namespace, "canary": canary,
@@ -203,7 +204,7 @@ class Drill:
         canary = options.canary or objects.NAME
         identity = f"d{int(clock.now().timestamp() * 1000):x}"
         self._run = DrillRun(options.namespace, canary, identity, bool(options.canary), options.timeout)
-        self._labels = build_labels(
+        self._labels = build_alert_labels(
             options.namespace, canary, identity, settings.label_names, dry_run=self._run.is_dry_run
         )
         self._alert = AlertSender(session, settings, options.alertmanager_urls, self._labels)
@@ -214,7 +215,7 @@ class Drill:
         run = self._run
         try:
             await self._run_steps()
-            run.failure = result.find_missed_deadline(run)
+            run.failure = find_missed_deadline(run)
         except DrillFailedError as failure:
             run.failure = failure
         except errors.ExternalError as error:

@@ -18,7 +18,7 @@ from daemon.model.resources import CONFIG_MAPS, ROLLBACKS
 from daemon.model.rollback import Rollback
 from daemon.model.rollback_status import EvidenceRecord, evidence_config_map_name, shorten_name
 from daemon.ownership import Actor
-from daemon.redaction import RedactionTimeoutError, Redactor, clean
+from daemon.redaction import RedactionTimeoutError, Redactor, remove_control_characters
 
 # -- the keys and the size limit of the ConfigMap
 
@@ -88,7 +88,7 @@ def keep_end(text: str, max_bytes: int, *, is_truncated: bool) -> str:
     return _BEGINNING_CUT + kept.decode(errors="ignore")
 
 
-def build(record: Rollback, evidence: EvidenceRecord, data: Mapping[str, str]) -> dict[str, Any]:
+def build_config_map(record: Rollback, evidence: EvidenceRecord, data: Mapping[str, str]) -> dict[str, Any]:
     """The object to create. Kubernetes deletes it together with the rollback."""
     labels = {"app.kubernetes.io/managed-by": "pullback"}
     if _LABEL_VALUE.fullmatch(record.canary.name):
@@ -133,7 +133,7 @@ def belongs_to_predecessor(record: Rollback, existing: Mapping[str, Any]) -> boo
     return any((owner.get("kind"), owner.get("name")) == (ROLLBACKS.kind, record.name) for owner in owners)
 
 
-def parse(existing: Mapping[str, Any], now: datetime.datetime) -> EvidenceRecord:
+def parse_config_map(existing: Mapping[str, Any], now: datetime.datetime) -> EvidenceRecord:
     """Reads the annotations. People can have changed them, so invalid values are replaced."""
     metadata = existing["metadata"]
     annotations = metadata.get("annotations") or {}
@@ -230,7 +230,7 @@ class ConfigMapEvidenceStore:
             "events.txt": summary.write_events(collected.events, self._limits.events, self._redactor),
             "template.diff": diff,
         }
-        texts = {key: clean(text) for key, text in texts.items()}
+        texts = {key: remove_control_characters(text) for key, text in texts.items()}
         limits = self._limits
         data = fit_texts(texts, logs, log_bytes=limits.log_bytes, total_bytes=limits.total_bytes)
         return EvidenceRecord(evidence_config_map_name(record.name), now, len(collected.pods), listed), data
@@ -276,7 +276,7 @@ class ConfigMapEvidenceStore:
 
     async def _create(self, record: Rollback, evidence: _Evidence) -> EvidenceRecord:
         entry, data = evidence
-        document = build(record, entry, data)
+        document = build_config_map(record, entry, data)
         try:
             await self._client.create(Actor(record.namespace), CONFIG_MAPS, record.namespace, document)
         except errors.AlreadyExists as conflict:
@@ -286,7 +286,7 @@ class ConfigMapEvidenceStore:
                 if belongs_to_predecessor(record, existing):
                     raise errors.Conflict(f"{name} still belongs to a deleted rollback of the same name") from conflict
                 raise errors.Rejected(f"{name} exists and does not belong to this rollback") from conflict
-            return parse(existing, self._clock.now())
+            return parse_config_map(existing, self._clock.now())
         return entry
 
 

@@ -8,7 +8,7 @@ import dataclasses
 from collections.abc import Callable, Mapping
 from typing import Any
 
-from daemon.kubernetes import deployments
+from daemon.kubernetes import workload_client
 from daemon.kubernetes.object_parser import object_parser
 from daemon.model import annotations
 from daemon.model.canary import Canary, CanaryPhase, CanaryRef, Controller, Workload
@@ -46,7 +46,7 @@ def read_rollout(document: Mapping[str, Any], find_subsets: SubsetLookup) -> Can
         phase=_read_phase(status, revision, stable_revision),
         revision=revision,
         promoted_revision=stable_revision,
-        analysis_started_at=deployments.template_changed_at(metadata),
+        analysis_started_at=workload_client.template_changed_at(metadata),
         status_weight=0,
         workload=referenced_workload or name,
         workload_kind=KIND,
@@ -72,7 +72,7 @@ def read_workload(document: Mapping[str, Any]) -> Workload | None:
     """The pods of the canary's revision. None if the pod template belongs to a Deployment (``workloadRef``)."""
     if not mapping(document.get("spec")).get("template"):
         return None
-    workload, status = deployments.read_workload(document), mapping(document.get("status"))
+    workload, status = workload_client.read_deployment(document), mapping(document.get("status"))
     updated = _read_updated_replicas(status)
     # The status counts the ready pods of both versions together.
     all_ready = bool(updated) and workload.ready_replicas >= int(status.get("replicas") or 0)

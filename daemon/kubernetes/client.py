@@ -9,7 +9,7 @@ import aiohttp
 
 from daemon import http_responses, ownership
 from daemon.kubernetes import responses
-from daemon.kubernetes.connection import Background, Connection, Priority, Urgent
+from daemon.kubernetes.connection import ApiConnection, Background, Priority, Urgent
 from daemon.model import errors, json_reader
 from daemon.model.resources import FIELD_MANAGER, PODS, SELF_SUBJECT_REVIEWS, Resource
 from daemon.model.route import PatchOperation
@@ -42,7 +42,7 @@ class KubernetesClient:
     Rejected if ``daemon.ownership`` does not allow it.
     """
 
-    def __init__(self, connection: Connection, *, timeout: float, priority: Priority | None = None) -> None:
+    def __init__(self, connection: ApiConnection, *, timeout: float, priority: Priority | None = None) -> None:
         """``timeout`` is the time limit of a request in seconds, without the wait for other requests."""
         self._connection = connection
         self._timeout = timeout
@@ -56,7 +56,7 @@ class KubernetesClient:
         cls, *, kubeconfig: pathlib.Path | None, context: str | None, timeout: float
     ) -> "KubernetesClient":
         """See ``Connection.open``. ``timeout`` is the time limit of a request in seconds."""
-        return cls(await Connection.open(kubeconfig=kubeconfig, context=context), timeout=timeout)
+        return cls(await ApiConnection.open(kubeconfig=kubeconfig, context=context), timeout=timeout)
 
     def in_background(self, connections: int, *, max_wait: float = _MAX_WAIT_SECONDS) -> "KubernetesClient":
         """A client for work that must not delay the writes of this one. See ``connection.Background``.

@@ -1,4 +1,4 @@
-"""The connection to the Kubernetes API server, and the priority of requests on it.
+"""The connection to the Kubernetes API server, the priority of requests on it, and the namespace of this pod.
 
 kubernetes_asyncio provides the configuration (in-cluster, kubeconfig, token refresh) and TLS. Requests use its session
 directly, because its typed methods have no default timeout, traverse each body twice, and return None for a patch
@@ -23,9 +23,18 @@ from daemon.model.resources import FIELD_MANAGER
 _MAX_CONNECTIONS = 256
 _READ_BUFFER_BYTES = 256 * 1024
 _SERVICE_ACCOUNT_TOKEN = pathlib.Path("/var/run/secrets/kubernetes.io/serviceaccount/token")
+POD_NAMESPACE_FILE = pathlib.Path("/var/run/secrets/kubernetes.io/serviceaccount/namespace")
 
 
-class Connection:
+def read_own_namespace() -> str:
+    """The namespace of this pod. Outside of a pod, ``default``."""
+    try:
+        return POD_NAMESPACE_FILE.read_text(encoding="utf-8").strip()
+    except OSError:
+        return "default"
+
+
+class ApiConnection:
     """An authenticated HTTP session with the API server at ``url``."""
 
     def __init__(self, api: Any, url: str, *, impersonated_user: str = "") -> None:
@@ -58,9 +67,9 @@ class Connection:
         api.user_agent = f"{FIELD_MANAGER}/1"
         return cls(api, configuration.host)
 
-    def impersonate(self, user: str) -> "Connection":
+    def impersonate(self, user: str) -> "ApiConnection":
         """The same connection, for requests with the permissions of ``user``. The API server logs both names."""
-        return Connection(self._api, self.url, impersonated_user=user)
+        return ApiConnection(self._api, self.url, impersonated_user=user)
 
     async def close(self) -> None:
         await self._api.close()

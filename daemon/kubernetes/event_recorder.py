@@ -96,7 +96,7 @@ class EventRecorder:
                 "name": canary.name, **({"uid": uid} if uid else {}),
             },
             "reason": reason,
-            "message": text.truncate(text.to_single_line(message), _MAX_MESSAGE_LENGTH),
+            "message": text.truncate_line(message, _MAX_MESSAGE_LENGTH),
             "type": "Warning" if is_warning else "Normal",
             "source": {"component": COMPONENT},
             "reportingComponent": COMPONENT,

@@ -31,7 +31,7 @@ from daemon.model.gitops import DeployedRelease, HelmRelease, HelmRevision, Next
 from daemon.model.resources import Resource
 from daemon.model.route import CanaryBackends, PatchOperation
 from daemon.ownership import Actor
-from daemon.routing import json_patch, routes
+from daemon.routing import routes
 from daemon.routing.kinds import ROUTE_KINDS
 
 SECRETS = Resource("", "v1", "secrets", "Secret")
@@ -262,7 +262,7 @@ def set_manifest_to_zero(manifest: str, planners: Mapping[str, ZeroPlanner]) -> 
         if document is None or not operations:
             continue
         try:
-            text = json.dumps(json_patch.apply(document, operations), indent=2)
+            text = json.dumps(routes.apply_patch(document, operations), indent=2)
         except (IndexError, KeyError, TypeError, ValueError):
             continue
         parts[index] = f"{_read_leading_comments(parts[index])}{text}\n"

@@ -31,7 +31,7 @@ class Event(enum.Enum):
     DELETED = enum.auto()
 
 
-class Health(enum.Enum):
+class InformerHealth(enum.Enum):
     """State of an informer."""
 
     STARTING = enum.auto()
@@ -98,7 +98,7 @@ class Informer:
         self._known_versions: dict[tuple[str, str], str] = {}
         self._failures = 0
         self.resource = self._versions[0]
-        self.health = Health.STARTING
+        self.health = InformerHealth.STARTING
         self.problem = ""
         self.has_synced = False
         """The kind was listed once, or is not installed."""
@@ -220,7 +220,7 @@ class Informer:
         self._failures = 0
         self._absent_since = self._denied_since = None
         self.has_synced = True
-        self._set_health(Health.SYNCED, "")
+        self._set_health(InformerHealth.SYNCED, "")
 
     async def _handle_absence(self, error: errors.NotFound) -> None:
         self._record_contact()
@@ -230,7 +230,7 @@ class Informer:
         if now - self._absent_since >= self._timing.forget_after:
             await self._replace_known({})
         self.has_synced = True
-        self._set_health(Health.ABSENT, str(error))
+        self._set_health(InformerHealth.ABSENT, str(error))
 
     def _handle_failure(self, error: errors.ExternalError) -> None:
         self._failures += 1
@@ -240,10 +240,10 @@ class Informer:
         elif self._denied_since is None:
             self._denied_since = now
         is_denied = self._denied_since is not None and now - self._denied_since >= self._timing.denied_after
-        self._set_health(Health.DENIED if is_denied else Health.FAILING, str(error))
+        self._set_health(InformerHealth.DENIED if is_denied else InformerHealth.FAILING, str(error))
 
-    def _set_health(self, health: Health, problem: str) -> None:
-        if self.health is health and (health is not Health.FAILING or problem == self.problem):
+    def _set_health(self, health: InformerHealth, problem: str) -> None:
+        if self.health is health and (health is not InformerHealth.FAILING or problem == self.problem):
             return
         self.health = health
         self.problem = problem
@@ -291,9 +291,11 @@ class Informers:
 
     def update_health(self) -> None:
         """Must be called after each change of an informer's health."""
-        denied = frozenset(informer.namespace for informer in self._informers if informer.health is Health.DENIED)
+        denied = frozenset(
+            informer.namespace for informer in self._informers if informer.health is InformerHealth.DENIED
+        )
         self._denied = denied if any(informer.namespace not in denied for informer in self._informers) else frozenset()
-        if self.has_synced or any(informer.health is Health.STARTING for informer in self._informers):
+        if self.has_synced or any(informer.health is InformerHealth.STARTING for informer in self._informers):
             return
         if all(informer.has_synced or informer.namespace in self._denied for informer in self._informers):
             self.synced.set()
@@ -313,7 +315,7 @@ class Informers:
             reason = f" ({informer.problem})" if informer.problem else ""
             if not informer.has_synced:
                 return f"{name}: not listed yet{reason}"
-            if informer.health is Health.ABSENT and informer.kind in self._required:
+            if informer.health is InformerHealth.ABSENT and informer.kind in self._required:
                 return f"{name}: not installed ({informer.resource}); install the chart's crds/"
             if informer.age() > self._stale_after:
                 return f"{name}: no data for {informer.age():.0f} s{reason}"

@@ -26,7 +26,7 @@ _Address = ipaddress.IPv4Address | ipaddress.IPv6Address
 _PORT, _PATH, _SCRAPE = "prometheus.io/port", "prometheus.io/path", "prometheus.io/scrape"
 
 
-class PodClient:
+class KubernetesPodClient:
     """Implements ``protocols.PodClient``."""
 
     def __init__(self, client: KubernetesClient, *, port: int, path: str) -> None:

@@ -8,7 +8,7 @@ import shlex
 from collections.abc import Callable, Mapping, Sequence
 from typing import Any
 
-from daemon.kubernetes import argo_rollouts, deployments, flagger
+from daemon.kubernetes import argo_rollouts, flagger, workload_client
 from daemon.kubernetes.client import KubernetesClient
 from daemon.kubernetes.object_parser import object_parser, parse_readable
 from daemon.model import annotations as model_annotations
@@ -19,7 +19,7 @@ from daemon.model.revision import PodTemplate, RevertState
 from daemon.model.route import PatchOperation
 from daemon.ownership import Actor
 
-_REVISION_ANNOTATIONS = (deployments.REVISION_NUMBER, "rollout.argoproj.io/revision")
+_REVISION_ANNOTATIONS = (workload_client.REVISION_NUMBER, "rollout.argoproj.io/revision")
 _CONTROLLER_LABELS = frozenset({"pod-template-hash", argo_rollouts.POD_HASH})
 """Labels that a controller adds to the pod template of a ReplicaSet."""
 _PROMOTE_FULL: Mapping[str, Any] = {"status": {"promoteFull": True}}
@@ -46,10 +46,10 @@ class KubernetesRevertClient:
             stable = await self._client.get(DEPLOYMENTS, canary.workload_namespace, canary.stable_workload)
         return RevertState(
             canary=canary,
-            workload=deployments.read_workload(document),
-            pending_rollout=deployments.describe_pending_rollout(document) if has_own_rollout else "",
-            stable=None if stable is None else deployments.read_workload(stable),
-            pending_stable_rollout="" if stable is None else deployments.describe_pending_rollout(stable),
+            workload=workload_client.read_deployment(document),
+            pending_rollout=workload_client.describe_pending_rollout(document) if has_own_rollout else "",
+            stable=None if stable is None else workload_client.read_deployment(stable),
+            pending_stable_rollout="" if stable is None else workload_client.describe_pending_rollout(stable),
             skips_analysis=skips_analysis,
         )
 
@@ -106,12 +106,12 @@ class KubernetesRevertClient:
     async def write_template(self, canary: Canary, state: RevertState, template: PodTemplate, revert: Revert) -> None:
         document = await self._read_workload(canary)
         current, metadata = document["spec"]["template"], document["metadata"]
-        if deployments.template_hash(current) != state.workload.template_hash:
+        if workload_client.template_hash(current) != state.workload.template_hash:
             raise errors.Conflict(f"the pod template of {state.workload.name} has changed")
-        value = deployments.write_revert(revert)
-        annotate = PatchOperation("add", model_annotations.json_pointer(deployments.REVERTED), value)
+        value = workload_client.write_revert(revert)
+        annotate = PatchOperation("add", model_annotations.json_pointer(workload_client.REVERTED), value)
         if not metadata.get("annotations"):
-            annotate = PatchOperation("add", "/metadata/annotations", {deployments.REVERTED: value})
+            annotate = PatchOperation("add", "/metadata/annotations", {workload_client.REVERTED: value})
         operations = (*_replace_template(current, template.document), annotate)
         resource = ROLLOUTS if document.get("kind") == ROLLOUTS.kind else DEPLOYMENTS
         await self._patch(canary, resource, metadata["namespace"], metadata["name"], operations)
@@ -120,7 +120,7 @@ class KubernetesRevertClient:
         """Writes the earlier pod template with these images to Flagger's primary, after a failed promotion."""
         namespace, name = canary.workload_namespace, canary.stable_workload
         document = await self._client.get(DEPLOYMENTS, namespace, name)
-        if deployments.read_workload(document).all_images == images:
+        if workload_client.read_deployment(document).all_images == images:
             return
         _, stable_history = await self.read_history(canary)
         matching = [template for template in stable_history if template.images == images]
@@ -139,7 +139,7 @@ class KubernetesRevertClient:
         source = await self._client.get(DEPLOYMENTS, namespace, canary.workload)
         stable = await self._read_workload(canary)
         current = stable["spec"]["template"]
-        if deployments.template_hash(current) != expected_template_hash:
+        if workload_client.template_hash(current) != expected_template_hash:
             raise errors.Conflict(f"the pod template of {name} has changed")
         operations = _replace_template(current, build_stable_template(current, source["spec"]["template"]))
         replicas = source["spec"].get("replicas", 1)
@@ -257,7 +257,7 @@ def _read_template(replica_set: Mapping[str, Any]) -> PodTemplate:
         del labels[label]
     annotations = metadata.get("annotations") or {}
     number = next((annotations[name] for name in _REVISION_ANNOTATIONS if annotations.get(name)), "0")
-    workload: Workload = deployments.read_workload({"metadata": metadata, "spec": {"template": template}})
+    workload: Workload = workload_client.read_deployment({"metadata": metadata, "spec": {"template": template}})
     return PodTemplate(
         replica_set=metadata["name"],
         number=int(number) if number.isascii() and number.isdigit() else 0,

@@ -11,7 +11,7 @@ from daemon.routing import routes
 from daemon.routing.kinds import ROUTE_KINDS
 
 
-class RouteClient:
+class KubernetesRouteClient:
     """Implements ``protocols.RouteClient``.
 
     ``served`` is the version of each kind that the API server has. The informers update it.
@@ -29,9 +29,9 @@ class RouteClient:
         self._cluster_domain = cluster_domain
         self.served: dict[str, Resource] = {name: kind.resources[0] for name, kind in ROUTE_KINDS.items()}
 
-    def using(self, client: KubernetesClient) -> "RouteClient":
+    def using(self, client: KubernetesClient) -> "KubernetesRouteClient":
         """The same client with another connection."""
-        other = RouteClient(client, self._refuse, self._cluster_domain)
+        other = KubernetesRouteClient(client, self._refuse, self._cluster_domain)
         other.served = self.served
         return other
 

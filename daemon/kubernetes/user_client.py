@@ -17,8 +17,8 @@ from daemon.ownership import USER
 async def request_release(client: KubernetesClient, record: Rollback, by: str, reason: str) -> Rollback:
     """Ends the rollback. Raises Conflict if the object has changed since it was read."""
     written = {
-        rollback_client.RELEASED_BY: annotations.shorten(by),
-        rollback_client.RELEASED_REASON: annotations.shorten(reason) or None,
+        rollback_client.RELEASED_BY: annotations.limit_text(by),
+        rollback_client.RELEASED_REASON: annotations.limit_text(reason) or None,
     }
     body = {"metadata": {"resourceVersion": record.resource_version, "annotations": written}}
     return rollback_client.read_rollback(await client.merge(USER, ROLLBACKS, record.namespace, record.name, body))

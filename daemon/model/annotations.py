@@ -39,9 +39,9 @@ MAX_TEXT_LENGTH = 1000
 """Characters that are read of a name or reason."""
 
 
-def shorten(value: str) -> str:
+def limit_text(value: str) -> str:
     """A name or reason on one line, within ``MAX_TEXT_LENGTH``."""
-    return text.truncate(text.to_single_line(value), MAX_TEXT_LENGTH)
+    return text.truncate_line(value, MAX_TEXT_LENGTH)
 
 
 def json_pointer(name: str) -> str:
@@ -120,7 +120,7 @@ def _parse_percent(value: str | None) -> float | None:
 
 def _read_text(annotations: Mapping[str, str], key: str) -> str:
     """A text by a person, on one line and truncated, because answers and timelines contain it."""
-    return text.truncate(text.to_single_line(str(annotations.get(key) or "")), MAX_TEXT_LENGTH)
+    return limit_text(str(annotations.get(key) or ""))
 
 
 def _read_alert_pauses(annotations: Mapping[str, str]) -> list[AlertPause]:

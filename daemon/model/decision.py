@@ -1,13 +1,16 @@
-"""Decisions about a canary, their reasons, and the snapshot that they are computed from."""
+"""Decisions about a canary and answers of its gates: their reasons, and the snapshots that they are computed from."""
 
 import dataclasses
 import datetime
 import enum
 
 from daemon.model.canary import AlertPause, Canary, CanaryRef, Workload
+from daemon.model.gate import CheckStatus, GateProfile
 from daemon.model.notice import Severity
+from daemon.model.revision import CanaryRevision
 from daemon.model.rollback import AlertRecord, Rollback, Trigger
 from daemon.model.route import OriginalValue, RoutePatch, RouteStatus, WeightChange
+from daemon.model.text import first_bytes
 
 
 class Verdict(enum.StrEnum):
@@ -305,3 +308,70 @@ class CanarySnapshot:
         """A rollback is active, and zero is not proved yet."""
         is_recorded = self.record is not None and self.record.timeline.proved_at is not None
         return self.request is not None and self.proof is None and not is_recorded
+
+
+# -- the input and the answer of a gate
+
+
+MAX_ANSWER_BYTES = 980
+"""Flagger writes the answer, with the reason before it, into an Event of 1 KiB."""
+
+
+@dataclasses.dataclass(frozen=True, slots=True)
+class GateSnapshot:
+    """Everything that the answer of a gate depends on.
+
+    ``profile`` is ``None`` if the canary names a profile that is not configured. ``record`` is the record of the
+    revision that the webhook is about. ``weight`` is the canary's percentage on the routes, ``None`` if unknown.
+    ``rollback`` is the name of the active rollback. ``fresh`` says whether the known state is recent, and ``ours``
+    whether the checksum of the webhook belongs to the known revision.
+    """
+
+    now: datetime.datetime
+    canary: Canary
+    profile: GateProfile | None
+    record: CanaryRevision | None
+    weight: float | None
+    rollback: str | None
+    fresh: bool
+    ours: bool = True
+    results: tuple[CheckStatus, ...] = ()
+    unreached: bool = False
+    """No route sends requests to the canary, so metrics cannot have data about it."""
+    load: CheckStatus | None = None
+    """The load test at this weight, if one is configured."""
+    clock_tolerance: float = 5.0
+    is_revert: bool = False
+    """The workload has a version that was promoted before and that ``pullback revert`` has restored."""
+    skips_other_version: bool = False
+    """Flagger would promote this version without an analysis, because a revert has not ended."""
+
+
+@dataclasses.dataclass(frozen=True, slots=True)
+class GateAnswer:
+    """An open gate answers with status 200, a closed one with 403. Flagger shows the detail of the decision."""
+
+    opened: bool
+    decision: Decision
+    results: tuple[CheckStatus, ...] = ()
+    """Results of the checks of this gate, including the load test."""
+
+
+def first_closed(*answers: GateAnswer | None) -> GateAnswer | None:
+    return next((answer for answer in answers if answer is not None), None)
+
+
+def open_gate(reason: Reason, detail: str) -> GateAnswer:
+    return GateAnswer(opened=True, decision=Decision(Verdict.IGNORE, reason, _limit_detail(detail)))
+
+
+def closed_gate(verdict: Verdict, reason: Reason, detail: str) -> GateAnswer:
+    return GateAnswer(opened=False, decision=Decision(verdict, reason, _limit_detail(detail)))
+
+
+def closed_as_unknown(detail: str) -> GateAnswer:
+    return closed_gate(Verdict.IGNORE, Reason.STATE_UNKNOWN, detail)
+
+
+def _limit_detail(detail: str) -> str:
+    return first_bytes(" ".join(detail.split()), MAX_ANSWER_BYTES)

@@ -1,4 +1,4 @@
-"""Parses and formats times (RFC 3339) and durations as Kubernetes, Prometheus, Alertmanager and Go write them."""
+"""Parses and formats times (RFC 3339) and durations, for Kubernetes, Prometheus, Alertmanager and people."""
 
 import datetime
 import re
@@ -80,3 +80,14 @@ def format_duration(seconds: float) -> str:
         if count:
             parts.append(f"{count}{unit}")
     return "".join(parts)
+
+
+def describe_duration(seconds: float) -> str:
+    """``45 s``, ``12 min``, ``1 h 5 min``."""
+    if seconds < 120:
+        return f"{seconds:.0f} s" if seconds >= 10 else f"{seconds:.1f} s"
+    minutes = round(seconds / 60)
+    if minutes < 120:
+        return f"{minutes} min"
+    hours, left = divmod(minutes, 60)
+    return f"{hours} h {left} min" if left else f"{hours} h"

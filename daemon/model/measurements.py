@@ -180,14 +180,14 @@ Readings = Mapping[ChartSource, Points]
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
-class Comparison:
+class ComparedVersions:
     """The two versions of a canary."""
 
     canary: ChartSource
     stable: ChartSource
 
 
-def compare(canary: Canary) -> Comparison | None:
+def select_versions(canary: Canary) -> ComparedVersions | None:
     """None if Istio's metrics do not tell the versions apart: they have the same workload and the same Service."""
     namespace = canary.workload_namespace
     pairs = (
@@ -196,11 +196,11 @@ def compare(canary: Canary) -> Comparison | None:
     )
     for label, new, old in pairs:
         if new and old and new != old:
-            return Comparison(ChartSource(label, namespace, new), ChartSource(label, namespace, old))
+            return ComparedVersions(ChartSource(label, namespace, new), ChartSource(label, namespace, old))
     return None
 
 
-def align(start: float, end: float, *, points: int, finest: float) -> ChartRange:
+def align_range(start: float, end: float, *, points: int, finest: float) -> ChartRange:
     """A range with at most ``points`` steps of at least ``finest`` seconds. Its ends are multiples of the step, so that
     requests within one step ask for the same range."""
     step = max(1, round(finest), -int((start - end) // points))

@@ -1,4 +1,4 @@
-"""``CanaryRevision`` objects: the history of one revision of a canary, from its first pods to its promotion.
+"""The history of one revision of a canary (``CanaryRevision``), and the state of a revert to an earlier revision.
 
 Soak times are calculated from these objects, so all replicas agree on them and a restart does not reset them.
 """

@@ -29,3 +29,21 @@ def truncate(text: str, limit: int) -> str:
     if utf16_length(text) <= limit:
         return text
     return text.encode("utf-16-le")[: 2 * (limit - 1)].decode("utf-16-le", "ignore") + ELLIPSIS
+
+
+def truncate_line(text: str, limit: int) -> str:
+    """The text on one line, with at most ``limit`` UTF-16 code units."""
+    return truncate(to_single_line(text), limit)
+
+
+def truncate_bytes(text: str, max_bytes: int) -> str:
+    """At most ``max_bytes`` of UTF-8. A truncated text ends with an ellipsis."""
+    content = text.encode()
+    if len(content) <= max_bytes:
+        return text
+    return content[: max_bytes - len(ELLIPSIS.encode())].decode("utf-8", "ignore") + ELLIPSIS
+
+
+def first_bytes(text: str, max_bytes: int) -> str:
+    """The beginning of the text in UTF-8, without a partial character at the end."""
+    return text.encode(errors="replace")[:max_bytes].decode(errors="ignore")

@@ -46,7 +46,7 @@ class NotifierKind(Protocol):
 
 def find_kinds() -> dict[str, NotifierKind]:
     """All kinds of channels, by name."""
-    return options.find_kinds(__name__, __path__)
+    return options.import_kinds(__name__, __path__)
 
 
 def validate(channels: Mapping[str, Mapping[str, Any]]) -> None:

@@ -13,7 +13,7 @@ from daemon.kubernetes.client import KubernetesClient
 from daemon.model import errors, text
 from daemon.model.notice import ChannelStyle, Notice, RollbackState
 from daemon.model.resources import EVENTS, ROLLBACKS, ObjectKind
-from daemon.notifiers import ChannelOptions, NotifierDependencies, formatting
+from daemon.notifiers import ChannelOptions, NotifierDependencies, delivery
 from daemon.ownership import DAEMON
 
 KIND = "kubernetes-events"
@@ -75,9 +75,9 @@ class EventsNotifier:
 def _build_event(notice: Notice, kind: ObjectKind, name: str, uid: str, *, is_warning: bool) -> dict[str, Any]:
     summary = notice.summary
     at = notice.at.astimezone(datetime.UTC).strftime("%Y-%m-%dT%H:%M:%SZ")
-    message = text.to_single_line(notice.text) or formatting.format_title(summary)
-    if summary.dry_run and formatting.DRY_RUN not in message:
-        message = f"{formatting.DRY_RUN}: {message}"
+    message = text.to_single_line(notice.text) or delivery.format_title(summary)
+    if summary.dry_run and delivery.DRY_RUN not in message:
+        message = f"{delivery.DRY_RUN}: {message}"
     # The key of the rollback distinguishes several rollbacks of one canary.
     digest = hashlib.sha256(f"{summary.dedup_key} {uid} {notice.key}".encode()).hexdigest()[:16]
     return {
@@ -94,7 +94,7 @@ def _build_event(notice: Notice, kind: ObjectKind, name: str, uid: str, *, is_wa
             "uid": uid,
         },
         "reason": _build_reason(notice.key),
-        "message": formatting.truncate_bytes(message, _MAX_MESSAGE_BYTES),
+        "message": text.truncate_bytes(message, _MAX_MESSAGE_BYTES),
         "type": "Warning" if is_warning else "Normal",
         "source": {"component": COMPONENT},
         "reportingComponent": COMPONENT,

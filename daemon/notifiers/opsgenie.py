@@ -11,8 +11,7 @@ import yarl
 
 from daemon.model import errors, text
 from daemon.model.notice import ChannelStyle, Notice, NoticeAction, NoticeSummary
-from daemon.notifiers import ChannelOptions, NotifierDependencies, Timeout, formatting
-from daemon.notifiers.http import HttpClient
+from daemon.notifiers import ChannelOptions, NotifierDependencies, Timeout, delivery
 from daemon.options import HttpUrl, Secret, SecretFile
 
 KIND = "opsgenie"
@@ -74,7 +73,9 @@ class OpsgenieNotifier:
         self._key = Secret(options.api_key_file)
         self._alerts_url = options.url.rstrip("/") + "/v2/alerts"
         self._service = service
-        self._http = HttpClient(service, dependencies, timeout=options.timeout, temporary_error_text="key format")
+        self._http = delivery.HttpClient(
+            service, dependencies, timeout=options.timeout, temporary_error_text="key format"
+        )
         self.closes_incidents = options.resolve
 
     async def deliver(
@@ -84,14 +85,14 @@ class OpsgenieNotifier:
         *,
         uncertain: bool,  # noqa: ARG002 - Opsgenie detects repetitions by the alias
     ) -> str:
-        alias = formatting.shorten_key(text.to_single_line(notice.summary.dedup_key), _MAX_ALIAS_LENGTH)
+        alias = delivery.shorten_key(text.to_single_line(notice.summary.dedup_key), _MAX_ALIAS_LENGTH)
         match notice.action:
             case NoticeAction.OPEN:
                 await self._post(yarl.URL(self._alerts_url), self._build_alert(notice, alias))
             case NoticeAction.CLOSE if not self._options.resolve:
                 return reference
             case NoticeAction.CLOSE:
-                note = text.clean(notice.text) or formatting.format_title(notice.summary)
+                note = text.clean(notice.text) or delivery.format_title(notice.summary)
                 note = text.truncate(note, _MAX_NOTE_LENGTH)
                 await self._post(self._close_url(alias), {"source": "pullback", "note": note})
             case _:
@@ -100,7 +101,7 @@ class OpsgenieNotifier:
 
     async def _post(self, url: yarl.URL, body: dict[str, Any]) -> None:
         key = self._key.read()
-        await self._http.post(url, formatting.to_json(body), {"Authorization": f"GenieKey {key}"}, secrets=[key])
+        await self._http.post(url, delivery.to_json(body), {"Authorization": f"GenieKey {key}"}, secrets=[key])
 
     def _close_url(self, alias: str) -> yarl.URL:
         # An alias contains slashes, which must not separate parts of the path.
@@ -110,7 +111,7 @@ class OpsgenieNotifier:
     def _build_alert(self, notice: Notice, alias: str) -> dict[str, Any]:
         summary = notice.summary
         return {
-            "message": text.truncate(formatting.format_title(summary), _MAX_MESSAGE_LENGTH),
+            "message": text.truncate(delivery.format_title(summary), _MAX_MESSAGE_LENGTH),
             "alias": alias,
             "description": _build_description(notice),
             "responders": [one.model_dump(exclude_defaults=True) for one in self._options.responders],
@@ -127,7 +128,7 @@ def _build_description(notice: Notice) -> str:
     summary, limit = notice.summary, _MAX_DESCRIPTION_LENGTH
     paragraphs = [text.clean(part).strip() for part in (notice.text, summary.description)]
     description = text.truncate("\n\n".join(dict.fromkeys(filter(None, paragraphs))), limit // 2)
-    commands = formatting.select_commands(
+    commands = delivery.select_commands(
         summary.commands[:_MAX_COMMANDS], max_length=limit, max_total=limit - text.utf16_length(description) - 4
     )
     links = "\n".join(f"{text.to_single_line(link.name)}: {link.url}" for link in summary.links[:_MAX_LINKS])
@@ -141,9 +142,9 @@ def _build_details(summary: NoticeSummary) -> dict[str, str]:
     values = {
         "namespace": summary.namespace,
         "canary": summary.canary,
-        "revision": text.truncate(text.to_single_line(summary.revision), 500),
+        "revision": text.truncate_line(summary.revision, 500),
         "record": summary.record,
-        **formatting.to_mapping(summary.facts[:_MAX_FACTS], 1000),
+        **delivery.to_mapping(summary.facts[:_MAX_FACTS], 1000),
     }
     details: dict[str, str] = {}
     free = _MAX_DETAILS_LENGTH

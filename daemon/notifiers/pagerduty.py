@@ -6,8 +6,7 @@ import yarl
 
 from daemon.model import errors, formats, text
 from daemon.model.notice import ChannelStyle, Notice, NoticeAction, Severity
-from daemon.notifiers import ChannelOptions, NotifierDependencies, Timeout, formatting
-from daemon.notifiers.http import HttpClient
+from daemon.notifiers import ChannelOptions, NotifierDependencies, Timeout, delivery
 from daemon.options import HttpUrl, Secret, SecretFile
 
 KIND = "pagerduty"
@@ -55,7 +54,9 @@ class PagerDutyNotifier:
         self._options = options
         self._key = Secret(options.routing_key_file)
         self._url = yarl.URL(options.url)
-        self._http = HttpClient("PagerDuty", dependencies, timeout=options.timeout, temporary_error_text="routing key")
+        self._http = delivery.HttpClient(
+            "PagerDuty", dependencies, timeout=options.timeout, temporary_error_text="routing key"
+        )
         self.closes_incidents = options.resolve
 
     async def deliver(
@@ -65,7 +66,7 @@ class PagerDutyNotifier:
         *,
         uncertain: bool,  # noqa: ARG002 - PagerDuty detects repetitions by the dedup_key
     ) -> str:
-        dedup_key = formatting.shorten_key(text.to_single_line(notice.summary.dedup_key), _MAX_KEY_LENGTH)
+        dedup_key = delivery.shorten_key(text.to_single_line(notice.summary.dedup_key), _MAX_KEY_LENGTH)
         match notice.action:
             case NoticeAction.OPEN:
                 event = self._build_trigger(notice)
@@ -76,27 +77,24 @@ class PagerDutyNotifier:
             case _:
                 raise errors.Rejected(f"PagerDuty: unsupported action {notice.action}")
         routing_key = self._key.read()
-        body = formatting.to_json({"routing_key": routing_key, "dedup_key": dedup_key, **event})
+        body = delivery.to_json({"routing_key": routing_key, "dedup_key": dedup_key, **event})
         response = await self._http.post(self._url, body, {}, secrets=[routing_key])
         return str(response.field("dedup_key") or dedup_key)
 
     def _build_trigger(self, notice: Notice) -> dict[str, Any]:
         summary = notice.summary
         canary = f"{summary.namespace}/{summary.canary}"
-        links = [
-            {"href": link.url, "text": text.truncate(text.to_single_line(link.name), 100)}
-            for link in summary.links[:_MAX_LINKS]
-        ]
+        links = [{"href": link.url, "text": text.truncate_line(link.name, 100)} for link in summary.links[:_MAX_LINKS]]
         return {
             "event_action": "trigger",
             "client": "pullback",
             "links": links,
             "payload": {
-                "summary": _shorten(_build_summary(notice)),
+                "summary": _limit_line(_build_summary(notice)),
                 "severity": _SEVERITIES[summary.severity],
-                "source": _shorten(self._options.source or canary),
-                "component": _shorten(self._options.component or summary.canary),
-                "group": _shorten(summary.namespace),
+                "source": _limit_line(self._options.source or canary),
+                "component": _limit_line(self._options.component or summary.canary),
+                "group": _limit_line(summary.namespace),
                 "class": "canary rollback",
                 "timestamp": formats.format_time(notice.at),
                 "custom_details": _build_details(notice),
@@ -104,12 +102,12 @@ class PagerDutyNotifier:
         }
 
 
-def _shorten(value: str) -> str:
-    return text.truncate(text.to_single_line(value), _MAX_SUMMARY_LENGTH)
+def _limit_line(value: str) -> str:
+    return text.truncate_line(value, _MAX_SUMMARY_LENGTH)
 
 
 def _build_summary(notice: Notice) -> str:
-    title = formatting.format_title(notice.summary)
+    title = delivery.format_title(notice.summary)
     description = text.to_single_line(notice.summary.description)
     return f"{title}: {description}" if description else title
 
@@ -117,11 +115,11 @@ def _build_summary(notice: Notice) -> str:
 def _build_details(notice: Notice) -> dict[str, Any]:
     summary = notice.summary
     return {
-        **formatting.to_mapping(summary.facts[:_MAX_FACTS], _MAX_FACT_LENGTH),
+        **delivery.to_mapping(summary.facts[:_MAX_FACTS], _MAX_FACT_LENGTH),
         "text": text.truncate(text.clean(notice.text), _MAX_FACT_LENGTH),
-        "revision": text.truncate(text.to_single_line(summary.revision), _MAX_FACT_LENGTH),
+        "revision": text.truncate_line(summary.revision, _MAX_FACT_LENGTH),
         "record": f"{summary.namespace}/{summary.record}",
-        "commands": formatting.select_commands(
+        "commands": delivery.select_commands(
             summary.commands[:_MAX_COMMANDS],
             max_length=2 * _MAX_FACT_LENGTH,
             max_total=_MAX_COMMANDS * 2 * _MAX_FACT_LENGTH,

@@ -15,7 +15,7 @@ from typing import Any
 
 from daemon.model import text
 from daemon.model.notice import Button, Dialog, Fact, Link, Notice, NoticeSummary, RollbackState
-from daemon.notifiers import formatting
+from daemon.notifiers import delivery
 
 Block = dict[str, Any]
 
@@ -71,7 +71,7 @@ class SlackMessage:
 
 def build_message(summary: NoticeSummary, *, has_buttons: bool = False) -> SlackMessage:
     """The message about a rollback in its current state."""
-    title = f"{_EMOJI[summary.state]} {formatting.format_title(summary)}"
+    title = f"{_EMOJI[summary.state]} {delivery.format_title(summary)}"
     description = text.clean(summary.description).strip()
     blocks: list[Block] = [{"type": "header", "text": _plain(title, _MAX_HEADER_LENGTH)}]
     if description:
@@ -90,7 +90,7 @@ def build_message(summary: NoticeSummary, *, has_buttons: bool = False) -> Slack
 def build_reply(notice: Notice, mention: str) -> SlackMessage:
     """One line for the thread. ``mention`` is markup from the configuration. It is used if a person must act."""
     summary = notice.summary
-    line = f"{_EMOJI[summary.state]} {text.clean(notice.text).strip() or formatting.format_title(summary)}"
+    line = f"{_EMOJI[summary.state]} {text.clean(notice.text).strip() or delivery.format_title(summary)}"
     is_real = not (summary.dry_run or summary.is_drill)
     mention = mention if summary.state is RollbackState.ACTION_REQUIRED and is_real else ""
     blocks: list[Block] = []

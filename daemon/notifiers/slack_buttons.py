@@ -10,7 +10,7 @@ import pydantic
 import yarl
 from pydantic import AliasPath, Field
 
-from daemon import http_responses, protocols
+from daemon import backoff, http_responses, protocols
 from daemon.model import errors, json_reader
 from daemon.model.canary import CanaryRef
 from daemon.model.notice import Button, Click, ClickRefusedError, Dialog, Reply
@@ -91,8 +91,8 @@ class SlackSocket:
                 except Exception as error:  # noqa: BLE001 - reported; a rollback does not depend on Slack
                     self._report(f"unexpected {type(error).__name__}")
                 failures = 0 if loop.time() - started_at > _STABLE_SECONDS else failures + 1
-                longest = min(_BACKOFF_MAX_SECONDS, _BACKOFF_INITIAL_SECONDS * 2 ** min(failures, 10))
-                await asyncio.sleep(self._random_source.between(longest / 2, longest) if failures else 0)
+                delay = backoff.delay(failures, _BACKOFF_INITIAL_SECONDS, _BACKOFF_MAX_SECONDS, self._random_source)
+                await asyncio.sleep(delay if failures else 0)
         finally:
             tasks = [*self._readers, *self._clicks]
             for task in tasks:

@@ -14,8 +14,7 @@ import yarl
 
 from daemon.model import formats, text
 from daemon.model.notice import ChannelStyle, Notice
-from daemon.notifiers import ChannelOptions, NotifierDependencies, Timeout, formatting
-from daemon.notifiers.http import HttpClient
+from daemon.notifiers import ChannelOptions, NotifierDependencies, Timeout, delivery
 from daemon.options import HttpUrl, Secret, SecretFile, SecretUrl, SecretUrlFile, require_exactly_one
 
 KIND = "webhook"
@@ -60,7 +59,7 @@ class WebhookNotifier:
         self._url = options.url or ""
         self._secret_url = None if options.url_file is None else SecretUrl(options.url_file)
         self._clock = dependencies.clock
-        self._http = HttpClient("webhook", dependencies, timeout=options.timeout)
+        self._http = delivery.HttpClient("webhook", dependencies, timeout=options.timeout)
 
     async def deliver(
         self,
@@ -70,7 +69,7 @@ class WebhookNotifier:
         uncertain: bool,  # noqa: ARG002 - the receiver detects repetitions by the Idempotency-Key
     ) -> str:
         key = urllib.parse.quote(f"{notice.summary.dedup_key}/{notice.key}", safe="/:._~-")
-        body = formatting.to_json(_build_document(notice))
+        body = delivery.to_json(_build_document(notice))
         timestamp = str(int(self._clock.now().timestamp()))
         headers = {"Idempotency-Key": key, "X-Pullback-Timestamp": timestamp}
         url = self._url if self._secret_url is None else self._secret_url.read()
@@ -91,30 +90,30 @@ def sign(secret: str, timestamp: str, body: bytes) -> str:
 
 def _build_document(notice: Notice) -> dict[str, Any]:
     summary = notice.summary
-    links = [{"name": _shorten(link.name), "url": _shorten(link.url)} for link in summary.links[:_MAX_ENTRIES]]
+    links = [{"name": _limit_text(link.name), "url": _limit_text(link.url)} for link in summary.links[:_MAX_ENTRIES]]
     return {
         "version": VERSION,
         "key": notice.key,
-        "dedupKey": _shorten(summary.dedup_key),
+        "dedupKey": _limit_text(summary.dedup_key),
         "at": formats.format_time(notice.at),
         "severity": str(summary.severity),
         "state": str(summary.state),
-        "title": _shorten(summary.title),
-        "summary": _shorten(summary.description),
+        "title": _limit_text(summary.title),
+        "summary": _limit_text(summary.description),
         "namespace": summary.namespace,
         "canary": summary.canary,
-        "revision": _shorten(summary.revision),
+        "revision": _limit_text(summary.revision),
         "record": summary.record,
-        "facts": formatting.to_mapping(summary.facts[:_MAX_ENTRIES], _MAX_TEXT_LENGTH),
+        "facts": delivery.to_mapping(summary.facts[:_MAX_ENTRIES], _MAX_TEXT_LENGTH),
         "links": links,
-        "commands": formatting.select_commands(
+        "commands": delivery.select_commands(
             summary.commands[:_MAX_ENTRIES], max_length=_MAX_TEXT_LENGTH, max_total=_MAX_ENTRIES * _MAX_TEXT_LENGTH
         ),
-        "text": _shorten(notice.text),
+        "text": _limit_text(notice.text),
         "dryRun": summary.dry_run,
         "drill": summary.is_drill,
     }
 
 
-def _shorten(value: str) -> str:
+def _limit_text(value: str) -> str:
     return text.truncate(text.clean(value), _MAX_TEXT_LENGTH)

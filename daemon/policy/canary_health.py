@@ -7,12 +7,11 @@ import shlex
 from collections.abc import Iterable, Sequence
 
 from daemon.model.canary import PRIMARY_CHANGING, Canary, CanaryPhase, Controller
-from daemon.model.decision import Reason, without_reason
+from daemon.model.decision import GateAnswer, Reason, without_reason
 from daemon.model.notice import RollbackState
 from daemon.model.revision import CanaryRevision, EntryKind, RevisionPhase
 from daemon.model.rollback import Rollback, RollbackPhase, Trigger
 from daemon.policy import messages, rollback_summary, stages
-from daemon.policy.gate_answers import GateAnswer
 
 
 class HealthState(enum.StrEnum):
@@ -54,7 +53,7 @@ _BLOCKING = frozenset({Reason.CHECK_FAILED, Reason.UNKNOWN_PROFILE, Reason.WEIGH
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
-class Health:
+class CanaryHealth:
     """``why`` and ``next_step`` are sentences. ``command`` does the next step; empty if no command does it.
 
     ``why`` begins with what Pullback knows. Texts of alerts and people come after that. ``since`` is when the canary
@@ -81,7 +80,7 @@ class Health:
 def evaluate(
     canary: Canary, rollback: Rollback | None, weight: float | None, gate: GateAnswer | None,
     revisions: Iterable[CanaryRevision] = (),
-) -> Health:  # fmt: skip
+) -> CanaryHealth:  # fmt: skip
     """``rollback`` is the newest one of the canary's revision, and ``gate`` the answer to the next question of the
     controller. ``gate`` is only needed for a canary under analysis. ``revisions`` are those of the canary."""
     revisions = tuple(revisions)
@@ -92,14 +91,19 @@ def evaluate(
     return dataclasses.replace(health, since=_find_start(health, canary, rollback, gate, revisions) or health.since)
 
 
-def add_rejected_webhook(health: Health, canary: Canary, rejected_at: datetime.datetime) -> Health:
+def add_rejected_webhook(health: CanaryHealth, canary: Canary, rejected_at: datetime.datetime) -> CanaryHealth:
     """The health of a canary whose webhooks Pullback rejects: its gates are open, but Flagger cannot pass them."""
     if not canary.is_under_analysis or health.state not in {HealthState.PROGRESSING, HealthState.WAITING_FOR_APPROVAL}:
         return health
     command = f"pullback hooks -n {shlex.quote(canary.ref.namespace)}"
-    return Health(HealthState.BLOCKED, "Pullback rejects the credentials of its webhooks. The weight does not rise.",
-                  rejected_at, "Replace the webhooks of the Canary with the output of this command.", command,
-                  alternative=_roll_back(canary))  # fmt: skip
+    return CanaryHealth(
+        HealthState.BLOCKED,
+        "Pullback rejects the credentials of its webhooks. The weight does not rise.",
+        rejected_at,
+        "Replace the webhooks of the Canary with the output of this command.",
+        command,
+        alternative=_roll_back(canary),
+    )
 
 
 def describe_weight(canary: Canary, weight: float, rollback: Rollback | None, record: CanaryRevision | None) -> str:
@@ -127,7 +131,7 @@ def _last_good_version(canary: Canary, revisions: Sequence[CanaryRevision]) -> s
 
 
 def _find_start(
-    health: Health,
+    health: CanaryHealth,
     canary: Canary,
     rollback: Rollback | None,
     gate: GateAnswer | None,
@@ -153,23 +157,29 @@ def _find_start(
     return max((one.at for one in entries if one.key.startswith(tuple(keys))), default=None)
 
 
-def _rollback_health(canary: Canary, rollback: Rollback, weight: float | None, last_good: str) -> Health | None:
+def _rollback_health(canary: Canary, rollback: Rollback, weight: float | None, last_good: str) -> CanaryHealth | None:
     cause, timeline = describe_cause(rollback), rollback.timeline
     if rollback_summary.find_state(rollback) is RollbackState.ACTION_REQUIRED:
         return _escalation(canary, rollback, weight, last_good)
     if not rollback.is_finished:
         if timeline.zeroed_at is None:
-            return Health(HealthState.ROLLING_BACK, f"The canary is not at 0% yet. {cause}", rollback.started_at,
-                          "Nothing. Pullback sets the canary to 0% now.", affects_users=bool(weight))  # fmt: skip
-        return Health(HealthState.ROLLED_BACK, f"{_AT_STABLE} {cause}", timeline.zeroed_at, _FIX,
-                      alternative=_release(canary))  # fmt: skip
+            return CanaryHealth(
+                HealthState.ROLLING_BACK,
+                f"The canary is not at 0% yet. {cause}",
+                rollback.started_at,
+                "Nothing. Pullback sets the canary to 0% now.",
+                affects_users=bool(weight),
+            )
+        return CanaryHealth(
+            HealthState.ROLLED_BACK, f"{_AT_STABLE} {cause}", timeline.zeroed_at, _FIX, alternative=_release(canary)
+        )
     over = rollback.released_by or rollback.phase is not RollbackPhase.COMPLETED or bool(weight)
     if over or canary.phase not in _ENDED:
         return None
-    return Health(HealthState.ROLLED_BACK, f"{_AT_STABLE} {cause}", timeline.zeroed_at, _FIX)
+    return CanaryHealth(HealthState.ROLLED_BACK, f"{_AT_STABLE} {cause}", timeline.zeroed_at, _FIX)
 
 
-def _escalation(canary: Canary, rollback: Rollback, weight: float | None, last_good: str) -> Health:
+def _escalation(canary: Canary, rollback: Rollback, weight: float | None, last_good: str) -> CanaryHealth:
     """A rollback that needs a person."""
     cause, since = describe_cause(rollback), rollback.timeline.escalated_at or rollback.started_at
     if rollback_summary.is_after_promotion(rollback) or canary.phase in PRIMARY_CHANGING:
@@ -177,9 +187,15 @@ def _escalation(canary: Canary, rollback: Rollback, weight: float | None, last_g
         has_all = canary.phase in _PROMOTED or stages.is_same_weight(weight or 0.0, stages.FULL_PERCENT)
         traffic = f"all requests go to {version}" if has_all else f"stable runs {version} too"
         why = f"Users are affected: {traffic}. The promotion has begun, so only a revert helps. {cause}"
-        return Health(HealthState.ACTION_REQUIRED, why, since, _bring_back(last_good), _command("revert", canary),
-                      ("If the alert is wrong, end the rollback. No request moves:", _command("release", canary)),
-                      affects_users=True)  # fmt: skip
+        return CanaryHealth(
+            HealthState.ACTION_REQUIRED,
+            why,
+            since,
+            _bring_back(last_good),
+            _command("revert", canary),
+            ("If the alert is wrong, end the rollback. No request moves:", _command("release", canary)),
+            affects_users=True,
+        )
     traffic = f"Users are affected: {weight:g}% of the requests go to the canary. " if weight else ""
     if rollback_summary.has_reason(rollback, Reason.STABLE_NOT_READY):
         step, command = "Repair the stable version. Pullback then sets the canary to 0%.", ""
@@ -187,72 +203,121 @@ def _escalation(canary: Canary, rollback: Rollback, weight: float | None, last_g
         step, command = "Set the canary to 0% with these commands.", _command("plan", canary)
     else:
         step, command = "Find out whether the canary gets requests.", _command("plan", canary)
-    return Health(HealthState.ACTION_REQUIRED, f"{traffic}{_sentence(without_reason(rollback.message))} {cause}", since,
-                  step, command, affects_users=bool(weight))  # fmt: skip
+    return CanaryHealth(
+        HealthState.ACTION_REQUIRED,
+        f"{traffic}{_sentence(without_reason(rollback.message))} {cause}",
+        since,
+        step,
+        command,
+        affects_users=bool(weight),
+    )
 
 
-def _failure(canary: Canary, last_good: str) -> Health | None:
+def _failure(canary: Canary, last_good: str) -> CanaryHealth | None:
     if canary.phase is not CanaryPhase.FAILED:
         return None
     since = canary.analysis_started_at
     if canary.promotion_failed:
-        return Health(HealthState.ACTION_REQUIRED, "The promotion failed while the canary had all requests.", since,
-                      _bring_back(last_good), _command("revert", canary))  # fmt: skip
-    return Health(HealthState.ROLLED_BACK, f"{canary.controller} ended the analysis: the revision failed.", since,
-                  _FIX)  # fmt: skip
+        return CanaryHealth(
+            HealthState.ACTION_REQUIRED,
+            "The promotion failed while the canary had all requests.",
+            since,
+            _bring_back(last_good),
+            _command("revert", canary),
+        )
+    return CanaryHealth(
+        HealthState.ROLLED_BACK, f"{canary.controller} ended the analysis: the revision failed.", since, _FIX
+    )
 
 
-def _release_health(canary: Canary, weight: float | None, gate: GateAnswer | None) -> Health:
+def _release_health(canary: Canary, weight: float | None, gate: GateAnswer | None) -> CanaryHealth:
     alerts = canary.active_alert_pauses
     if alerts and canary.is_under_analysis:
         names, since = ", ".join(sorted({one.alertname for one in alerts})), min(one.starts_at for one in alerts)
         if weight:
             why = f"{names} fires, and {weight:g}% of the requests go to the canary. The weight does not rise."
-            return Health(HealthState.BLOCKED, why, since, "Roll it back to protect the users.",
-                          _command("rollback", canary, "--reason REASON"), affects_users=True)  # fmt: skip
-        return Health(HealthState.BLOCKED, f"{names} fires. The weight does not rise.", since,
-                      "Correct the cause. The analysis continues when the alert ends.")  # fmt: skip
+            return CanaryHealth(
+                HealthState.BLOCKED,
+                why,
+                since,
+                "Roll it back to protect the users.",
+                _command("rollback", canary, "--reason REASON"),
+                affects_users=True,
+            )
+        return CanaryHealth(
+            HealthState.BLOCKED,
+            f"{names} fires. The weight does not rise.",
+            since,
+            "Correct the cause. The analysis continues when the alert ends.",
+        )
     if canary.paused:
         person = f"Paused by {canary.paused_by or 'a person'}"
         why = f"{person}: {canary.paused_reason}" if canary.paused_reason else person
-        return Health(HealthState.PAUSED, _sentence(why), None, "Resume it when the reason is gone.",
-                      _command("resume", canary))  # fmt: skip
+        return CanaryHealth(
+            HealthState.PAUSED, _sentence(why), None, "Resume it when the reason is gone.", _command("resume", canary)
+        )
     if canary.phase in PRIMARY_CHANGING:
-        return Health(HealthState.PROGRESSING, "The revision becomes the stable version.",
-                      canary.analysis_started_at, "Nothing.")  # fmt: skip
+        return CanaryHealth(
+            HealthState.PROGRESSING, "The revision becomes the stable version.", canary.analysis_started_at, "Nothing."
+        )
     if not canary.is_under_analysis:
-        return Health(HealthState.IDLE, "No revision is under analysis.", None, "Nothing.")
+        return CanaryHealth(HealthState.IDLE, "No revision is under analysis.", None, "Nothing.")
     return _analysis_health(canary, weight, gate)
 
 
-def _analysis_health(canary: Canary, weight: float | None, gate: GateAnswer | None) -> Health:
+def _analysis_health(canary: Canary, weight: float | None, gate: GateAnswer | None) -> CanaryHealth:
     since = canary.analysis_started_at
     if canary.analysis_skipped is not None:
-        return Health(HealthState.PROGRESSING, "A revert deploys this version, without an analysis.", since, "Nothing.")
+        return CanaryHealth(
+            HealthState.PROGRESSING, "A revert deploys this version, without an analysis.", since, "Nothing."
+        )
     if not canary.has_gates:
-        return Health(HealthState.PROGRESSING, "No problem is known.", since,
-                      f"{canary.controller} controls the next step.")  # fmt: skip
+        return CanaryHealth(
+            HealthState.PROGRESSING, "No problem is known.", since, f"{canary.controller} controls the next step."
+        )
     is_blocked = gate is not None and not gate.opened and gate.decision.reason in _BLOCKING
     is_manual = canary.controller is Controller.NONE and not canary.stage_driven
     has_all = weight is not None and stages.is_same_weight(weight, stages.FULL_PERCENT)
     if canary.controller is Controller.NONE and has_all and not is_blocked:
-        return Health(HealthState.PROGRESSING, "The canary has all requests.", since, "Finish the release.",
-                      _command("finish", canary))  # fmt: skip
+        return CanaryHealth(
+            HealthState.PROGRESSING,
+            "The canary has all requests.",
+            since,
+            "Finish the release.",
+            _command("finish", canary),
+        )
     if gate is not None and not gate.opened:
         reason, detail = gate.decision.reason, _sentence(_without_command(gate.decision.detail))
         if reason in _APPROVAL:
-            return Health(HealthState.WAITING_FOR_APPROVAL, detail, None, "Approve the promotion to 100%.",
-                          _command("approve", canary, "--reason REASON"))  # fmt: skip
+            return CanaryHealth(
+                HealthState.WAITING_FOR_APPROVAL,
+                detail,
+                None,
+                "Approve the promotion to 100%.",
+                _command("approve", canary, "--reason REASON"),
+            )
         if reason in _BLOCKING:
-            return Health(HealthState.BLOCKED, detail, None, "Correct the cause.", alternative=_roll_back(canary))
+            return CanaryHealth(HealthState.BLOCKED, detail, None, "Correct the cause.", alternative=_roll_back(canary))
         if is_manual:
-            return Health(HealthState.PROGRESSING, detail, since, "Wait, then set the next weight.",
-                          _command("promote", canary, "--weight PERCENT"))  # fmt: skip
-        return Health(HealthState.PROGRESSING, detail, since, "Nothing. The analysis continues by itself.")
+            return CanaryHealth(
+                HealthState.PROGRESSING,
+                detail,
+                since,
+                "Wait, then set the next weight.",
+                _command("promote", canary, "--weight PERCENT"),
+            )
+        return CanaryHealth(HealthState.PROGRESSING, detail, since, "Nothing. The analysis continues by itself.")
     if is_manual:
-        return Health(HealthState.PROGRESSING, "No controller changes its weight.", since, "Set the next weight.",
-                      _command("promote", canary, "--weight PERCENT"))  # fmt: skip
-    return Health(HealthState.PROGRESSING, "No problem is known.", since, "Nothing. The analysis continues by itself.")
+        return CanaryHealth(
+            HealthState.PROGRESSING,
+            "No controller changes its weight.",
+            since,
+            "Set the next weight.",
+            _command("promote", canary, "--weight PERCENT"),
+        )
+    return CanaryHealth(
+        HealthState.PROGRESSING, "No problem is known.", since, "Nothing. The analysis continues by itself."
+    )
 
 
 def began_at(rollback: Rollback) -> datetime.datetime:

@@ -1,4 +1,4 @@
-"""Plans the cleanup of a canary's pods after its routes are at 0, one step at a time.
+"""Plans the cleanup after a rollback, one step at a time: pods, autoscalers, progress deadline and opt-in rules.
 
 With Flagger, nothing is scaled down before the phase ``Failed``. Flagger treats an empty Deployment as ready, so if it
 cannot reach its rollback webhook once, it would promote the empty canary and scale the stable version to 0. Without a

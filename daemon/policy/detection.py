@@ -1,4 +1,4 @@
-"""Compares the requests of a canary with those of stable, interval by interval, and finds a canary that is worse. Pure.
+"""Chooses the canaries to measure, compares their requests with those of stable, and finds a canary that is worse.
 
 Two tests run side by side: one on failed requests, one on slow requests. They share the probability of a false alarm.
 """
@@ -8,6 +8,7 @@ import math
 from collections.abc import Iterable, Mapping, Sequence
 from typing import Generic, TypeVar
 
+from daemon.model.formats import describe_duration
 from daemon.model.gate import CheckResult, CheckState
 from daemon.model.measurements import (
     NO_COUNTERS,
@@ -18,8 +19,7 @@ from daemon.model.measurements import (
     RequestFinding,
 )
 from daemon.policy import sequential_test
-from daemon.policy.gate_answers import duration_text
-from daemon.policy.sequential_test import NO_REQUESTS, Counts, Evidence
+from daemon.policy.sequential_test import NO_REQUESTS, Counts, SequentialTest
 
 _FAILURES_PART, _LATENCY_PART = 0.9, 0.1
 """How the two tests share the probability of a false alarm."""
@@ -48,7 +48,7 @@ _SUSPICIOUS_RISE = 1.0
 class _Test:
     """One sequential test, with the requests since its evidence began to rise."""
 
-    evidence: Evidence = dataclasses.field(default_factory=sequential_test.for_a_fault)
+    evidence: SequentialTest = dataclasses.field(default_factory=sequential_test.for_a_fault)
     rise: float = 0.0
     recent: Counts = NO_REQUESTS
 
@@ -151,7 +151,7 @@ def add_interval(
     )
 
 
-def find(comparison: Comparison, limits: DetectionLimits) -> RequestFinding | None:
+def find_fault(comparison: Comparison, limits: DetectionLimits) -> RequestFinding | None:
     """The finding, if the evidence suffices."""
     for test, part, is_latency in (
         (comparison.failures, _FAILURES_PART, False), (comparison.latency, _LATENCY_PART, True),
@@ -159,14 +159,14 @@ def find(comparison: Comparison, limits: DetectionLimits) -> RequestFinding | No
         if test.evidence.value >= _threshold(limits, part):
             revisions = _rounded(test.evidence.value * part)
             did = "failed" if not is_latency else f"took longer than {_milliseconds(comparison.slow_limit)}"
-            numbers = describe(test.recent, did)
+            numbers = describe_counts(test.recent, did)
             return RequestFinding(
                 f"{numbers}; a false alarm this strong happens once in {revisions} revisions", is_latency
             )
     return None
 
 
-def describe(counts: Counts, did: str = "failed") -> str:
+def describe_counts(counts: Counts, did: str = "failed") -> str:
     """The numbers of both versions in words."""
     return (
         f"{counts.canary_failed:,} of {counts.canary:,} requests {did} on the canary, "
@@ -289,7 +289,7 @@ def _rounded(number: float) -> str:
 class NoDifference:
     """Evidence that the canary does not fail more of its requests than stable, by some margin."""
 
-    evidence: Evidence = dataclasses.field(default_factory=sequential_test.for_no_difference)
+    evidence: SequentialTest = dataclasses.field(default_factory=sequential_test.for_no_difference)
     total: Counts = NO_REQUESTS
 
 
@@ -313,8 +313,8 @@ def evaluate_no_difference(known: NoDifference, margin: float, certainty: float)
     """Passes with enough evidence, and is undecided until then."""
     wanted = f"at most {margin:.2%} more than stable, with a certainty of {certainty:.2%}"
     if known.evidence.value >= 1 / (1 - certainty):
-        return CheckResult(CheckState.PASSED, f"{describe(known.total)}: {wanted}")
-    return CheckResult(CheckState.UNDECIDED, f"{describe(known.total)}: not enough requests yet for {wanted}")
+        return CheckResult(CheckState.PASSED, f"{describe_counts(known.total)}: {wanted}")
+    return CheckResult(CheckState.UNDECIDED, f"{describe_counts(known.total)}: not enough requests yet for {wanted}")
 
 
 def summarize(comparison: Comparison, limits: DetectionLimits) -> str:
@@ -322,8 +322,8 @@ def summarize(comparison: Comparison, limits: DetectionLimits) -> str:
     expected = seconds_to_detection(*comparison.rates, limits)
     speed = "there are too few requests to find a fault"
     if expected < _DAY_SECONDS:
-        speed = f"a canary that fails 5% of its requests is found in about {duration_text(expected)}"
-    return f"no finding: {describe(comparison.total)}; at this rate {speed}"
+        speed = f"a canary that fails 5% of its requests is found in about {describe_duration(expected)}"
+    return f"no finding: {describe_counts(comparison.total)}; at this rate {speed}"
 
 
 # -- which canaries to measure next within a CPU budget

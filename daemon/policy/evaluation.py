@@ -1,4 +1,4 @@
-"""Evaluates alerts, requested rollbacks and active rollbacks. The order of the preconditions is the policy."""
+"""Evaluates alerts, rollbacks and failures that a controller reports. The order of the preconditions is the policy."""
 
 import datetime
 from collections.abc import Iterable

@@ -9,22 +9,23 @@ import datetime
 from collections.abc import Iterable, Sequence
 
 from daemon.model.canary import AlertPause, Canary, Controller
-from daemon.model.decision import Reason, Verdict
-from daemon.model.gate import CheckState, CheckStatus, GateProfile, WebhookType
-from daemon.model.resources import DEPLOYMENT
-from daemon.model.revision import CanaryRevision
-from daemon.policy import approvals, stages
-from daemon.policy.gate_answers import (
+from daemon.model.decision import (
     MAX_ANSWER_BYTES,
     GateAnswer,
     GateSnapshot,
+    Reason,
+    Verdict,
     closed_as_unknown,
     closed_gate,
-    duration_text,
     first_closed,
     open_gate,
-    truncate_bytes,
 )
+from daemon.model.formats import describe_duration
+from daemon.model.gate import CheckState, CheckStatus, GateProfile, WebhookType
+from daemon.model.resources import DEPLOYMENT
+from daemon.model.revision import CanaryRevision
+from daemon.model.text import first_bytes
+from daemon.policy import approvals, stages
 from daemon.policy.messages import pullback_command
 
 _MIN_WINDOW_SECONDS = 60.0
@@ -247,8 +248,8 @@ def _check_soak(snapshot: GateSnapshot) -> GateAnswer | None:
         return None
     return closed_gate(
         Verdict.IGNORE, Reason.SOAKING,
-        f"{snapshot.weight:g}% for {duration_text(soak.lasted)} of {duration_text(soak.stage.soak)}, "
-        f"{duration_text(soak.left)} left{_describe_ignored_advance(snapshot.canary)}",
+        f"{snapshot.weight:g}% for {describe_duration(soak.lasted)} of {describe_duration(soak.stage.soak)}, "
+        f"{describe_duration(soak.left)} left{_describe_ignored_advance(snapshot.canary)}",
     )  # fmt: skip
 
 
@@ -359,16 +360,18 @@ def _describe_results(results: Sequence[CheckStatus], now: datetime.datetime) ->
 def _describe_result(result: CheckStatus, now: datetime.datetime, max_bytes: int = MAX_ANSWER_BYTES) -> str:
     if result.result is None:
         elapsed = (
-            f" for {duration_text((now - result.started_at).total_seconds())}" if result.started_at is not None else ""
+            f" for {describe_duration((now - result.started_at).total_seconds())}"
+            if result.started_at is not None
+            else ""
         )
-        return truncate_bytes(f"{result.name}: running{elapsed}", max_bytes)
+        return first_bytes(f"{result.name}: running{elapsed}", max_bytes)
     age = _describe_age(result, now)
-    return truncate_bytes(f"{result.name}: {result.result.detail}", max_bytes - len(age)) + age
+    return first_bytes(f"{result.name}: {result.result.detail}", max_bytes - len(age)) + age
 
 
 def _describe_age(result: CheckStatus, now: datetime.datetime) -> str:
     age = (now - result.finished_at).total_seconds() if result.finished_at is not None else 0.0
-    return f" ({duration_text(age)} ago)" if age >= _SHOWN_AGE_SECONDS else ""
+    return f" ({describe_duration(age)} ago)" if age >= _SHOWN_AGE_SECONDS else ""
 
 
 def _describe_passed(snapshot: GateSnapshot, without_checks: str) -> str:

@@ -1,4 +1,4 @@
-"""Plans the suspension of a GitOps object whose controller raises a canary during a rollback, and its resumption.
+"""Finds the GitOps object that raises a canary during a rollback, and plans its suspension and its resumption.
 
 The suspended object stores the original value of the field, and its holders: the names of the rollbacks that need the
 suspension. So several rollbacks can share one suspension.

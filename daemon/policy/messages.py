@@ -8,9 +8,9 @@ from typing import Any
 
 from daemon.model.canary import Canary, CanaryRef, Controller
 from daemon.model.decision import CanarySnapshot
+from daemon.model.formats import describe_duration
 from daemon.model.route import RoutePatch, RouteRef
 from daemon.model.steps import ABORT_ROLLOUT_PATCH
-from daemon.policy.gate_answers import duration_text
 from daemon.routing.kinds import ROUTE_KINDS
 
 # -- commands; each works as printed
@@ -76,9 +76,9 @@ def describe_time(time: str | None) -> str:
 def describe_stage(stage: Document | None) -> str:
     if stage is None:
         return "none"
-    left = "soak time is over" if stage["left"] <= 0 else f"{duration_text(stage['left'])} of the soak time left"
+    left = "soak time is over" if stage["left"] <= 0 else f"{describe_duration(stage['left'])} of the soak time left"
     since = describe_time(stage["since"])
-    return f"{stage['weight']:g}% since {since}, soak time {duration_text(stage['soak'])}, {left}"
+    return f"{stage['weight']:g}% since {since}, soak time {describe_duration(stage['soak'])}, {left}"
 
 
 def describe_alerts(alerts: Iterable[Document]) -> str:

@@ -1,4 +1,4 @@
-"""Builds notices about revisions: a gate that stays closed for too long, all requests at the canary, and a promotion.
+"""Builds notices about revisions: closed gates, approval requests, all requests at the canary, and promotions.
 
 Each channel gets each of these notices once per analysis. Incident services get none, because users are not
 affected.
@@ -12,6 +12,7 @@ from collections.abc import Iterable, Iterator
 from daemon.model import formats
 from daemon.model.canary import Canary, CanaryPhase
 from daemon.model.decision import Reason
+from daemon.model.formats import describe_duration
 from daemon.model.gate import WebhookType
 from daemon.model.notice import (
     Button,
@@ -26,7 +27,6 @@ from daemon.model.notice import (
 )
 from daemon.model.revision import CanaryRevision, EntryKind, GateRecord, RevisionPhase
 from daemon.policy import stages, versions
-from daemon.policy.gate_answers import duration_text
 from daemon.policy.messages import pullback_command
 
 _ANALYSED_PHASES = frozenset({CanaryPhase.PROGRESSING, CanaryPhase.WAITING_PROMOTION})
@@ -92,7 +92,7 @@ def build_gate_notice(
     closed_since = gate.closed_since or gate.at
     is_named = record.version or record.revision
     revision = versions.describe_revision(record.version, record.revision) if is_named else "the next revision"
-    duration = duration_text((now - closed_since).total_seconds())
+    duration = describe_duration((now - closed_since).total_seconds())
     title = f"{canary.ref} has waited at {gate.hook} for {duration}"
     commands = [pullback_command("status", canary.ref), pullback_command("timeline", canary.ref)]
     stage_facts: tuple[Fact, ...] = ()
@@ -189,7 +189,7 @@ def build_promotion_notice(
     is_revert = previous is not None and previous.phase is RevisionPhase.REVERTED
     reverts = () if is_revert else (pullback_command("revert", canary.ref),)
     started_at = record.started_at or promoted_at
-    duration = duration_text(max(0.0, (promoted_at - started_at).total_seconds()))
+    duration = describe_duration(max(0.0, (promoted_at - started_at).total_seconds()))
     replaced = f", which replaces {old}" if old else ""
     summary = _build_summary(
         record, canary, promotion_notice_key(record), severity,
@@ -260,7 +260,7 @@ def _promotion_facts(record: CanaryRevision, new: str, old: str, duration: str) 
 def _stage_facts(record: CanaryRevision, now: datetime.datetime | None) -> Iterator[Fact]:
     for stage in itertools.islice(summarize_stages(record, now), _MAX_STAGES):
         checks = "; ".join(stage.checks) or "no check"
-        yield Fact(f"At {stage.weight:g}%", f"{duration_text(stage.duration)}: {checks}")
+        yield Fact(f"At {stage.weight:g}%", f"{describe_duration(stage.duration)}: {checks}")
 
 
 def _build_summary(

@@ -64,7 +64,7 @@ NO_REQUESTS = Counts(0, 0, 0, 0)
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
-class Evidence:
+class SequentialTest:
     """The state of one test. Begin with ``for_a_fault()`` or ``for_no_difference()``.
 
     ``reserve`` is the part that is held back for faults that begin later, ``bets`` the part of each alternative.
@@ -88,17 +88,19 @@ class Evidence:
         return min(max(self.stable_failures / self.stable_requests, _MIN_RATE), _MAX_RATE)
 
 
-def for_a_fault() -> Evidence:
+def for_a_fault() -> SequentialTest:
     """Evidence that the canary is worse than stable by more than the tolerance."""
-    return Evidence(EXCESSES, 0.5, (0.5 / len(EXCESSES),) * len(EXCESSES))
+    return SequentialTest(EXCESSES, 0.5, (0.5 / len(EXCESSES),) * len(EXCESSES))
 
 
-def for_no_difference() -> Evidence:
+def for_no_difference() -> SequentialTest:
     """Evidence that the canary is not worse than stable by as much as the tolerance (the reverse null hypothesis)."""
-    return Evidence(NOT_WORSE, 0.0, (1.0,))
+    return SequentialTest(NOT_WORSE, 0.0, (1.0,))
 
 
-def update(evidence: Evidence, counts: Counts, *, tolerance: float, seconds: float, max_growth: float) -> Evidence:
+def update(
+    evidence: SequentialTest, counts: Counts, *, tolerance: float, seconds: float, max_growth: float
+) -> SequentialTest:
     """Adds one interval of ``seconds``. ``max_growth`` limits the natural logarithm of its e-value: the fewer intervals
     can decide, the more a short burst of dependent failures counts. A smaller e-value is still valid."""
     if not counts.canary or not counts.stable:
@@ -111,7 +113,7 @@ def update(evidence: Evidence, counts: Counts, *, tolerance: float, seconds: flo
         for bet, excess in zip(evidence.bets, evidence.excesses, strict=True)
     )
     kept = math.exp(-seconds / _RATE_MEMORY_SECONDS)
-    return Evidence(
+    return SequentialTest(
         evidence.excesses,
         evidence.reserve - moved,
         grown,

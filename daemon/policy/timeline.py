@@ -27,13 +27,9 @@ _SEPARATORS = frozenset({EntryKind.STAGE, EntryKind.PHASE})
 """After an entry of these kinds, repeated entries are listed again."""
 
 
-def to_single_line(text: str, max_length: int) -> str:
-    return " ".join(text.split())[:max_length]
-
-
 def add_entry(record: CanaryRevision, entry: TimelineEntry) -> CanaryRevision:
     """The record with this entry, or with a higher count of the same entry."""
-    text, key = to_single_line(entry.text, MAX_ENTRY_LENGTH), _limit_key(entry.key)
+    text, key = " ".join(entry.text.split())[:MAX_ENTRY_LENGTH], _limit_key(entry.key)
     entry = dataclasses.replace(entry, text=text, key=key)
     entries = list(record.timeline)
     index = None if entry.kind in _SEPARATORS else _find_same(entries, entry)

@@ -88,7 +88,7 @@ def _without_prefix(version: str) -> str:
 # of the `Canary` object can be that of an earlier revision, and alerts about that revision would concern the new one.
 
 
-def correct_start(canary: Canary, known: Canary, now: datetime.datetime) -> Canary:
+def correct_analysis_start(canary: Canary, known: Canary, now: datetime.datetime) -> Canary:
     """The analysis of a new revision starts when this replica observes it. ``known`` is the earlier observation."""
     if not known.revision:
         return canary

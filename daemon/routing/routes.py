@@ -1,19 +1,12 @@
 """The functions of this package for other packages: parse, inspect and patch route objects of any kind."""
 
+import copy
 import dataclasses
-from collections.abc import Iterable, Mapping
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from typing import Any
 
-from daemon.model.route import (
-    CanaryBackends,
-    OriginalValue,
-    PatchOperation,
-    PathWeight,
-    Route,
-    RoutePatch,
-    RouteStatus,
-)
-from daemon.routing import json_patch, planner
+from daemon.model.route import CanaryBackends, OriginalValue, PatchOperation, PathWeight, Route, RoutePatch, RouteStatus
+from daemon.routing import planner
 from daemon.routing.kinds import ROUTE_KINDS
 
 
@@ -53,7 +46,7 @@ def preview(route: Route, operations: Iterable[PatchOperation]) -> Route:
 
     Raises LookupError, TypeError or ValueError if the patch does not fit.
     """
-    document = json_patch.patched_document(route, operations)
+    document = patched_document(route, operations)
     after = ROUTE_KINDS[route.ref.kind].parse(document, route.cluster_domain)
     return dataclasses.replace(after, writers=route.writers, controller_owner=route.controller_owner)
 
@@ -63,7 +56,7 @@ def add_tests(route: Route, patch: RoutePatch) -> RoutePatch:
 
     The API server rejects it if another client has changed one of these values since ``route`` was read.
     """
-    return dataclasses.replace(patch, operations=(*json_patch.build_tests(route, patch.operations), *patch.operations))
+    return dataclasses.replace(patch, operations=(*_build_tests(route, patch.operations), *patch.operations))
 
 
 def pending(route: Route) -> str:
@@ -81,3 +74,93 @@ def undo_rollback(route: Route, originals: Iterable[OriginalValue]) -> Route | N
         return preview(route, patch.operations)
     except (LookupError, TypeError, ValueError):
         return None
+
+
+# -- JSON Patch (RFC 6902)
+
+
+def patched_document(route: Route, operations: Iterable[PatchOperation]) -> dict[str, Any]:
+    """The fields that route kinds read, as JSON after the operations. Raises the same errors as ``apply_patch``."""
+    metadata = {
+        "namespace": route.ref.namespace,
+        "name": route.ref.name,
+        "uid": route.uid,
+        "resourceVersion": route.resource_version,
+        "generation": route.generation,
+        "labels": dict(route.labels),
+        "annotations": dict(route.annotations),
+    }
+    document = {
+        "apiVersion": route.api_version, "kind": route.ref.kind, "metadata": metadata, "spec": route.spec,
+        "status": route.status,
+    }  # fmt: skip
+    return apply_patch(document, tuple(operations))
+
+
+def _build_tests(route: Route, operations: Iterable[PatchOperation]) -> Iterator[PatchOperation]:
+    """Operations that test whether the changed values are still those of ``route``. An absent value is null."""
+    document = patched_document(route, ())
+    for path in dict.fromkeys(one.path for one in operations if one.op != "test"):
+        *above, last = [part.replace("~1", "/").replace("~0", "~") for part in path.split("/")][1:]
+        parent: Any = document
+        for part in above:
+            parent = parent[_key(parent, part)]
+        if isinstance(parent, Mapping):
+            yield PatchOperation("test", path, parent.get(last))
+        elif last != "-" and int(last) < len(parent):
+            yield PatchOperation("test", path, parent[int(last)])
+
+
+def apply_patch(document: Mapping[str, Any], operations: Sequence[PatchOperation]) -> dict[str, Any]:
+    """The document after the operations.
+
+    Raises LookupError, TypeError or ValueError if an operation does not fit. Parts that no operation writes to are
+    shared with the given document.
+    """
+    holder: dict[str, Any] = {"": document}
+    copies: dict[int, Any] = {id(holder): holder}  # the references prevent that an id is used again
+    for operation in operations:
+        *above, last = [part.replace("~1", "/").replace("~0", "~") for part in operation.path.split("/")]
+        parent: Any = holder
+        for part in above:
+            key = _key(parent, part)
+            child = parent[key]
+            if operation.op != "test" and id(child) not in copies:
+                child = dict(child) if isinstance(child, Mapping) else list(child)
+                parent[key] = child
+                copies[id(child)] = child
+            parent = child
+        _apply_operation(parent, last, operation)
+    result = holder[""]
+    if not isinstance(result, Mapping):
+        raise TypeError("the result is not an object")
+    return dict(result)
+
+
+def _apply_operation(parent: Any, last: str, operation: PatchOperation) -> None:
+    value = copy.deepcopy(operation.value)
+    if operation.op == "add":
+        if isinstance(parent, list):
+            parent.insert(len(parent) if last == "-" else int(last), value)
+        else:
+            parent[last] = value
+        return
+    if operation.op == "test" and value is None and isinstance(parent, Mapping):
+        if parent.get(last) is not None:  # an API server treats an absent value as null
+            raise ValueError(f"{operation.path} exists")
+        return
+    current = parent[_key(parent, last)]
+    match operation.op:
+        case "test":
+            if current != value:
+                raise ValueError(f"{operation.path} is not {value!r}")
+        case "replace":
+            parent[_key(parent, last)] = value
+        case "remove":
+            del parent[_key(parent, last)]
+        case _:
+            raise ValueError(f"unknown operation {operation.op!r}")
+
+
+def _key(parent: Any, part: str) -> Any:
+    return int(part) if isinstance(parent, list) else part

@@ -9,10 +9,9 @@ from typing import Any, Protocol
 from daemon import protocols
 from daemon.model.alert import AlertGroup
 from daemon.model.canary import Canary, CanaryFilter, CanaryRef
-from daemon.model.decision import GroupAnswer
+from daemon.model.decision import GateAnswer, GroupAnswer
 from daemon.model.gate import FlaggerWebhook
 from daemon.model.rollback import RollbackFilter
-from daemon.policy.gate_answers import GateAnswer
 from daemon.server.authentication import Authenticators
 
 

@@ -47,7 +47,7 @@ class Server:
             total=limits.connections, per_address=limits.connections_per_address, make_http=self._make_http
         )
         self._webhooks = Webhooks(dependencies, limits, self._connections)
-        self._health = Health(dependencies.health, dependencies.metrics)
+        self._health = HealthEndpoints(dependencies.health, dependencies.metrics)
         self._runner: web.AppRunner | None = None
         self._listening: socket.socket | None = None
         self._closes_connections = False
@@ -154,7 +154,7 @@ def _logger_without_headers(observer: protocols.Observer) -> logging.Logger:
     return logger
 
 
-class Health:
+class HealthEndpoints:
     """``/healthz``, ``/readyz`` and ``/metrics``. These paths need no credentials."""
 
     def __init__(self, checker: HealthChecker, metrics: MetricsExporter) -> None:

@@ -52,7 +52,7 @@ class Webhooks:
         self._connections.mark_authenticated(request.transport)
         body = await self._read_body(request, self._limits.body)
         try:
-            group = alertmanager.parse(body)
+            group = alertmanager.parse_webhook(body)
         except BadRequestError as problem:
             self._dependencies.observer.request_refused("/webhooks/alertmanager", str(problem))
             return _error_response(400, str(problem))
@@ -140,7 +140,7 @@ def parse_flagger_webhook(kind: WebhookType, body: bytes) -> FlaggerWebhook:
     try:
         payload = _FlaggerPayload.model_validate_json(body)
     except pydantic.ValidationError as error:
-        raise BadRequestError(alertmanager.describe_error(error)) from error
+        raise BadRequestError(alertmanager.describe_validation_error(error)) from error
     ref = CanaryRef(payload.namespace, payload.name)
     return FlaggerWebhook(kind, ref, payload.phase, payload.checksum, payload.metadata or {})
 

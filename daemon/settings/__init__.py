@@ -21,14 +21,22 @@ from daemon.model import errors, strict_yaml
 from daemon.model.alert import LabelNames, Matcher, PolicyRule
 from daemon.model.gate import GateProfile
 from daemon.options import Group, Seconds
-from daemon.settings.analysis import Correlation, Detection, Gates, Policy
-from daemon.settings.endpoints import AlertPolling, Kubernetes, Lease, Web
-from daemon.settings.rollbacks import Cleanup, Evidence, FollowUps, Notices, Proof, Retention, Rollback
+from daemon.settings.analysis import CorrelationSettings, DetectionSettings, GateSettings, PolicySettings
+from daemon.settings.endpoints import AlertPollingSettings, KubernetesSettings, LeaseSettings, WebSettings
+from daemon.settings.rollbacks import (
+    CleanupSettings,
+    EvidenceSettings,
+    FollowUpSettings,
+    NoticeSettings,
+    ProofSettings,
+    RetentionSettings,
+    RollbackSettings,
+)
 
 PREFIX = "PULLBACK_"
 
 
-class Log(Group):
+class LogSettings(Group):
     """Log lines on standard error."""
 
     level: Literal["debug", "info", "warning", "error"] = "info"
@@ -37,7 +45,7 @@ class Log(Group):
     """``json`` for log collectors, ``console`` for people."""
 
 
-class Lifecycle(Group):
+class LifecycleSettings(Group):
     """Shutdown after SIGTERM."""
 
     shutdown_delay: Seconds = 0.0
@@ -57,23 +65,23 @@ class Settings(pydantic_settings.BaseSettings):
         env_prefix=PREFIX, env_nested_delimiter="__", extra="forbid", frozen=True
     )
 
-    web: Web = Web()
-    kubernetes: Kubernetes = Kubernetes()
-    correlation: Correlation = Correlation()
-    policy: Policy = Policy()
-    gates: Gates = Gates()
-    detection: Detection = Detection()
-    rollback: Rollback = Rollback()
-    proof: Proof = Proof()
-    evidence: Evidence = Evidence()
-    cleanup: Cleanup = Cleanup()
-    follow_ups: FollowUps = FollowUps()
-    notices: Notices = Notices()
-    retention: Retention = Retention()
-    lease: Lease = Lease()
-    alert_polling: AlertPolling = AlertPolling()
-    log: Log = Log()
-    lifecycle: Lifecycle = Lifecycle()
+    web: WebSettings = WebSettings()
+    kubernetes: KubernetesSettings = KubernetesSettings()
+    correlation: CorrelationSettings = CorrelationSettings()
+    policy: PolicySettings = PolicySettings()
+    gates: GateSettings = GateSettings()
+    detection: DetectionSettings = DetectionSettings()
+    rollback: RollbackSettings = RollbackSettings()
+    proof: ProofSettings = ProofSettings()
+    evidence: EvidenceSettings = EvidenceSettings()
+    cleanup: CleanupSettings = CleanupSettings()
+    follow_ups: FollowUpSettings = FollowUpSettings()
+    notices: NoticeSettings = NoticeSettings()
+    retention: RetentionSettings = RetentionSettings()
+    lease: LeaseSettings = LeaseSettings()
+    alert_polling: AlertPollingSettings = AlertPollingSettings()
+    log: LogSettings = LogSettings()
+    lifecycle: LifecycleSettings = LifecycleSettings()
 
     @classmethod
     def settings_customise_sources(

@@ -17,7 +17,7 @@ DEFAULT_PROFILE = "default"
 _NAME = re.compile(r"[a-z0-9]([a-z0-9-]{0,38}[a-z0-9])?")
 
 
-class Labels(Group):
+class LabelSettings(Group):
     """Names of alert labels. The first label that an alert has is used."""
 
     namespace: tuple[str, ...] = LabelNames().namespace
@@ -37,10 +37,10 @@ class Labels(Group):
     alert."""
 
 
-class Correlation(Group):
+class CorrelationSettings(Group):
     """How Pullback finds the canary that an alert concerns."""
 
-    labels: Labels = Labels()
+    labels: LabelSettings = LabelSettings()
     fallback: DefaultMode = DefaultMode.NONE
     """For an alert without labels that identify a canary. ``none``: Pullback does nothing. ``single-active``: it uses
     the canary of the alert's namespace that is under analysis, if there is only one."""
@@ -48,7 +48,7 @@ class Correlation(Group):
     """The largest expected difference between the clocks of Prometheus and the cluster."""
 
 
-class Rule(Group):
+class RuleSettings(Group):
     """A rule for alerts."""
 
     match: tuple[str, ...]
@@ -67,7 +67,7 @@ class Rule(Group):
         return matchers
 
 
-class Stage(Group):
+class StageSettings(Group):
     """A weight, and the soak time at this weight."""
 
     weight: float = pydantic.Field(ge=0, le=100)
@@ -76,7 +76,7 @@ class Stage(Group):
     """How long the revision stays at this weight before the next increase."""
 
 
-class Promotion(Group):
+class PromotionSettings(Group):
     """The promotion of a revision, after its last stage."""
 
     approval: Literal["required", "none"] = "required"
@@ -93,7 +93,7 @@ class Promotion(Group):
     does, and needs the permission to change Deployments."""
 
 
-def _check_stages(stages: tuple[Stage, ...] | None) -> tuple[Stage, ...] | None:
+def _check_stages(stages: tuple[StageSettings, ...] | None) -> tuple[StageSettings, ...] | None:
     """Raises ValueError if the weights do not rise from stage to stage."""
     weights = [stage.weight for stage in stages or ()]
     if weights != sorted(set(weights)):
@@ -102,12 +102,12 @@ def _check_stages(stages: tuple[Stage, ...] | None) -> tuple[Stage, ...] | None:
     return stages
 
 
-class Policy(Group):
+class PolicySettings(Group):
     """The effects of alerts, the stages of a release, and its promotion."""
 
-    rules: tuple[Rule, ...] = (
-        Rule(match=('severity="critical"',), action=AlertAction.ROLLBACK),
-        Rule(match=('severity="warning"',), action=AlertAction.PAUSE),
+    rules: tuple[RuleSettings, ...] = (
+        RuleSettings(match=('severity="critical"',), action=AlertAction.ROLLBACK),
+        RuleSettings(match=('severity="warning"',), action=AlertAction.PAUSE),
     )
     """The first rule that matches an alert applies. An alert that matches no rule is logged and has no effect."""
     severity: Severity = Severity.P1
@@ -118,19 +118,19 @@ class Policy(Group):
     watchdog_timeout: Annotated[Seconds, pydantic.Field(gt=0)] = 300.0
     """If this alert has not arrived for this time, ``/readyz`` shows a warning. Use several times the
     ``repeat_interval`` of its route."""
-    stages: Annotated[tuple[Stage, ...], pydantic.AfterValidator(_check_stages)] = (
-        Stage(weight=0, soak=900.0),
-        Stage(weight=5, soak=1800.0),
-        Stage(weight=25, soak=1800.0),
-        Stage(weight=50, soak=1800.0),
+    stages: Annotated[tuple[StageSettings, ...], pydantic.AfterValidator(_check_stages)] = (
+        StageSettings(weight=0, soak=900.0),
+        StageSettings(weight=5, soak=1800.0),
+        StageSettings(weight=25, soak=1800.0),
+        StageSettings(weight=50, soak=1800.0),
     )
     """How long a revision stays at each weight before the next increase. A stage also applies to all weights between
     its own and that of the next stage. With the default, a new revision gets no traffic for the first 15 minutes.
     Empty: no soak times."""
-    promotion: Promotion = Promotion()
+    promotion: PromotionSettings = PromotionSettings()
 
 
-class GateProfile(Group):
+class GateProfileSettings(Group):
     """The checks and stages of some canaries. The annotation ``pullback.dev/profile`` names it."""
 
     confirm_rollout: tuple[str, ...] = ()
@@ -144,9 +144,9 @@ class GateProfile(Group):
     load: str = ""
     """Name of a check that sends requests to the canary. It starts at each weight, and the next increase waits for its
     end."""
-    stages: Annotated[tuple[Stage, ...] | None, pydantic.AfterValidator(_check_stages)] = None
+    stages: Annotated[tuple[StageSettings, ...] | None, pydantic.AfterValidator(_check_stages)] = None
     """Replaces ``policy.stages``."""
-    promotion: Promotion | None = None
+    promotion: PromotionSettings | None = None
     """Replaces ``policy.promotion``."""
 
     @property
@@ -154,12 +154,12 @@ class GateProfile(Group):
         return (*self.confirm_rollout, *self.pre_rollout, *self.rollout, *([self.load] if self.load else []))
 
 
-class Gates(Group):
+class GateSettings(Group):
     """Gates and checks."""
 
     checks: dict[str, dict[str, Any]] = pydantic.Field(default={})
     """Checks by a name that you choose. Each has a ``kind`` and the options of that kind."""
-    profiles: dict[str, GateProfile] = pydantic.Field(default={DEFAULT_PROFILE: GateProfile()})
+    profiles: dict[str, GateProfileSettings] = pydantic.Field(default={DEFAULT_PROFILE: GateProfileSettings()})
     """Profiles by name. ``default`` applies to canaries without the annotation ``pullback.dev/profile``."""
     prometheus_url: str = ""
     """Prometheus for ``promql`` checks without a ``url``. Default: ``proof.prometheus_url``."""
@@ -191,7 +191,7 @@ class Gates(Group):
         return entries
 
     @pydantic.model_validator(mode="after")
-    def _check_profiles(self) -> "Gates":
+    def _check_profiles(self) -> "GateSettings":
         if DEFAULT_PROFILE not in self.profiles:
             raise ValueError(f"profiles: expected one named {DEFAULT_PROFILE!r}")
         for name, profile in self.profiles.items():
@@ -202,7 +202,7 @@ class Gates(Group):
         return self
 
     def build_profiles(
-        self, policy_stages: tuple[Stage, ...], policy_promotion: Promotion
+        self, policy_stages: tuple[StageSettings, ...], policy_promotion: PromotionSettings
     ) -> dict[str, gate.GateProfile]:
         """Every profile as the gate service needs it."""
         return {
@@ -219,11 +219,11 @@ class Gates(Group):
         }
 
 
-def _build_stages(stages: tuple[Stage, ...]) -> tuple[gate.Stage, ...]:
+def _build_stages(stages: tuple[StageSettings, ...]) -> tuple[gate.Stage, ...]:
     return tuple(gate.Stage(stage.weight, stage.soak) for stage in stages)
 
 
-def _build_promotion(promotion: Promotion) -> gate.PromotionPolicy:
+def _build_promotion(promotion: PromotionSettings) -> gate.PromotionPolicy:
     required = promotion.approvals if promotion.approval == "required" else 0
     return gate.PromotionPolicy(
         approvals=required, expires=promotion.expires, bake=promotion.bake, on_alert=promotion.on_alert
@@ -256,7 +256,7 @@ def _mode(value: Any) -> Any:
     return DetectionMode.OFF if value is False else value
 
 
-class Gateway(Group):
+class GatewaySettings(Group):
     """The pods of one gateway."""
 
     namespace: Annotated[str, pydantic.Field(min_length=1)]
@@ -269,7 +269,7 @@ class Gateway(Group):
     """The path of its metrics. ingress-nginx uses ``/metrics``."""
 
 
-class Detection(Group):
+class DetectionSettings(Group):
     """Pullback reads the requests of canary and stable pods directly, and finds a canary that is worse in seconds."""
 
     mode: Annotated[DetectionMode, pydantic.BeforeValidator(_mode)] = DetectionMode.REPORT
@@ -298,14 +298,14 @@ class Detection(Group):
     ``prometheus.io/port``."""
     path: Annotated[str, pydantic.Field(pattern="^/")] = "/metrics"
     """The path of the metrics, unless the pod has the annotation ``prometheus.io/path``."""
-    gateways: tuple[Gateway, ...] = ()
+    gateways: tuple[GatewaySettings, ...] = ()
     """Istio gateways and ingress-nginx controllers. They also count requests that reach no pod."""
     source: CounterSource = CounterSource.AUTO
     """``auto`` uses the gateways if at least half of the canary's requests come through them, and its pods otherwise.
     ``pods`` and ``gateways`` use only one source."""
 
     @pydantic.model_validator(mode="after")
-    def _check_source(self) -> "Detection":
+    def _check_source(self) -> "DetectionSettings":
         if self.source is CounterSource.GATEWAYS and not self.gateways:
             raise ValueError("source: gateways needs an entry in gateways")
         return self

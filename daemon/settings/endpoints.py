@@ -9,7 +9,7 @@ import pydantic
 from daemon.options import Group, Regex, Seconds
 
 
-class TokenAuthentication(Group):
+class TokenAuthenticationSettings(Group):
     """Credentials for a group of paths."""
 
     bearer_token_files: tuple[pathlib.Path, ...] = ()
@@ -23,7 +23,7 @@ class TokenAuthentication(Group):
     """Accept requests without credentials. For a service mesh that authenticates callers itself."""
 
 
-class WebhookAuthentication(Group):
+class WebhookAuthenticationSettings(Group):
     """Credentials of Flagger's webhooks."""
 
     secret_files: tuple[pathlib.Path, ...] = ()
@@ -34,7 +34,7 @@ class WebhookAuthentication(Group):
     itself."""
 
 
-class Tls(Group):
+class TlsSettings(Group):
     """TLS on the port. Without a certificate, Pullback serves plain HTTP."""
 
     certificate_file: pathlib.Path | None = None
@@ -45,7 +45,7 @@ class Tls(Group):
     """If set, callers need a client certificate of this authority (mTLS), in addition to credentials."""
 
 
-class Web(Group):
+class WebSettings(Group):
     """The HTTP server. It does not start without credentials for Alertmanager and for Flagger, unless
     ``allow_anonymous`` is true."""
 
@@ -69,16 +69,16 @@ class Web(Group):
     the oldest one."""
     response_timeout: Annotated[Seconds, pydantic.Field(gt=0, le=9)] = 8.0
     """After this time, Alertmanager gets 503 and sends the webhook again. Alertmanager itself waits for 10 seconds."""
-    alertmanager: TokenAuthentication = TokenAuthentication()
-    flagger: WebhookAuthentication = WebhookAuthentication()
-    console: TokenAuthentication = TokenAuthentication()
+    alertmanager: TokenAuthenticationSettings = TokenAuthenticationSettings()
+    flagger: WebhookAuthenticationSettings = WebhookAuthenticationSettings()
+    console: TokenAuthenticationSettings = TokenAuthenticationSettings()
     """Credentials for the dashboard at ``/`` and for ``/api``. Without any, no user has access."""
     chart_window: Annotated[Seconds, pydantic.Field(gt=0)] = 60.0
     """The dashboard's charts show rates over this time. Use at least four scrape intervals of Prometheus."""
-    tls: Tls = Tls()
+    tls: TlsSettings = TlsSettings()
 
 
-class Kubernetes(Group):
+class KubernetesSettings(Group):
     """The connection to the API server."""
 
     kubeconfig: pathlib.Path | None = None
@@ -105,7 +105,7 @@ class Kubernetes(Group):
     gateway. Everybody who can edit route objects there can raise and approve those canaries."""
 
 
-class Lease(Group):
+class LeaseSettings(Group):
     """Leader election by a ``Lease`` object."""
 
     namespace: str = ""
@@ -120,13 +120,13 @@ class Lease(Group):
     """Time between two attempts to acquire or renew the ``Lease``. Must be less than ``renew_deadline``."""
 
     @pydantic.model_validator(mode="after")
-    def _check_order(self) -> "Lease":
+    def _check_order(self) -> "LeaseSettings":
         if not self.duration > self.renew_deadline > self.retry_period:
             raise ValueError("expected duration > renew_deadline > retry_period")
         return self
 
 
-class AlertPolling(Group):
+class AlertPollingSettings(Group):
     """Pullback asks Alertmanager which alerts fire, in case a webhook is lost."""
 
     alertmanager_urls: tuple[str, ...] = ()

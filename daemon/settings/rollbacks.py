@@ -14,7 +14,7 @@ from daemon.model.steps import Fallback
 from daemon.options import Group, Regex, Seconds
 
 
-class Rollback(Group):
+class RollbackSettings(Group):
     """How a rollback is carried out."""
 
     deadline: Annotated[Seconds, pydantic.Field(gt=0)] = 120.0
@@ -35,7 +35,7 @@ class Rollback(Group):
     """The longest time between two retries."""
 
 
-class Proof(Group):
+class ProofSettings(Group):
     """How Pullback proves that the canary gets no traffic."""
 
     window: Seconds = 12.0
@@ -73,7 +73,7 @@ class Proof(Group):
         return query
 
 
-class Evidence(Group):
+class EvidenceSettings(Group):
     """Logs, events and manifests of the canary's pods. Pullback stores them in a ConfigMap before the pods are
     deleted."""
 
@@ -90,7 +90,7 @@ class Evidence(Group):
     a group named ``secret``, Pullback removes only that group."""
 
 
-class Cleanup(Group):
+class CleanupSettings(Group):
     """What happens to the canary's pods after a rollback."""
 
     policy: CleanupPolicy = CleanupPolicy.SCALE_TO_ZERO
@@ -113,7 +113,7 @@ _HELM_RELEASE = r"^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?
 GitOpsChoice = Literal["off", "suspend"]
 
 
-class HelmValue(Group):
+class HelmValueSettings(Group):
     """A value of a Helm release that contains the canary's weight."""
 
     release: Annotated[str, pydantic.Field(pattern=_HELM_RELEASE, max_length=53)]
@@ -124,10 +124,10 @@ class HelmValue(Group):
     """The path of the value, with dots between its parts."""
 
 
-class FollowUps(Group):
+class FollowUpSettings(Group):
     """Changes after a rollback that prevent the next deployment from raising the canary again."""
 
-    helm: dict[str, HelmValue] = pydantic.Field(default={})
+    helm: dict[str, HelmValueSettings] = pydantic.Field(default={})
     """Helm values by canary, as NAMESPACE/NAME. After a rollback, Pullback stores a revision of the release in which
     this value is 0. Not for releases that Flux or Argo CD manage: change the value in Git."""
     gitops: GitOpsChoice | dict[str, GitOpsChoice] = "off"
@@ -144,7 +144,7 @@ class FollowUps(Group):
 
     @pydantic.field_validator("helm")
     @classmethod
-    def _check_helm(cls, helm: dict[str, HelmValue]) -> dict[str, HelmValue]:
+    def _check_helm(cls, helm: dict[str, HelmValueSettings]) -> dict[str, HelmValueSettings]:
         _check_canaries(helm)
         return helm
 
@@ -182,7 +182,7 @@ def _check_canaries(by_canary: dict[str, Any]) -> None:
 _CHANNEL = re.compile(r"[a-z0-9]([a-z0-9-]{0,38}[a-z0-9])?")
 
 
-class Notices(Group):
+class NoticeSettings(Group):
     """Notifications."""
 
     channels: dict[str, dict[str, Any]] = pydantic.Field(default={"events": {"kind": "kubernetes-events"}})
@@ -205,7 +205,7 @@ class Notices(Group):
         return channels
 
 
-class Retention(Group):
+class RetentionSettings(Group):
     """How long ``Rollback`` and ``CanaryRevision`` objects are kept. Pullback never deletes active ones, or the newest
     of a canary."""
 

@@ -39,7 +39,7 @@ BENCHES: dict[str, Callable[[Path], Awaitable[list[Figure]]]] = {
     "scale": bench_scale.measure,
 }
 RESULTS = Path("bench-results/bench.json")
-LONGEST = 360.0
+MAX_SECONDS = 360.0
 """The timeout of one benchmark. All of them together need about seven minutes."""
 
 
@@ -47,7 +47,7 @@ async def measure(names: Sequence[str], folder: Path) -> list[Figure]:
     figures: list[Figure] = []
     for name in names:
         print(f"{name} …", file=sys.stderr, flush=True)
-        async with asyncio.timeout(LONGEST):
+        async with asyncio.timeout(MAX_SECONDS):
             measured = await BENCHES[name](folder / name)
         print(table(measured), end="\n\n", flush=True)
         figures += measured

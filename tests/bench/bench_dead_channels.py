@@ -13,17 +13,17 @@ from pathlib import Path
 from typing import Any
 
 from daemon.sandbox.programs.processes import free_ports
-from tests.bench.bench_rollback import ROUNDS, WARM_UP, Bench, Moments
+from tests.bench.bench_rollback import ROUNDS, WARM_UP, Bench, RequestTimes
 from tests.bench.processes import launch
 from tests.bench.results import Figure, percentile
 
-AT_MOST = 1.1
+MAX_RATIO = 1.1
 BACKLOG = 20
 """The number of other active rollbacks with pending notices."""
 
 
 @contextlib.asynccontextmanager
-async def black_hole() -> AsyncIterator[int]:
+async def hanging_server() -> AsyncIterator[int]:
     """Accepts connections and never responds."""
     released = asyncio.Event()
 
@@ -39,9 +39,9 @@ async def black_hole() -> AsyncIterator[int]:
         server.close()
 
 
-def dead(folder: Path, hanging: int, refusing: int) -> dict[str, Any]:
+def failing_channels(folder: Path, hanging: int, refusing: int) -> dict[str, Any]:
     secret = folder / "secret"
-    secret.write_text("a-secret-of-nobody\n", encoding="utf-8")
+    secret.write_text("an-unused-secret\n", encoding="utf-8")
     return {
         "channels": {
             "slack": {"kind": "slack", "token_file": str(secret), "channel": "C0",
@@ -53,34 +53,38 @@ def dead(folder: Path, hanging: int, refusing: int) -> dict[str, Any]:
 
 
 async def measure(folder: Path, rounds: int = ROUNDS) -> list[Figure]:
-    async with launch(folder) as launcher, black_hole() as hanging:
-        everybody = [f"canary-{number}" for number in range(BACKLOG + rounds + WARM_UP)]
-        backlog, names = everybody[:BACKLOG], everybody[BACKLOG:]
+    async with launch(folder) as launcher, hanging_server() as hanging:
+        all_names = [f"canary-{number}" for number in range(BACKLOG + rounds + WARM_UP)]
+        backlog, names = all_names[:BACKLOG], all_names[BACKLOG:]
         (refusing,) = free_ports(1)
-        quiet_api = await launcher.api("quiet", canaries=len(everybody))
-        dead_api = await launcher.api("dead", canaries=len(everybody))
-        quiet = Bench(launcher.http, quiet_api, await launcher.daemon("quiet", notices={"channels": {}}))
-        loud = Bench(launcher.http, dead_api, await launcher.daemon("dead", notices=dead(folder, hanging, refusing)))
+        baseline_api = await launcher.api("baseline", canaries=len(all_names))
+        dead_api = await launcher.api("dead", canaries=len(all_names))
+        baseline = Bench(launcher.http, baseline_api, await launcher.daemon("baseline", notices={"channels": {}}))
+        failing = Bench(
+            launcher.http, dead_api, await launcher.daemon("dead", notices=failing_channels(folder, hanging, refusing))
+        )
         for name in backlog:
-            await quiet.roll_back(name)
-            await loud.roll_back(name)
-        pairs = [(await _rollback(quiet, name), await _rollback(loud, name)) for name in names]
-        applied = await quiet.applied(), await loud.applied()
+            await baseline.roll_back(name)
+            await failing.roll_back(name)
+        pairs = [(await _rollback(baseline, name), await _rollback(failing, name)) for name in names]
+        applied = await baseline.applied(), await failing.applied()
     return figures(pairs[WARM_UP:], *applied)
 
 
-async def _rollback(bench: Bench, name: str) -> Moments:
-    moments = await bench.roll_back(name)
-    return replace(moments, received=await bench.settle(name))
+async def _rollback(bench: Bench, name: str) -> RequestTimes:
+    times = await bench.roll_back(name)
+    return replace(times, received=await bench.settle(name))
 
 
-def figures(pairs: list[tuple[Moments, Moments]], quiet: dict[str, float], loud: dict[str, float]) -> list[Figure]:
-    plain = [1000 * (quiet[one.name] - one.received) for one, _ in pairs]
-    ours = [1000 * (loud[one.name] - one.received) for _, one in pairs]
+def figures(
+    pairs: list[tuple[RequestTimes, RequestTimes]], baseline: dict[str, float], failing: dict[str, float]
+) -> list[Figure]:
+    plain = [1000 * (baseline[one.name] - one.received) for one, _ in pairs]
+    measured = [1000 * (failing[one.name] - one.received) for _, one in pairs]
     return [
         Figure(
-            "dead channels", f"webhook received -> zero, {word}", percentile(ours, share), "ms",
-            percentile(plain, share), "without channels", promised,
+            "dead channels", f"webhook received -> zero, {label}", percentile(measured, share), "ms",
+            percentile(plain, share), "without channels", max_ratio,
         )
-        for word, share, promised in (("p50", 0.50, AT_MOST), ("p90", 0.90, None))
+        for label, share, max_ratio in (("p50", 0.50, MAX_RATIO), ("p90", 0.90, None))
     ]  # fmt: skip

@@ -18,15 +18,15 @@ CANARIES = 20
 CALLS_PER_MINUTE = 5_000
 SECONDS = 6.0
 """The duration of each round. Rounds with and without alerts alternate."""
-TURNS = 3
-LONGEST = 1.0
+ROUNDS = 3
+MAX_SECONDS = 1.0
 """The maximum response time, because the tick of Flagger waits for the response."""
 HOOKS = ("rollback", "rollout", "confirm-traffic-increase", "confirm-promotion")
 
 
-async def measure(folder: Path, turns: int = TURNS) -> list[Figure]:
-    quiet: list[float] = []
-    storm: list[float] = []
+async def measure(folder: Path, rounds: int = ROUNDS) -> list[Figure]:
+    idle: list[float] = []
+    loaded: list[float] = []
     alerts = 0
     async with launch(folder) as launcher:
         api = await launcher.api(canaries=CANARIES)
@@ -34,22 +34,22 @@ async def measure(folder: Path, turns: int = TURNS) -> list[Figure]:
         await roll_back(launcher, api, daemon)
         bodies = requests("duplicate", 50, 40)
         await _calls(daemon, 1.0)  # the first second is a warm-up
-        for _ in range(turns):
-            quiet += await _calls(daemon, SECONDS)
-            raging = asyncio.create_task(_rage(daemon, bodies))
-            storm += await _calls(daemon, SECONDS)
-            raging.cancel()
-            alerts += await raging
-    assert max(storm) < LONGEST, f"an answer took {max(storm):.3f} s"
-    what = f"gate answered, {alerts / (turns * SECONDS):,.0f} alerts/s beside it"
+        for _ in range(rounds):
+            idle += await _calls(daemon, SECONDS)
+            sender = asyncio.create_task(_send_alerts(daemon, bodies))
+            loaded += await _calls(daemon, SECONDS)
+            sender.cancel()
+            alerts += await sender
+    assert max(loaded) < MAX_SECONDS, f"an answer took {max(loaded):.3f} s"
+    what = f"gate answered, {alerts / (rounds * SECONDS):,.0f} alerts/s beside it"
     return [
-        Figure("gates", f"{what}: p{share:.0%}".replace("%", ""), 1e3 * percentile(storm, share), "ms",
-               1e3 * percentile(quiet, share), "the same calls in quiet")
+        Figure("gates", f"{what}: p{share:.0%}".replace("%", ""), 1e3 * percentile(loaded, share), "ms",
+               1e3 * percentile(idle, share), "the same calls without alerts")
         for share in (0.5, 0.99)
     ]  # fmt: skip
 
 
-async def _rage(daemon: Process, bodies: list[bytes]) -> int:
+async def _send_alerts(daemon: Process, bodies: list[bytes]) -> int:
     """Send alerts until cancelled. Return the number of responses."""
     answered = 0
     try:

@@ -15,7 +15,7 @@ from tests.daemon_runner import TOKEN, eventually
 
 CANARY = "canary-0"
 CANARIES = 10
-TURNS = 7
+ROUNDS = 7
 GROUPS = {1: 600, 50: 60}
 """Alerts in one webhook, and webhooks in one burst."""
 
@@ -23,8 +23,8 @@ EXPECTED = {"duplicate": ("ROLL_BACK", "already-rolling-back"), "unmatched": ("I
 
 
 @dataclass(slots=True)
-class LoadProfile:
-    """Send bursts of one kind of alert. Return the microseconds per alert."""
+class AlertTimings:
+    """Microseconds per alert, for each burst of one kind of alert."""
 
     wall: list[float] = field(default_factory=list)
     cpu: list[float] = field(default_factory=list)
@@ -70,38 +70,38 @@ async def records(launcher: Launcher, api: Process) -> list[Json]:
         return items
 
 
-async def measure(folder: Path, turns: int = TURNS) -> list[Figure]:
-    made: list[Figure] = []
+async def measure(folder: Path, rounds: int = ROUNDS) -> list[Figure]:
+    rows: list[Figure] = []
     async with launch(folder) as launcher:
         api = await launcher.api(canaries=CANARIES)
-        daemon, bare = await launcher.daemon(), await launcher.bare()
+        daemon, baseline = await launcher.daemon(), await launcher.baseline()
         await roll_back(launcher, api, daemon)
         for group, count in GROUPS.items():
-            made += await _compare(daemon, bare, group, count, turns)
+            rows += await _compare(daemon, baseline, group, count, rounds)
         assert len(await records(launcher, api)) == 1, "a duplicate made a second record"
-    return made
+    return rows
 
 
-async def _compare(daemon: Process, bare: Process, group: int, count: int, turns: int) -> list[Figure]:
+async def _compare(daemon: Process, baseline: Process, group: int, count: int, rounds: int) -> list[Figure]:
     bodies = {kind: requests(kind, group, count) for kind in EXPECTED}
-    paces = {kind: LoadProfile() for kind in (*EXPECTED, "bare")}
-    for turn in range(turns + 1):
+    timings = {kind: AlertTimings() for kind in (*EXPECTED, "baseline")}
+    for index in range(rounds + 1):
         for kind, expected in EXPECTED.items():
             one = await burst(daemon, bodies[kind])
             assert reasons(one.bodies) == {expected}, reasons(one.bodies)
-            yardstick = await burst(bare, bodies[kind])
-            if turn:  # the first burst is a warm-up
-                paces[kind].add(one, group * count)
-                paces["bare"].add(yardstick, group * count)
-    return [figure for kind in EXPECTED for figure in _figures(kind, group, paces[kind], paces["bare"])]
+            reference = await burst(baseline, bodies[kind])
+            if index:  # the first burst is a warm-up
+                timings[kind].add(one, group * count)
+                timings["baseline"].add(reference, group * count)
+    return [figure for kind in EXPECTED for figure in _figures(kind, group, timings[kind], timings["baseline"])]
 
 
-def _figures(kind: str, group: int, timing: LoadProfile, bare: LoadProfile) -> list[Figure]:
+def _figures(kind: str, group: int, timing: AlertTimings, baseline: AlertTimings) -> list[Figure]:
     what = f"{kind}, {group} in a webhook"
-    wall, bare_wall = median(timing.wall), median(bare.wall)
+    wall, baseline_wall = median(timing.wall), median(baseline.wall)
     return [
-        Figure("intake", f"{what}: alerts/s", 1e6 / wall, "/s", 1e6 / bare_wall, "bare handler, decodes only",
-               ratio_given=wall / bare_wall),
-        Figure("intake", f"{what}: CPU per alert", median(timing.cpu), "us", median(bare.cpu),
-               "bare handler, decodes only"),
+        Figure("intake", f"{what}: alerts/s", 1e6 / wall, "/s", 1e6 / baseline_wall, "baseline handler, decodes only",
+               explicit_ratio=wall / baseline_wall),
+        Figure("intake", f"{what}: CPU per alert", median(timing.cpu), "us", median(baseline.cpu),
+               "baseline handler, decodes only"),
     ]  # fmt: skip

@@ -21,13 +21,13 @@ from tests.daemon_runner import TOKEN, eventually
 
 ROUNDS = int(os.environ.get("PULLBACK_BENCH_ROUNDS", "500"))
 WARM_UP = 20
-SETTLED = 5.0
-YARDSTICK = "one raw PATCH"
+TIMEOUT_SECONDS = 5.0
+REFERENCE = "one raw PATCH"
 RULE = "/spec/http/0/route"
 
 
 @dataclass(frozen=True, slots=True)
-class Moments:
+class RequestTimes:
     """Times of one rollback or one JSON Patch, in seconds on CLOCK_MONOTONIC.
 
     ``received`` is the start of the webhook handler, from the Rollback object.
@@ -56,13 +56,13 @@ class Bench:
         self._daemon = daemon.url
         self._clock = asyncio.get_running_loop().time
 
-    async def round(self, name: str) -> tuple[Moments, Moments]:
+    async def round(self, name: str) -> tuple[RequestTimes, RequestTimes]:
         """Measure one rollback and one JSON Patch, one after the other."""
         rollback = await self.roll_back(name)
         received = await self.settle(name)
         return replace(rollback, received=received), await self.patch(f"raw-{name}")
 
-    async def roll_back(self, name: str) -> Moments:
+    async def roll_back(self, name: str) -> RequestTimes:
         body = builders.webhook(builders.alert(NAMESPACE, name, fingerprint=name))
         sent = self._clock()
         async with self._http.post(
@@ -72,9 +72,9 @@ class Bench:
             answered = self._clock()
             assert response.status == 200, answer
             assert (answer["alerts"][0]["verdict"], answer["alerts"][0]["reason"]) == ("ROLL_BACK", "alert-fires")
-        return Moments(name, sent, answered)
+        return RequestTimes(name, sent, answered)
 
-    async def patch(self, name: str) -> Moments:
+    async def patch(self, name: str) -> RequestTimes:
         path = f"{self._api}{ROUTES.format(NAMESPACE)}/{name}"
         headers = {"Content-Type": "application/json-patch+json"}
         sent = self._clock()
@@ -85,7 +85,7 @@ class Bench:
             answered = self._clock()
             assert response.status == 200, route
         assert weights(route) == [100, 0]
-        return Moments(name, sent, answered)
+        return RequestTimes(name, sent, answered)
 
     async def settle(self, name: str) -> float:
         """Wait for the tasks after zero, and end the rollback, so that the daemon is idle in the next round.
@@ -97,7 +97,7 @@ class Bench:
         async def zeroed() -> bool:
             return bool((await self._get(record)).get("status", {}).get("phase") == "Zeroed")
 
-        await eventually(zeroed, within=SETTLED, every=0.002)
+        await eventually(zeroed, within=TIMEOUT_SECONDS, every=0.002)
         started = datetime.fromisoformat((await self._get(record))["status"]["startedAt"]).timestamp()
         received = started - (time.time() - self._clock())
         assert weights(await self._get(f"{self._api}{ROUTES.format(NAMESPACE)}/{name}")) == [100, 0]
@@ -146,30 +146,30 @@ async def measure(folder: Path, rounds: int = ROUNDS) -> list[Figure]:
     return figures(pairs[WARM_UP:], applied)
 
 
-def figures(pairs: list[tuple[Moments, Moments]], applied: dict[str, float]) -> list[Figure]:
+def figures(pairs: list[tuple[RequestTimes, RequestTimes]], applied: dict[str, float]) -> list[Figure]:
     zero = [1000 * (applied[rollback.name] - rollback.sent) for rollback, _ in pairs]
     received = [1000 * (applied[rollback.name] - rollback.received) for rollback, _ in pairs]
     acknowledged = [1000 * (rollback.answered - rollback.sent) for rollback, _ in pairs]
     raw = [1000 * (patch.answered - patch.sent) for _, patch in pairs]
     raw_applied = [1000 * (applied[patch.name] - patch.sent) for _, patch in pairs]
-    made = []
-    for word, share, most in (("p50", 0.50, 2.0), ("p99", 0.99, 4.0)):
+    rows = []
+    for label, share, target in (("p50", 0.50, 2.0), ("p99", 0.99, 4.0)):
         # The target applies from the receipt of the webhook. "sent" also contains the HTTP request of the sender.
-        for name, ours, yardstick, against, promised in (
-            ("webhook received -> zero", received, raw_applied, "applied", most),
+        for name, measured, reference, against, max_ratio in (
+            ("webhook received -> zero", received, raw_applied, "applied", target),
             ("webhook sent -> zero", zero, raw_applied, "applied", None),
             ("webhook sent -> zero", zero, raw, "answered", None),
             ("webhook sent -> 200", acknowledged, raw, "answered", None),
         ):
-            made.append(
+            rows.append(
                 Figure(
                     "rollback",
-                    f"{name}, {word}",
-                    percentile(ours, share),
+                    f"{name}, {label}",
+                    percentile(measured, share),
                     "ms",
-                    percentile(yardstick, share),
-                    f"{YARDSTICK}, {against}",
-                    promised,
+                    percentile(reference, share),
+                    f"{REFERENCE}, {against}",
+                    max_ratio,
                 )
             )
-    return [*made, Figure("rollback", "rollbacks measured", float(len(pairs)), "")]
+    return [*rows, Figure("rollback", "rollbacks measured", float(len(pairs)), "")]

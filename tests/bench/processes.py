@@ -78,13 +78,13 @@ class Launcher:
         token.write_text(TOKEN + "\n", encoding="utf-8")
         hook_secret = self.folder / "hook-secret"
         hook_secret.write_text(WEBHOOK_SECRET + "\n", encoding="utf-8")
-        doors = {door: {"bearer_token_files": [str(token)]} for door in ("alertmanager", "console")}
-        doors["flagger"] = {"secret_files": [str(hook_secret)]}
+        endpoints = {endpoint: {"bearer_token_files": [str(token)]} for endpoint in ("alertmanager", "console")}
+        endpoints["flagger"] = {"secret_files": [str(hook_secret)]}
         config = self.folder / f"{api}.yaml"
         config.write_text(
             yaml.safe_dump(
                 {
-                    "web": {"host": "127.0.0.1", "port": port, **doors},
+                    "web": {"host": "127.0.0.1", "port": port, **endpoints},
                     "kubernetes": {"kubeconfig": str(self.folder / f"{api}.kubeconfig")},
                     **groups,
                 }
@@ -98,11 +98,11 @@ class Launcher:
         await wait_until_ready(child, f"{url}/readyz", self.http, timeout=60)
         return Process(child, url)
 
-    async def bare(self) -> Process:
+    async def baseline(self) -> Process:
         """Start the reference server for alert intake."""
         (port,) = free_ports(1)
         child = await self.children.start(
-            "bare", [sys.executable, "-m", "tests.bench.baseline_server", str(port)], folder=ROOT
+            "baseline", [sys.executable, "-m", "tests.bench.baseline_server", str(port)], folder=ROOT
         )
         url = f"http://127.0.0.1:{port}"
         await wait_until_ready(child, f"{url}/readyz", self.http)

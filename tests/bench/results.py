@@ -10,29 +10,29 @@ from dataclasses import dataclass
 
 @dataclass(frozen=True, slots=True)
 class Figure:
-    """One row of the table. ``most`` is the largest allowed ratio, or None."""
+    """One row of the table. ``max_ratio`` is the largest allowed ratio, or None."""
 
     bench: str
     name: str
     value: float
     unit: str
-    yardstick: float | None = None
+    reference: float | None = None
     against: str = ""
-    most: float | None = None
-    ratio_given: float | None = None
+    max_ratio: float | None = None
+    explicit_ratio: float | None = None
 
     @property
     def ratio(self) -> float | None:
         """The ratio to the reference. It is explicit if each measurement has its own reference."""
-        if self.ratio_given is not None:
-            return self.ratio_given
-        return self.value / self.yardstick if self.yardstick else None
+        if self.explicit_ratio is not None:
+            return self.explicit_ratio
+        return self.value / self.reference if self.reference else None
 
     @property
     def verdict(self) -> str:
-        if self.most is None or self.ratio is None:
+        if self.max_ratio is None or self.ratio is None:
             return ""
-        return "PASS" if self.ratio <= self.most else "over target"
+        return "PASS" if self.ratio <= self.max_ratio else "over target"
 
 
 def percentile(values: Sequence[float], share: float) -> float:
@@ -46,7 +46,7 @@ def median(values: Sequence[float]) -> float:
 
 
 def table(figures: Sequence[Figure]) -> str:
-    head = ("bench", "figure", "value", "yardstick", "against", "ratio", "at most", "")
+    head = ("bench", "figure", "value", "reference", "against", "ratio", "at most", "")
     rows = [head, *map(_row, figures)]
     widths = [max(len(row[column]) for row in rows) for column in range(len(head))]
     numbers = {2, 3, 5, 6}
@@ -62,18 +62,18 @@ def table(figures: Sequence[Figure]) -> str:
 
 
 def _row(figure: Figure) -> tuple[str, ...]:
-    ratio, most = figure.ratio, figure.most
+    ratio, max_ratio = figure.ratio, figure.max_ratio
     return (
         figure.bench,
         figure.name,
-        f"{_shown(figure.value)} {figure.unit}",
-        "" if figure.yardstick is None else f"{_shown(figure.yardstick)} {figure.unit}",
+        f"{_format_value(figure.value)} {figure.unit}",
+        "" if figure.reference is None else f"{_format_value(figure.reference)} {figure.unit}",
         figure.against,
         "" if ratio is None else f"{ratio:.2f}x",
-        "" if most is None else f"{most:g}x",
+        "" if max_ratio is None else f"{max_ratio:g}x",
         figure.verdict,
     )
 
 
-def _shown(value: float) -> str:
+def _format_value(value: float) -> str:
     return f"{value:,.0f}" if abs(value) >= 100 else f"{value:.2f}"

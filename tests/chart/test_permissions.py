@@ -42,7 +42,7 @@ DAEMON: Permissions = {
     "configmaps": {"get", "create"},  # evidence/, checks/job.py
 }
 JOBS: Permissions = {"jobs.batch": {"get", "create"}}  # checks/job.py
-DIVERSION: Permissions = {"services": {"get", "patch"}}  # workload_client.py
+REDIRECT: Permissions = {"services": {"get", "patch"}}  # workload_client.py
 REVERTS: Permissions = {"deployments.apps": READ | {"patch"}, "replicasets.apps": {"list"}}  # revert_client.py
 
 EVIDENCE: Permissions = {"configmaps": {"get"}}
@@ -126,7 +126,7 @@ def test_permissions_for_jobs_need_a_job_check() -> None:
 
 def test_permissions_for_services_need_the_fallback() -> None:
     role = of(render(MATRIX["a fallback"]), "Role", "pullback")[0]
-    assert allowed(role) == DAEMON | DIVERSION
+    assert allowed(role) == DAEMON | REDIRECT
     off = {**MINIMAL, "config": {"rollback": {"fallback": "none"}}}
     assert allowed(of(render(off), "Role", "pullback")[0]) == DAEMON
 
@@ -234,7 +234,7 @@ def calls(path: Path) -> Iterator[tuple[str, str]]:
 
 def test_every_call_of_the_daemon_is_allowed() -> None:
     """The chart must allow every call. A missing permission would only be visible in a real cluster."""
-    may = DAEMON | JOBS | DIVERSION | REVERTS | {"leases.coordination.k8s.io": {"get", "create", "update"}}
+    may = DAEMON | JOBS | REDIRECT | REVERTS | {"leases.coordination.k8s.io": {"get", "create", "update"}}
     made: Permissions = {}
     clients = ("kubernetes", "checks", "notifiers", "evidence")
     for path in (path for name in clients for path in (ROOT / "daemon" / name).rglob("*.py")):

@@ -14,7 +14,7 @@ import yaml
 
 from daemon.kubernetes.canary_client import KubernetesCanaryClient
 from daemon.kubernetes.client import KubernetesClient
-from daemon.kubernetes.deployments import read_workload
+from daemon.kubernetes.workload_client import read_deployment
 from daemon.model import errors
 from daemon.sandbox.kubernetes_api import KubernetesApi
 from tests import builders
@@ -105,7 +105,7 @@ class Team:
     # -- the record
 
     async def template(self) -> str:
-        return read_workload(await self.setup.get(DEPLOYMENTS, "podinfo")).template_hash
+        return read_deployment(await self.setup.get(DEPLOYMENTS, "podinfo")).template_hash
 
     async def record(self, name: str = "podinfo-a", *, template: str | None = None, **status: Any) -> None:
         """Create a CanaryRevision, as the daemon does."""

@@ -6,7 +6,7 @@ import asyncio
 from collections.abc import Awaitable, Callable
 from typing import Any
 
-from daemon.kubernetes.deployments import read_workload
+from daemon.kubernetes.workload_client import read_deployment
 from tests import builders
 from tests.builders import Json, pullback_annotations
 from tests.canary_setup import DEPLOYMENTS, ROUTES, CanarySetup
@@ -100,7 +100,7 @@ async def release(setup: CanarySetup, app: str = APP, *, subsets: bool = False) 
 
 async def revision(setup: CanarySetup, name: str = f"{APP}-canary") -> str:
     """Return the hash of the pod template, which Pullback uses as revision."""
-    return read_workload(await setup.get(DEPLOYMENTS, name)).template_hash
+    return read_deployment(await setup.get(DEPLOYMENTS, name)).template_hash
 
 
 async def fire(daemon: Daemon, setup: CanarySetup, canary: str = APP, **labels: str) -> str:

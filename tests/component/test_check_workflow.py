@@ -11,7 +11,7 @@ from typing import Any
 import pytest
 from aiohttp import web
 
-from daemon.kubernetes.deployments import read_workload
+from daemon.kubernetes.workload_client import read_deployment
 from daemon.model import errors
 from daemon.model.canary import CanaryRef
 from daemon.model.gate import CheckTarget
@@ -82,7 +82,7 @@ async def create_deployment(setup: CanarySetup, *, commit: str | None = COMMIT, 
         document["spec"]["template"]["metadata"].setdefault(place, {})[LABEL] = commit
     made = await setup.create(DEPLOYMENTS, document)
     return build_target(
-        ref=CanaryRef(setup.namespace, "podinfo"), workload="podinfo", template_hash=read_workload(made).template_hash
+        ref=CanaryRef(setup.namespace, "podinfo"), workload="podinfo", template_hash=read_deployment(made).template_hash
     )
 
 

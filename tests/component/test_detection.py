@@ -7,7 +7,7 @@ from pathlib import Path
 from typing import Any
 
 from daemon.doctor import analysis
-from daemon.doctor.findings import Severity
+from daemon.doctor.examination import FindingSeverity
 from daemon.kubernetes.client import KubernetesClient
 from tests.canary_setup import CanarySetup
 from tests.cluster import Cluster
@@ -113,9 +113,9 @@ async def test_doctor_reads_the_pods_and_gives_the_time_to_find_a_fault(
         client = await KubernetesClient.connect(kubeconfig=cluster.kubeconfig, context=None, timeout=10.0)
         async with client:
             (finding,) = await analysis.examine_detection(configured, client)
-            assert (finding.id, finding.severity) == ("detection/speed", Severity.OK)
+            assert (finding.id, finding.severity) == ("detection/speed", FindingSeverity.OK)
             assert "5% errors are found in about" in finding.observed
             canary[0].status = 404
             (finding,) = await analysis.examine_detection(configured, client)
-            assert (finding.id, finding.severity) == ("detection/pods", Severity.WARN)
+            assert (finding.id, finding.severity) == ("detection/pods", FindingSeverity.WARN)
             assert "HTTP 404" in finding.observed

@@ -10,7 +10,7 @@ from pathlib import Path
 from aiohttp import web
 
 from daemon.doctor import analysis
-from daemon.doctor.findings import Severity
+from daemon.doctor.examination import FindingSeverity
 from daemon.kubernetes.client import KubernetesClient
 from tests.canary_setup import CanarySetup
 from tests.cluster import Cluster, new_namespace
@@ -112,12 +112,12 @@ async def test_doctor_says_whether_the_gateways_can_be_read(
         )  # fmt: skip
         async with await KubernetesClient.connect(kubeconfig=cluster.kubeconfig, context=None, timeout=10.0) as client:
             missing, pods = await analysis.examine_detection(configured, client)
-            assert (missing.id, missing.severity) == ("detection/gateways", Severity.WARN)
+            assert (missing.id, missing.severity) == ("detection/gateways", FindingSeverity.WARN)
             assert missing.observed == "no running pod has these labels"
-            assert (pods.id, pods.severity) == ("detection/pods", Severity.WARN)
+            assert (pods.id, pods.severity) == ("detection/pods", FindingSeverity.WARN)
             await _add_gateway_pod(setup, infrastructure, _GATEWAY)
             found, speed = await analysis.examine_detection(configured, client)
-            assert (found.id, found.severity) == ("detection/gateways", Severity.OK)
+            assert (found.id, found.severity) == ("detection/gateways", FindingSeverity.OK)
             assert found.observed == "pods that can be read: 1; Services that got requests: 2"
-            assert (speed.id, speed.severity) == ("detection/speed", Severity.OK)
+            assert (speed.id, speed.severity) == ("detection/speed", FindingSeverity.OK)
             assert speed.observed.startswith("the gateways can be read; ")

@@ -309,7 +309,7 @@ class TestContent:
         """
         name = f"{NAME}-evidence"
         before = await evidence_setup.record()
-        left = store.build(before, EvidenceRecord(name, before.created_at, 0, ()), {})
+        left = store.build_config_map(before, EvidenceRecord(name, before.created_at, 0, ()), {})
         left["metadata"]["ownerReferences"][0]["uid"] = "uid-of-the-deleted-rollback"
         await evidence_setup.setup.create(CONFIG_MAPS, left)
         await evidence_setup.add_pod("podinfo-7c9bd-x2k4q", status=crashing())

@@ -14,8 +14,8 @@ from typing import Any
 import pytest
 
 from daemon.controller.revert_task import Reverter
-from daemon.kubernetes.deployments import REVERTED, read_workload, write_revert
 from daemon.kubernetes.revert_client import KubernetesRevertClient
+from daemon.kubernetes.workload_client import REVERTED, read_deployment, write_revert
 from daemon.model import errors
 from daemon.model.canary import Revert
 from daemon.policy import revert_plan
@@ -24,13 +24,7 @@ from tests.canary_setup import CANARIES, DEPLOYMENTS, CanarySetup
 from tests.cli_runner import Pullback
 from tests.cluster import Cluster
 from tests.component import argo_rollout_setup, discovered_canary
-from tests.component.daemon_with_flagger import (
-    AT_5,
-    DaemonWithFlagger,
-    run_with_flagger,
-    stays_false,
-    weight_increases,
-)
+from tests.component.daemon_with_flagger import AT_5, DaemonWithFlagger, run_with_flagger, stays_false, weight_increases
 from tests.component.flagger_setup import START
 from tests.component.test_against_flagger_promoting import STEEP
 from tests.component.test_finish import kubelet
@@ -398,7 +392,7 @@ async def test_an_annotation_of_the_deployment_does_not_skip_the_analysis(
     """Permission for a Deployment, but not for its Canary, must not be sufficient to skip the analysis."""
     async with promoted(cluster, setup, tmp_path) as system:
         await system.simulator.deploy("evil")
-        workload = read_workload(await system.simulator.target())
+        workload = read_deployment(await system.simulator.target())
         revert = Revert(workload.template_hash, "t", "none", "mallory", datetime.datetime.now(datetime.UTC))
         annotations = {REVERTED: write_revert(revert)}
         await setup.merge(DEPLOYMENTS, "podinfo", {"metadata": {"annotations": annotations}})

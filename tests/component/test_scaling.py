@@ -22,7 +22,6 @@ from daemon.controller.record_updater import RecordUpdater
 from daemon.controller.store import Store
 from daemon.kubernetes.canary_client import KubernetesCanaryClient
 from daemon.kubernetes.client import KubernetesClient
-from daemon.kubernetes.deployments import read_workload
 from daemon.kubernetes.flagger import read_canary
 from daemon.kubernetes.rollback_client import KubernetesRollbackClient
 from daemon.kubernetes.workload_client import (
@@ -30,6 +29,7 @@ from daemon.kubernetes.workload_client import (
     KEDA_PAUSED_REPLICAS,
     ORIGINAL_VALUE,
     KubernetesWorkloadClient,
+    read_deployment,
 )
 from daemon.model import errors
 from daemon.model.canary import CanaryRef, Controller, Workload
@@ -70,7 +70,7 @@ class AutoscalerSetup:
         return CanaryRef(self.setup.namespace, "podinfo")
 
     async def workload(self, name: str = "podinfo") -> Workload:
-        return read_workload(await self.setup.get(DEPLOYMENTS, name))
+        return read_deployment(await self.setup.get(DEPLOYMENTS, name))
 
     async def add_autoscaler(self, name: str = "podinfo", *, of: str = "podinfo", **more: Any) -> Json:
         target = {"apiVersion": "apps/v1", "kind": "Deployment", "name": of}

@@ -22,12 +22,11 @@ from daemon.app.dependencies import SystemClock
 from daemon.checks import job, templates, workflow
 from daemon.checks.registry import ImageNotFoundError, ImageReference, RegistryClient, RegistryOptions, parse_image
 from daemon.clients import pod_metrics
-from daemon.clients.alertmanager import AlertmanagerAlerts, BadRequestError, parse
+from daemon.clients.alertmanager import AlertmanagerAlerts, BadRequestError, parse_webhook
 from daemon.clients.http_client import HttpResponse
 from daemon.clients.prometheus import PrometheusCanaryMetrics, PrometheusTrafficMetrics
 from daemon.kubernetes import (
     argo_rollouts,
-    deployments,
     event_recorder,
     flagger,
     gitops_client,
@@ -308,7 +307,7 @@ def _request_metrics(document: Any) -> object:
     pods = [PodInterval("a", counters.since(RequestCounters(5, 1, ((0.1, 2),)))), PodInterval("b", counters)]
     limits = DetectionLimits()
     comparison = detection.add_interval(detection.Comparison(), pods, pods, 1.0, limits)
-    return detection.find(detection.add_interval(comparison, pods, pods[:1], 1.0, limits), limits)
+    return detection.find_fault(detection.add_interval(comparison, pods, pods[:1], 1.0, limits), limits)
 
 
 def _sha256(raw: bytes) -> str:
@@ -391,7 +390,7 @@ SLACK_INTERACTIONS: Any = (
 
 TARGETS: dict[str, Target] = {
     "alertmanager-webhook": Target(
-        lambda document: parse(_encoded(document)),
+        lambda document: parse_webhook(_encoded(document)),
         (builders.webhook(builders.alert("shop")),),
         (BadRequestError,),
     ),
@@ -403,7 +402,7 @@ TARGETS: dict[str, Target] = {
     "canary": _object(flagger.read_canary, builders.canary("shop") | {"status": builders.canary_status()}),
     "rollout": _object(lambda one: argo_rollouts.read_rollout(one, lambda *_: None), _ROLLOUT),
     "rollout-workload": _object(argo_rollouts.read_workload, _ROLLOUT),
-    "deployment": _object(deployments.read_workload, builders.deployment("shop")),
+    "deployment": _object(workload_client.read_deployment, builders.deployment("shop")),
     "destination-rule": _object(
         lambda one: istio.read_subsets(one, DOMAIN), discovered_canary.destination_rule("shop")
     ),

@@ -7,9 +7,9 @@ import datetime
 from typing import Any
 
 from daemon.model.canary import AdvanceRequest, Approval, Canary
+from daemon.model.decision import GateSnapshot
 from daemon.model.gate import CheckResult, CheckState, CheckStatus, GateProfile, PromotionPolicy, Stage, WebhookType
 from daemon.model.revision import AnnotationRecord, CanaryRevision, RevisionPhase, WeightRecord
-from daemon.policy.gate_answers import GateSnapshot
 from tests.unit import samples
 
 STAGES = (Stage(0, 900), Stage(5, 1800), Stage(25, 1800), Stage(50, 1800))

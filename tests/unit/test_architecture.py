@@ -124,4 +124,4 @@ def test_only_these_packages_import_the_policy() -> None:
         for node in ast.walk(ast.parse(path.read_text("utf-8")))
         if isinstance(node, ast.ImportFrom) and (node.module or "").startswith("daemon.policy")
     }
-    assert importing == {"app", "cli", "controller", "doctor", "policy", "server"}
+    assert importing == {"app", "cli", "controller", "doctor", "policy"}

@@ -15,7 +15,7 @@ import yaml
 from daemon import checks, notifiers
 from daemon.routing.kinds import FLAGGER_PROVIDERS, ROUTE_KINDS
 from daemon.server.api import DashboardServer, QueryApi
-from daemon.server.http_server import Health
+from daemon.server.http_server import HealthEndpoints
 from daemon.server.webhooks import Webhooks
 from tests.documents import DOCS, ROOT, Document, command_parser, documents
 
@@ -94,7 +94,7 @@ def test_every_http_path_is_described() -> None:
     page = Document(DOCS / "reference/http-api.md").text
     paths = {
         str(node.args[0].value)
-        for server_class in (Webhooks, Health, QueryApi, DashboardServer)
+        for server_class in (Webhooks, HealthEndpoints, QueryApi, DashboardServer)
         for node in ast.walk(ast.parse(inspect.getsource(sys.modules[server_class.__module__])))
         if isinstance(node, ast.Call) and ast.unparse(node.func) in {"web.get", "web.post"}
         and isinstance(node.args[0], ast.Constant)

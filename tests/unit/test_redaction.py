@@ -13,7 +13,14 @@ from hypothesis import strategies as st
 from daemon.evidence.store import fit_texts, keep_beginning, keep_end
 from daemon.evidence.summary import compare_templates
 from daemon.model import errors
-from daemon.redaction import DEFAULT_PATTERNS, MAX_LINE_LENGTH, RedactionTimeoutError, Redactor, clean, compile_patterns
+from daemon.redaction import (
+    DEFAULT_PATTERNS,
+    MAX_LINE_LENGTH,
+    RedactionTimeoutError,
+    Redactor,
+    compile_patterns,
+    remove_control_characters,
+)
 from tests import cpu_time
 
 REDACTOR = Redactor(compile_patterns(DEFAULT_PATTERNS))
@@ -296,7 +303,7 @@ class TestPatterns:
         left = REDACTOR.redact(text)
         assert left.encode().decode() == left
         assert "\x00" not in left
-        assert clean(left) == left
+        assert remove_control_characters(left) == left
 
     def test_a_long_line_is_truncated_without_splitting_a_secret(self) -> None:
         left = REDACTOR.redact("x " * 4000 + f"password={SECRET}" + " y" * 9000)

@@ -12,7 +12,7 @@ from daemon.cli import status_report, terminal
 from daemon.cli.status_reader import CanaryRow, Overview
 from daemon.kubernetes.event_recorder import WebhookRejection
 from daemon.model.canary import CanaryRef
-from daemon.policy.canary_health import Health, HealthState
+from daemon.policy.canary_health import CanaryHealth, HealthState
 from tests.cluster import ROOT
 from tests.unit import samples
 
@@ -21,7 +21,7 @@ HOSTILE = "\x1b[31mred\x1b]0;title\x07 \u202e<b>שלום</b>\r\n会議中です"
 
 
 def row(number: int, state: HealthState, why: str = "Why.", command: str = "") -> CanaryRow:
-    health = Health(state, why, samples.after(60 * number), "Do this.", command)
+    health = CanaryHealth(state, why, samples.after(60 * number), "Do this.", command)
     return CanaryRow(CanaryRef("shop", f"canary-{number}"), 10.0, health)
 
 
@@ -128,7 +128,7 @@ def test_ages_are_short(seconds: int, age: str) -> None:
 
 def test_wide_characters_take_two_columns() -> None:
     assert terminal.measure("会議e\u0301") == 5
-    assert terminal.shorten("会議中です", 7) == "会議中…"
+    assert terminal.fit_to_width("会議中です", 7) == "会議中…"
     assert terminal.wrap("会議中です", 5) == ["会議", "中で", "す"]
 
 

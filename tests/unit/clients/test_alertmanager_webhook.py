@@ -12,7 +12,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from daemon.clients.alertmanager import MAX_ALERTS, MAX_LABELS, MAX_VALUE_LENGTH, BadRequestError, parse
+from daemon.clients.alertmanager import MAX_ALERTS, MAX_LABELS, MAX_VALUE_LENGTH, BadRequestError, parse_webhook
 from daemon.model.alert import Alert, AlertGroup, MalformedAlert
 
 RECORDED = Path(__file__).parents[2] / "data" / "alertmanager"
@@ -32,7 +32,7 @@ def body(*alerts: Any, **envelope: Any) -> bytes:
 
 
 def one(**changes: Any) -> Alert | MalformedAlert:
-    (alert,) = parse(body({**GOOD, **changes})).alerts
+    (alert,) = parse_webhook(body({**GOOD, **changes})).alerts
     return alert
 
 
@@ -49,7 +49,7 @@ def problem(**changes: Any) -> str:
 
 
 def recorded(name: str) -> AlertGroup:
-    return parse((RECORDED / f"{name}.json").read_bytes())
+    return parse_webhook((RECORDED / f"{name}.json").read_bytes())
 
 
 def test_a_recorded_firing_alert() -> None:
@@ -83,7 +83,7 @@ def test_a_recorded_group_with_a_resolved_alert_and_truncated_alerts() -> None:
 
 
 def test_fields_of_newer_senders_are_ignored() -> None:
-    group = parse(body({**GOOD, "flags": [1]}, notification_reason="new", routeLabels={"a": None}))
+    group = parse_webhook(body({**GOOD, "flags": [1]}, notification_reason="new", routeLabels={"a": None}))
     assert isinstance(group.alerts[0], Alert)
 
 
@@ -120,20 +120,20 @@ def test_fields_of_newer_senders_are_ignored() -> None:
 )
 def test_the_error_of_an_invalid_webhook_names_the_field(sent: bytes, message: str) -> None:
     with pytest.raises(BadRequestError, match=re.escape(message)):
-        parse(sent)
+        parse_webhook(sent)
 
 
 def test_a_webhook_without_alerts_is_valid() -> None:
-    assert parse(body()) == AlertGroup(alerts=(), truncated=0, group_key="", receiver="")
+    assert parse_webhook(body()) == AlertGroup(alerts=(), truncated=0, group_key="", receiver="")
 
 
 def test_the_last_of_duplicate_keys_counts() -> None:
     sent = b'{"version":"5","version":"4","alerts":[1],"alerts":[]}'
-    assert parse(sent).alerts == ()
+    assert parse_webhook(sent).alerts == ()
 
 
 def test_a_negative_number_of_truncated_alerts_counts_as_zero() -> None:
-    assert parse(body(truncatedAlerts=-3)).truncated == 0
+    assert parse_webhook(body(truncatedAlerts=-3)).truncated == 0
 
 
 @pytest.mark.parametrize(
@@ -171,13 +171,13 @@ def test_the_error_of_an_invalid_alert_names_the_field_and_other_alerts_are_vali
     changes: dict[str, Any], message: str
 ) -> None:
     assert message in problem(**changes)
-    alerts = parse(body({**GOOD, **changes}, GOOD)).alerts
+    alerts = parse_webhook(body({**GOOD, **changes}, GOOD)).alerts
     assert [type(alert) for alert in alerts] == [MalformedAlert, Alert]
 
 
 @pytest.mark.parametrize("alert", [None, 4, "x", [], [GOOD], True, 1.5])
 def test_an_alert_must_be_an_object(alert: Any) -> None:
-    (malformed,) = parse(body(alert)).alerts
+    (malformed,) = parse_webhook(body(alert)).alerts
     assert isinstance(malformed, MalformedAlert)
     assert malformed.problem.startswith("alerts[0]: expected an object, got ")
 
@@ -252,7 +252,7 @@ envelopes = st.fixed_dictionaries(
 
 def check_result(sent: bytes) -> None:
     try:
-        group = parse(sent)
+        group = parse_webhook(sent)
     except BadRequestError as error:
         assert str(error)
         assert len(str(error)) < 2000

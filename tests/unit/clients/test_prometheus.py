@@ -70,11 +70,11 @@ async def test_other_answers_are_errors(prometheus: Prometheus) -> None:
 
 
 def test_the_versions_of_a_canary_are_told_apart_by_workload_or_by_service() -> None:
-    assert measurements.compare(samples.canary()) == measurements.Comparison(CANARY, STABLE)
-    assert measurements.compare(samples.discovered(explicit_stable_workload="podinfo")) is None
+    assert measurements.select_versions(samples.canary()) == measurements.ComparedVersions(CANARY, STABLE)
+    assert measurements.select_versions(samples.discovered(explicit_stable_workload="podinfo")) is None
 
 
 def test_requests_within_one_step_ask_for_the_same_range() -> None:
-    spans = {measurements.align(1000 + second, 4600 + second, points=240, finest=15) for second in range(5)}
+    spans = {measurements.align_range(1000 + second, 4600 + second, points=240, finest=15) for second in range(5)}
     assert spans == {ChartRange(990, 4590, 15), ChartRange(1005, 4605, 15)} or len(spans) == 1
-    assert measurements.align(0, 86400, points=240, finest=15).points <= 242
+    assert measurements.align_range(0, 86400, points=240, finest=15).points <= 242

@@ -22,7 +22,7 @@ from daemon.model.notice import ChannelStyle
 from daemon.model.rollback import Rollback, RollbackPhase, StatusPatch, Timeline
 from daemon.model.rollback_status import DrillOutcome, DrillResult
 from daemon.policy import evaluation, notice_plan, rollback_plan, rollback_summary
-from daemon.settings.endpoints import Kubernetes
+from daemon.settings.endpoints import KubernetesSettings
 from tests import builders
 from tests.unit import samples
 
@@ -75,7 +75,7 @@ def test_only_a_suspended_canary_can_belong_to_a_drill(suspend: bool, value: str
 
 
 def test_an_alert_without_a_canary_name_never_means_the_canary_of_a_drill() -> None:
-    store = build_empty_store(SystemClock(), LabelNames(), DefaultMode.SINGLE_ACTIVE, Kubernetes())
+    store = build_empty_store(SystemClock(), LabelNames(), DefaultMode.SINGLE_ACTIVE, KubernetesSettings())
     drill = CanaryRef("shop", "pullback-drill")
     store.put_canary(dataclasses.replace(DRILL_CANARY, ref=drill, workload="pullback-drill", service="pullback-drill"))
     assert store.correlate({"namespace": "shop"}).ref is None

@@ -7,17 +7,16 @@ from pathlib import Path
 from typing import Any
 
 from daemon import settings
-from daemon.doctor import context, documents, engine
-from daemon.doctor.context import DoctorContext
+from daemon.doctor import documents, engine, examination
 from daemon.doctor.documents import Document
-from daemon.doctor.findings import Finding, Severity
+from daemon.doctor.examination import DoctorContext, Finding, FindingSeverity
 
 CHECKOUT = Path(__file__).parents[3]
 DATA = CHECKOUT / "tests" / "data" / "doctor"
 
 
 def build_context(budget: float = 60.0, **groups: Any) -> DoctorContext:
-    return context.build_context(settings.Settings(**groups), budget)
+    return examination.build_context(settings.Settings(**groups), budget)
 
 
 def parse(*texts: str) -> list[Document]:
@@ -34,7 +33,7 @@ def examine_files(*paths: Path) -> engine.Report:
 
 def problem_ids(found: list[Finding] | tuple[Finding, ...]) -> list[str]:
     """The ids of all findings that fail or warn."""
-    return [one.id for one in found if one.severity in {Severity.FAIL, Severity.WARN}]
+    return [one.id for one in found if one.severity in {FindingSeverity.FAIL, FindingSeverity.WARN}]
 
 
 def find_one(found: list[Finding] | tuple[Finding, ...], name: str) -> Finding:

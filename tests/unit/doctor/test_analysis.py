@@ -7,7 +7,7 @@ from typing import Any
 import pytest
 
 from daemon import settings
-from daemon.doctor import analysis, context
+from daemon.doctor import analysis, examination
 from tests.unit.doctor.examination import CHECKOUT, build_context, examine, find_one, problem_ids
 
 DESIGN_DOCUMENT = {
@@ -70,5 +70,5 @@ def test_invalid_queries() -> None:
 
 
 def test_the_shipped_checks_measure_the_canary_only() -> None:
-    shipped = context.build_context(settings.load(CHECKOUT / "config/gates.yaml", {}))
+    shipped = examination.build_context(settings.load(CHECKOUT / "config/gates.yaml", {}))
     assert {one.id for one in analysis.examine_queries(shipped)} == {"checks/query"}

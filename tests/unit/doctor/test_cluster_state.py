@@ -6,8 +6,8 @@ import yaml
 
 from daemon import settings
 from daemon.doctor import cluster_state
-from daemon.settings.rollbacks import FollowUps
-from tests.chart.test_permissions import DAEMON, DIVERSION, JOBS, REVERTS
+from daemon.settings.rollbacks import FollowUpSettings
+from tests.chart.test_permissions import DAEMON, JOBS, REDIRECT, REVERTS
 from tests.unit.doctor.examination import parse
 
 
@@ -27,7 +27,7 @@ def test_permissions_for_jobs_need_a_job_check() -> None:
 
 def test_permissions_for_services_need_the_fallback() -> None:
     for fallback in ("redirect", "redirect-or-scale"):
-        assert list_verbs(rollback={"fallback": fallback}) == DAEMON | DIVERSION
+        assert list_verbs(rollback={"fallback": fallback}) == DAEMON | REDIRECT
     assert list_verbs(rollback={"fallback": "none"}) == DAEMON
 
 
@@ -69,7 +69,7 @@ def test_gitops_objects_are_needed_only_if_routes_name_them_and_suspend_is_confi
     )
 
     def found(**gitops: object) -> set[tuple[str, str]]:
-        configured = settings.Settings(follow_ups=FollowUps(**gitops))  # type: ignore[arg-type]
+        configured = settings.Settings(follow_ups=FollowUpSettings(**gitops))  # type: ignore[arg-type]
         wanted = cluster_state.list_namespaced_permissions(configured, documents)
         assert all(need.verbs == ("get", "patch") for need, _ in wanted if need.resource != "leases")
         return {(str(need), namespace) for need, namespace in wanted if need.resource != "leases"}

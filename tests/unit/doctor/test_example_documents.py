@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from daemon.doctor.findings import Severity
+from daemon.doctor.examination import FindingSeverity
 from tests.route_samples import SAMPLES
 from tests.unit.doctor.examination import CHECKOUT, DATA, examine_files, find_one, problem_ids
 
@@ -35,7 +35,7 @@ DEFECTS = [
 @pytest.mark.parametrize(("what", "name", "where"), DEFECTS, ids=[what for what, _, _ in DEFECTS])
 def test_each_defect_is_found_at_its_line(what: str, name: str, where: str) -> None:
     report = examine_files(*sorted(DATA.iterdir()))
-    places = [one.where for one in report.findings if one.id == name and one.severity is not Severity.OK]
+    places = [one.where for one in report.findings if one.id == name and one.severity is not FindingSeverity.OK]
     assert any(f"{DATA}/{where}" in place.split(" ")[0] for place in places), places
 
 

@@ -18,7 +18,7 @@ from hypothesis import strategies as st
 from daemon.kubernetes import helm_client
 from daemon.model import errors
 from daemon.model.route import PatchOperation
-from daemon.routing import json_patch, routes
+from daemon.routing import routes
 from tests.backends import canary_backends, parse
 
 BACKENDS = canary_backends(
@@ -146,7 +146,7 @@ def test_json_patch_supports_the_operations_of_all_planners() -> None:
         PatchOperation("replace", "/spec/a~1b", {"x": 1}),
         PatchOperation("add", "/spec/new", [5]),
     ]
-    assert json_patch.apply(document, operations) == {"spec": {"list": [0, 2, 3, 4], "a/b": {"x": 1}, "new": [5]}}
+    assert routes.apply_patch(document, operations) == {"spec": {"list": [0, 2, 3, 4], "a/b": {"x": 1}, "new": [5]}}
     assert document == {"spec": {"list": [1, 2, 3], "a/b": 1}}
 
 

@@ -11,7 +11,7 @@ import pytest
 from daemon import http_responses, notifiers
 from daemon.model import errors, text
 from daemon.model.notice import Fact
-from daemon.notifiers import formatting
+from daemon.notifiers import delivery
 from daemon.options import Secret
 
 
@@ -231,20 +231,20 @@ def test_the_longest_secret_is_removed_first() -> None:
 def test_truncated_texts_have_the_requested_length(limit: int) -> None:
     long = "aü😀" * 20
     assert text.utf16_length(text.truncate(long, limit)) <= limit
-    assert len(formatting.truncate_bytes(long, limit + 2).encode()) <= limit + 2
+    assert len(text.truncate_bytes(long, limit + 2).encode()) <= limit + 2
     assert text.truncate("short", 5) == "short"
 
 
 def test_shortened_keys_stay_different() -> None:
-    one, other = (formatting.shorten_key("k" * 300 + end, 255) for end in "ab")
+    one, other = (delivery.shorten_key("k" * 300 + end, 255) for end in "ab")
 
     assert len(one) == 255
     assert one != other
-    assert formatting.shorten_key("k" * 255, 255) == "k" * 255
+    assert delivery.shorten_key("k" * 255, 255) == "k" * 255
 
 
 def test_facts_without_a_name() -> None:
-    assert formatting.to_mapping([Fact(" ", "x"), Fact("a\nb", "y")], 10) == {"-": "x", "a b": "y"}
+    assert delivery.to_mapping([Fact(" ", "x"), Fact("a\nb", "y")], 10) == {"-": "x", "a b": "y"}
 
 
 @pytest.mark.parametrize(("asked", "kept"), [(float("inf"), 3600), (float("nan"), 0), (1e300, 3600), (-1, 0), (7, 7)])

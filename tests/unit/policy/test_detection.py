@@ -97,7 +97,7 @@ def test_requests_that_reach_no_pod_are_found_at_the_gateway(
         failed = 25 if second >= 30 else 0
         gateway = GatewayInterval(RequestCounters(50, failed), RequestCounters(450, 0), second, has_lost_pod)
         comparison = detection.add_interval(comparison, *pods, 1.0, _LIMITS, gateway)
-        if detection.find(comparison, _LIMITS) is not None:
+        if detection.find_fault(comparison, _LIMITS) is not None:
             assert 30 + shortest <= second <= 30 + longest
             return
     pytest.fail("not found")
@@ -116,7 +116,7 @@ def test_slow_requests_are_found_after_the_warm_up() -> None:
         comparison = detection.add_interval(
             comparison, [_pod("canary", 50, slow, second)], [_pod("stable", 450, 0.02, math.inf)], 1.0, _LIMITS
         )
-        found = detection.find(comparison, _LIMITS)
+        found = detection.find_fault(comparison, _LIMITS)
         if found is not None:
             assert 80 <= second < 90
             assert found.is_latency

@@ -10,11 +10,11 @@ from typing import Any
 
 import pytest
 
+from daemon.model import formats
 from daemon.model.canary import Controller
-from daemon.model.decision import Reason
+from daemon.model.decision import GateAnswer, GateSnapshot, Reason, closed_as_unknown
 from daemon.model.gate import CheckState, GateProfile, PromotionPolicy, Stage
-from daemon.policy import approvals, gate_answers, gate_rules
-from daemon.policy.gate_answers import GateAnswer, GateSnapshot
+from daemon.policy import approvals, gate_rules
 from daemon.policy.gate_rules import confirm_rollout, pre_rollout, promotion, rollout
 from daemon.policy.gate_rules import traffic_increase as increase
 from tests.unit import revision_samples, samples
@@ -214,7 +214,7 @@ def test_answers(case: str) -> None:
 
 
 def test_the_table_contains_every_reason() -> None:
-    source = "".join(inspect.getsource(module) for module in (gate_rules, gate_answers, approvals))
+    source = "".join(inspect.getsource(code) for code in (gate_rules, closed_as_unknown, approvals))
     assert {Reason[name] for name in re.findall(r"\bReason\.([A-Z_]+)", source)} == {case[3] for case in CASES.values()}
 
 
@@ -279,7 +279,7 @@ def test_the_window_of_the_success_criteria(changes: dict[str, Any], seconds: fl
      (7140, "119 min"), (7200, "2 h"), (7500, "2 h 5 min"), (90000, "25 h")],
 )  # fmt: skip
 def test_duration_texts(seconds: float, text: str) -> None:
-    assert gate_answers.duration_text(seconds) == text
+    assert formats.describe_duration(seconds) == text
 
 
 def test_a_restored_version_is_not_checked_again() -> None:

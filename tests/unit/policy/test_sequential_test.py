@@ -7,7 +7,7 @@ import random
 import pytest
 
 from daemon.policy import sequential_test
-from daemon.policy.sequential_test import Counts, Evidence
+from daemon.policy.sequential_test import Counts, SequentialTest
 from tests.release_simulation import poisson
 
 _TOLERANCE = 0.005
@@ -22,7 +22,7 @@ def _probabilities(requests: int, failure_probability: float) -> list[float]:
 
 
 def _expected_value(
-    evidence: Evidence, canary: tuple[int, float], stable: tuple[int, float], tolerance: float
+    evidence: SequentialTest, canary: tuple[int, float], stable: tuple[int, float], tolerance: float
 ) -> float:
     """The mean of the evidence after one interval, over all results that are possible."""
     expected = 0.0

@@ -25,7 +25,7 @@ from daemon.model.route import (
     WeightedBackend,
 )
 from daemon.model.weights import AllZero, WeightSemantics
-from daemon.routing import json_patch, planner, route_plan
+from daemon.routing import planner, route_plan, routes
 from daemon.routing.kind import BackendPatcher, rule_fields, select_fields
 
 Json = dict[str, Any]
@@ -70,7 +70,7 @@ def parse(spec: Mapping[str, Any]) -> Route:
 
 
 def apply(route: Route, patch: RoutePatch | None) -> Route:
-    return parse(json_patch.patched_document(route, patch.operations)["spec"]) if patch is not None else route
+    return parse(routes.patched_document(route, patch.operations)["spec"]) if patch is not None else route
 
 
 def shares(body: Mapping[str, Any]) -> dict[str, Fraction]:

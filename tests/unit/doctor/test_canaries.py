@@ -8,7 +8,7 @@ import pytest
 import yaml
 
 from daemon.doctor import engine
-from daemon.doctor.findings import Finding
+from daemon.doctor.examination import Finding
 from daemon.routing.kinds import FLAGGER_PROVIDERS, ROUTE_KINDS
 from tests.unit.doctor.examination import build_context, examine, find_one, parse, problem_ids
 from tests.unit.doctor.test_flagger_config import ALL, canary

@@ -1,7 +1,8 @@
-"""The parts of the configuration that the examinations need."""
+"""The input and the result of every examination: its context and its findings."""
 
 import dataclasses
-from collections.abc import Mapping
+import enum
+from collections.abc import Iterable, Mapping
 from typing import Any
 
 from daemon.kubernetes import flagger
@@ -10,7 +11,10 @@ from daemon.model.alert import AlertAction, DefaultMode, LabelNames, PolicyRule,
 from daemon.model.gate import GateProfile
 from daemon.server.authentication import WebhookAuthenticator
 from daemon.settings import Settings
-from daemon.settings.endpoints import Kubernetes
+from daemon.settings.endpoints import KubernetesSettings
+
+# -- the parts of the configuration that the examinations need
+
 
 ALERTMANAGER_PATH = "/webhooks/alertmanager"
 FLAGGER_PATH = flagger.WEBHOOK_PATH
@@ -34,7 +38,7 @@ class DoctorContext:
     webhook_authenticator: WebhookAuthenticator | None
     """None if the secret for Flagger's webhooks cannot be read here."""
     response_timeout: float
-    kubernetes: Kubernetes
+    kubernetes: KubernetesSettings
     budget: float
     """Maximum seconds from the first failed request to 0%, at an error rate of 5%."""
     checks: Mapping[str, Mapping[str, Any]]
@@ -72,3 +76,59 @@ def _build_webhook_authenticator(settings: Settings) -> WebhookAuthenticator | N
     except errors.ConfigurationError:  # the files exist in the pod of the daemon only
         return None
     return authenticator if authenticator.has_secrets else None
+
+
+# -- findings: what was observed, what was expected, and how to correct it
+
+
+class FindingSeverity(enum.StrEnum):
+    """``FAIL`` delays or prevents a rollback, ``WARN`` can do so later. ``NOT_CHECKED``: the state is unknown."""
+
+    FAIL = "fail"
+    WARN = "warn"
+    NOT_CHECKED = "not-checked"
+    OK = "ok"
+
+
+_ORDER = {FindingSeverity.FAIL: 0, FindingSeverity.WARN: 1, FindingSeverity.NOT_CHECKED: 2, FindingSeverity.OK: 3}
+
+
+@dataclasses.dataclass(frozen=True, slots=True)
+class Finding:
+    """``where`` names file and line, or an object in the cluster, and the field."""
+
+    id: str
+    severity: FindingSeverity
+    where: str
+    observed: str
+    expected: str = ""
+    fix: str = ""
+
+    def as_json(self) -> dict[str, Any]:
+        return {**dataclasses.asdict(self), "severity": self.severity.value}
+
+
+def fail(id: str, where: str, observed: str, expected: str, fix: str) -> Finding:  # noqa: A002 - the field's name
+    return Finding(id, FindingSeverity.FAIL, where, observed, expected, fix)
+
+
+def warn(id: str, where: str, observed: str, expected: str, fix: str) -> Finding:  # noqa: A002
+    return Finding(id, FindingSeverity.WARN, where, observed, expected, fix)
+
+
+def ok(id: str, where: str, observed: str) -> Finding:  # noqa: A002
+    return Finding(id, FindingSeverity.OK, where, observed)
+
+
+def not_checked(id: str, where: str, reason: str, fix: str = "") -> Finding:  # noqa: A002
+    """``fix`` describes how to get it checked."""
+    return Finding(id, FindingSeverity.NOT_CHECKED, where, reason, fix=fix)
+
+
+def sort_by_severity(findings: Iterable[Finding]) -> list[Finding]:
+    """Without duplicates, the most severe first."""
+    return sorted(dict.fromkeys(findings), key=lambda one: _ORDER[one.severity])
+
+
+def has_failure(findings: Iterable[Finding]) -> bool:
+    return any(one.severity is FindingSeverity.FAIL for one in findings)

@@ -1,8 +1,13 @@
-"""HTTP requests of the notifiers, with errors that contain no secrets."""
+"""Fits the texts of a notice into the limits of a service, and sends them over HTTP.
+
+Each notifier escapes the markup of its service itself. Errors contain no secrets.
+"""
 
 import dataclasses
+import hashlib
+import json
 import urllib.parse
-from collections.abc import Collection, Mapping
+from collections.abc import Collection, Iterable, Mapping
 from typing import Any
 
 import aiohttp
@@ -10,7 +15,59 @@ import yarl
 
 from daemon import http_responses
 from daemon.model import errors, json_reader
+from daemon.model.notice import Fact, NoticeSummary
+from daemon.model.text import clean, to_single_line, truncate, truncate_line, utf16_length
 from daemon.notifiers import NotifierDependencies
+
+# -- texts
+
+
+DRY_RUN = "DRY RUN"
+
+
+def format_title(summary: NoticeSummary) -> str:
+    """The title on one line, with a prefix if the rollback is a dry run."""
+    title = to_single_line(summary.title) or f"Rollback of {summary.namespace}/{summary.canary}"
+    return title if not summary.dry_run or title.startswith(DRY_RUN) else f"{DRY_RUN}: {title}"
+
+
+def select_commands(commands: Iterable[str], *, max_length: int, max_total: int) -> list[str]:
+    """The commands that fit completely. A truncated command could have another effect.
+
+    Both limits are UTF-16 code units and include a line break after each command.
+    """
+    selected = []
+    for command in map(clean, commands):
+        length = utf16_length(command) + 1
+        if length <= min(max_length, max_total):
+            max_total -= length
+            selected.append(command)
+    return selected
+
+
+def shorten_key(key: str, limit: int) -> str:
+    """At most ``limit`` characters. Different keys stay different."""
+    if len(key) <= limit:
+        return key
+    return f"{key[: limit - 17]}-{hashlib.sha256(key.encode()).hexdigest()[:16]}"
+
+
+def to_mapping(facts: Iterable[Fact], max_length: int) -> dict[str, str]:
+    """The facts by name. Values have at most ``max_length`` code units. Facts with the same name share one value."""
+    values: dict[str, str] = {}
+    for fact in facts:
+        name, value = truncate_line(fact.name, 100) or "-", clean(fact.value)
+        values[name] = truncate(f"{values[name]}\n{value}" if name in values else value, max_length)
+    return values
+
+
+def to_json(document: Mapping[str, Any]) -> bytes:
+    """Compact JSON in UTF-8. The signature of a webhook covers exactly these bytes."""
+    return json.dumps(document, ensure_ascii=False, separators=(",", ":"), allow_nan=False).encode()
+
+
+# -- HTTP requests
+
 
 _MAX_BODY_BYTES = 64 * 1024
 _MAX_QUOTED_CHARACTERS = 300
