@@ -6,7 +6,7 @@ Packages, from the highest layer to the lowest. A module imports only from lower
     sandbox               embedded Kubernetes API, Flagger and Istio for the demo and the tests
     doctor, drill         check a setup; test it with a real alert
     app                   builds the daemon from its settings
-    server                HTTP: webhooks, API, console
+    server                HTTP: webhooks, API, dashboard
     controller            caches, work queues, the reconcile loop, and the tasks of the leader
     checks, notifiers     one module per kind of check and of notification channel
     evidence, telemetry   logs and manifests of canary pods; metrics and logs of the daemon

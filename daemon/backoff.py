@@ -8,7 +8,7 @@ _MAX_DOUBLINGS = 10
 
 
 def delay(doublings: int, initial: float, maximum: float, random_source: protocols.Random) -> float:
-    """Doubles ``initial`` seconds up to ``maximum``, and returns a random time in the upper half of the result."""
+    """Doubles ``initial`` seconds ``doublings`` times, up to ``maximum``. Returns a random 50% to 100% of that."""
     longest = min(maximum, initial * 2 ** min(doublings, _MAX_DOUBLINGS))
     return random_source.between(longest / 2, longest)
 

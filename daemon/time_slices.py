@@ -18,13 +18,13 @@ END_SLICE = object()
 """An update yields this before a long step, so that the step gets its own iteration of the event loop."""
 
 _IMMEDIATE_SECONDS = 0.01
-"""Time for updates before a change returns. An ordinary change needs less than a tenth of it."""
+"""How long ``UpdateQueue.change`` runs updates synchronously. An ordinary change needs less than a tenth of this."""
 _SLICE_SECONDS = 0.002
-"""Time for long work in one iteration of the event loop: a small part of one write to the API server."""
+"""Time for long work in one iteration of the event loop. It is much shorter than a write to the API server."""
 
 
 class TimeSlices:
-    """Interrupts a loop over many objects."""
+    """Lets other tasks run during a loop over many objects."""
 
     def __init__(self) -> None:
         self._loop = asyncio.get_running_loop()
@@ -83,7 +83,7 @@ class _Backlog:
 class UpdateQueue:
     """Runs the updates that follow from a change in the store. One object can concern thousands of canaries.
 
-    The updates of an ordinary change finish before the change returns. The updates of a larger change continue in later
+    The updates of an ordinary change run synchronously. The updates of a larger change continue in later
     iterations of the event loop. Each namespace has its own backlog, so it does not wait for the changes of others.
     """
 
@@ -100,7 +100,7 @@ class UpdateQueue:
         return bool(self._backlogs)
 
     def use_time_slices(self, loop: asyncio.AbstractEventLoop) -> None:
-        """Until this call, every change finishes all its updates. Commands that read the cluster once need that."""
+        """Enables time slices. Without this call, all updates run synchronously, as one-time reads require."""
         self._loop = loop
 
     @contextlib.contextmanager
@@ -110,7 +110,7 @@ class UpdateQueue:
             yield
             return
         self._current = self._backlogs.setdefault(namespace, tuple(_Backlog() for _ in UpdatePriority))
-        # A backlog that is not empty waits for its time slice. It then handles repeated changes only once.
+        # A backlog that is not empty waits for its time slice. Until then, repeated updates merge into one.
         startable = tuple(itertools.takewhile(operator.not_, self._current))
         try:
             yield
@@ -118,7 +118,7 @@ class UpdateQueue:
             self._run(namespace, startable, _IMMEDIATE_SECONDS)
 
     def add(self, update: Update[Key], keys: Iterable[Key], priority: UpdatePriority = UpdatePriority.STORE) -> None:
-        """Requests ``update(key)`` for each key. Only a change or another update can call this."""
+        """Requests ``update(key)`` for each key. Call this only inside ``change`` or from an update."""
         if self._current is None:
             raise RuntimeError("an update was added outside of UpdateQueue.change")
         waiting = self._current[priority].waiting
@@ -160,7 +160,7 @@ class UpdateQueue:
             self._store_updated.set()
         if self._backlogs and loop and not self._is_scheduled:
             self._is_scheduled = True
-            # An alert needs many iterations of the event loop, so a long step is followed by an equal pause.
+            # An alert needs many iterations of the event loop, so the next slice waits as long as this one overran.
             loop.call_later(max(0.0, loop.time() - end), self._run_slice)
         if failure is not None:
             raise failure

@@ -1,4 +1,4 @@
-"""What differs between two runs of the daemon with the same input. A simulation replaces it.
+"""The nondeterministic dependencies of the daemon, such as time and random numbers. A simulation replaces them.
 
 Sleeps and timeouts use the event loop, which the simulation also replaces.
 """

@@ -1,4 +1,4 @@
-"""Builds what answers Flagger's webhooks and drives canaries without a controller: checks, gates and their records.
+"""Builds the checks, the gates, the query service, the revision recorder, and the stage driver with its finish task.
 
 Commands only preview the answers of gates. Functions for the daemon therefore import what they build when they run.
 """

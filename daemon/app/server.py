@@ -1,4 +1,4 @@
-"""Builds what handles requests: authentication, TLS and limits of the HTTP server, the dashboard, and chat buttons."""
+"""Builds the HTTP server's authentication, TLS and limits, the dashboard, and the handlers of chat buttons."""
 
 import contextlib
 import dataclasses

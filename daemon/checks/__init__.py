@@ -1,6 +1,6 @@
 """Checks that a gate can require: one module per kind. This module has their shared options and results.
 
-A module is a kind if it has the names of ``CheckKind``. Nothing else must know about it.
+A module is a kind if it defines the members of ``CheckKind``. It needs no registration.
 """
 
 import asyncio
@@ -149,7 +149,7 @@ def build_ssl(ca_file: pathlib.Path | None, *, verify: bool = True) -> ssl.SSLCo
     return True if ca_file is None else ssl.create_default_context(cafile=str(ca_file))
 
 
-# -- results, with a detail of bounded length, and the time limit of a check
+# -- the result and the time limit of a check
 
 
 MAX_DETAIL_LENGTH = 300

@@ -101,7 +101,7 @@ async def _read_secret(settings: Settings, secret: str) -> str:
 
 
 def run_doctor(options: argparse.Namespace) -> int:
-    from daemon.doctor import engine  # noqa: PLC0415 - either command needs one package only
+    from daemon.doctor import engine  # noqa: PLC0415 - the other commands do not need it
 
     files = [path for name in parser.DOCTOR_FILES for path in getattr(options, name)]
     return engine.run(

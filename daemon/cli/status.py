@@ -1,6 +1,6 @@
 """``pullback status`` and ``timeline``: show canaries, their rollbacks and their revisions.
 
-It reads Kubernetes objects only, so it also works when no daemon runs.
+Both read only Kubernetes objects, so they also work when no daemon runs.
 """
 
 import argparse

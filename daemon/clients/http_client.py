@@ -1,6 +1,7 @@
-"""Sends HTTP requests with limited responses, to registries only at allowed addresses. Errors quote no response.
+"""Sends HTTP requests and limits the size of responses. Requests to image registries go only to allowed addresses.
 
-Results of checks are visible to the users of a canary's namespace, who may not have access to the service itself.
+Errors do not quote the response, because the users of a canary's namespace can read the results of checks. These users
+may not have access to the service itself.
 """
 
 import dataclasses

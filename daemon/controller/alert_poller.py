@@ -18,7 +18,7 @@ _RETRY_SECONDS = 2.0
 _STARTUP_SECONDS = 0.2
 """Between two checks whether the daemon is ready to evaluate alerts."""
 _MIN_INTERVAL_SECONDS = 0.5
-"""Between two polls, however many webhooks are truncated."""
+"""The minimum time between two polls, even if many webhooks are truncated."""
 
 
 class AlertPoller:

@@ -30,8 +30,8 @@ from daemon.policy.discovery import RouteClaim
 from daemon.routing import routes
 from daemon.time_slices import END_SLICE, UpdateQueue
 
-_MAX_UNDONE_VALUES = 200
-"""Replaced backends of one route object that discovery reads to find the canary of a rollback."""
+_MAX_ORIGINAL_VALUES = 200
+"""Discovery reads at most this many original values of a route object to find the canary that was rolled back."""
 
 Primaries = dict[RouteRef, RouteClaim | None]
 """The primary route of the canary that a route object belongs to. ``None`` without a canary. Valid for one rebuild."""
@@ -153,7 +153,7 @@ class CanaryDiscovery:
         if not originals:
             return None
         if route.ref not in self._earlier or self._earlier[route.ref][0] != key:
-            before = routes.undo_rollback(route, originals[:_MAX_UNDONE_VALUES])
+            before = routes.undo_rollback(route, originals[:_MAX_ORIGINAL_VALUES])
             self._earlier[route.ref] = key, discovery.declared_backends(before) if before is not None else None
         return self._earlier[route.ref][1]
 
@@ -174,7 +174,7 @@ class CanaryDiscovery:
         return discovery.subset_labels(wanted, rules)
 
     def _update_workload(self, ref: RouteRef) -> None:
-        """Other pods can join or separate canaries."""
+        """Finds the Deployment of a route object again. A different Deployment can merge or split canaries."""
         claim = self._claims.get(ref)
         if claim is not None and (workload := self._find_workload_name(claim)) != claim.workload:
             self._forget(ref)
@@ -276,7 +276,7 @@ class CanaryDiscovery:
             self._routes_of[canary].add(ref)
 
     def _drop_canary(self, ref: CanaryRef) -> None:
-        """Does nothing if a route object or a controller's canary still has the name."""
+        """Removes a discovered canary that has no route objects left."""
         known = self._store.canary(ref)
         if known is not None and known.controller is Controller.NONE and ref not in self._routes_of:
             self._store.drop_canary(ref)

@@ -1,4 +1,4 @@
-"""What ``CanaryDiscovery`` needs from the store, which itself calls it for each change."""
+"""The part of the store that ``CanaryDiscovery`` uses. A protocol avoids an import cycle between the two."""
 
 from collections.abc import Iterable, Mapping, Sequence
 from typing import Protocol

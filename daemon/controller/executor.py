@@ -66,7 +66,7 @@ class Executor:
             handle_result(result)
             return result
 
-        async def execute_further_route(step: Step) -> StepResult:
+        async def execute_with_limit(step: Step) -> StepResult:
             async with slots:
                 return await execute_step(step)
 
@@ -81,7 +81,7 @@ class Executor:
         if not routes:
             return PlanResult(tuple(await asyncio.gather(*(execute_step(step) for step in others))))
         loop, slots = asyncio.get_running_loop(), asyncio.Semaphore(_MAX_ROUTE_WRITES - 1)
-        tasks = [loop.create_task(execute_further_route(step)) for step in routes[1:]]
+        tasks = [loop.create_task(execute_with_limit(step)) for step in routes[1:]]
         tasks += [loop.create_task(execute_after_routes(step)) for step in others]
         try:
             # A task would start one iteration of the event loop later.

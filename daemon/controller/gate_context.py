@@ -56,7 +56,7 @@ class GateContext:
         cache: protocols.CacheStatus | None,
         limits: GateLimits,
     ) -> None:
-        """``cache`` is None for commands, which take the objects that they have read as current."""
+        """``cache`` is None for commands, which treat the objects that they have read as up to date."""
         self._store = store
         self._states = states
         self._snapshots = snapshots

@@ -17,11 +17,11 @@ from daemon.routing import routes
 from daemon.routing.kind import MAX_BACKENDS
 
 MAX_CANARY_BACKENDS = 2 * MAX_BACKENDS
-"""Entries of one canary in all route objects of a namespace."""
+"""Limits the backends that lead to one canary, in all route objects of a namespace together."""
 MAX_SERVICE_BACKENDS = 10 * MAX_CANARY_BACKENDS
 """The same for all canaries of one Service together. Each canary gets an equal part."""
 MAX_FOREIGN_ROUTES, MAX_FOREIGN_BACKENDS = 100, 500
-"""Objects and entries of one canary in a namespace that does not have its consent."""
+"""Limit the route objects and backends that lead to one canary from a namespace without consent."""
 
 _CACHED_ITEMS, _CACHED_ITEMS_PER_BACKEND = 1_000, 16
 """Limits the paths and patch operations that are cached for a route object. Many canaries can share its backends."""
@@ -135,7 +135,7 @@ class RouteIndex:
     def __init__(self) -> None:
         self._routes: dict[RouteRef, Route] = {}
         self._by_service: defaultdict[Service, dict[tuple[str, str], dict[str, Route]]] = defaultdict(dict)
-        """Then by kind and namespace, then by name."""
+        """By Service, then by kind and namespace, then by name."""
         self._services: dict[RouteRef, frozenset[Service]] = {}
         self._statuses: dict[RouteRef, dict[CanaryBackends, RouteStatus]] = {}
         self._cached_items = Counter[RouteRef]()
@@ -152,7 +152,7 @@ class RouteIndex:
         """The objects that name a Service of a canary, in a stable order.
 
         Those of the canary's namespace come first, so that others cannot delay their writes. For a namespace
-        without consent, the list ends one object after ``MAX_FOREIGN_ROUTES``. ``statuses`` skips and reports that one.
+        without consent, the list includes one object above ``MAX_FOREIGN_ROUTES``, so that ``statuses`` can report it.
         """
         found: dict[tuple[bool, str, str, str], Route] = {}
         for service in backends.services:
@@ -231,8 +231,8 @@ class RouteIndex:
         """Adds or replaces an object.
 
         An object that is too large to read completely stays linked to every Service that it has named. After its
-        readable part is set to 0, the rest can still send requests to the canary. A limit is needed, because each
-        update can name other Services.
+        readable part is set to 0, the rest can still send requests to the canary. ``_MAX_LINKED_SERVICES`` limits
+        these links, because each update can name other Services.
         """
         self._remove(route.ref)
         self._routes[route.ref] = route

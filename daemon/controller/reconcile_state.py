@@ -12,7 +12,7 @@ from daemon.model.canary import AlertPause, CanaryRef
 from daemon.model.decision import Decision, RollbackRequest, ZeroProof
 from daemon.model.gate import FlaggerWebhook
 
-_LATE_PAUSE_DELAY = datetime.timedelta(seconds=60)
+_LATE_PAUSE_WINDOW = datetime.timedelta(seconds=60)
 """The time that another replica gets to write its pauses after the proof, retries included."""
 _MAX_RESOLVED = 256
 _MAX_ALERT_PAUSES = 32
@@ -103,7 +103,7 @@ class ReconcileState:
             self.resolved.popitem(last=False)
 
     def expect_late_pauses(self, now: datetime.datetime) -> None:
-        self.late_pauses_until = now + _LATE_PAUSE_DELAY
+        self.late_pauses_until = now + _LATE_PAUSE_WINDOW
 
     def remember_webhook(self, webhook: WebhookRecord) -> None:
         self.hooks.append(webhook)

@@ -36,7 +36,7 @@ from daemon.time_slices import TimeSlices
 _RELEASE_POLL_SECONDS = 0.25
 """Between two passes while a released rollback waits until its routes can be restored."""
 _LATE_PAUSE_POLL_SECONDS = 5.0
-"""Between two passes while another replica can write the pause of a resolved alert."""
+"""The time between two passes while another replica can still write the pause of a resolved alert."""
 _MAX_IMMEDIATE_RETRIES = 5
 """Passes that follow each other without a pause after conflicts, or while another client changes the routes back."""
 
@@ -82,7 +82,8 @@ class Reconciler:
     async def reconcile(self, ref: CanaryRef, pending_alerts: Sequence[PendingAlert]) -> float | None:
         """Returns the seconds until the next pass. ``None`` if only a change in the cluster or an alert needs one."""
         if self._store.updates.has_backlog and (canary := self._store.canary(ref)) is not None:
-            # The store may not have planned the routes yet. The snapshot would plan all of them in one callback.
+            # The store may not have planned the routes yet. Plan them in time slices, because the snapshot would
+            # block the event loop until it has planned all of them.
             slices = TimeSlices()
             for _ in self._store.statuses(canary.backends):
                 await slices.pause()
@@ -123,9 +124,10 @@ class Reconciler:
 
     @staticmethod
     def _plan_late_pauses(state: ReconcileState, snapshot: CanarySnapshot) -> tuple[Step, ...]:
-        """Removes pauses that another replica writes after this one has received the end of their alert.
+        """Plans the removal of pauses that another replica writes after this one has received the resolved alert.
 
-        That replica waits for the proof. Later pauses stay, because an alert can fire again with the same start.
+        The other replica writes its pauses only after the proof. A pause that appears after ``late_pauses_until``
+        stays, because an alert can fire again with the same ``startsAt``.
         """
         if state.late_pauses_until is None:
             return ()

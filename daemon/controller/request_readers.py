@@ -155,7 +155,7 @@ def separate_services(canary: Canary) -> tuple[frozenset[Service], frozenset[Ser
 
 # -- the pods of one canary
 #
-# With gateways, their counters of both versions are used instead if most of the canary's requests come through them.
+# If most of the canary's requests come through gateways, gateway counters replace the pod counters of both versions.
 
 _LIST_AGAIN_SECONDS = 60.0
 _LIST_AFTER_CHANGE_SECONDS = 1.0

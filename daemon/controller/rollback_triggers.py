@@ -83,7 +83,7 @@ class DetectionTask:
 
 # -- the controller has failed a revision by its own criteria
 #
-# A leader task. The record makes every replica remove the paths that the controller does not know, and starts the same
+# The record makes every replica remove the paths that the controller does not know, and starts the same
 # cleanup and notices as any other rollback.
 
 _SETTLE_SECONDS = 1.0

@@ -1,6 +1,6 @@
-"""Manages canaries without a controller: runs their checks, raises the weight by stages, and applies advance requests.
+"""Manages canaries without a controller: runs checks, raises the weight by stages or on request, and ends releases.
 
-A leader task. Each pass starts from the current routes and the revision record, so it continues after a restart or a
+Leader tasks. Each pass starts from the current routes and the revision record, so it continues after a restart or a
 change of the leader. A write fails if a route has changed since it was read, for example because of a rollback.
 """
 
@@ -85,7 +85,7 @@ class StageDriver:
         self._accepted: dict[CanaryRef, tuple[str, frozenset[WebhookType]]] = {}
         """A revision, and the acceptance gates that have opened for it."""
         self._increases: dict[CanaryRef, tuple[Leadership, tuple[str, float]]] = {}
-        """The revision and the weight of the last increase. It is outdated when its leadership has ended."""
+        """The revision and the weight of the last increase. An entry is valid only during the same leadership."""
 
     def concerns(self, ref: CanaryRef) -> bool:
         canary = self._store.canary(ref)
@@ -119,7 +119,7 @@ class StageDriver:
                 by = canary.paused_by or "a person"
                 self._record_reset(canary, weight or 0.0, held, f"the canary is paused by {by}")
             case RestartStages():
-                self._failures.pop(ref, None)  # they must not count when the revision reaches this weight again
+                self._failures.pop(ref, None)  # earlier failures must not count in the restarted stages
                 leadership.check()
                 await self._set_weight(canary, weight, 0.0)
                 self._record_reset(canary, weight or 0.0, 0.0, "a new revision starts with the first stage")
@@ -248,7 +248,7 @@ def _is_same_dry_run(record: Rollback, revision: str) -> bool:
 
 # -- the end of a release
 #
-# A leader task. `pullback finish` uses its input, too.
+# `pullback finish` uses the same input as this leader task.
 
 _STEP_SECONDS = 2.0
 """Between two steps."""

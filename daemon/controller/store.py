@@ -316,7 +316,7 @@ class Store:
         if known is not None and _is_outdated(record, known):
             return
         if known is None:
-            self.drop_revision(ref.namespace, record.name)  # the name can have belonged to another canary
+            self.drop_revision(ref.namespace, record.name)  # another canary may have used this name
         self._revisions[ref][record.name] = record
         self._revision_canaries[ref.namespace, record.name] = ref
         if ref in self._canaries:

@@ -31,7 +31,7 @@ _TEMPLATE_VALUES = dict.fromkeys(VARIABLES, "any") | {
     "primary": "any-primary",
     "stable_service": "any-primary",
 } | dict.fromkeys(("workload", "canary_service", "revision", "template", "version"), "any-canary")  # fmt: skip
-"""Values by which ``flagger_config.matches_both_versions`` recognizes the fields that differ between the versions."""
+"""Values by which ``find_selectors_of_both_versions`` recognizes the fields that differ between the versions."""
 
 
 def examine_queries(context: DoctorContext) -> list[Finding]:

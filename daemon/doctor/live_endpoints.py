@@ -342,7 +342,7 @@ _EXPECTED_STATUSES = frozenset({401, 403, 405})
 
 
 async def examine_webhook_endpoints(documents: Sequence[Document], session: aiohttp.ClientSession) -> list[Finding]:
-    """A GET changes nothing in Pullback, which answers 405. Its effect on other services is unknown: they get none."""
+    """Sends a GET only to the webhooks of Pullback, which answers 405. In other services, it could have effects."""
     locations: dict[str, str] = {}
     others = 0
     for canary in canaries.read_canaries(documents):

@@ -1,4 +1,4 @@
-"""Writes Kubernetes Events about canaries, for problems that people cannot find in the status of an object."""
+"""Writes and reads Kubernetes Events about canaries, for problems that the status of an object does not show."""
 
 import dataclasses
 import datetime

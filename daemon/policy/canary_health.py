@@ -15,7 +15,7 @@ from daemon.policy import messages, rollback_summary, stages
 
 
 class HealthState(enum.StrEnum):
-    """The states, the most urgent first. ``Health.rank`` puts canaries that affect users before the others."""
+    """The states, the most urgent first. ``CanaryHealth.rank`` puts canaries that affect users before the others."""
 
     ACTION_REQUIRED = "action-required"
     """Pullback cannot protect the users. A person must act now."""
@@ -338,7 +338,7 @@ def describe_cause(rollback: Rollback) -> str:
 
 
 def _without_command(detail: str) -> str:
-    """``Health.command`` has the command."""
+    """``CanaryHealth.command`` has the command."""
     return detail.partition(": pullback ")[0].removesuffix("; revert the workload")
 
 

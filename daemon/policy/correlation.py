@@ -26,8 +26,8 @@ _BOOLEANS = frozenset({"true", "false", "yes", "no", "1", "0"})
 """Values of a label ``canary`` that is a flag and not a name."""
 
 HostLookup = Callable[[str], Iterable[CanaryRef]]
-"""Returns the canaries behind a host of route objects. The index does not contain these hosts, because one object can
-have thousands of hosts and thousands of canaries."""
+"""Returns the canaries whose route objects serve a host. ``CanaryIndex`` does not contain these hosts, because one
+object can have thousands of hosts and thousands of canaries."""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)

@@ -48,7 +48,7 @@ class RouteClaim:
     weighted: bool
     workload: str = ""
     named: tuple[str, str] = ("", "")
-    """See ``named_workloads``."""
+    """The canary and stable Deployments that the annotations name. See ``named_workloads``."""
 
     @property
     def owner(self) -> str:

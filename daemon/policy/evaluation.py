@@ -1,4 +1,4 @@
-"""Evaluates alerts, rollbacks and failures that a controller reports. The order of the preconditions is the policy."""
+"""Evaluates alerts, rollbacks, and revisions that a controller has failed. The first unmet precondition decides."""
 
 import datetime
 from collections.abc import Iterable
@@ -70,7 +70,7 @@ def build_lasting_pause(snapshot: CanarySnapshot, alert: Alert, decision: Decisi
 
 
 def find_resolved_pauses(snapshot: CanarySnapshot) -> tuple[str, ...]:
-    """The fingerprints of pauses whose alert is resolved and does not fire again."""
+    """The fingerprints of pauses whose alert is resolved and has not fired again."""
     firing = {pause.fingerprint for pause in snapshot.pending_alert_pauses}
     resolved = [key for key in snapshot.resolved_alerts if key[0] not in firing]
     return tuple(
@@ -178,7 +178,7 @@ def evaluate_active(snapshot: CanarySnapshot) -> Decision:
 # -- revisions that the controller has failed by its own criteria
 #
 # Only a revision whose analysis Pullback has recorded counts, because earlier failures are history. Failures that are
-# older than `MAX_FAILURE_AGE` do not count either, because their rollback records can be deleted already.
+# older than `MAX_FAILURE_AGE` do not count either, because their rollback records may have been deleted.
 
 MAX_FAILURE_AGE = datetime.timedelta(hours=1)
 _CLOCK_TOLERANCE = datetime.timedelta(seconds=5)

@@ -1,4 +1,4 @@
-"""Builds notices about revisions: closed gates, approval requests, all requests at the canary, and promotions.
+"""Builds notices about revisions: closed gates, approval requests, a canary at 100%, and promotions.
 
 Each channel gets each of these notices once per analysis. Incident services get none, because users are not
 affected.

@@ -143,10 +143,10 @@ def is_relevant(canary: Canary, checked: frozenset[WebhookType]) -> bool:
 def must_restart(
     state: StageInput, records: Sequence[CanaryRevision], stable: Workload | None, increase: tuple[str, float] | None
 ) -> bool:
-    """Whether the revision has the weight of another one that it has replaced during its release.
+    """Whether a new revision still has the weight of the unfinished release that it has replaced.
 
-    ``increase`` is the revision and the weight of this leader's last increase. Its write can end after the deployment.
-    Without ready stable pods, the requests stay where they are (invariant 9).
+    ``increase`` is the revision and the weight of this leader's last increase. That write can complete after the new
+    revision is deployed. Without ready stable pods, the stages do not restart (invariant 9).
     """
     canary, record = state.canary, state.record
     if stable is not None and stable.has_status and not stable.ready_replicas:

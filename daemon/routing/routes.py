@@ -1,4 +1,4 @@
-"""The functions of this package for other packages: parse, inspect and patch route objects of any kind."""
+"""The interface of this package: parses, inspects and patches route objects of any kind."""
 
 import copy
 import dataclasses

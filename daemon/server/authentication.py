@@ -1,4 +1,4 @@
-"""Authenticates callers: with secrets from files in the daemon, and with a cookie in ``pullback dashboard``.
+"""Authenticates callers. The daemon uses secrets from files, and ``pullback dashboard`` uses a cookie.
 
 Several files can be valid at the same time, so that a secret can be rotated without an interruption. Secrets are
 compared in constant time and never logged.

@@ -87,7 +87,7 @@ class HealthStatus:
     readiness: str = ""
     """Why the replica must not get requests."""
     warning: str = ""
-    """What people must know although the replica is ready."""
+    """A problem that does not affect readiness."""
 
 
 class HealthChecker(Protocol):

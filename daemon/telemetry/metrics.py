@@ -212,7 +212,7 @@ class Metrics(Observer):
 # -- gauges, which are computed at each scrape, so that deleted canaries leave no series
 
 _BATCH_SIZE = 50
-"""Canaries that are written before other tasks can run, so that alerts do not wait for a scrape. A batch takes about
+"""Canaries per batch. Other tasks run between batches, so alerts do not wait for a scrape. A batch takes about
 1 ms, and ten thousand canaries take about 0.2 s."""
 
 _CANARY = ("namespace", "canary")

@@ -1,4 +1,4 @@
-"""The longest callback of the event loop while a user changes an object that concerns thousands of others.
+"""The longest callback of the event loop while a user changes an object that concerns ``COUNT`` others.
 
 In each scenario, the canary of another namespace gets an alert directly after the change.
 """

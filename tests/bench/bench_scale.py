@@ -49,11 +49,11 @@ class Daemon:
     timings: dict[str, AlertTimings] = field(default_factory=lambda: {kind: AlertTimings() for kind in EXPECTED})
     grown: dict[str, int] = field(default_factory=lambda: dict.fromkeys(EXPECTED, 0))
 
-    async def run_round(self, kind: str, *, counts: bool) -> None:
+    async def run_round(self, kind: str, *, is_measured: bool) -> None:
         before = self.process.resident()
         one = await burst(self.process, self.webhooks[kind])
         assert reasons(one.bodies) == {EXPECTED[kind]}, reasons(one.bodies)
-        if counts:
+        if is_measured:
             self.timings[kind].add(one, GROUP * WEBHOOKS)
             self.grown[kind] += self.process.resident() - before
 
@@ -93,7 +93,7 @@ async def measure(folder: Path, rounds: int = ROUNDS) -> list[Figure]:
         for index in range(rounds + WARM_UP):
             for kind in EXPECTED:
                 for daemon in daemons if index % 2 else reversed(daemons):
-                    await daemon.run_round(kind, counts=index >= WARM_UP)
+                    await daemon.run_round(kind, is_measured=index >= WARM_UP)
         for daemon in daemons:
             assert len(await records(launcher, daemon.api)) == 1, "a duplicate made a second record"
         beside = await _measure_during_lists(launcher, daemons[-1])

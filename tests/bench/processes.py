@@ -57,7 +57,7 @@ class Launcher:
     http: aiohttp.ClientSession
 
     async def api(self, name: str = "api", *, canaries: int = 0, objects: Sequence[Json] = ()) -> Process:
-        """Start the embedded API server with this number of canaries during their analysis, and further objects."""
+        """Start the embedded API server with this number of canaries under analysis, and with ``objects``."""
         file = self.folder / f"{name}.json"
         file.write_text(json.dumps(objects), encoding="utf-8")
         (port,) = free_ports(1)

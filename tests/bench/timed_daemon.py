@@ -14,7 +14,7 @@ from typing import Any
 from daemon.cli import main as cli
 
 LOG = "callbacks.log"
-SHORTEST = 0.002
+MIN_SECONDS = 0.002
 
 
 def main() -> int:
@@ -28,7 +28,7 @@ def main() -> int:
             run(handle)
             seconds = time.thread_time() - started
             name = owner.get_name() if isinstance(owner, asyncio.Task) else type(owner).__name__
-            if seconds >= SHORTEST and name != "Task-1":  # the first task builds the daemon, before it has a port
+            if seconds >= MIN_SECONDS and name != "Task-1":  # the first task builds the daemon, before it listens
                 print(f"{seconds:.4f} {name}", file=log)
 
         handles._run = run_timed
