@@ -61,6 +61,10 @@ class Grants:
 
     trusted_namespaces: frozenset[str] = frozenset()
     references: Mapping[str, tuple[ReferenceGrant, ...]] = dataclasses.field(default_factory=dict)
+    _created: dict[tuple[str, tuple[str, str, str]], dict[str | None, datetime.datetime]] = dataclasses.field(
+        default_factory=dict, init=False, repr=False, compare=False
+    )
+    """Cache of ``_find_references``. A namespace can have thousands of grants, and a route thousands of Services."""
 
     def allow_reference(self, route: RouteRef, group: str, service: Service) -> bool:
         """Whether a route object can declare a Service of another namespace as canary or stable."""
@@ -68,15 +72,21 @@ class Grants:
 
     def allowed_since(self, route: RouteRef, group: str, service: Service) -> datetime.datetime:
         """When ``allow_reference`` became true because of a ReferenceGrant. The beginning of time without one."""
-        grants = self._find_references(route, group, service)
-        return min((grant.created_at or _LATEST for grant in grants), default=_EARLIEST)
+        return min(self._find_references(route, group, service), default=_EARLIEST)
 
-    def _find_references(self, route: RouteRef, group: str, service: Service) -> Iterator[ReferenceGrant]:
+    def _find_references(self, route: RouteRef, group: str, service: Service) -> list[datetime.datetime]:
+        """When the first grant for this Service, and the first grant for all Services, were created."""
         namespace, name = service
-        for grant in self.references.get(namespace, ()):
-            is_source = (group, route.kind, route.namespace) in grant.sources
-            if is_source and (not grant.services or name in grant.services):
-                yield grant
+        if namespace not in self.references:
+            return []
+        source = group, route.kind, route.namespace
+        created = self._created.get((namespace, source))
+        if created is None:
+            created = self._created[namespace, source] = {}
+            for grant in (one for one in self.references[namespace] if source in one.sources):
+                for granted in grant.services or (None,):
+                    created[granted] = min(created.get(granted, _LATEST), grant.created_at or _LATEST)
+        return [created[granted] for granted in (name, None) if granted in created]
 
     def allow_namespace(self, actor: str, owner: str) -> bool:
         """Whether ``owner`` has granted anything to route objects of ``actor``."""

@@ -51,11 +51,13 @@ async def iterate_in_slices(items: Iterable[Item]) -> AsyncIterator[Item]:
 class UpdatePriority(enum.IntEnum):
     """The order of the updates of one namespace."""
 
-    STORE = 0
-    """Updates discovered canaries and indexes."""
+    INDEX = 0
+    """Updates indexes, and rebuilds the canary that a changed route object declares. Passes wait for these updates."""
     OPEN_ROLLBACK = 1
     """Calls the listeners for a canary with an open rollback, which can have drift."""
-    OTHER = 2
+    REBUILD = 2
+    """Rebuilds a discovered canary that uses the changed object."""
+    OTHER = 3
 
 
 class _Backlog:
@@ -93,7 +95,7 @@ class UpdateQueue:
         """By the namespace of the changed object, then by priority. The first namespace runs next."""
         self._current: tuple[_Backlog, ...] | None = None
         self._is_scheduled = False
-        self._store_updated = asyncio.Event()
+        self._emptied = asyncio.Event()
 
     @property
     def has_backlog(self) -> bool:
@@ -117,7 +119,7 @@ class UpdateQueue:
         finally:
             self._run(namespace, startable, _IMMEDIATE_SECONDS)
 
-    def add(self, update: Update[Key], keys: Iterable[Key], priority: UpdatePriority = UpdatePriority.STORE) -> None:
+    def add(self, update: Update[Key], keys: Iterable[Key], priority: UpdatePriority = UpdatePriority.INDEX) -> None:
         """Requests ``update(key)`` for each key. Call this only inside ``change`` or from an update."""
         if self._current is None:
             raise RuntimeError("an update was added outside of UpdateQueue.change")
@@ -125,14 +127,15 @@ class UpdateQueue:
         for key in keys:
             waiting[update, key] = None
 
-    async def wait_for_store(self) -> None:
-        """Waits until no update of priority ``STORE`` is left."""
-        if self._has_store_updates():
-            self._store_updated.clear()
-            await self._store_updated.wait()
+    def pending_namespaces(self, lowest: UpdatePriority) -> list[str]:
+        """The namespaces that have updates of this priority or a higher one."""
+        return [namespace for namespace, backlogs in self._backlogs.items() if any(backlogs[: lowest + 1])]
 
-    def _has_store_updates(self) -> bool:
-        return any(backlogs[UpdatePriority.STORE] for backlogs in self._backlogs.values())
+    async def wait_until(self, is_done: Callable[[], bool]) -> None:
+        """Checks the condition whenever a backlog has become empty."""
+        while not is_done():
+            self._emptied.clear()
+            await self._emptied.wait()
 
     def _run_slice(self) -> None:
         self._is_scheduled = False
@@ -151,13 +154,13 @@ class UpdateQueue:
                     break
             except Exception as error:  # noqa: BLE001 - raised below
                 failure = failure or error
+            if not backlog:
+                self._emptied.set()
             if loop and loop.time() >= end:
                 break
         self._current = None
         if not any(self._backlogs[namespace]):
             del self._backlogs[namespace]
-        if not self._store_updated.is_set() and not self._has_store_updates():
-            self._store_updated.set()
         if self._backlogs and loop and not self._is_scheduled:
             self._is_scheduled = True
             # An alert needs many iterations of the event loop, so the next slice waits as long as this one overran.

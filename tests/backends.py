@@ -63,7 +63,7 @@ class RouteWriter:
 
     def __init__(self, client: KubernetesClient) -> None:
         self._known: dict[RouteRef, Route] = {}
-        self._client = KubernetesRouteClient(client, self._refuse, "cluster.local")
+        self._client = KubernetesRouteClient(client, self, "cluster.local")
 
     async def read(self, ref: RouteRef) -> Route | None:
         route = await self._client.read(ref)
@@ -74,5 +74,8 @@ class RouteWriter:
     async def write(self, patch: RoutePatch, backends: CanaryBackends) -> Route:
         return await self._client.write(patch, backends)
 
-    async def _refuse(self, patch: RoutePatch, backends: CanaryBackends) -> str:
+    def route(self, ref: RouteRef) -> Route | None:
+        return self._known.get(ref)
+
+    async def refuse_patch(self, patch: RoutePatch, backends: CanaryBackends) -> str:
         return ownership.refuse_patch(backends, self._known[patch.route], patch, Grants())

@@ -40,6 +40,7 @@ from daemon.routing import routes
 from daemon.routing.kinds import ROUTE_KINDS, gateway_api, istio
 from daemon.settings import Settings
 from daemon.settings.endpoints import KubernetesSettings
+from daemon.time_slices import UpdatePriority
 
 if TYPE_CHECKING:  # commands use this module, and do not need structlog
     from daemon.telemetry.logs import Logs
@@ -75,7 +76,7 @@ def build_cluster_view(settings: Settings, client: KubernetesClient, dependencie
     )
     client.grants = lambda: store.grants
     cluster_domain = settings.kubernetes.cluster_domain
-    routes = KubernetesRouteClient(client, store.refuse_patch, cluster_domain)
+    routes = KubernetesRouteClient(client, store, cluster_domain)
     return ClusterView(store, routes, ReconcileStates(), snapshots, cluster_domain, unreadable)
 
 
@@ -217,8 +218,8 @@ def follow_cluster(
 
     async def wait_for_store() -> None:
         # The first decision needs a complete store. Later, the backlog of one namespace must not stop a watch.
-        if not informers.has_synced:
-            await view.store.updates.wait_for_store()
+        updates = view.store.updates
+        await updates.wait_until(lambda: informers.has_synced or not updates.pending_namespaces(UpdatePriority.REBUILD))
 
     view.store.updates.use_time_slices(asyncio.get_running_loop())
     informers = Informers(

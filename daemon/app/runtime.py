@@ -58,7 +58,7 @@ from daemon.telemetry import observers
 from daemon.telemetry.logs import Logs, configure
 from daemon.telemetry.metrics import GaugeValues, Metrics, PrometheusExporter
 
-_GC_THRESHOLDS = 10_000, 20, 20
+_GC_THRESHOLDS = 10_000, 4, 100
 """With Python's defaults, the collector examines all objects whenever a quarter of them is new. With ten thousand
 canaries, this blocks everything for a third of a second."""
 

@@ -145,6 +145,9 @@ class AlertIntake:
             return _retry(alert, f"starting: {self._cache.describe_problem()}")
         match = self._snapshots.correlate(alert.labels)
         if match.ref is None:
+            namespace = self._labels.find_namespace(alert.labels)
+            if self._snapshots.has_updates(namespace):
+                return _retry(alert, f"the known canaries are not up to date: {match.detail}")
             return self._ignore(alert, source, match.reason or Reason.UNMATCHED, match.detail)
         answer = asyncio.get_running_loop().create_future()
         pending = PendingAlert(alert, rule, match.ref, received_at, answer, source)

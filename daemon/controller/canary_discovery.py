@@ -5,12 +5,13 @@ are remembered. A Service that belongs to a canary with a controller is skipped.
 """
 
 import dataclasses
+import itertools
 from collections import defaultdict
 from collections.abc import Hashable, Iterable, Iterator, Mapping
 from typing import Any
 
 from daemon import ownership
-from daemon.controller.discovery_store import DiscoveryStore
+from daemon.controller.cache import ClusterCache
 from daemon.controller.indexes import discard
 from daemon.model import annotations
 from daemon.model.canary import Canary, CanaryRef, Controller, Workload
@@ -28,7 +29,7 @@ from daemon.model.route import (
 from daemon.policy import discovery
 from daemon.policy.discovery import RouteClaim
 from daemon.routing import routes
-from daemon.time_slices import END_SLICE, UpdateQueue
+from daemon.time_slices import END_SLICE, UpdatePriority, UpdateQueue
 
 _MAX_ORIGINAL_VALUES = 200
 """Discovery reads at most this many original values of a route object to find the canary that was rolled back."""
@@ -40,13 +41,13 @@ Primaries = dict[RouteRef, RouteClaim | None]
 class CanaryDiscovery:
     """The store calls this for each change. It puts canaries into the store and removes them."""
 
-    def __init__(self, store: DiscoveryStore, updates: UpdateQueue) -> None:
+    def __init__(self, store: ClusterCache, updates: UpdateQueue) -> None:
         self._store = store
         self._updates = updates
         self._outdated: set[RouteRef] = set()
         """Route objects whose canary waits for a rebuild."""
         self.refusals: dict[RouteRef, str] = {}
-        """Route objects that declare a Service of another namespace without consent, and how to allow it."""
+        """Route objects that cannot declare their canary, with the reason."""
         self._earlier: dict[RouteRef, tuple[object, CanaryBackends | None]] = {}
         """Input and result of ``_declared_before_rollback``."""
         self._claims: dict[RouteRef, RouteClaim] = {}
@@ -89,12 +90,19 @@ class CanaryDiscovery:
         """A rollback has become active, or has ended."""
         self._request_rebuild(self._by_name.get(canary, ()))
 
+    def rebuild_first(self, canary: CanaryRef) -> None:
+        """Moves a pending rebuild of this canary before those of other canaries."""
+        with self._updates.change(canary.namespace):
+            self._request_rebuild(self._outdated & self._routes_of.get(canary, set()))
+
     def rule(self, namespace: str, name: str) -> ServiceSubsets | None:
         """Returns the latest version of a DestinationRule."""
         return self._rules.get((namespace, name))
 
     def set_rule(self, namespace: str, name: str, rule: ServiceSubsets | None) -> None:
         """Adds or replaces a DestinationRule. ``None`` removes it."""
+        if rule == self.rule(namespace, name):
+            return
         before = self._rules.pop((namespace, name), None)
         if before is not None:
             del self._rules_of[before.service][namespace, name]
@@ -179,7 +187,7 @@ class CanaryDiscovery:
         if claim is not None and (workload := self._find_workload_name(claim)) != claim.workload:
             self._forget(ref)
             self._remember(dataclasses.replace(claim, workload=workload))
-        self._request_rebuild([ref])
+        self._request_rebuild([ref], UpdatePriority.REBUILD)
 
     def _index_entries(self, claim: RouteClaim) -> list[tuple[dict[Any, set[RouteRef]], Hashable]]:
         backends, owner = claim.backends, claim.owner
@@ -233,15 +241,21 @@ class CanaryDiscovery:
     # -- canaries
 
     def _rebuild_service(self, service: Service) -> None:
-        self._request_rebuild(self._by_service.get(service, ()))
+        self._request_rebuild(self._by_service.get(service, ()), UpdatePriority.REBUILD)
 
-    def _request_rebuild(self, refs: Iterable[RouteRef]) -> None:
+    def _request_rebuild(self, refs: Iterable[RouteRef], priority: UpdatePriority = UpdatePriority.INDEX) -> None:
         requested = set(refs)
         self._outdated |= requested
-        self._updates.add(self._rebuild, requested)
+        self._updates.add(self._rebuild, requested, priority)
 
-    def _rebuild(self, first: RouteRef) -> Iterator[None]:
+    def _rebuild(self, first: RouteRef) -> Iterator[object]:
         """Rebuilds the canary of a route object, unless this was done for another of its objects."""
+        if first in self._outdated and first in self._claims:
+            backends = discovery.merge_backends([self._claims[one] for one in self._find_related(self._claims[first])])
+            if not discovery.has_too_many_backends([backends]):
+                # Computes the statuses that ``_build_canary`` needs in time slices.
+                statuses = self._store.statuses(self._add_stable(backends, None))
+                yield from itertools.takewhile(lambda status: status.at_zero, statuses)
         pending, done = [first] if first in self._outdated else [], set[RouteRef]()
         self._outdated.discard(first)
         while pending:
@@ -254,13 +268,18 @@ class CanaryDiscovery:
             self._put_canary(group)
             # A name that this canary takes or frees can change the canary of another object with the same name.
             pending += {other for ref in group for other in self._by_name[_canary_ref(ref)]} - done
-            yield
+            yield None
 
     def _put_canary(self, group: set[RouteRef]) -> None:
         claims = [self._claims[ref] for ref in group]
         before = {self._canary_of[ref] for ref in group if ref in self._canary_of}
-        canary = self._build_canary(claims)
+        is_too_large = discovery.has_too_many_backends(one.backends for one in claims)
+        canary = None if is_too_large else self._build_canary(claims)
         for ref in group:
+            if is_too_large:
+                self.refusals.setdefault(ref, discovery.TOO_MANY_BACKENDS)
+            elif self.refusals.get(ref) == discovery.TOO_MANY_BACKENDS:
+                del self.refusals[ref]
             self._assign(ref, canary.ref if canary is not None else None)
         for gone in sorted(before):
             self._drop_canary(gone)

@@ -4,7 +4,7 @@ import asyncio
 import dataclasses
 import itertools
 from collections import Counter, defaultdict
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterable, Iterator, KeysView
 from typing import TypeVar
 
 from daemon import ownership
@@ -34,6 +34,9 @@ _MAX_CHECKED_BACKENDS = 50
 
 _MAX_LINKED_SERVICES = 5_000
 """Of a route object that is too large, from all its versions."""
+
+RouteGroups = dict[tuple[str, str], dict[str, Route]]
+"""Route objects by kind and namespace, then by name. All objects of a group have the same consent."""
 
 Key = TypeVar("Key")
 Value = TypeVar("Value")
@@ -134,12 +137,11 @@ class RouteIndex:
 
     def __init__(self) -> None:
         self._routes: dict[RouteRef, Route] = {}
-        self._by_service: defaultdict[Service, dict[tuple[str, str], dict[str, Route]]] = defaultdict(dict)
-        """By Service, then by kind and namespace, then by name."""
+        self._by_service: dict[Service, RouteGroups] = {}
         self._services: dict[RouteRef, frozenset[Service]] = {}
         self._statuses: dict[RouteRef, dict[CanaryBackends, RouteStatus]] = {}
         self._cached_items = Counter[RouteRef]()
-        self._by_host: defaultdict[str, set[RouteRef]] = defaultdict(set)
+        self._by_host: dict[str, RouteGroups] = {}
         self.changes = 0
 
     def get(self, ref: RouteRef) -> Route | None:
@@ -148,35 +150,37 @@ class RouteIndex:
     def all(self) -> Iterator[Route]:
         return iter(tuple(self._routes.values()))
 
-    def routes_to(self, backends: CanaryBackends, grants: Grants) -> list[Route]:
+    def routes_to(self, backends: CanaryBackends, grants: Grants, limit: int) -> list[Route]:
         """The objects that name a Service of a canary, in a stable order.
 
-        Those of the canary's namespace come first, so that others cannot delay their writes. For a namespace
-        without consent, the list includes one object above ``MAX_FOREIGN_ROUTES``, so that ``statuses`` can report it.
+        Those of the canary's namespace come first, so that others cannot delay their writes. If a namespace has more
+        objects than its limit, the list contains one further object. ``statuses`` skips and reports that one.
         """
         found: dict[tuple[bool, str, str, str], Route] = {}
         for service in backends.services:
             for (kind, namespace), by_name in self._by_service.get(service, {}).items():
                 has_consent = ownership.has_consent(next(iter(by_name.values())), backends, grants)
-                for name, route in itertools.islice(by_name.items(), None if has_consent else MAX_FOREIGN_ROUTES + 1):
+                for name, route in itertools.islice(
+                    by_name.items(), 1 + (limit if has_consent else MAX_FOREIGN_ROUTES)
+                ):
                     found[namespace != backends.namespace, kind, namespace, name] = route
         return [found[key] for key in sorted(found)]
 
-    def services_of_host(self, host: str, grants: Grants) -> set[Service]:
-        """The Services behind the objects that serve this host. A Service of another namespace needs consent."""
-        found = (self._routes[ref] for ref in self._by_host.get(host, ()))
-        pairs = ((route, service) for route in found for service in route.services)
-        return {service for route, service in pairs if not ownership.refuse_declaration(route, service, grants)}
+    def services_of_host(self, host: str, wanted: KeysView[Service], grants: Grants) -> Iterator[Service]:
+        """The ``wanted`` Services behind the objects that serve this host. Those of other namespaces need consent."""
+        for by_name in self._by_host.get(host, {}).values():
+            route = next(iter(by_name.values()))
+            services = wanted & set[Service]().union(*(one.services for one in by_name.values()))
+            yield from (one for one in services if not ownership.refuse_declaration(route, one, grants))
 
-    def statuses(self, backends: CanaryBackends, grants: Grants, canaries: int) -> Iterator[RouteStatus]:
-        """How requests reach a canary through each object. ``canaries`` is the number of canaries of its Service.
+    def statuses(self, backends: CanaryBackends, grants: Grants, limit: int) -> Iterator[RouteStatus]:
+        """How requests reach a canary through each object. ``limit`` is its number of backends in one namespace.
 
         Objects above the limits of their namespace are skipped. Otherwise the users of one namespace could block the
         daemon with many large objects that lead to any canary.
         """
-        limit = min(MAX_CANARY_BACKENDS, MAX_SERVICE_BACKENDS // max(1, canaries))
         sizes, counts = Counter[tuple[str, bool]](), Counter[tuple[str, bool]]()
-        for position, route in enumerate(self.routes_to(backends, grants)):
+        for position, route in enumerate(self.routes_to(backends, grants, limit)):
             has_consent = ownership.has_consent(route, backends, grants)
             key = route.ref.namespace, has_consent
             counts[key] += 1
@@ -237,14 +241,14 @@ class RouteIndex:
         self._remove(route.ref)
         self._routes[route.ref] = route
         for host in route.hostnames:
-            self._by_host[host].add(route.ref)
+            _add_route(self._by_host, host, route)
         linked = self._services.get(route.ref, frozenset())
         is_linked = route.problem and len(linked) <= _MAX_LINKED_SERVICES
         services = linked | route.services if is_linked else frozenset(route.services)
         self._services[route.ref] = services
         self._unlink(route.ref, linked - services)
         for service in services:
-            self._by_service[service].setdefault((route.ref.kind, route.ref.namespace), {})[route.ref.name] = route
+            _add_route(self._by_service, service, route)
 
     def drop(self, ref: RouteRef) -> Route | None:
         """Returns the removed object. ``None`` if it was unknown."""
@@ -257,14 +261,22 @@ class RouteIndex:
         self._statuses.pop(ref, None)
         del self._cached_items[ref]
         for host in route.hostnames if route else ():
-            discard(self._by_host, host, ref)
+            _remove_route(self._by_host, host, ref)
         return route
 
     def _unlink(self, ref: RouteRef, services: Iterable[Service]) -> None:
         for service in services:
-            groups = self._by_service[service]
-            del groups[ref.kind, ref.namespace][ref.name]
-            if not groups[ref.kind, ref.namespace]:
-                del groups[ref.kind, ref.namespace]
-            if not groups:
-                del self._by_service[service]
+            _remove_route(self._by_service, service, ref)
+
+
+def _add_route(index: dict[Key, RouteGroups], key: Key, route: Route) -> None:
+    index.setdefault(key, {}).setdefault((route.ref.kind, route.ref.namespace), {})[route.ref.name] = route
+
+
+def _remove_route(index: dict[Key, RouteGroups], key: Key, ref: RouteRef) -> None:
+    groups = index[key]
+    del groups[ref.kind, ref.namespace][ref.name]
+    if not groups[ref.kind, ref.namespace]:
+        del groups[ref.kind, ref.namespace]
+    if not groups:
+        del index[key]

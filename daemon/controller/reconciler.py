@@ -31,7 +31,6 @@ from daemon.model.steps import (
 )
 from daemon.policy import evaluation, gitops_follow_up, messages, preconditions, rollback_plan
 from daemon.routing import routes
-from daemon.time_slices import TimeSlices
 
 _RELEASE_POLL_SECONDS = 0.25
 """Between two passes while a released rollback waits until its routes can be restored."""
@@ -81,12 +80,7 @@ class Reconciler:
 
     async def reconcile(self, ref: CanaryRef, pending_alerts: Sequence[PendingAlert]) -> float | None:
         """Returns the seconds until the next pass. ``None`` if only a change in the cluster or an alert needs one."""
-        if self._store.updates.has_backlog and (canary := self._store.canary(ref)) is not None:
-            # The store may not have planned the routes yet. Plan them in time slices, because the snapshot would
-            # block the event loop until it has planned all of them.
-            slices = TimeSlices()
-            for _ in self._store.statuses(canary.backends):
-                await slices.pause()
+        await self._store.wait_for_updates(ref)
         state = self._states.get_or_create(ref)
         snapshot = self._build_snapshot(ref, state)
         if snapshot.canary is not None:

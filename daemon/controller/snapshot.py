@@ -227,6 +227,10 @@ class SnapshotBuilder:
         gates = [one.gate(WebhookType.CONFIRM_PROMOTION) for one in current]
         return max((gate.at for gate in gates if gate is not None and gate.opened), default=None)
 
+    def has_updates(self, namespace: str) -> bool:
+        """Whether the store can still find further canaries of this namespace in the objects that it has."""
+        return self._store.has_updates(namespace)
+
     def correlate(self, labels: Mapping[str, str]) -> CorrelationResult:
         """Finds the canary of an alert. Labels of the stable version mean a revision that was just promoted."""
         match = self._store.correlate(labels)

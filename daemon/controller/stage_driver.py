@@ -205,7 +205,7 @@ class StageDriver:
         latest = self._store.canary(canary.ref)
         if latest is None or latest.revision != canary.revision or self._context.active_rollback(latest) is not None:
             return
-        if self._snapshots.weight(latest) != expected:
+        if self._snapshots.weight(latest) != expected or self._store.has_updates(latest.workload_namespace):
             return
         patches = [routes.plan_weight(route, latest.backends, weight) for route in self._store.routes(latest)]
         planned = [patch for patch in patches if patch is not None]

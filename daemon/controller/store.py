@@ -1,40 +1,36 @@
-"""Cache of the cluster state, filled by informers and by the answers to writes.
+"""Applies changed objects to the cache, and updates the canaries that use them.
 
-It keeps the newest version of each object, so informers and writes can deliver versions in any order. Indexes make the
-time of each query independent of the number of canaries.
+The store keeps the newest version of each object, so informers and writes can deliver versions in any order.
 """
 
 import dataclasses
 from collections import defaultdict
-from collections.abc import Iterable, Iterator, Mapping
+from collections.abc import Iterator, Mapping
 from typing import Protocol
 
-from daemon import ownership, protocols
+from daemon import protocols
+from daemon.controller.cache import ClusterCache
 from daemon.controller.canary_discovery import CanaryDiscovery
-from daemon.controller.indexes import RecordIndex, RouteIndex, discard
+from daemon.controller.indexes import discard
 from daemon.model.alert import LabelNames
 from daemon.model.canary import Canary, CanaryRef, Controller, Workload
 from daemon.model.resources import is_not_newer
 from daemon.model.revision import CanaryRevision
 from daemon.model.rollback import Rollback
 from daemon.model.route import (
-    CanaryBackends,
-    OriginalValue,
     ReferenceGrant,
     Route,
-    RoutePatch,
     RouteRef,
-    RouteStatus,
     Service,
     ServiceSubsets,
 )
 from daemon.ownership import Grants
 from daemon.policy.correlation import CanaryIndex, CorrelationResult, build_identity
-from daemon.policy.versions import correct_analysis_start, display_version, possible_versions, use_recorded_start
+from daemon.policy.versions import correct_analysis_start, possible_versions, use_recorded_start
 from daemon.routing.backends import host_names
-from daemon.routing.kinds import FLAGGER_PROVIDERS, ROUTE_KINDS
+from daemon.routing.kinds import ROUTE_KINDS
 from daemon.routing.kinds.istio import is_trusted_rule
-from daemon.time_slices import UpdatePriority, UpdateQueue
+from daemon.time_slices import TimeSlices, UpdatePriority, UpdateQueue
 
 
 class StoreListener(Protocol):
@@ -47,10 +43,10 @@ class StoreListener(Protocol):
         """Called when a ``Rollback`` is deleted, before ``handle_change``."""
 
 
-class Store:
-    """Canaries, workloads, routes and records.
+class Store(ClusterCache):
+    """A changed object is visible immediately. ``updates`` then rebuilds discovered canaries and calls the listeners.
 
-    A changed object is visible immediately. ``updates`` then rebuilds discovered canaries and calls the listeners.
+    In between, a canary can be older than its routes. Code that writes for a canary calls ``wait_for_updates`` first.
     """
 
     def __init__(
@@ -63,137 +59,24 @@ class Store:
         grants: Grants,
         istio_root_namespace: str,
     ) -> None:
+        super().__init__(labels, grants)
         self._clock = clock
         self._index = index
-        self._labels = labels
         self._cluster_domain = cluster_domain
         self._istio_root_namespace = istio_root_namespace
-        self.grants = grants
-        self._canaries: dict[CanaryRef, Canary] = {}
-        self._canaries_by_service: defaultdict[Service, set[CanaryRef]] = defaultdict(set)
         self._canaries_by_workload: defaultdict[tuple[str, str], set[CanaryRef]] = defaultdict(set)
-        self._workloads: defaultdict[str, dict[str, Workload]] = defaultdict(dict)
-        self._routes = RouteIndex()
-        self._records = RecordIndex()
-        self._revisions: defaultdict[CanaryRef, dict[str, CanaryRevision]] = defaultdict(dict)
         self._revision_canaries: dict[tuple[str, str], CanaryRef] = {}
         self.updates = UpdateQueue()
         self.discovery = CanaryDiscovery(self, self.updates)
         self.listeners: list[StoreListener] = []
 
-    # -- queries
-
-    def canaries(self) -> Iterator[Canary]:
-        return iter(tuple(self._canaries.values()))
-
-    def canary(self, ref: CanaryRef) -> Canary | None:
-        return self._canaries.get(ref)
-
-    def workload(self, canary: Canary) -> Workload | None:
-        """The workload of the canary pods."""
-        found = self.workloads(canary.workload_namespace).get(canary.workload)
-        if found is None or canary.pod_count is None:
-            return found
-        return dataclasses.replace(
-            found,
-            replicas=canary.pod_count,
-            ready_replicas=canary.pod_count,
-            has_status=bool(canary.revision),
-            pending_rollout="",
-        )
-
-    def stable_workload(self, canary: Canary) -> Workload | None:
-        return self.workloads(canary.workload_namespace).get(canary.stable_workload)
-
-    def workloads(self, namespace: str) -> Mapping[str, Workload]:
-        """By name."""
-        return self._workloads.get(namespace, {})
-
-    def version(self, canary: Canary) -> str:
-        """The version label of the canary's workload."""
-        return display_version(self.workload(canary), self._labels)
-
-    def stable_version(self, canary: Canary) -> str:
-        """The version label of the stable workload."""
-        return display_version(self.stable_workload(canary), self._labels)
-
-    def route(self, ref: RouteRef) -> Route | None:
-        return self._routes.get(ref)
-
-    def routes(self, canary: Canary) -> list[Route]:
-        """The route objects that name a Service of this canary, those of the canary's namespace first."""
-        return self.routes_to(canary.backends)
-
-    def own_routes(self, canary: Canary) -> list[Route]:
-        """The route objects of the canary's namespace, and those that have its consent."""
-        return [one for one in self.routes(canary) if ownership.has_consent(one, canary.backends, self.grants)]
-
-    def routes_to(self, backends: CanaryBackends) -> list[Route]:
-        """See ``RouteIndex.routes_to``."""
-        return self._routes.routes_to(backends, self.grants)
-
-    def replaced_routes(self, originals: Iterable[OriginalValue]) -> list[Route]:
-        """The route objects that these values come from. Those that reach only the stable version are among them."""
-        refs = sorted({original.route for original in originals})
-        return [route for ref in refs if (route := self._routes.get(ref)) is not None]
-
-    @property
-    def route_changes(self) -> int:
-        """Increases with every change of a route object."""
-        return self._routes.changes
-
-    def statuses(self, backends: CanaryBackends) -> Iterator[RouteStatus]:
-        """How requests reach a canary through each route object."""
-        canaries = max((len(self._canaries_by_service.get(one, ())) for one in backends.services), default=1)
-        return self._routes.statuses(backends, self.grants, canaries)
-
-    def status(self, route: Route, backends: CanaryBackends) -> RouteStatus:
-        """How requests reach a canary through one route object."""
-        return self._routes.status(route, backends)
-
-    async def refuse_patch(self, patch: RoutePatch, backends: CanaryBackends) -> str:
-        """The reason against a patch of a route object for a canary. Raises the same errors as ``RouteIndex``."""
-        return await self._routes.refuse_patch(patch, backends, self.grants)
-
-    def routes_known(self, canary: Canary) -> bool:
-        """Whether Pullback can read and write the routes of this canary.
-
-        It cannot if Flagger uses another provider, or if the backends are unknown, as for a Rollout whose
-        DestinationRule does not exist.
-        """
-        return bool(canary.services) and (not canary.provider or canary.provider in FLAGGER_PROVIDERS)
-
-    def original_values(self, route: RouteRef) -> list[OriginalValue]:
-        """What rollbacks have replaced in this route object and not restored yet."""
-        return self._records.original_values(route)
-
-    def is_managed(self, service: Service) -> bool:
-        """Whether a canary with a controller uses this Service."""
-        refs = self._canaries_by_service.get(service, ())
-        return any(self._canaries[ref].controller is not Controller.NONE for ref in refs)
-
-    def records(self, ref: CanaryRef) -> tuple[Rollback, ...]:
-        """Rollbacks of a canary, oldest first."""
-        return self._records.records(ref)
-
-    def record(self, ref: CanaryRef, name: str) -> Rollback | None:
-        return self._records.get(ref, name)
-
-    def all_records(self) -> Iterator[Rollback]:
-        return self._records.all()
-
-    def revisions(self, ref: CanaryRef) -> tuple[CanaryRevision, ...]:
-        """In no particular order."""
-        return tuple(self._revisions.get(ref, {}).values())
-
-    def all_revisions(self) -> Iterator[CanaryRevision]:
-        return (one for records in tuple(self._revisions.values()) for one in tuple(records.values()))
+    # -- alerts
 
     def correlate(self, labels: Mapping[str, str]) -> CorrelationResult:
         return self._index.correlate(labels, self._find_by_route_host)
 
     def _find_by_route_host(self, host: str) -> set[CanaryRef]:
-        services = self._routes.services_of_host(host, self.grants)
+        services = self._routes.services_of_host(host, self._canaries_by_service.keys(), self.grants)
         return {ref for service in services for ref in self._canaries_by_service.get(service, ())}
 
     def refusal(self, labels: Mapping[str, str]) -> str:
@@ -334,6 +217,35 @@ class Store:
                 del self._revisions[ref]
 
     # -- updates after a change
+
+    async def wait_for_updates(self, ref: CanaryRef) -> None:
+        """Waits until the canary reflects all objects in the store. Returns immediately if there is no backlog.
+
+        Only the canary's own namespace and those with its consent can cause a long wait.
+        """
+        if not self.updates.has_backlog:
+            return
+        if (canary := self.canary(ref)) is not None:
+            slices = TimeSlices()
+            for _ in self.statuses(canary.backends):  # otherwise the caller would plan all routes in one callback
+                await slices.pause()
+            if canary.controller is Controller.FLAGGER:
+                return  # one object describes it
+        namespaces = {ref.namespace, canary.workload_namespace if canary else ref.namespace}
+
+        def is_done() -> bool:
+            return not any(self.has_updates(one, UpdatePriority.INDEX) for one in namespaces)
+
+        await self.updates.wait_until(is_done)
+        self.discovery.rebuild_first(ref)
+        await self.updates.wait_until(is_done)
+
+    def has_updates(self, namespace: str, lowest: UpdatePriority = UpdatePriority.REBUILD) -> bool:
+        """Whether pending updates can create or change canaries of this namespace."""
+        return any(
+            source in {namespace, self._istio_root_namespace} or self.grants.allow_namespace(source, namespace)
+            for source in self.updates.pending_namespaces(lowest)
+        )
 
     def notify(self, ref: CanaryRef) -> None:
         """Requests a call of the listeners."""

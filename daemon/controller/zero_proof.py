@@ -158,7 +158,7 @@ class ZeroProver:
         return True
 
     async def _prove(self, ref: CanaryRef, canary: Canary, state: ReconcileState) -> None:
-        self._snapshots.build(ref, state)  # updates ``zero_since``
+        await self._update_zero_since(state)
         since, seconds = state.zero_since, self._seconds_at_zero(state)
         if seconds is None or seconds < self._timing.window:
             return
@@ -173,6 +173,7 @@ class ZeroProver:
         unapplied = "" if traffic.has_stopped else pending or await self._describe_propagation(seconds)
         state.proof_blocked_by = "; ".join(filter(None, (pending or unapplied, traffic.problem)))
         # The routes or the leadership can have changed while Prometheus answered.
+        await self._update_zero_since(state)
         if unapplied or traffic.problem or state.zero_since != since or not self._leader.is_leading:
             return
         statements = [self._describe_routes(canary, state, seconds)]
@@ -183,6 +184,10 @@ class ZeroProver:
             statements += self._describe_unknown_routes(canary)
         state.proof = ZeroProof(self._clock.now(), tuple(statements))
         self._enqueue(ref)
+
+    async def _update_zero_since(self, state: ReconcileState) -> None:
+        await self._store.wait_for_updates(state.ref)
+        self._snapshots.build(state.ref, state)
 
     # -- Prometheus
 

@@ -287,6 +287,15 @@ def _explain_missing_canary(
 ) -> Iterator[Finding]:
     """For a route object that declares a canary which the daemon does not accept."""
     refusal = store.store.discovery.refusals.get(ref)
+    if refusal == discovery.TOO_MANY_BACKENDS:
+        yield fail(
+            "canary/not-permitted",
+            document.locate(),
+            "Pullback ignores the canary of this object",
+            "one application per canary",
+            refusal,
+        )
+        return
     if refusal:
         if store.is_complete:  # else the ReferenceGrant can be missing in the files
             yield fail(

@@ -1,6 +1,8 @@
 """Reads and writes route objects."""
 
-from collections.abc import Awaitable, Callable
+import asyncio
+from collections.abc import Mapping
+from typing import Any, Protocol
 
 from daemon.kubernetes.client import KubernetesClient
 from daemon.model import errors
@@ -11,48 +13,60 @@ from daemon.routing import routes
 from daemon.routing.kinds import ROUTE_KINDS
 
 
+class RouteCache(Protocol):
+    """The latest known version of each route object."""
+
+    def route(self, ref: RouteRef) -> Route | None: ...
+
+    async def refuse_patch(self, patch: RoutePatch, backends: CanaryBackends) -> str:
+        """The reason against a patch for a canary. Empty if it is allowed."""
+        ...
+
+
 class KubernetesRouteClient:
     """Implements ``protocols.RouteClient``.
 
     ``served`` is the version of each kind that the API server has. The informers update it.
     """
 
-    def __init__(
-        self,
-        client: KubernetesClient,
-        refuse: Callable[[RoutePatch, CanaryBackends], Awaitable[str]],
-        cluster_domain: str,
-    ) -> None:
-        """``refuse`` returns the reason against a patch for a canary, or an empty text."""
+    def __init__(self, client: KubernetesClient, cache: RouteCache, cluster_domain: str) -> None:
         self._client = client
-        self._refuse = refuse
+        self._cache = cache
         self._cluster_domain = cluster_domain
         self.served: dict[str, Resource] = {name: kind.resources[0] for name, kind in ROUTE_KINDS.items()}
 
     def using(self, client: KubernetesClient) -> "KubernetesRouteClient":
         """The same client with another connection."""
-        other = KubernetesRouteClient(client, self._refuse, self._cluster_domain)
+        other = KubernetesRouteClient(client, self._cache, self._cluster_domain)
         other.served = self.served
         return other
 
     async def write(self, patch: RoutePatch, backends: CanaryBackends) -> Route:
         ref = patch.route
-        refusal = await self._refuse(patch, backends)
+        refusal = await self._cache.refuse_patch(patch, backends)
         if refusal:
             raise errors.Rejected(refusal)
-        # The route can be in another namespace than the canary. ``refuse`` has already allowed the change.
+        # The route can be in another namespace than the canary. ``refuse_patch`` has already allowed the change.
         actor, resource = Actor(ref.namespace), self.served[ref.kind]
         document = await self._client.patch(actor, resource, ref.namespace, ref.name, patch.operations)
-        return routes.parse(ref.kind, document, self._cluster_domain)
+        return await self._parse(ref, document)
 
     async def read(self, ref: RouteRef) -> Route | None:
         try:
             document = await self._client.get(self.served[ref.kind], ref.namespace, ref.name)
         except errors.NotFound:
             return None
-        return routes.parse(ref.kind, document, self._cluster_domain)
+        return await self._parse(ref, document)
 
     async def release_fields(self, ref: RouteRef) -> Route:
         resource = self.served[ref.kind]
         document = await self._client.release_fields(Actor(ref.namespace), resource, ref.namespace, ref.name)
-        return routes.parse(ref.kind, document, self._cluster_domain)
+        return await self._parse(ref, document)
+
+    async def _parse(self, ref: RouteRef, document: Mapping[str, Any]) -> Route:
+        known = self._cache.route(ref)
+        if known is None or not known.is_large:
+            return routes.parse(ref.kind, document, self._cluster_domain)
+        if known.resource_version == document.get("metadata", {}).get("resourceVersion"):
+            return known
+        return await asyncio.to_thread(routes.parse, ref.kind, document, self._cluster_domain)

@@ -29,6 +29,13 @@ _RELEASE_ANNOTATIONS = (
     PROFILE_ANNOTATION,
 )  # fmt: skip
 
+MAX_DECLARED_BACKENDS = 100
+"""Different Services and subsets of one canary. A release usually has two."""
+TOO_MANY_BACKENDS = (
+    f"the canary and its stable version have more than {MAX_DECLARED_BACKENDS} different Services and subsets; "
+    f"name one with the annotation {CANARY_ANNOTATION}, or use one route object for each application"
+)
+
 _DESCRIBED_PHASES = frozenset({RevisionPhase.ANALYSING, RevisionPhase.PROMOTED, RevisionPhase.REVERTED})
 _APPLICATION_LABELS = ("app.kubernetes.io/name", "app", "k8s-app")
 _KIND_ORDER = {kind: place for place, kind in enumerate(ROUTE_KINDS)}
@@ -73,7 +80,18 @@ def filter_backends(route: Route, backends: CanaryBackends | None, grants: Grant
     canary = frozenset(one for one in allowed if one.namespace == owner)
     stable = frozenset(one for one in backends.stable if one.namespace == owner and not refusals[one.key])
     services = {one.key for one in canary}
-    return CanaryBackends(owner, canary, stable, backends.shared & services), problem
+    declared = CanaryBackends(owner, canary, stable, backends.shared & services)
+    return (None, TOO_MANY_BACKENDS) if has_too_many_backends([declared]) else (declared, problem)
+
+
+def has_too_many_backends(declared: Iterable[CanaryBackends]) -> bool:
+    """Whether the declarations of one canary together exceed ``MAX_DECLARED_BACKENDS``."""
+    found = set[Backend]()
+    for one in declared:
+        found.update(one.canary, one.stable)
+        if len(found) > MAX_DECLARED_BACKENDS:
+            return True
+    return False
 
 
 def _services(backends: CanaryBackends) -> set[Service]:

@@ -82,6 +82,11 @@ def many_routes_of_one_canary() -> Scenario:
     return [route(f"web-{n}", split("web")) for n in range(COUNT)], route("more", [to("api-canary", 0), *split("web")])
 
 
+def routes_with_many_services() -> Scenario:
+    change, *objects = (route(f"web-{k}", *(split(f"app-{k}-{n}") for n in range(COUNT))) for k in range(4))
+    return objects, change
+
+
 def many_rollbacks_of_one_canary() -> Scenario:
     objects = [rollback("web") | {"metadata": {"namespace": INTRUDER, "name": f"web-{n}"}} for n in range(COUNT)]
     return objects, route("web", split("web"))
@@ -119,6 +124,7 @@ SCENARIOS: list[Callable[[], Scenario]] = [
     large_routes_to_a_foreign_canary,
     rollback_of_many_routes,
     rollback_of_large_routes,
+    routes_with_many_services,
 ]
 
 

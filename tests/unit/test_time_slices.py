@@ -50,7 +50,7 @@ class Updates:
         self.loop.drive(self.queue)
         self.done: list[str] = []
 
-    def change(self, namespace: str, keys: str, priority: UpdatePriority = UpdatePriority.STORE) -> None:
+    def change(self, namespace: str, keys: str, priority: UpdatePriority = UpdatePriority.INDEX) -> None:
         with self.queue.change(namespace):
             self.queue.add(self._update, keys, priority)
 
@@ -108,5 +108,5 @@ async def test_an_update_can_end_its_time_slice(has_time_slices: bool, immediate
     with queue.change("shop"):
         queue.add(update, "ab")
     assert done == list(immediately)
-    await queue.wait_for_store()
+    await queue.wait_until(lambda: not queue.has_backlog)
     assert done == ["a", "b"]

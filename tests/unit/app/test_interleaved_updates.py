@@ -2,9 +2,13 @@
 
 from __future__ import annotations
 
+import asyncio
+
+import pytest
 from hypothesis import example, given, settings
 from hypothesis import strategies as st
 
+from daemon.model.canary import CanaryRef
 from tests import builders
 from tests.builders import Json
 from tests.component.tenant_objects import destination_rule, gateway_route, to, virtual_service
@@ -69,3 +73,36 @@ def test_the_canaries_equal_those_of_a_new_store(changes: list[tuple[Json, bool,
     restarted.put(*objects.values())
     assert describe(cluster) == describe(restarted)
     assert {one.ref for one in cluster.view.store.canaries()} <= set(changed.refs)
+
+
+@pytest.mark.parametrize(
+    "change",
+    [
+        virtual_service("a", split("web"), canary="web-stable", stable="web-canary"),
+        virtual_service("b", split("api"), workload="web-canary"),
+        builders.deployment(SHOP, "web-canary", version="v3"),
+    ],
+    ids=["swapped backends", "second route", "new revision"],
+)
+async def test_a_canary_is_up_to_date_before_the_backlog_of_its_namespace_ends(change: Json) -> None:
+    cluster, loop = ObservedCluster(), SteppedLoop()
+    store = cluster.view.store
+    others = (virtual_service(f"x-{n}", split(f"x-{n}"), stable_workload="shared") for n in range(50))
+    routes = (within(SHOP, one) for one in (*others, virtual_service("a", split("web"), workload="web-canary")))
+    cluster.put(*routes, builders.deployment(SHOP, "web-canary"))
+    before = cluster.canary("a")
+    loop.drive(store.updates)
+    cluster.put(builders.deployment(SHOP, "shared"), within(SHOP, change))
+    assert cluster.canary("a") == before
+    assert not store.has_updates("other")
+
+    waiting = asyncio.create_task(store.wait_for_updates(CanaryRef(SHOP, "a")))
+    async with asyncio.timeout(10):
+        while not waiting.done():
+            loop.run(1)
+            await asyncio.sleep(0)
+
+    after = cluster.canary("a")
+    assert store.has_updates(SHOP)
+    loop.run()
+    assert before != after == cluster.canary("a")

@@ -15,7 +15,7 @@ from daemon.controller.canary_discovery import CanaryDiscovery
 from daemon.controller.indexes import MAX_CANARY_BACKENDS, MAX_FOREIGN_BACKENDS, MAX_FOREIGN_ROUTES
 from daemon.model.canary import CanaryRef
 from daemon.model.route import CanaryBackends, RouteRef
-from daemon.policy.discovery import RouteClaim
+from daemon.policy.discovery import MAX_DECLARED_BACKENDS, TOO_MANY_BACKENDS, RouteClaim
 from daemon.routing.kind import MAX_BACKENDS
 from tests import builders
 from tests.builders import Json
@@ -205,3 +205,18 @@ def test_own_routes_above_the_limit_count_as_open(canaries: int, inspected: int)
 
     assert [one.zero is not None for one in statuses] == [True] * inspected + [False] * (5 - inspected)
     assert not any(one.at_zero for one in statuses)
+
+
+@pytest.mark.parametrize("name", ["web", "second"])
+def test_a_canary_with_too_many_services_is_refused_until_it_has_fewer(name: str) -> None:
+    def route(name: str, numbers: range) -> Json:
+        rules = ({"route": [to(f"app-{n}-canary", 5), to(f"app-{n}-stable", 95)]} for n in numbers)
+        return within(SHOP, virtual_service(name, *rules))
+
+    cluster, most = ObservedCluster(), MAX_DECLARED_BACKENDS // 2
+    cluster.put(route("web", range(most)), route(name, range(0 if name == "web" else most - 1, most + 1)))
+    assert cluster.names() == []
+    assert cluster.view.store.refusal({"namespace": SHOP, "canary": "web"}) == TOO_MANY_BACKENDS
+
+    cluster.put(route(name, range(most)))
+    assert (cluster.names(), cluster.view.store.discovery.refusals) == ([name], {})

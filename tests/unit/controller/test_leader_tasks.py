@@ -21,6 +21,9 @@ class Store:
     def __init__(self, canaries: int = 1) -> None:
         self._canaries = canaries
 
+    async def wait_for_updates(self, ref: CanaryRef) -> None:
+        """There are none."""
+
     def all_records(self) -> Any:
         return iter([samples.record(canary=WITH_RECORD)])
 
