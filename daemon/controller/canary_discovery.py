@@ -251,10 +251,11 @@ class CanaryDiscovery:
     def _rebuild(self, first: RouteRef) -> Iterator[object]:
         """Rebuilds the canary of a route object, unless this was done for another of its objects."""
         if first in self._outdated and first in self._claims:
-            backends = discovery.merge_backends([self._claims[one] for one in self._find_related(self._claims[first])])
-            if not discovery.has_too_many_backends([backends]):
+            claims = [self._claims[one] for one in self._find_related(self._claims[first])]
+            yield None
+            if not discovery.is_too_large(one.backends for one in claims):
                 # Computes the statuses that ``_build_canary`` needs in time slices.
-                statuses = self._store.statuses(self._add_stable(backends, None))
+                statuses = self._store.statuses(self._add_stable(discovery.merge_backends(claims), None))
                 yield from itertools.takewhile(lambda status: status.at_zero, statuses)
         pending, done = [first] if first in self._outdated else [], set[RouteRef]()
         self._outdated.discard(first)
@@ -273,12 +274,12 @@ class CanaryDiscovery:
     def _put_canary(self, group: set[RouteRef]) -> None:
         claims = [self._claims[ref] for ref in group]
         before = {self._canary_of[ref] for ref in group if ref in self._canary_of}
-        is_too_large = discovery.has_too_many_backends(one.backends for one in claims)
+        is_too_large = discovery.is_too_large(one.backends for one in claims)
         canary = None if is_too_large else self._build_canary(claims)
         for ref in group:
             if is_too_large:
-                self.refusals.setdefault(ref, discovery.TOO_MANY_BACKENDS)
-            elif self.refusals.get(ref) == discovery.TOO_MANY_BACKENDS:
+                self.refusals.setdefault(ref, discovery.CANARY_TOO_LARGE)
+            elif self.refusals.get(ref) == discovery.CANARY_TOO_LARGE:
                 del self.refusals[ref]
             self._assign(ref, canary.ref if canary is not None else None)
         for gone in sorted(before):

@@ -188,7 +188,7 @@ class LeaderTaskRunner:
             while True:
                 wakeup.clear()
                 try:
-                    await self._store.wait_for_updates(ref)
+                    await self._store.wait_in_background(ref)
                     requeue_after = await leader_task.work(ref, leadership)
                     failures = 0
                 except NotLeadingError:

@@ -180,7 +180,7 @@ class RevisionRecorder:
     async def _write(self, ref: CanaryRef, *, skip_counts: bool) -> bool:
         """Returns True if something is left for later."""
         for _ in range(_MAX_ROUNDS):
-            await self._store.wait_for_updates(ref)
+            await self._store.wait_in_background(ref)
             canary = self._store.canary(ref)
             if canary is None:
                 self._pending.pop(ref, None)

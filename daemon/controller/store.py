@@ -3,7 +3,9 @@
 The store keeps the newest version of each object, so informers and writes can deliver versions in any order.
 """
 
+import asyncio
 import dataclasses
+import weakref
 from collections import defaultdict
 from collections.abc import Iterator, Mapping
 from typing import Protocol
@@ -66,6 +68,7 @@ class Store(ClusterCache):
         self._istio_root_namespace = istio_root_namespace
         self._canaries_by_workload: defaultdict[tuple[str, str], set[CanaryRef]] = defaultdict(set)
         self._revision_canaries: dict[tuple[str, str], CanaryRef] = {}
+        self._throttles = weakref.WeakValueDictionary[str, asyncio.Lock]()
         self.updates = UpdateQueue()
         self.discovery = CanaryDiscovery(self, self.updates)
         self.listeners: list[StoreListener] = []
@@ -239,6 +242,16 @@ class Store(ClusterCache):
         await self.updates.wait_until(is_done)
         self.discovery.rebuild_first(ref)
         await self.updates.wait_until(is_done)
+
+    async def wait_in_background(self, ref: CanaryRef) -> None:
+        """Like ``wait_for_updates``, but only one task of a namespace continues in each iteration of the event loop.
+
+        A change can start the tasks of hundreds of canaries. An alert would otherwise wait for all of them.
+        """
+        canary = self.canary(ref)
+        async with self._throttles.setdefault(canary.workload_namespace if canary else ref.namespace, asyncio.Lock()):
+            await asyncio.sleep(0)
+            await self.wait_for_updates(ref)
 
     def has_updates(self, namespace: str, lowest: UpdatePriority = UpdatePriority.REBUILD) -> bool:
         """Whether pending updates can create or change canaries of this namespace."""

@@ -287,7 +287,7 @@ def _explain_missing_canary(
 ) -> Iterator[Finding]:
     """For a route object that declares a canary which the daemon does not accept."""
     refusal = store.store.discovery.refusals.get(ref)
-    if refusal == discovery.TOO_MANY_BACKENDS:
+    if refusal == discovery.CANARY_TOO_LARGE:
         yield fail(
             "canary/not-permitted",
             document.locate(),

@@ -29,11 +29,13 @@ _RELEASE_ANNOTATIONS = (
     PROFILE_ANNOTATION,
 )  # fmt: skip
 
+MAX_DECLARING_ROUTES = 1_500
+"""Route objects that declare one canary. Each change of one of them reads all of them."""
 MAX_DECLARED_BACKENDS = 100
 """Different Services and subsets of one canary. A release usually has two."""
-TOO_MANY_BACKENDS = (
-    f"the canary and its stable version have more than {MAX_DECLARED_BACKENDS} different Services and subsets; "
-    f"name one with the annotation {CANARY_ANNOTATION}, or use one route object for each application"
+CANARY_TOO_LARGE = (
+    f"the canary and its stable version have more than {MAX_DECLARED_BACKENDS} different Services and subsets, or more "
+    f"than {MAX_DECLARING_ROUTES} route objects; use separate route objects for each application"
 )
 
 _DESCRIBED_PHASES = frozenset({RevisionPhase.ANALYSING, RevisionPhase.PROMOTED, RevisionPhase.REVERTED})
@@ -81,15 +83,15 @@ def filter_backends(route: Route, backends: CanaryBackends | None, grants: Grant
     stable = frozenset(one for one in backends.stable if one.namespace == owner and not refusals[one.key])
     services = {one.key for one in canary}
     declared = CanaryBackends(owner, canary, stable, backends.shared & services)
-    return (None, TOO_MANY_BACKENDS) if has_too_many_backends([declared]) else (declared, problem)
+    return (None, CANARY_TOO_LARGE) if is_too_large([declared]) else (declared, problem)
 
 
-def has_too_many_backends(declared: Iterable[CanaryBackends]) -> bool:
-    """Whether the declarations of one canary together exceed ``MAX_DECLARED_BACKENDS``."""
+def is_too_large(declared: Iterable[CanaryBackends]) -> bool:
+    """Whether the declarations of one canary exceed ``MAX_DECLARED_BACKENDS`` or ``MAX_DECLARING_ROUTES``."""
     found = set[Backend]()
-    for one in declared:
+    for count, one in enumerate(declared, 1):
         found.update(one.canary, one.stable)
-        if len(found) > MAX_DECLARED_BACKENDS:
+        if len(found) > MAX_DECLARED_BACKENDS or count > MAX_DECLARING_ROUTES:
             return True
     return False
 

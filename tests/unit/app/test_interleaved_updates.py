@@ -106,3 +106,14 @@ async def test_a_canary_is_up_to_date_before_the_backlog_of_its_namespace_ends(c
     assert store.has_updates(SHOP)
     loop.run()
     assert before != after == cluster.canary("a")
+
+
+async def test_the_background_tasks_of_one_namespace_do_not_all_run_before_those_of_another() -> None:
+    store, order = ObservedCluster().view.store, []
+
+    async def work(namespace: str) -> None:
+        await store.wait_in_background(CanaryRef(namespace, "web"))
+        order.append(namespace)
+
+    await asyncio.gather(*(work("intruder") for _ in range(50)), work(SHOP))
+    assert order.index(SHOP) == 1

@@ -15,7 +15,7 @@ from daemon.controller.canary_discovery import CanaryDiscovery
 from daemon.controller.indexes import MAX_CANARY_BACKENDS, MAX_FOREIGN_BACKENDS, MAX_FOREIGN_ROUTES
 from daemon.model.canary import CanaryRef
 from daemon.model.route import CanaryBackends, RouteRef
-from daemon.policy.discovery import MAX_DECLARED_BACKENDS, TOO_MANY_BACKENDS, RouteClaim
+from daemon.policy.discovery import CANARY_TOO_LARGE, MAX_DECLARED_BACKENDS, MAX_DECLARING_ROUTES, RouteClaim
 from daemon.routing.kind import MAX_BACKENDS
 from tests import builders
 from tests.builders import Json
@@ -216,7 +216,16 @@ def test_a_canary_with_too_many_services_is_refused_until_it_has_fewer(name: str
     cluster, most = ObservedCluster(), MAX_DECLARED_BACKENDS // 2
     cluster.put(route("web", range(most)), route(name, range(0 if name == "web" else most - 1, most + 1)))
     assert cluster.names() == []
-    assert cluster.view.store.refusal({"namespace": SHOP, "canary": "web"}) == TOO_MANY_BACKENDS
+    assert cluster.view.store.refusal({"namespace": SHOP, "canary": "web"}) == CANARY_TOO_LARGE
 
     cluster.put(route(name, range(most)))
     assert (cluster.names(), cluster.view.store.discovery.refusals) == ([name], {})
+
+
+def test_a_canary_with_too_many_routes_is_refused() -> None:
+    cluster = ObservedCluster()
+    with cluster.view.store.updates.change(INTRUDER):  # one rebuild for all routes
+        cluster.put(*(split(f"route-{number}", "web") for number in range(MAX_DECLARING_ROUTES)))
+    assert cluster.names() == ["route-0"]
+    cluster.put(split("more", "web"))
+    assert cluster.names() == []

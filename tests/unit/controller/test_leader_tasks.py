@@ -21,8 +21,8 @@ class Store:
     def __init__(self, canaries: int = 1) -> None:
         self._canaries = canaries
 
-    async def wait_for_updates(self, ref: CanaryRef) -> None:
-        """There are none."""
+    async def wait_in_background(self, ref: CanaryRef) -> None:
+        """This store has no pending updates."""
 
     def all_records(self) -> Any:
         return iter([samples.record(canary=WITH_RECORD)])

@@ -6,6 +6,7 @@ import asyncio
 from dataclasses import dataclass, field
 from types import SimpleNamespace
 from typing import Any
+from unittest.mock import AsyncMock
 
 import pytest
 
@@ -52,6 +53,7 @@ class CanaryAtZero:
         state.zero_since = samples.after(65)
         canary = samples.canary()
         store: Any = SimpleNamespace(
+            wait_for_updates=AsyncMock(),
             canary=lambda _: canary,
             routes=lambda _: [],
             own_routes=lambda _: [],
