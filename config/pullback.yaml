@@ -236,7 +236,7 @@ web:
     # it. To rotate: put the new secret first, print the webhooks of each namespace again, remove the old secret.
     secret_files: [/etc/pullback/secrets/flagger-secret]
     allow_anonymous: false
-  console:                          # the dashboard at / and /api/v1/*. Without credentials here, no user has access
+  dashboard:                        # the dashboard at / and /api/v1/*. Without credentials here, no user has access
     bearer_token_files: []
     username: pullback
     password_files: []

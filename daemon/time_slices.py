@@ -30,7 +30,7 @@ class TimeSlices:
         self._loop = asyncio.get_running_loop()
         self._end = self._loop.time() + _SLICE_SECONDS
 
-    async def pause(self) -> None:
+    async def yield_if_due(self) -> None:
         """Lets other tasks run, at most once in ``_SLICE_SECONDS``."""
         if self._loop.time() >= self._end:
             await asyncio.sleep(0)
@@ -42,7 +42,7 @@ async def iterate_in_slices(items: Iterable[Item]) -> AsyncIterator[Item]:
     slices = TimeSlices()
     for item in tuple(items):
         yield item
-        await slices.pause()
+        await slices.yield_if_due()
 
 
 # -- updates after a change in the store

@@ -62,7 +62,7 @@ def configuration(kubeconfig: Path, tokens: Path, **groups: Json) -> settings.Se
         "web": {
             "host": "127.0.0.1",
             "port": 0,
-            **{endpoint: {"bearer_token_files": [str(secret)]} for endpoint in ("alertmanager", "console")},
+            **{endpoint: {"bearer_token_files": [str(secret)]} for endpoint in ("alertmanager", "dashboard")},
             "flagger": {"secret_files": [str(hook_secret)]},
         },
         "kubernetes": {"kubeconfig": str(kubeconfig), "discovery_interval": 0.3},

@@ -38,7 +38,7 @@ class Sample:
 
     document: Callable[[str], Json]
     """Builds the object for a namespace. The canary has the weight 10."""
-    moved: Json
+    replace_canary_patch: Json
     """A merge patch that replaces the canary by another backend."""
     raised: Json
     """A merge patch that sets the weight of the canary to 40."""

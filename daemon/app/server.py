@@ -47,7 +47,7 @@ def build_authenticators(web: WebSettings) -> Authenticators:
     return Authenticators(
         alertmanager=_build_token_authenticator("alertmanager", web.alertmanager),
         flagger=_build_webhook_authenticator(web.flagger),
-        console=_build_token_authenticator("console", web.console, optional=True),
+        dashboard=_build_token_authenticator("dashboard", web.dashboard, optional=True),
     )
 
 

@@ -174,7 +174,7 @@ def undecided(detail: str) -> CheckResult:
     return CheckResult(CheckState.UNDECIDED, shorten_detail(detail))
 
 
-def unanswered(detail: str, error: Exception) -> CheckResult:
+def canary_unreachable(detail: str, error: Exception) -> CheckResult:
     """The canary does not answer, so the check fails. It is undecided if DNS does not answer."""
     return undecided(f"cannot decide: {detail}") if http_responses.is_dns_unavailable(error) else failed(detail)
 

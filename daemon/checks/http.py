@@ -29,10 +29,10 @@ from daemon.checks import (
     LimitedSeconds,
     Texts,
     build_ssl,
+    canary_unreachable,
     failed,
     passed,
     shorten_detail,
-    unanswered,
     undecided,
 )
 from daemon.checks.templates import DocumentTemplate, Template, UrlTemplate, fill, fill_document
@@ -189,7 +189,7 @@ class HttpCheck:
     def _decide_without_answer(self, url: yarl.URL, target: CheckTarget, detail: str, error: Exception) -> CheckResult:
         is_canary = f"{url.host}.".startswith(f"{target.canary.canary_service}.")
         result = self._options.no_answer or ("fail" if is_canary else "undecided")
-        return unanswered(detail, error) if result == "fail" else undecided(f"cannot decide: {detail}")
+        return canary_unreachable(detail, error) if result == "fail" else undecided(f"cannot decide: {detail}")
 
     async def _send_request(self, url: yarl.URL, target: CheckTarget) -> Response:
         options = self._options

@@ -1,8 +1,8 @@
-"""Passes if the images of the release exist in their registries. Their digests are recorded."""
+"""Passes if the images of the revision exist in their registries. Their digests are recorded."""
 
 from daemon.checks import TIMEOUT_MARGIN_SECONDS, CheckDependencies, LimitedSeconds, passed, time_limit, undecided
 from daemon.checks.registry import RegistryClient
-from daemon.checks.release_images import ImageOptions, resolve_images
+from daemon.checks.revision_images import ImageOptions, resolve_images
 from daemon.model.gate import CheckResult, CheckTarget
 
 KIND = "image"

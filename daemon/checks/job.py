@@ -1,7 +1,7 @@
 """Passes if a Kubernetes Job succeeds.
 
-The template of the Job is in a ConfigMap in the canary's namespace. There is one Job for each release, with a computed
-name, so that other replicas and later calls find it. Its result applies to this release. To run it again, delete the
+The template of the Job is in a ConfigMap in the canary's namespace. There is one Job for each revision, with a computed
+name, so that other replicas and later calls find it. Its result applies to this revision. To run it again, delete the
 Job.
 """
 
@@ -34,7 +34,7 @@ from daemon.redaction import RedactionTimeoutError, Redactor
 
 # -- the Job template
 
-RELEASE_ANNOTATION = "pullback.dev/release"
+REVISION_ANNOTATION = "pullback.dev/revision"
 """``<canary>/<hash of the pod template>``. It identifies the Jobs of Pullback."""
 CHECK_ANNOTATION = "pullback.dev/check"
 
@@ -48,15 +48,15 @@ _MAX_NAME_LENGTH = 63
 
 
 def build_job_name(check: str, target: CheckTarget, *, per_weight: bool) -> str:
-    """The name of the Job. All replicas compute the same name for the same check of the same release.
+    """The name of the Job. All replicas compute the same name for the same check of the same revision.
 
-    A Job that runs at each weight also runs again when the release is analysed again.
+    A Job that runs at each weight also runs again when the revision is analysed again.
     """
     attempt = f" {target.attempt}" if target.attempt > 1 else ""
     weight = f"{target.weight:g}{attempt}" if per_weight else ""
-    # A release includes the ConfigMaps and Secrets of its pods. Flagger reports them when the analysis has started.
-    release = f"{target.template_hash} {target.canary.config_hash}".rstrip()
-    identity = "\n".join((target.canary.uid, str(target.canary.ref), check, release, weight))
+    # A revision includes the ConfigMaps and Secrets of its pods. Flagger reports them when the analysis has started.
+    revision = f"{target.template_hash} {target.canary.config_hash}".rstrip()
+    identity = "\n".join((target.canary.uid, str(target.canary.ref), check, revision, weight))
     digest = hashlib.sha256(identity.encode()).hexdigest()[:12]
     prefix = re.sub(r"[^a-z0-9-]+", "-", f"{target.canary.ref.name}-{check}".lower())
     return f"{prefix[: _MAX_NAME_LENGTH - 13].strip('-') or 'check'}-{digest}"
@@ -99,7 +99,7 @@ def build_job(
             "labels": {**_object(metadata, "labels"), **_MANAGED_BY},
             "annotations": {
                 **_object(metadata, "annotations"),
-                RELEASE_ANNOTATION: release_value(target),
+                REVISION_ANNOTATION: revision_value(target),
                 CHECK_ANNOTATION: check,
             },
             **_owner_references(target),
@@ -110,8 +110,8 @@ def build_job(
     return job
 
 
-def release_value(target: CheckTarget) -> str:
-    """The value of ``RELEASE_ANNOTATION``."""
+def revision_value(target: CheckTarget) -> str:
+    """The value of ``REVISION_ANNOTATION``."""
     return f"{target.canary.ref.name}/{target.template_hash}"
 
 
@@ -206,7 +206,7 @@ class Options(CheckOptions):
     """The key of the template in the ConfigMap. Variables are replaced in its texts. Other dollar signs do not
     change."""
     per_weight: bool = False
-    """Run the Job at each weight, not once for the release."""
+    """Run the Job at each weight, not once for the revision."""
     timeout: LimitedSeconds = 600.0
     """The longest time since the creation of the Job. Also its ``activeDeadlineSeconds``, unless the template has a
     shorter one."""
@@ -246,7 +246,7 @@ class JobCheck:
     async def _find_or_create(self, name: str, target: CheckTarget) -> Mapping[str, Any]:
         namespace = target.canary.ref.namespace
         try:
-            return _require_release(await self._client.get(JOBS, namespace, name), target)
+            return _require_revision(await self._client.get(JOBS, namespace, name), target)
         except errors.NotFound:
             template = await self._read_template(namespace)
         options = self._options
@@ -260,7 +260,7 @@ class JobCheck:
         try:
             return await self._client.create(Actor(namespace), JOBS, namespace, body)
         except errors.AlreadyExists:  # another replica has created it in the meantime
-            return _require_release(await self._client.get(JOBS, namespace, name), target)
+            return _require_revision(await self._client.get(JOBS, namespace, name), target)
 
     async def _read_template(self, namespace: str) -> str:
         config_map = await self._client.get(CONFIG_MAPS, namespace, self._options.config_map)
@@ -293,11 +293,11 @@ class JobCheck:
         return failed(_join_detail(f"expected Job {name} to complete, got {reason}", retry, log))
 
 
-def _require_release(job: Mapping[str, Any], target: CheckTarget) -> Mapping[str, Any]:
-    """Raises Rejected for a Job that Pullback has not created for this release."""
+def _require_revision(job: Mapping[str, Any], target: CheckTarget) -> Mapping[str, Any]:
+    """Raises Rejected for a Job that Pullback has not created for this revision."""
     annotations = job["metadata"].get("annotations") or {}
-    if annotations.get(RELEASE_ANNOTATION) != release_value(target):
-        raise errors.Rejected(f"Job {job['metadata']['name']} exists and does not belong to this release")
+    if annotations.get(REVISION_ANNOTATION) != revision_value(target):
+        raise errors.Rejected(f"Job {job['metadata']['name']} exists and does not belong to this revision")
     return job
 
 

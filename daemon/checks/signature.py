@@ -1,4 +1,4 @@
-"""Passes if cosign verifies the images of the release.
+"""Passes if cosign verifies the images of the revision.
 
 The image of Pullback contains cosign. If you run Pullback without it, use a check of kind ``job``.
 """
@@ -26,7 +26,7 @@ from daemon.checks import (
     undecided,
 )
 from daemon.checks.registry import RegistryClient, parse_image
-from daemon.checks.release_images import ImageOptions, resolve_images
+from daemon.checks.revision_images import ImageOptions, resolve_images
 from daemon.model import errors
 from daemon.model.gate import CheckResult, CheckTarget, ImageDigest
 from daemon.options import Regex, require_exactly_one

@@ -1,4 +1,4 @@
-"""Passes if the GitHub check runs of the release's commit have passed.
+"""Passes if the GitHub check runs of the revision's commit have passed.
 
 See "List check runs for a Git reference" at docs.github.com.
 """
@@ -24,7 +24,7 @@ from daemon.checks import (
     undecided,
 )
 from daemon.checks.registry import AccessDeniedError, ImageNotFoundError, RegistryClient, RegistryOptions, parse_image
-from daemon.checks.release_images import filter_images
+from daemon.checks.revision_images import filter_images
 from daemon.clients.http_client import HttpResponse, send
 from daemon.kubernetes.workload_client import read_deployment
 from daemon.model import errors
@@ -45,7 +45,7 @@ Conclusion = Literal["success", "neutral", "skipped"]
 
 
 class Commit(KindOptions):
-    """Where the release names the commit from which it was built. Expects exactly one of the labels and annotations."""
+    """Where the revision names its source commit. Expects exactly one of the labels and annotations."""
 
     label: str | None = None
     """A label of the pod template that contains the commit."""

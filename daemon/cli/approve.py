@@ -15,7 +15,7 @@ from daemon.app.dependencies import Dependencies
 from daemon.cli import arguments, cluster, terminal
 from daemon.cli.cluster import AnnotationChange, CanaryReading
 from daemon.controller import query_service
-from daemon.controller.query_service import ReleaseStatus
+from daemon.controller.query_service import CanaryStatus
 from daemon.controller.user_actions import ApprovalRequest, plan_approval
 from daemon.kubernetes.client import KubernetesClient
 from daemon.model import errors, formats, text
@@ -57,9 +57,9 @@ async def _read_analysis(
     now = Dependencies().clock.now()
     async with cluster.connect(settings) as client:
         user = await _read_user(client, expected_user)
-        reading = await cluster.read_release(settings, client, ref)
-    plan_approval(reading.release, request, user, now, settings.correlation.clock_tolerance)
-    return describe_analysis(reading.release, reading.queries.canary(reading.release.canary), now)
+        reading = await cluster.read_canary_status(settings, client, ref)
+    plan_approval(reading.status, request, user, now, settings.correlation.clock_tolerance)
+    return describe_analysis(reading.status, reading.queries.canary(reading.status.canary), now)
 
 
 async def _write_approval(
@@ -70,13 +70,13 @@ async def _write_approval(
         user = await _read_user(client, expected_user)
 
         async def plan() -> AnnotationChange:
-            reading = await cluster.read_release(settings, client, ref)
-            approval = plan_approval(reading.release, request, user, clock.now(), settings.correlation.clock_tolerance)
-            return AnnotationChange(reading.release.canary, approval, reading)
+            reading = await cluster.read_canary_status(settings, client, ref)
+            approval = plan_approval(reading.status, request, user, clock.now(), settings.correlation.clock_tolerance)
+            return AnnotationChange(reading.status.canary, approval, reading)
 
         change, canary = await cluster.change_annotations(client, plan)
     assert change.reading is not None  # noqa: S101 - ``plan`` sets it
-    return _describe_result(change.reading, change.reading.describe(canary))
+    return _result_document(change.reading, change.reading.describe(canary))
 
 
 async def _read_user(client: KubernetesClient, expected_user: str | None) -> str:
@@ -86,8 +86,8 @@ async def _read_user(client: KubernetesClient, expected_user: str | None) -> str
     return user
 
 
-def _describe_result(reading: CanaryReading, canary: dict[str, Any]) -> dict[str, Any]:
-    profile = reading.release.profile
+def _result_document(reading: CanaryReading, canary: dict[str, Any]) -> dict[str, Any]:
+    profile = reading.status.profile
     return {
         "namespace": canary["namespace"],
         "name": canary["name"],
@@ -113,9 +113,9 @@ def _format_result(result: dict[str, Any]) -> str:
 # -- the analysis
 
 
-def describe_analysis(release: ReleaseStatus, canary: dict[str, Any], now: datetime.datetime) -> dict[str, Any]:
+def describe_analysis(status: CanaryStatus, canary: dict[str, Any], now: datetime.datetime) -> dict[str, Any]:
     """What a person should know before the approval. ``canary`` is the document of ``pullback status``."""
-    record = release.record
+    record = status.record
     recorded = query_service.revision_document(record) if record is not None else {}
     return {
         "namespace": canary["namespace"],
@@ -125,11 +125,11 @@ def describe_analysis(release: ReleaseStatus, canary: dict[str, Any], now: datet
         "weight": canary["weight"],
         "record": canary["record"],
         "images": recorded.get("images", []),
-        "stages": describe_stages(release.profile, record, now) if record is not None else [],
+        "stages": describe_stages(status.profile, record, now) if record is not None else [],
         "checks": [one | {"age": _age(one["at"], now)} for one in recorded.get("checks", [])],
         "alerts": canary["alerts"],
         "pause": canary["pause"],
-        "approvals": release.profile.promotion.approvals if release.profile is not None else None,
+        "approvals": status.profile.promotion.approvals if status.profile is not None else None,
         "approval": canary["approval"],
         "gate": canary["gates"][GATE],
     }

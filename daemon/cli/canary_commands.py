@@ -10,7 +10,7 @@ from typing import Any
 from daemon.cli import arguments, cluster, terminal
 from daemon.cli.cluster import AnnotationChange, CanaryReading
 from daemon.controller import user_actions
-from daemon.controller.query_service import ReleaseStatus
+from daemon.controller.query_service import CanaryStatus
 from daemon.model import annotations, errors, text
 from daemon.model.canary import CanaryRef, Controller
 from daemon.policy import messages, stages
@@ -112,12 +112,12 @@ async def _promote(settings: Settings, ref: CanaryRef, weight: float, revision: 
 
         async def plan() -> AnnotationChange:
             nonlocal revision
-            reading = await cluster.read_release(settings, client, ref)
-            user_actions.require_gates(reading.release.canary, allow_manual=True)
+            reading = await cluster.read_canary_status(settings, client, ref)
+            user_actions.require_gates(reading.status.canary, allow_manual=True)
             # After a conflict, the request is still for the revision of the first attempt.
-            revision = user_actions.require_analysis(reading.release, revision)
+            revision = user_actions.require_analysis(reading.status, revision)
             return AnnotationChange(
-                reading.release.canary, _plan_advance(reading.release, weight, revision, user), reading
+                reading.status.canary, _plan_advance(reading.status, weight, revision, user), reading
             )
 
         change, canary = await cluster.change_annotations(client, plan)
@@ -127,9 +127,9 @@ async def _promote(settings: Settings, ref: CanaryRef, weight: float, revision: 
         }  # fmt: skip
 
 
-def _plan_advance(release: ReleaseStatus, weight: float, revision: str, user: str) -> dict[str, str | None]:
+def _plan_advance(status: CanaryStatus, weight: float, revision: str, user: str) -> dict[str, str | None]:
     """The annotations to write. Raises PullbackError if the weight would not rise."""
-    canary, current, next_weight = release.canary, release.weight, _next_weight(release)
+    canary, current, next_weight = status.canary, status.weight, _next_weight(status)
     if current is None:
         raise errors.PullbackError(f"{canary.ref}: the weight on its routes is unknown")
     if weight <= current or stages.is_same_weight(weight, current):
@@ -155,22 +155,22 @@ def _plan_advance(release: ReleaseStatus, weight: float, revision: str, user: st
     }  # fmt: skip
 
 
-def _next_weight(release: ReleaseStatus) -> float | None:
-    canary = release.canary
-    if not canary.weight_steps or release.weight is None:
+def _next_weight(status: CanaryStatus) -> float | None:
+    canary = status.canary
+    if not canary.weight_steps or status.weight is None:
         return None
-    return stages.next_step_weight(canary.weight_steps, release.weight)
+    return stages.next_step_weight(canary.weight_steps, status.weight)
 
 
 def _describe_promotion(reading: CanaryReading, canary: dict[str, Any]) -> dict[str, Any]:
-    profile = reading.release.profile
+    profile = reading.status.profile
     return {
         "namespace": canary["namespace"],
         "name": canary["name"],
         "revision": canary["revision"],
         "weight": canary["weight"],
         "advance": canary["advance"],
-        "next": _next_weight(reading.release),
+        "next": _next_weight(reading.status),
         "criteria": list(profile.rollout) if profile is not None else [],
         "approvals": profile.promotion.approvals if profile is not None else None,
         "gate": canary["gates"]["confirm-traffic-increase"],

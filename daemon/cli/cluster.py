@@ -15,7 +15,7 @@ from daemon.app.dependencies import Dependencies
 from daemon.cli import arguments, terminal
 from daemon.controller import user_actions
 from daemon.controller.gate_service import GateService
-from daemon.controller.query_service import QueryService, ReleaseStatus
+from daemon.controller.query_service import CanaryStatus, QueryService
 from daemon.kubernetes import flagger
 from daemon.kubernetes.canary_client import KubernetesCanaryClient
 from daemon.kubernetes.client import KubernetesClient
@@ -113,7 +113,7 @@ class CanaryReading:
 
     view: ClusterView
     queries: QueryService
-    release: ReleaseStatus
+    status: CanaryStatus
 
     def describe(self, canary: Canary) -> dict[str, Any]:
         """The document of ``pullback status`` for this state of the canary."""
@@ -121,14 +121,14 @@ class CanaryReading:
         return self.queries.canary(self.view.store.canary(canary.ref) or canary)
 
 
-async def read_release(settings: Settings, client: KubernetesClient, ref: CanaryRef) -> CanaryReading:
+async def read_canary_status(settings: Settings, client: KubernetesClient, ref: CanaryRef) -> CanaryReading:
     """Raises PullbackError if there is no such canary."""
     view = await read_cluster(settings, client)
     queries = build_query_service(view, settings)
-    release = queries.release(ref)
-    if release is None:
+    status = queries.canary_status(ref)
+    if status is None:
         raise no_canary(ref)
-    return CanaryReading(view, queries, release)
+    return CanaryReading(view, queries, status)
 
 
 async def read_canary(settings: Settings, client: KubernetesClient, ref: CanaryRef) -> Canary:

@@ -23,7 +23,7 @@ from daemon.app.server import build_dashboard
 from daemon.cli import canary_commands, cluster, revert, terminal
 from daemon.cli.parser import build_parser
 from daemon.controller import user_actions
-from daemon.controller.query_service import QueryService, ReleaseStatus
+from daemon.controller.query_service import CanaryStatus, QueryService
 from daemon.kubernetes import rollback_client
 from daemon.kubernetes.client import KubernetesClient
 from daemon.model import annotations, errors, text
@@ -103,58 +103,58 @@ class DashboardActions:
 
     async def preview(self, action: str, asked: ActionRequest) -> Preview:
         """Raises PullbackError if the action would be refused."""
-        release = self._queries.release(asked.ref)
-        if release is None:
+        status = self._queries.canary_status(asked.ref)
+        if status is None:
             raise cluster.no_canary(asked.ref)
         if action == "revert":
             return await self._preview_revert(asked)
-        effect, changes = _PREVIEWS[action](self, release, asked)
-        weights = self._zeroed_weights(release) if action == "rollback" else ()
+        effect, changes = _PREVIEWS[action](self, status, asked)
+        weights = self._zeroed_weights(status) if action == "rollback" else ()
         return Preview(effect, changes, _command(action, asked), weights)
 
-    def _zeroed_weights(self, release: ReleaseStatus) -> tuple[str, ...]:
-        patches = [view.zero for view in self._view.snapshots.route_statuses(release.canary) if view.zero is not None]
+    def _zeroed_weights(self, status: CanaryStatus) -> tuple[str, ...]:
+        patches = [view.zero for view in self._view.snapshots.route_statuses(status.canary) if view.zero is not None]
         return tuple(
             f"{patch.route} {one.path}: {one.before:g}% → {one.after:g}%" for patch in patches for one in patch.changes
         )
 
-    def _pause(self, release: ReleaseStatus, asked: ActionRequest) -> tuple[str, Mapping[str, Any]]:
+    def _pause(self, status: CanaryStatus, asked: ActionRequest) -> tuple[str, Mapping[str, Any]]:
         values = ("true", self._user, annotations.limit_text(asked.reason) or None, None)
         written = {name: value for name, value in zip(canary_commands._PAUSE, values, strict=True) if value}
         effect = "The weight of the canary does not rise until you resume it. Alerts still roll it back."
-        return effect, {_object(release): _annotations(written)}
+        return effect, {_object(status): _annotations(written)}
 
-    def _resume(self, release: ReleaseStatus, asked: ActionRequest) -> tuple[str, Mapping[str, Any]]:  # noqa: ARG002
-        if not release.canary.paused:
-            raise errors.PullbackError(f"{release.canary.ref} is not paused")
+    def _resume(self, status: CanaryStatus, asked: ActionRequest) -> tuple[str, Mapping[str, Any]]:  # noqa: ARG002
+        if not status.canary.paused:
+            raise errors.PullbackError(f"{status.canary.ref} is not paused")
         removed = dict.fromkeys(canary_commands._PAUSE)
-        return "The analysis continues.", {_object(release): _annotations(removed)}
+        return "The analysis continues.", {_object(status): _annotations(removed)}
 
-    def _promote(self, release: ReleaseStatus, asked: ActionRequest) -> tuple[str, Mapping[str, Any]]:
-        user_actions.require_gates(release.canary, allow_manual=True)
-        revision = user_actions.require_analysis(release, asked.revision)
-        written = canary_commands._plan_advance(release, asked.weight, revision, self._user)
+    def _promote(self, status: CanaryStatus, asked: ActionRequest) -> tuple[str, Mapping[str, Any]]:
+        user_actions.require_gates(status.canary, allow_manual=True)
+        revision = user_actions.require_analysis(status, asked.revision)
+        written = canary_commands._plan_advance(status, asked.weight, revision, self._user)
         effect = f"The soak times up to {asked.weight:g}% are skipped. Checks, alerts and approvals still apply."
-        return effect, {_object(release): _annotations(written)}
+        return effect, {_object(status): _annotations(written)}
 
-    def _approve(self, release: ReleaseStatus, asked: ActionRequest) -> tuple[str, Mapping[str, Any]]:
+    def _approve(self, status: CanaryStatus, asked: ActionRequest) -> tuple[str, Mapping[str, Any]]:
         given = user_actions.ApprovalRequest(asked.reason, asked.revision)
         tolerance = self._settings.correlation.clock_tolerance
-        written = user_actions.plan_approval(release, given, self._user, self._clock.now(), tolerance)
-        effect = f"You approve the promotion of revision {release.canary.revision}."
-        return effect, {_object(release): _annotations(written)}
+        written = user_actions.plan_approval(status, given, self._user, self._clock.now(), tolerance)
+        effect = f"You approve the promotion of revision {status.canary.revision}."
+        return effect, {_object(status): _annotations(written)}
 
-    def _roll_back(self, release: ReleaseStatus, asked: ActionRequest) -> tuple[str, Mapping[str, Any]]:
-        patches = [view.zero for view in self._view.snapshots.route_statuses(release.canary) if view.zero is not None]
+    def _roll_back(self, status: CanaryStatus, asked: ActionRequest) -> tuple[str, Mapping[str, Any]]:
+        patches = [view.zero for view in self._view.snapshots.route_statuses(status.canary) if view.zero is not None]
         spec = {"canaryRef": {"name": asked.name}, "reason": asked.reason, "requestedBy": self._user}
         changes: dict[str, Any] = {f"Rollback {asked.namespace}/…": {"spec": spec}}
         changes |= {str(patch.route): [one.as_json() for one in patch.operations] for patch in patches}
         return "The canary gets no requests any more. Pullback keeps it at 0% until a new revision starts.", changes
 
-    def _release(self, release: ReleaseStatus, asked: ActionRequest) -> tuple[str, Mapping[str, Any]]:
+    def _release(self, status: CanaryStatus, asked: ActionRequest) -> tuple[str, Mapping[str, Any]]:
         records = [one for one in self._view.store.records(asked.ref) if not one.is_finished]
         if not records:
-            raise errors.PullbackError(f"{release.canary.ref}: no rollback is active")
+            raise errors.PullbackError(f"{status.canary.ref}: no rollback is active")
         written = {rollback_client.RELEASED_BY: self._user, rollback_client.RELEASED_REASON: asked.reason or None}
         record = min(records, key=lambda one: one.dry_run)
         changes: dict[str, Any] = {f"Rollback {record.namespace}/{record.name}": _annotations(written)}
@@ -176,7 +176,7 @@ class DashboardActions:
 
 
 _PREVIEWS: Mapping[
-    str, Callable[[DashboardActions, ReleaseStatus, ActionRequest], tuple[str, Mapping[str, Any]]]
+    str, Callable[[DashboardActions, CanaryStatus, ActionRequest], tuple[str, Mapping[str, Any]]]
 ] = {
     "pause": DashboardActions._pause,
     "resume": DashboardActions._resume,
@@ -187,8 +187,8 @@ _PREVIEWS: Mapping[
 }  # fmt: skip
 
 
-def _object(release: ReleaseStatus) -> str:
-    return f"{release.canary.object_kind.kind} {release.canary.ref}"
+def _object(status: CanaryStatus) -> str:
+    return f"{status.canary.object_kind.kind} {status.canary.ref}"
 
 
 def _annotations(written: Mapping[str, str | None]) -> dict[str, Any]:

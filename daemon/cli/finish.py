@@ -61,7 +61,7 @@ def run_finish(options: argparse.Namespace) -> int:
             terminal.print_error("nothing is changed")
             return 1
     progress = asyncio.run(_execute(settings, progress, options.wait))
-    document = _describe_result(progress)
+    document = _result_document(progress)
     terminal.print_document(document, options.output, table=_format_result(document))
     return 0 if progress.is_finished or options.wait == 0 else 1
 
@@ -151,7 +151,7 @@ def _format_question(progress: FinishProgress) -> str:
     )
 
 
-def _describe_result(progress: FinishProgress) -> dict[str, Any]:
+def _result_document(progress: FinishProgress) -> dict[str, Any]:
     stable, workload = progress.scene.stable, progress.scene.workload
     return {
         "namespace": progress.canary.ref.namespace, "name": progress.canary.ref.name,

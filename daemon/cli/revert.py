@@ -93,7 +93,7 @@ async def _execute(settings: Settings, plan: PlannedRevert, wait: float) -> dict
         if isinstance(step, revert_plan.Finished) and plan.state.canary.promotion_failed:
             step = await _return_to_primary(settings, client, plan.canary, wait)
         state = await _build_client(client).read(plan.canary)
-    return _describe_result(plan, state, step, (clock.now() - started_at).total_seconds(), has_waited=wait > 0)
+    return _result_document(plan, state, step, (clock.now() - started_at).total_seconds(), has_waited=wait > 0)
 
 
 def _describe_step(step: revert_plan.RevertStep) -> str:
@@ -131,7 +131,7 @@ def _build_client(client: KubernetesClient) -> KubernetesRevertClient:
     return KubernetesRevertClient(client, lambda _: USER)
 
 
-def _describe_result(
+def _result_document(
     plan: PlannedRevert, state: RevertState, step: revert_plan.RevertStep, seconds: float, *, has_waited: bool
 ) -> dict[str, Any]:  # fmt: skip
     results = {revert_plan.Finished: "finished", revert_plan.Failed: "failed"}

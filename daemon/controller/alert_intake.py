@@ -110,7 +110,7 @@ class AlertIntake:
     def _require_current_canaries(self, alert: Alert | MalformedAlert, answer: AlertAnswer) -> AlertAnswer:
         if isinstance(alert, MalformedAlert) or answer.decision.reason not in _NEEDS_CURRENT_CANARIES:
             return answer
-        if self._cache.is_current(CANARIES.kind, self._labels.find_namespace(alert.labels)):
+        if self._cache.is_kind_current(CANARIES.kind, self._labels.find_namespace(alert.labels)):
             return answer
         detail = f"the known canaries are not up to date: {answer.decision.detail}"
         return dataclasses.replace(answer, decision=Decision(Verdict.IGNORE, Reason.STATE_UNKNOWN, detail), retry=True)

@@ -255,11 +255,11 @@ class ButtonService:
         return messages.describe_answer(document["gates"]["confirm-promotion"])
 
     def _plan_approval(self, record: CanaryRevision, user: str, reason: str) -> dict[str, str | None]:
-        release = self._queries.release(self._find_canary(record).ref)
-        if release is None:
+        status = self._queries.canary_status(self._find_canary(record).ref)
+        if status is None:
             raise errors.PullbackError(f"{record.canary} does not exist")
         request = ApprovalRequest(reason, record.revision)
-        return user_actions.plan_approval(release, request, user, self._clock.now(), self._clock_tolerance)
+        return user_actions.plan_approval(status, request, user, self._clock.now(), self._clock_tolerance)
 
     async def _plan_revert(self, record: Rollback, user: str) -> PlannedRevert:
         canary = self._find_canary(record)

@@ -138,9 +138,9 @@ class CanaryDiscovery:
         if declared is None and not route.controller_owner:
             # A rollback can have replaced the backends that declared the canary.
             declared = self._declared_before_rollback(route)
-            if declared is None and (release := self._find_release(route.ref)) is not None:
+            if declared is None and (revision := self._find_described_revision(route.ref)) is not None:
                 # One deployment can remove the canary and make its version the stable one.
-                route = dataclasses.replace(route, annotations={**route.annotations, **release.release})
+                route = dataclasses.replace(route, annotations={**route.annotations, **revision.route_annotations})
                 declared = discovery.declared_backends(route)
         backends, refusal = discovery.filter_backends(route, declared, self._store.grants)
         if refusal:
@@ -152,8 +152,8 @@ class CanaryDiscovery:
         claim = RouteClaim(route, backends, discovery.is_annotated(route), weighted, named=named)
         return dataclasses.replace(claim, workload=self._find_workload_name(claim))
 
-    def _find_release(self, route: RouteRef) -> CanaryRevision | None:
-        return discovery.find_release(self._store.revisions(_canary_ref(route)), route.kind)
+    def _find_described_revision(self, route: RouteRef) -> CanaryRevision | None:
+        return discovery.find_described_revision(self._store.revisions(_canary_ref(route)), route.kind)
 
     def _declared_before_rollback(self, route: Route) -> CanaryBackends | None:
         originals = self._store.original_values(route.ref)
@@ -390,7 +390,7 @@ class CanaryDiscovery:
             route_names=frozenset(one.route.ref.name for one in claims if one.route.ref.namespace == one.owner),
             **annotations.read(route.annotations),
         )
-        return discovery.keep_known_revision(canary, known, self._find_release(route.ref))
+        return discovery.keep_known_revision(canary, known, self._find_described_revision(route.ref))
 
 
 def _canary_ref(ref: RouteRef) -> CanaryRef:

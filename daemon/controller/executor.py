@@ -15,7 +15,7 @@ from daemon.model.route import RouteRef
 from daemon.model.steps import (
     AbortRollout,
     AddAlertPause,
-    CreateRecord,
+    CreateRollback,
     Plan,
     PlanResult,
     RedirectService,
@@ -25,7 +25,7 @@ from daemon.model.steps import (
     SetRouteToZero,
     Step,
     StepResult,
-    UpdateRecord,
+    UpdateRollback,
 )
 
 _MAX_UPDATE_ATTEMPTS = 5
@@ -109,9 +109,9 @@ class Executor:
                 await self._fallback_client.redirect_service(canary, namespace, service, stable)
             case ScaleCanaryToZero(canary, workload):
                 await self._fallback_client.scale_down(canary, workload)
-            case CreateRecord(record):
+            case CreateRollback(record):
                 self._store.put_record(await self._rollback_client.create(record))
-            case UpdateRecord(record, status_patch):
+            case UpdateRollback(record, status_patch):
                 self._store.put_record(await self._update_record(record, status_patch))
             case AddAlertPause(canary, pause):
                 self._store.put_canary(await self._canaries.add_alert_pause(canary, pause))
@@ -148,8 +148,8 @@ class Executor:
         try:
             if isinstance(step, SetRouteToZero | RestoreRoute):
                 await self._refresh_route(step.patch.route)
-            elif isinstance(step, UpdateRecord):
-                record = await self._rollback_client.read(step.record.namespace, step.record.name)
+            elif isinstance(step, UpdateRollback):
+                record = await self._rollback_client.read(step.rollback.namespace, step.rollback.name)
                 if record is not None:
                     self._store.put_record(record)
         except errors.ExternalError:

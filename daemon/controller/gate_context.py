@@ -88,7 +88,7 @@ class GateContext:
 
     def is_current(self, canary: Canary) -> bool:
         """Whether the cached objects of the canary are up to date."""
-        return self._cache is None or self._cache.are_current(canary.ref.namespace, canary.workload_namespace)
+        return self._cache is None or self._cache.are_all_kinds_current(canary.ref.namespace, canary.workload_namespace)
 
     def _is_unreached(self, canary: Canary) -> bool:
         statuses = self._snapshots.route_statuses(canary)
@@ -136,7 +136,7 @@ class GateContext:
     ) -> CheckTarget | None:
         """Returns what the checks examine. ``None`` if the pod template of the revision is unknown."""
         record, workload = self.record(canary, webhook_type), self._store.workload(canary)
-        template, images = _released_template(record, workload)
+        template, images = _revision_template(record, workload)
         if not template:
             return None
         weight = self._snapshots.weight(canary) or 0.0
@@ -187,8 +187,8 @@ def check_names(webhook_type: WebhookType, profile: GateProfile | None) -> tuple
             return profile.rollout
 
 
-def _released_template(record: CanaryRevision | None, workload: Workload | None) -> tuple[str, tuple[str, ...]]:
-    """Returns the pod template that is released, and its images."""
+def _revision_template(record: CanaryRevision | None, workload: Workload | None) -> tuple[str, tuple[str, ...]]:
+    """Returns the pod template of the revision, and its images."""
     if record is not None:
         return record.template_hash, record.images
     return (workload.template_hash, workload.all_images) if workload is not None else ("", ())

@@ -14,7 +14,7 @@ from daemon.model.alert import Alert, AlertSource, LabelNames, PolicyRule
 from daemon.model.canary import CanaryRef
 from daemon.model.decision import CanarySnapshot, Decision, Reason, RollbackRequest, Verdict
 from daemon.model.rollback import AlertRecord, Trigger
-from daemon.model.steps import AddAlertPause, CreateRecord, RemoveAlertPause, Step, StepResult
+from daemon.model.steps import AddAlertPause, CreateRollback, RemoveAlertPause, Step, StepResult
 from daemon.policy import evaluation, preconditions, rollback_plan
 
 REQUESTED_BY = "alertmanager"
@@ -64,7 +64,7 @@ class PendingReplies:
         """Answers the alerts that waited for this step. ``durable``: whether the record of the rollback exists."""
         if isinstance(result.step, AddAlertPause | RemoveAlertPause):
             _answer(self.for_gate.get(result.step, []), stored=result.error is None, problem=str(result.error))
-        elif isinstance(result.step, CreateRecord):
+        elif isinstance(result.step, CreateRollback):
             problem = str(result.error or "the record belongs to another rollback")
             _answer(self.for_record, stored=durable, problem=problem)
 

@@ -32,7 +32,7 @@ IN_PROGRESS_PHASES = UNDER_ANALYSIS | PRIMARY_CHANGING
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
-class ReleaseStatus:
+class CanaryStatus:
     """The facts that decide whether a person may change a canary, for example approve its promotion."""
 
     canary: Canary
@@ -142,14 +142,14 @@ class QueryService:
         records = sorted(self._store.revisions(ref), key=lambda one: one.started_at or one.created_at, reverse=True)
         return self.canary(canary) | {"revisions": [revision_document(record) for record in records]}
 
-    def release(self, ref: CanaryRef) -> ReleaseStatus | None:
+    def canary_status(self, ref: CanaryRef) -> CanaryStatus | None:
         """Returns ``None`` if the canary does not exist."""
         canary = self._store.canary(ref)
         if canary is None:
             return None
         record, workload = self._context.record(canary), self._store.workload(canary)
         template_hash = workload.template_hash if workload is not None else ""
-        return ReleaseStatus(
+        return CanaryStatus(
             canary=canary,
             profile=self._context.profile(canary),
             record=record,

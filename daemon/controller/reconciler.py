@@ -16,7 +16,7 @@ from daemon.model.gitops import WeightDrift
 from daemon.model.route import RouteRef, RouteStatus
 from daemon.model.steps import (
     AddAlertPause,
-    CreateRecord,
+    CreateRollback,
     Fallback,
     Plan,
     PlanResult,
@@ -27,7 +27,7 @@ from daemon.model.steps import (
     SetRouteToZero,
     Step,
     StepResult,
-    UpdateRecord,
+    UpdateRollback,
 )
 from daemon.policy import evaluation, gitops_follow_up, messages, preconditions, rollback_plan
 from daemon.routing import routes
@@ -101,7 +101,7 @@ class Reconciler:
             replies.answer_recorded()
 
         def handle_result(step_result: StepResult) -> None:
-            if isinstance(step_result.step, CreateRecord):
+            if isinstance(step_result.step, CreateRollback):
                 state.durable = step_result.error is None and self._is_open(step_result.step)
             replies.answer_step(step_result, durable=state.durable)
             replies.report()
@@ -180,9 +180,9 @@ class Reconciler:
             self._observer.rollback_decided(state.ref, state.request, decision)
         return decision
 
-    def _is_open(self, step: CreateRecord) -> bool:
-        record = self._store.record(step.record.canary, step.record.name)
-        return record is not None and not record.is_finished and record.dry_run is step.record.dry_run
+    def _is_open(self, step: CreateRollback) -> bool:
+        record = self._store.record(step.rollback.canary, step.rollback.name)
+        return record is not None and not record.is_finished and record.dry_run is step.rollback.dry_run
 
     # -- after the steps
 
@@ -234,11 +234,11 @@ class Reconciler:
                 state.write_refused = str(result.error)
             case AddAlertPause(_, pause) if result.error is None:
                 state.pending_alert_pauses.pop(pause.fingerprint, None)
-            case UpdateRecord(record, status_patch) if (
+            case UpdateRollback(record, status_patch) if (
                 result.error is None and status_patch.drift_corrections is not None
             ):
                 state.uncounted_corrections -= status_patch.drift_corrections - record.drift_corrections
-            case UpdateRecord(record) if isinstance(result.error, errors.NotFound):
+            case UpdateRollback(record) if isinstance(result.error, errors.NotFound):
                 self._store.drop_record(record.namespace, record.name)
             case _:
                 pass
@@ -253,9 +253,9 @@ class Reconciler:
         return gitops_follow_up.find_drift(raised, route, self._argocd_namespace) if route is not None else None
 
     def _report_phase(self, ref: CanaryRef, snapshot: CanarySnapshot, result: StepResult) -> None:
-        if not isinstance(result.step, CreateRecord | UpdateRecord) or result.error is not None:
+        if not isinstance(result.step, CreateRollback | UpdateRollback) or result.error is not None:
             return
-        name = result.step.record.name
+        name = result.step.rollback.name
         before = next((record for record in snapshot.records if record.name == name), None)
         after = self._store.record(ref, name)
         if after is not None and (before is None or before.phase is not after.phase):

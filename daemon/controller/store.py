@@ -231,7 +231,7 @@ class Store(ClusterCache):
         if (canary := self.canary(ref)) is not None:
             slices = TimeSlices()
             for _ in self.statuses(canary.backends):  # otherwise the caller would plan all routes in one callback
-                await slices.pause()
+                await slices.yield_if_due()
             if canary.controller is Controller.FLAGGER:
                 return  # one object describes it
         namespaces = {ref.namespace, canary.workload_namespace if canary else ref.namespace}

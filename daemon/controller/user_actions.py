@@ -10,7 +10,7 @@ from collections.abc import Awaitable, Callable, Iterable
 from typing import TypeVar
 
 from daemon import protocols
-from daemon.controller.query_service import ReleaseStatus
+from daemon.controller.query_service import CanaryStatus
 from daemon.model import annotations, errors, formats, text
 from daemon.model.canary import PRIMARY_CHANGING, Approval, Canary, CanaryPhase, Controller
 from daemon.model.gate import PromotionPolicy
@@ -41,17 +41,17 @@ def require_gates(canary: Canary, *, allow_manual: bool) -> None:
         )
 
 
-def require_analysis(release: ReleaseStatus, revision: str | None) -> str:
+def require_analysis(status: CanaryStatus, revision: str | None) -> str:
     """The revision under analysis. Raises PullbackError if there is none, if it is not ``revision``, or if its traffic
     must not rise."""
-    canary = release.canary
+    canary = status.canary
     if canary.phase in PRIMARY_CHANGING or (
         canary.phase is CanaryPhase.SUCCEEDED and revision in {None, canary.revision}
     ):
         raise errors.PullbackError(f"{canary.ref}: revision {canary.revision} is already promoted ({canary.phase})")
-    if release.rollback is not None:
+    if status.rollback is not None:
         raise errors.PullbackError(
-            f"{canary.ref}: Rollback {release.rollback} of revision {canary.revision} is active; "
+            f"{canary.ref}: Rollback {status.rollback} of revision {canary.revision} is active; "
             f"to end it: pullback release {canary.ref.name} -n {canary.ref.namespace}"
         )
     can_start = canary.phase is CanaryPhase.AT_ZERO and bool(canary.revision)  # only a person can raise the weight
@@ -64,7 +64,7 @@ def require_analysis(release: ReleaseStatus, revision: str | None) -> str:
         raise errors.PullbackError(
             f"{canary.ref}: revision {revision} is not under analysis; the current revision is {canary.revision}"
         )
-    if release.succeeded:
+    if status.succeeded:
         raise errors.PullbackError(
             f"{canary.ref}: revision {canary.revision} is superseded: its workload has a newer pod template"
         )
@@ -109,19 +109,19 @@ class ApprovalRequest:
 
 
 def plan_approval(
-    release: ReleaseStatus, request: ApprovalRequest, user: str, now: datetime.datetime, clock_tolerance: float
+    status: CanaryStatus, request: ApprovalRequest, user: str, now: datetime.datetime, clock_tolerance: float
 ) -> dict[str, str | None]:
     """The annotations to write.
 
     If other people have approved the revision, only the name is added. Their approval keeps its end. ``approved-used``
     stays: it belongs to the approval that it repeats, and only the daemon writes it.
     """
-    require_gates(release.canary, allow_manual=False)
-    revision = require_analysis(release, request.revision)
-    policy = release.profile.promotion if release.profile is not None else PromotionPolicy()
+    require_gates(status.canary, allow_manual=False)
+    revision = require_analysis(status, request.revision)
+    policy = status.profile.promotion if status.profile is not None else PromotionPolicy()
     until = now + datetime.timedelta(seconds=min(request.expires or policy.expires, policy.expires))
     reason = f"{user}: {request.reason}"
-    existing = _find_valid_approval(release, policy, now, clock_tolerance)
+    existing = _find_valid_approval(status, policy, now, clock_tolerance)
     if existing is None:
         return {
             annotations.APPROVED: revision, annotations.APPROVED_BY: user,
@@ -135,29 +135,29 @@ def plan_approval(
             else ""
         )
         raise errors.PullbackError(
-            f"{release.canary.ref}: {user} has already approved revision {revision}{end}; a further approval must come "
+            f"{status.canary.ref}: {user} has already approved revision {revision}{end}; a further approval must come "
             "from another person"
         )
     names = ",".join((*existing.by, user))
     if len(names) > annotations.MAX_TEXT_LENGTH:
         raise errors.PullbackError(
-            f"{release.canary.ref}: {len(existing.by)} people have approved it, and the annotation has no space for "
+            f"{status.canary.ref}: {len(existing.by)} people have approved it, and the annotation has no space for "
             "another name"
         )
     reasons = annotations.limit_text("; ".join(filter(None, (existing.reason, reason))))
     added: dict[str, str | None] = {annotations.APPROVED_BY: names, annotations.APPROVAL_REASON: reasons}
     if existing.expires_at is not None:
         return added
-    end_time = min(until, approvals.approval_expiry(existing, release.record, policy.expires) or until)
+    end_time = min(until, approvals.approval_expiry(existing, status.record, policy.expires) or until)
     return {**added, annotations.APPROVED_UNTIL: formats.format_time(end_time)}
 
 
 def _find_valid_approval(
-    release: ReleaseStatus, policy: PromotionPolicy, now: datetime.datetime, clock_tolerance: float
+    status: CanaryStatus, policy: PromotionPolicy, now: datetime.datetime, clock_tolerance: float
 ) -> Approval | None:
     """The approval of the current revision, if it is still valid."""
-    approval, record = release.canary.approval, release.record
-    if approval is None or not approval.by or approval.revision != release.canary.revision:
+    approval, record = status.canary.approval, status.record
+    if approval is None or not approval.by or approval.revision != status.canary.revision:
         return None
     if approvals.current_approvers(approval, record, clock_tolerance) != approval.by:
         return None

@@ -242,7 +242,7 @@ class ZeroProver:
 
     def _describe_pending_routes(self, canary: Canary) -> str:
         """Returns the routes whose status shows that the written version is not active yet."""
-        reasons = ((route.ref, routes.pending(route)) for route in self._store.own_routes(canary))
+        reasons = ((route.ref, routes.pending_reason(route)) for route in self._store.own_routes(canary))
         return "; ".join(f"{ref}: {reason}" for ref, reason in reasons if reason)
 
     def _describe_routes(self, canary: Canary, state: ReconcileState, seconds: float) -> str:

@@ -210,7 +210,7 @@ def _examine_writability(document: Document, context: DoctorContext) -> Iterator
     closed_paths = _find_closed_paths(document, context)
     yield from _find_foreign_backends(document)
     for path in _inspect(document, context).paths:
-        if path.share > 0 and path.path not in closed_paths:
+        if path.fraction > 0 and path.path not in closed_paths:
             yield _report_open_path(
                 document.locate("spec"), path.path, "add the stable destination to this rule, with weight 0"
             )
@@ -333,7 +333,7 @@ def _find_open_paths(canary: Canary, store: DocumentStore) -> Iterator[Finding]:
         status = routes.inspect(route, canary.backends)
         closed_paths = {change.path for change in status.zero.changes} if status.zero else set()
         for path in status.paths:
-            if path.share > 0 and path.path not in closed_paths:
+            if path.fraction > 0 and path.path not in closed_paths:
                 where = store.routes[route.ref].locate()
                 yield _report_open_path(where, path.path, f"{STABLE_ANNOTATION}: SERVICE on this object")
 

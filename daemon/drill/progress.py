@@ -130,7 +130,7 @@ def find_missed_deadline(run: DrillRun) -> DrillFailedError | None:
     )
 
 
-def describe_result(run: DrillRun) -> dict[str, Any]:
+def result_document(run: DrillRun) -> dict[str, Any]:
     """The document for scripts."""
     return {
         "outcome": "passed" if run.has_passed else "failed",
@@ -150,9 +150,9 @@ def describe_result(run: DrillRun) -> dict[str, Any]:
 def format_result(run: DrillRun, output: str) -> str:
     """``output`` is table, json or yaml."""
     if output == "json":
-        return json.dumps(describe_result(run), indent=2) + "\n"
+        return json.dumps(result_document(run), indent=2) + "\n"
     if output == "yaml":
-        return str(yaml.safe_dump(describe_result(run), sort_keys=False))
+        return str(yaml.safe_dump(result_document(run), sort_keys=False))
     return "\n".join(_format_lines(run)) + "\n"
 
 

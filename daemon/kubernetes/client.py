@@ -184,9 +184,9 @@ class KubernetesClient:
                         yield responses.WatchEvent("MODIFIED", responses.ReceivedObject("", "", "", problem=problem))
                         continue
                     event = responses.read_watch_event(line, request)
-                    await slices.pause()
+                    await slices.yield_if_due()
                     yield event
-                    await slices.pause()  # one read of the connection can contain hundreds of events
+                    await slices.yield_if_due()  # one read of the connection can contain hundreds of events
             finally:
                 response.close()
 

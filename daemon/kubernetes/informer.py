@@ -1,7 +1,7 @@
 """Keeps a local copy of resources up to date: list, then watch, with backoff.
 
 The ``Watch`` of kubernetes_asyncio retries a missing CRD in a busy loop, retries a 410 with the same expired version,
-never lists again, and can wait for ever on a dead connection. These informers work as follows:
+never lists again, and can wait indefinitely on a dead connection. These informers work as follows:
 
 * The server ends each watch after ``watch_seconds``. If this end does not arrive, the connection is dead.
 * A new watch continues from the last observed version, including bookmarks, without a new list.
@@ -321,7 +321,7 @@ class Informers:
                 return f"{name}: no data for {informer.age():.0f} s{reason}"
         return ""
 
-    def is_current(self, kind: str, namespace: str) -> bool:
+    def is_kind_current(self, kind: str, namespace: str) -> bool:
         """Whether the local copy of a kind is up to date.
 
         Of the namespaces without access, only ``namespace`` counts.
@@ -332,7 +332,7 @@ class Informers:
             if informer.kind == kind and (informer.namespace == namespace or informer.namespace not in self._denied)
         )
 
-    def are_current(self, *namespaces: str) -> bool:
+    def are_all_kinds_current(self, *namespaces: str) -> bool:
         """Whether the local copies of all kinds are up to date, and these namespaces can be read."""
         return self.has_synced and not self.describe_problem() and self._denied.isdisjoint(namespaces)
 

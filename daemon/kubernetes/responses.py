@@ -53,9 +53,9 @@ class Page:
         slices = TimeSlices()
         for raw in self.raw_objects:
             decoded = _decode_object(raw)
-            await slices.pause()  # the caller's work with a large object can take as long as its decoding
+            await slices.yield_if_due()  # the caller's work with a large object can take as long as its decoding
             yield decoded
-            await slices.pause()
+            await slices.yield_if_due()
 
 
 @dataclasses.dataclass(frozen=True, slots=True)

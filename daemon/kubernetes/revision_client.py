@@ -168,7 +168,7 @@ _STATUS_FIELDS: Mapping[str, tuple[str, Callable[[Any], Any]]] = {
     "config_hash": ("configHash", str),
     "workload_revision": ("workloadRevision", str),
     "stable_template": ("stableTemplateHash", str),
-    "release": ("release", lambda release: dict(release) or None),
+    "route_annotations": ("routeAnnotations", lambda values: dict(values) or None),
     "weights": ("weights", _write_each(_write_weight)),
     "checks": ("checks", _write_each(_write_check)),
     "digests": ("images", _write_each(_write_digest)),
@@ -210,9 +210,9 @@ def read_revision(document: Mapping[str, Any]) -> CanaryRevision:
         config_hash=status_fields.read_text(status, "configHash"),
         workload_revision=status_fields.read_text(status, "workloadRevision"),
         canary_kind=status_fields.read_canary_kind(spec.get("canaryRef")),
-        release={
+        route_annotations={
             str(name): value
-            for name, value in status_fields.read_mapping(status, "release").items()
+            for name, value in status_fields.read_mapping(status, "routeAnnotations").items()
             if isinstance(value, str)
         },
         stable_template=status_fields.read_text(status, "stableTemplateHash"),

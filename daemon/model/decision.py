@@ -10,7 +10,7 @@ from daemon.model.notice import Severity
 from daemon.model.revision import CanaryRevision
 from daemon.model.rollback import AlertRecord, Rollback, Trigger
 from daemon.model.route import OriginalValue, RoutePatch, RouteStatus, WeightChange
-from daemon.model.text import first_bytes
+from daemon.model.text import utf8_prefix
 
 
 class Verdict(enum.StrEnum):
@@ -374,4 +374,4 @@ def closed_as_unknown(detail: str) -> GateAnswer:
 
 
 def _limit_detail(detail: str) -> str:
-    return first_bytes(" ".join(detail.split()), MAX_ANSWER_BYTES)
+    return utf8_prefix(" ".join(detail.split()), MAX_ANSWER_BYTES)

@@ -172,7 +172,7 @@ class CanaryRevision:
     stable_template: str = ""
     """The pod template of the stable Deployment at the start of this analysis. Only without a controller."""
     canary_kind: ObjectKind = FLAGGER_CANARY
-    release: Mapping[str, str] = dataclasses.field(default_factory=dict)
+    route_annotations: Mapping[str, str] = dataclasses.field(default_factory=dict)
     """Only without a controller: the annotations that describe the canary. They count when its route object no longer
     names the canary, because one deployment has removed the canary and made its version the stable one."""
     weights: tuple[WeightRecord, ...] = ()

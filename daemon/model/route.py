@@ -271,12 +271,12 @@ class ReferenceGrant:
 class PathWeight:
     """One path by which requests reach the canary.
 
-    ``share`` is the part (0 to 1) of the requests of this path. ``weighted`` is true if the rule shares requests among
-    the canary and other backends; it is false for opt-in rules and mirrors.
+    ``fraction`` is the part (0 to 1) of the requests of this path. ``weighted`` is true if the rule shares requests
+    among the canary and other backends; it is false for opt-in rules and mirrors.
     """
 
     path: str
-    share: float
+    fraction: float
     weighted: bool
 
 
@@ -349,8 +349,8 @@ class RouteStatus:
     """Paths to a Service that selects the pods of both versions. The canary gets a part of their requests for as long
     as it has pods, and no weight can change that."""
     has_consent: bool = True
-    """Whether the object is in the canary's namespace or has its consent. Another object is set to zero too, but it
-    cannot keep a rollback from its end: its owner could raise it again for ever."""
+    """Whether the object is in the canary's namespace or has its consent. Another object is set to zero too, but a
+    rollback ends without waiting for it, because its owner could raise the weight repeatedly."""
     zero_refusal: str | None = None
     """Why ``daemon.ownership`` refuses ``zero``. Empty if it is allowed, ``None`` if it is not checked yet."""
 
@@ -366,7 +366,7 @@ class RouteStatus:
 
     @property
     def sends_requests(self) -> bool:
-        return any(path.share > 0 for path in self.paths)
+        return any(path.fraction > 0 for path in self.paths)
 
 
 def describe_shared_paths(routes: Iterable[RouteStatus]) -> str:
@@ -380,5 +380,5 @@ def percent(routes: Iterable[RouteStatus]) -> float:
     Opt-in rules and mirrors count only if no rule shares requests by weight.
     """
     paths = [path for route in routes for path in route.paths]
-    weighted = [path.share for path in paths if path.weighted]
-    return round(100 * max(weighted or [path.share for path in paths], default=0.0), 4)
+    weighted = [path.fraction for path in paths if path.weighted]
+    return round(100 * max(weighted or [path.fraction for path in paths], default=0.0), 4)

@@ -80,17 +80,17 @@ class ManualAction:
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
-class CreateRecord:
+class CreateRollback:
     """Create a ``Rollback``, so that a restart does not lose the request."""
 
-    record: NewRollback
+    rollback: NewRollback
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
-class UpdateRecord:
+class UpdateRollback:
     """Write progress into the status of a ``Rollback``, if its progress has not changed since the plan."""
 
-    record: Rollback
+    rollback: Rollback
     patch: StatusPatch
 
 
@@ -110,8 +110,8 @@ class RemoveAlertPause:
     fingerprints: tuple[str, ...]
 
 
-Step = (SetRouteToZero | RestoreRoute | AbortRollout | RedirectService | ScaleCanaryToZero | CreateRecord
-        | UpdateRecord | AddAlertPause | RemoveAlertPause)  # fmt: skip
+Step = (SetRouteToZero | RestoreRoute | AbortRollout | RedirectService | ScaleCanaryToZero | CreateRollback
+        | UpdateRollback | AddAlertPause | RemoveAlertPause)  # fmt: skip
 
 
 @dataclasses.dataclass(frozen=True, slots=True)

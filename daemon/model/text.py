@@ -44,6 +44,6 @@ def truncate_bytes(text: str, max_bytes: int) -> str:
     return content[: max_bytes - len(ELLIPSIS.encode())].decode("utf-8", "ignore") + ELLIPSIS
 
 
-def first_bytes(text: str, max_bytes: int) -> str:
-    """The beginning of the text in UTF-8, without a partial character at the end."""
+def utf8_prefix(text: str, max_bytes: int) -> str:
+    """The beginning of the text in UTF-8, without a partial character at the end and without an ellipsis."""
     return text.encode(errors="replace")[:max_bytes].decode(errors="ignore")

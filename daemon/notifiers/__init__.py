@@ -1,5 +1,6 @@
-"""Notification channels: one module per kind.
+"""Notifiers: one module per kind.
 
+A channel is a destination of notices that a user configures. A notifier is the code that delivers to a channel.
 A module is a kind if it has the names of ``NotifierKind``. Nothing else must know about it.
 """
 
@@ -18,8 +19,8 @@ SETTING = "notices.channels"
 """The setting that contains the channels."""
 
 
-class ChannelOptions(KindOptions):
-    """The options of one channel."""
+class NotifierOptions(KindOptions):
+    """The options of a notifier: the configuration of one channel."""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
@@ -33,11 +34,11 @@ class NotifierDependencies:
 
 
 class NotifierKind(Protocol):
-    """The names that a module of this package defines for one kind of channel."""
+    """The names that a module of this package defines for one kind of notifier."""
 
     KIND: str
     """The value of ``kind`` in the configuration."""
-    Options: type[ChannelOptions]
+    Options: type[NotifierOptions]
 
     def build(self, options: Any, dependencies: NotifierDependencies) -> protocols.Notifier:
         """``options`` is an instance of ``Options``."""
@@ -45,7 +46,7 @@ class NotifierKind(Protocol):
 
 
 def find_kinds() -> dict[str, NotifierKind]:
-    """All kinds of channels, by name."""
+    """All kinds of notifiers, by name."""
     return options.import_kinds(__name__, __path__)
 
 

@@ -13,7 +13,7 @@ from daemon.kubernetes.client import KubernetesClient
 from daemon.model import errors, text
 from daemon.model.notice import ChannelStyle, Notice, RollbackState
 from daemon.model.resources import EVENTS, ROLLBACKS, ObjectKind
-from daemon.notifiers import ChannelOptions, NotifierDependencies, delivery
+from daemon.notifiers import NotifierDependencies, NotifierOptions, delivery
 from daemon.ownership import DAEMON
 
 KIND = "kubernetes-events"
@@ -25,7 +25,7 @@ _MAX_NAME_LENGTH, _MAX_REASON_LENGTH, _MAX_MESSAGE_BYTES = 253, 128, 1024
 _ROLLBACK_KIND = ObjectKind(ROLLBACKS.api_version, ROLLBACKS.kind)
 
 
-class Options(ChannelOptions):
+class Options(NotifierOptions):
     """``kind: kubernetes-events``. It has no options."""
 
 

@@ -11,7 +11,7 @@ import yarl
 
 from daemon.model import errors, text
 from daemon.model.notice import ChannelStyle, Notice, NoticeAction, NoticeSummary
-from daemon.notifiers import ChannelOptions, NotifierDependencies, Timeout, delivery
+from daemon.notifiers import NotifierDependencies, NotifierOptions, Timeout, delivery
 from daemon.options import HttpUrl, Secret, SecretFile
 
 KIND = "opsgenie"
@@ -21,7 +21,7 @@ _MAX_NOTE_LENGTH, _MAX_ENTITY_LENGTH = 25_000, 512
 _MAX_FACTS, _MAX_COMMANDS, _MAX_LINKS = 40, 20, 20
 
 
-class Responder(ChannelOptions):
+class Responder(NotifierOptions):
     """A team, a person or a schedule that is notified. Expects exactly one of id, name and username."""
 
     type: Literal["team", "user", "escalation", "schedule"]
@@ -40,7 +40,7 @@ class Responder(ChannelOptions):
         return self
 
 
-class Options(ChannelOptions):
+class Options(NotifierOptions):
     """``kind: opsgenie``."""
 
     api_key_file: SecretFile

@@ -6,7 +6,7 @@ import yarl
 
 from daemon.model import errors, formats, text
 from daemon.model.notice import ChannelStyle, Notice, NoticeAction, Severity
-from daemon.notifiers import ChannelOptions, NotifierDependencies, Timeout, delivery
+from daemon.notifiers import NotifierDependencies, NotifierOptions, Timeout, delivery
 from daemon.options import HttpUrl, Secret, SecretFile
 
 KIND = "pagerduty"
@@ -24,7 +24,7 @@ _SEVERITIES = {
 }
 
 
-class Options(ChannelOptions):
+class Options(NotifierOptions):
     """``kind: pagerduty``."""
 
     routing_key_file: SecretFile

@@ -20,7 +20,7 @@ from slack_sdk.web.async_slack_response import AsyncSlackResponse
 from daemon import http_responses
 from daemon.model import errors
 from daemon.model.notice import ChannelStyle, Notice, NoticeAction, RollbackState
-from daemon.notifiers import ChannelOptions, NotifierDependencies, Timeout, slack_blocks
+from daemon.notifiers import NotifierDependencies, NotifierOptions, Timeout, slack_blocks
 from daemon.options import Group, HttpUrl, Secret, SecretFile
 
 KIND = "slack"
@@ -80,7 +80,7 @@ class ButtonOptions(Group):
     user, by impersonation. Other people cannot use the buttons."""
 
 
-class Options(ChannelOptions):
+class Options(NotifierOptions):
     """``kind: slack``."""
 
     token_file: SecretFile

@@ -14,7 +14,7 @@ import yarl
 
 from daemon.model import formats, text
 from daemon.model.notice import ChannelStyle, Notice
-from daemon.notifiers import ChannelOptions, NotifierDependencies, Timeout, delivery
+from daemon.notifiers import NotifierDependencies, NotifierOptions, Timeout, delivery
 from daemon.options import HttpUrl, Secret, SecretFile, SecretUrl, SecretUrlFile, require_exactly_one
 
 KIND = "webhook"
@@ -26,7 +26,7 @@ _MAX_TEXT_LENGTH, _MAX_ENTRIES = 4_000, 50
 """Characters of a text, and number of facts, links and commands."""
 
 
-class Options(ChannelOptions):
+class Options(NotifierOptions):
     """``kind: webhook``."""
 
     url: HttpUrl | None = None

@@ -158,18 +158,18 @@ def find_fault(comparison: Comparison, limits: DetectionLimits) -> RequestFindin
     ):  # fmt: skip
         if test.evidence.value >= _threshold(limits, part):
             revisions = _rounded(test.evidence.value * part)
-            did = "failed" if not is_latency else f"took longer than {_milliseconds(comparison.slow_limit)}"
-            numbers = describe_counts(test.recent, did)
+            outcome = "failed" if not is_latency else f"took longer than {_milliseconds(comparison.slow_limit)}"
+            numbers = describe_counts(test.recent, outcome)
             return RequestFinding(
                 f"{numbers}; a false alarm this strong happens once in {revisions} revisions", is_latency
             )
     return None
 
 
-def describe_counts(counts: Counts, did: str = "failed") -> str:
+def describe_counts(counts: Counts, outcome: str = "failed") -> str:
     """The numbers of both versions in words."""
     return (
-        f"{counts.canary_failed:,} of {counts.canary:,} requests {did} on the canary, "
+        f"{counts.canary_failed:,} of {counts.canary:,} requests {outcome} on the canary, "
         f"{counts.stable_failed:,} of {counts.stable:,} on stable"
     )
 

@@ -207,7 +207,7 @@ def named_workloads(route: Route, owner: str, grants: Grants) -> tuple[str, str]
     return found.get(WORKLOAD_ANNOTATION, "").strip(), found.get(STABLE_WORKLOAD_ANNOTATION, "").strip()
 
 
-def describe_release(canary: Canary) -> Mapping[str, str]:
+def build_route_annotations(canary: Canary) -> Mapping[str, str]:
     """The annotations with which a route object describes this canary. Empty if a controller manages it."""
     backends = canary.explicit_backends
     if canary.controller is not Controller.NONE or backends is None or not (backends.canary and backends.stable):
@@ -221,10 +221,10 @@ def describe_release(canary: Canary) -> Mapping[str, str]:
     return {name: value for name, value in found.items() if value}
 
 
-def find_release(records: Iterable[CanaryRevision], kind: str) -> CanaryRevision | None:
+def find_described_revision(records: Iterable[CanaryRevision], kind: str) -> CanaryRevision | None:
     """The latest revision that a route object of this ``kind`` described, unless it failed, or was replaced or
     cancelled."""
-    latest = newest(one for one in records if one.release and one.canary_kind.kind == kind)
+    latest = newest(one for one in records if one.route_annotations and one.canary_kind.kind == kind)
     return latest if latest is not None and latest.phase in _DESCRIBED_PHASES else None
 
 

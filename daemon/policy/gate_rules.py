@@ -24,7 +24,7 @@ from daemon.model.formats import describe_duration
 from daemon.model.gate import CheckState, CheckStatus, GateProfile, WebhookType
 from daemon.model.resources import DEPLOYMENT
 from daemon.model.revision import CanaryRevision
-from daemon.model.text import first_bytes
+from daemon.model.text import utf8_prefix
 from daemon.policy import approvals, stages
 from daemon.policy.messages import pullback_command
 
@@ -364,9 +364,9 @@ def _describe_result(result: CheckStatus, now: datetime.datetime, max_bytes: int
             if result.started_at is not None
             else ""
         )
-        return first_bytes(f"{result.name}: running{elapsed}", max_bytes)
+        return utf8_prefix(f"{result.name}: running{elapsed}", max_bytes)
     age = _describe_age(result, now)
-    return first_bytes(f"{result.name}: {result.result.detail}", max_bytes - len(age)) + age
+    return utf8_prefix(f"{result.name}: {result.result.detail}", max_bytes - len(age)) + age
 
 
 def _describe_age(result: CheckStatus, now: datetime.datetime) -> str:

@@ -128,17 +128,17 @@ def _start_analysis(
     bound = next((one for one in records if one.revision == canary.revision), None)
     if workload.template_hash != record.template_hash or (bound is not None and bound.name != record.name):
         return record
-    release = {**record.release, **discovery.describe_release(canary)}
+    route_annotations = {**record.route_annotations, **discovery.build_route_annotations(canary)}
     if record.revision == canary.revision and not _is_new_run(record, canary):
         return dataclasses.replace(
             record,
             config_hash=record.config_hash or canary.config_hash,
             workload_revision=workload.revision_number or record.workload_revision,
-            release=release,
+            route_annotations=route_annotations,
         )
     started = dataclasses.replace(
         record,
-        release=release,
+        route_annotations=route_annotations,
         revision=canary.revision,
         phase=RevisionPhase.ANALYSING,
         attempt=record.attempt + 1,

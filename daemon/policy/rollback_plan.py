@@ -26,14 +26,14 @@ from daemon.model.route import OriginalValue, RouteRef, describe_shared_paths
 from daemon.model.steps import (
     AbortRollout,
     AddAlertPause,
-    CreateRecord,
+    CreateRollback,
     Fallback,
     Plan,
     RemoveAlertPause,
     RestoreRoute,
     SetRouteToZero,
     Step,
-    UpdateRecord,
+    UpdateRollback,
 )
 from daemon.policy import fallback_plan, preconditions
 
@@ -75,11 +75,11 @@ def plan_rollback(snapshot: CanarySnapshot, decision: Decision, fallback: Fallba
         # An alert after a promotion moves no traffic. Its record is the source of the notices.
         is_after_promotion = decision.reason is Reason.REVISION_PROMOTED and snapshot.bake_ends_at is not None
         if decision.verdict is not Verdict.IGNORE or decision.reason is Reason.DRY_RUN or is_after_promotion:
-            steps.append(CreateRecord(build_record(snapshot, request)))
+            steps.append(CreateRollback(build_record(snapshot, request)))
     elif not record.is_finished and record.dry_run is request.dry_run:
         patch = build_status_patch(snapshot, request, record, decision)
         if patch:
-            steps.append(UpdateRecord(record, patch))
+            steps.append(UpdateRollback(record, patch))
     return Plan(tuple(steps))
 
 
@@ -140,7 +140,7 @@ def plan_superseded_records(snapshot: CanarySnapshot) -> tuple[Step, ...]:
     if canary is None:
         return ()
     return tuple(
-        UpdateRecord(record, _build_superseded_patch(snapshot, record, canary))
+        UpdateRollback(record, _build_superseded_patch(snapshot, record, canary))
         for record in snapshot.records
         if not record.is_finished
         and preconditions.is_superseded(record.revision, record.started_at, canary, snapshot.limits.clock_tolerance)

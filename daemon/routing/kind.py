@@ -146,7 +146,7 @@ class RouteKind(Protocol):
         """The plan as a JSON Patch, tests first. ``None`` if nothing changes."""
         ...
 
-    def pending(self, route: Route) -> str:
+    def pending_reason(self, route: Route) -> str:
         """Why the data plane may not have applied this generation yet. Empty if it has, or if objects of this kind do
         not report it."""
         ...

@@ -92,7 +92,7 @@ def plan_weight(route: Route, backends: CanaryBackends, percent: float) -> Route
             for place, (weight, role, entry) in enumerate(zip(wanted, roles, rule.backends, strict=True))
             if role is not Role.OTHER and entry.writable
         ]
-        before, after = (100 * _canary_share(values, roles) for values in (weights, wanted))
+        before, after = (100 * _canary_fraction(values, roles) for values in (weights, wanted))
         changes.append(WeightChange(route.ref, rule.path, round(before, 4), round(after, 4)))
     return build_plan(route, guards, edits, changes)
 
@@ -159,10 +159,10 @@ def split_weights(weights: Sequence[int], roles: Sequence[Role], percent: float)
     total = sum(weights[index] for index in (*canary, *stable)) or FULL_WEIGHT
     if total < FULL_WEIGHT and round(total * percent / FULL_WEIGHT, 6) % 1:
         total = FULL_WEIGHT  # the present sum is too small for this percentage
-    share = round(total * percent / FULL_WEIGHT)
+    weight = round(total * percent / FULL_WEIGHT)
     if 0 < percent < FULL_WEIGHT:
-        share = min(max(share, 1), total - 1)
-    receivers = {canary[0]: share, max(stable, key=lambda index: (weights[index], -index)): total - share}
+        weight = min(max(weight, 1), total - 1)
+    receivers = {canary[0]: weight, max(stable, key=lambda index: (weights[index], -index)): total - weight}
     moved = {*canary, *stable}
     return [receivers.get(index, 0) if index in moved else weight for index, weight in enumerate(weights)]
 
@@ -183,33 +183,34 @@ class _ZeroPlanner:
         indexes = self._route.find_rules(self._backends.services)
         rules = [self._route.rules[index] for index in indexes]
         roles = [_roles(rule, self._backends) for rule in rules]
-        shares = [
-            _share(rule, found) if Role.CANARY in found else None for rule, found in zip(rules, roles, strict=True)
+        fractions = [
+            _rule_fraction(rule, found) if Role.CANARY in found else None
+            for rule, found in zip(rules, roles, strict=True)
         ]
-        open_groups = {rule.group for rule, share in zip(rules, shares, strict=True) if share} - {""}
-        for index, rule, found, share in zip(indexes, rules, roles, shares, strict=True):
-            if share is not None:
-                self._plan_rule(index, rule, found, share, must_close=share > 0 or rule.group in open_groups)
+        open_groups = {rule.group for rule, fraction in zip(rules, fractions, strict=True) if fraction} - {""}
+        for index, rule, found, fraction in zip(indexes, rules, roles, fractions, strict=True):
+            if fraction is not None:
+                self._plan_rule(index, rule, found, fraction, must_close=fraction > 0 or rule.group in open_groups)
             self._plan_mirrors(index, rule)
         if self._route.problem:
             self._add_path(UNREAD_PART, 1.0, weighted=False)
         plan = build_plan(self._route, self._guards, self._edits, self._changes.values())
         return tuple(self._paths.values()), plan
 
-    def _plan_rule(self, index: int, rule: Rule, roles: Sequence[Role], share: float, *, must_close: bool) -> None:
+    def _plan_rule(self, index: int, rule: Rule, roles: Sequence[Role], fraction: float, *, must_close: bool) -> None:
         if rule.closed_by is ClosedBy.KIND:
-            if share > 0:
-                self._add_path(rule.path, share, weighted=False)
-                self._add_change(rule.path, share)
+            if fraction > 0:
+                self._add_path(rule.path, fraction, weighted=False)
+                self._add_change(rule.path, fraction)
             if must_close:
                 self._edits.append(CloseRule(index))
             return
-        self._add_path(rule.path, share, weighted=any(role is not Role.CANARY for role in roles))
+        self._add_path(rule.path, fraction, weighted=any(role is not Role.CANARY for role in roles))
         weights = _readable_weights(rule)
         if weights is None:
             return  # no patch is safe where a weight is unreadable; the path stays at 100 %
-        if (must_close or rule.pins_sessions) and self._close(index, rule, roles, weights) and share > 0:
-            self._add_change(rule.path, share)
+        if (must_close or rule.pins_sessions) and self._close(index, rule, roles, weights) and fraction > 0:
+            self._add_change(rule.path, fraction)
 
     def _close(self, index: int, rule: Rule, roles: Sequence[Role], weights: Sequence[int]) -> bool:
         """Returns ``False`` if no stable backend can take over the requests."""
@@ -279,12 +280,12 @@ class _ZeroPlanner:
                 self._edits.append(RemoveMirror(index, place))
                 self._add_change(mirror.path, mirror.fraction)
 
-    def _add_path(self, path: str, share: float, *, weighted: bool) -> None:
+    def _add_path(self, path: str, fraction: float, *, weighted: bool) -> None:
         """Adds a path once. Several Services of one canary can share it, for example in a canary Ingress."""
-        self._paths.setdefault(path, PathWeight(path, share, weighted))
+        self._paths.setdefault(path, PathWeight(path, fraction, weighted))
 
-    def _add_change(self, path: str, share: float) -> None:
-        self._changes.setdefault(path, WeightChange(self._route.ref, path, round(100 * share, 4), 0.0))
+    def _add_change(self, path: str, fraction: float) -> None:
+        self._changes.setdefault(path, WeightChange(self._route.ref, path, round(100 * fraction, 4), 0.0))
 
 
 class _RuleFinder:
@@ -321,10 +322,10 @@ def _roles(rule: Rule, backends: CanaryBackends) -> list[Role]:
     return [role_of_entry(entry, backends) for entry in rule.backends]
 
 
-def _share(rule: Rule, roles: Sequence[Role]) -> float:
+def _rule_fraction(rule: Rule, roles: Sequence[Role]) -> float:
     """The canary's part of a rule. With an unreadable weight, it is 1."""
     weights = _readable_weights(rule)
-    return 1.0 if weights is None or _is_undefined(rule) else _canary_share(weights, roles)
+    return 1.0 if weights is None or _is_undefined(rule) else _canary_fraction(weights, roles)
 
 
 def _readable_weights(rule: Rule) -> list[int] | None:
@@ -338,7 +339,7 @@ def _is_undefined(rule: Rule) -> bool:
     return rule.weight_semantics.all_zero is AllZero.UNDEFINED and not any(rule.weights)
 
 
-def _canary_share(weights: Sequence[int], roles: Sequence[Role]) -> float:
+def _canary_fraction(weights: Sequence[int], roles: Sequence[Role]) -> float:
     total = sum(weights)
     canary = sum(weight for weight, role in zip(weights, roles, strict=True) if role is Role.CANARY)
     return canary / total if total else 0.0

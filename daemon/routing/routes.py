@@ -59,9 +59,9 @@ def add_tests(route: Route, patch: RoutePatch) -> RoutePatch:
     return dataclasses.replace(patch, operations=(*_build_tests(route, patch.operations), *patch.operations))
 
 
-def pending(route: Route) -> str:
+def pending_reason(route: Route) -> str:
     """Why the data plane may not have applied the object yet. Empty if it has, or if the kind does not report it."""
-    return ROUTE_KINDS[route.ref.kind].pending(route)
+    return ROUTE_KINDS[route.ref.kind].pending_reason(route)
 
 
 def undo_rollback(route: Route, originals: Iterable[OriginalValue]) -> Route | None:

@@ -109,7 +109,7 @@ class Authenticators(NamedTuple):
 
     alertmanager: TokenAuthenticator
     flagger: WebhookAuthenticator
-    console: TokenAuthenticator
+    dashboard: TokenAuthenticator
 
 
 def webhook_password(secret: str, namespace: str) -> str:

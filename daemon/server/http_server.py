@@ -100,9 +100,9 @@ class Server:
         self._connections.close()
 
     def _authorize(self, request: web.Request) -> web.Response | None:
-        if not self._dependencies.authenticators.console.accepts(request.headers.get("Authorization", "")):
+        if not self._dependencies.authenticators.dashboard.accepts(request.headers.get("Authorization", "")):
             self._dependencies.observer.request_refused(request.path, "no valid credentials")
-            return authentication.unauthorized("expected valid credentials; see web.console in the configuration")
+            return authentication.unauthorized("expected valid credentials; see web.dashboard in the configuration")
         self._connections.mark_authenticated(request.transport)
         return None
 

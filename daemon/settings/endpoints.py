@@ -71,7 +71,7 @@ class WebSettings(Group):
     """After this time, Alertmanager gets 503 and sends the webhook again. Alertmanager itself waits for 10 seconds."""
     alertmanager: TokenAuthenticationSettings = TokenAuthenticationSettings()
     flagger: WebhookAuthenticationSettings = WebhookAuthenticationSettings()
-    console: TokenAuthenticationSettings = TokenAuthenticationSettings()
+    dashboard: TokenAuthenticationSettings = TokenAuthenticationSettings()
     """Credentials for the dashboard at ``/`` and for ``/api``. Without any, no user has access."""
     chart_window: Annotated[Seconds, pydantic.Field(gt=0)] = 60.0
     """The dashboard's charts show rates over this time. Use at least four scrape intervals of Prometheus."""

@@ -21,7 +21,7 @@ from daemon.model.route import RouteStatus
 from daemon.model.steps import (
     AbortRollout,
     AddAlertPause,
-    CreateRecord,
+    CreateRollback,
     RedirectService,
     RemoveAlertPause,
     RestoreRoute,
@@ -29,7 +29,7 @@ from daemon.model.steps import (
     SetRouteToZero,
     Step,
     StepResult,
-    UpdateRecord,
+    UpdateRollback,
 )
 from daemon.protocols import Observer
 
@@ -287,9 +287,9 @@ def _describe_step(step: Step) -> tuple[str, str]:
             return "redirect-service", f"{namespace}/{service}"
         case ScaleCanaryToZero(_, workload):
             return "scale-canary-to-zero", f"{workload.namespace}/{workload.name}"
-        case CreateRecord(record):
+        case CreateRollback(record):
             return "create-record", f"{record.namespace}/{record.name}"
-        case UpdateRecord(record, patch):
+        case UpdateRollback(record, patch):
             phase = patch.phase.value if patch.phase else ""
             return "update-record", f"{record.namespace}/{record.name} {phase}".strip()
         case AddAlertPause(canary):

@@ -66,7 +66,7 @@ serviceAccount:
 # change, the pods restart one after the other.
 #
 # The chart sets these values. You can replace each of them. Lists are not merged.
-#   web.alertmanager|console.bearer_token_files, password_files   from `secrets`
+#   web.alertmanager|dashboard.bearer_token_files, password_files   from `secrets`
 #   web.flagger.secret_files                                      from `secrets.flagger`
 #   web.tls.certificate_file, key_file                            from `tls`
 #   kubernetes.namespaces                                         from rbac.namespaces
@@ -110,7 +110,7 @@ secrets:
     webhookSecrets:
       - {secretName: pullback-flagger, key: secret}
   # The dashboard at / and /api/v1/*. Without entries, no user has access.
-  console:
+  dashboard:
     bearerTokens: []
     passwords: []
 

@@ -78,7 +78,7 @@ class Launcher:
         token.write_text(TOKEN + "\n", encoding="utf-8")
         hook_secret = self.folder / "hook-secret"
         hook_secret.write_text(WEBHOOK_SECRET + "\n", encoding="utf-8")
-        endpoints = {endpoint: {"bearer_token_files": [str(token)]} for endpoint in ("alertmanager", "console")}
+        endpoints = {endpoint: {"bearer_token_files": [str(token)]} for endpoint in ("alertmanager", "dashboard")}
         endpoints["flagger"] = {"secret_files": [str(hook_secret)]}
         config = self.folder / f"{api}.yaml"
         config.write_text(

@@ -40,7 +40,7 @@ EVERYTHING: Values = {
     },
     "secrets": {
         "alertmanager": {"bearerTokens": [{"secretName": "am", "key": "new"}, {"secretName": "am", "key": "old"}]},
-        "console": {"passwords": [{"secretName": "console", "key": "password"}]},
+        "dashboard": {"passwords": [{"secretName": "dashboard", "key": "password"}]},
     },
     "secretFiles": [{"name": "slack-token", "secretName": "slack", "key": "token"}],
     "extraEnv": [{"name": "PULLBACK_LOG__LEVEL", "value": "debug"}],

@@ -107,7 +107,7 @@ def test_secrets_are_mounted_files_and_two_can_be_valid() -> None:
     files = mounted(manifests)
     assert [files[path] for path in doors["alertmanager"]["bearer_token_files"]] == [("am", "new"), ("am", "old")]
     assert [files[path] for path in doors["flagger"]["secret_files"]] == [("pullback-flagger", "secret")]
-    assert [files[path] for path in doors["console"]["password_files"]] == [("console", "password")]
+    assert [files[path] for path in doors["dashboard"]["password_files"]] == [("dashboard", "password")]
     assert files[SLACK] == ("slack", "token")
     # No subPath, because the kubelet does not update such files after a rotation.
     assert not [one for one in container(manifests)["volumeMounts"] if "subPath" in one]

@@ -47,8 +47,8 @@ CLEAR: Mapping[str, tuple[Values, str]] = {
         'secretFiles: duplicate name "a"',
     ),
     "one token twice": (
-        {**MINIMAL, "secrets": {"console": {"bearerTokens": [{"secretName": "s", "key": "k"}] * 2}}},
-        "secrets.console: duplicate key of the same Secret",
+        {**MINIMAL, "secrets": {"dashboard": {"bearerTokens": [{"secretName": "s", "key": "k"}] * 2}}},
+        "secrets.dashboard: duplicate key of the same Secret",
     ),
     "a file that nothing provides": (
         {**MINIMAL, "config": EVERYTHING["config"]},

@@ -24,7 +24,7 @@ TIMEOUT = 0.4
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
-class ChannelKind:
+class NotifierSample:
     """The test data of one kind of channel."""
 
     first_action: NoticeAction
@@ -42,31 +42,31 @@ class ChannelKind:
 
 
 KINDS = {
-    "slack": ChannelKind(
+    "slack": NotifierSample(
         NoticeAction.POST,
         notifier_servers.RecordingSlack,
         lambda url, secret: {"token_file": secret, "channel": "C0DEPLOYS", "api_url": f"{url}/"},
         notifier_servers.SLACK_TOKEN,
     ),
-    "pagerduty": ChannelKind(
+    "pagerduty": NotifierSample(
         NoticeAction.OPEN,
         notifier_servers.RecordingPagerDuty,
         lambda url, secret: {"routing_key_file": secret, "url": url},
         notifier_servers.ROUTING_KEY,
     ),
-    "opsgenie": ChannelKind(
+    "opsgenie": NotifierSample(
         NoticeAction.OPEN,
         notifier_servers.RecordingOpsgenie,
         lambda url, secret: {"api_key_file": secret, "url": url},
         notifier_servers.GENIE_KEY,
     ),
-    "jira-service-management": ChannelKind(
+    "jira-service-management": NotifierSample(
         NoticeAction.OPEN,
         lambda: notifier_servers.RecordingOpsgenie(prefix=notifier_servers.JIRA_SERVICE_MANAGEMENT),
         lambda url, secret: {"api_key_file": secret, "url": f"{url}{notifier_servers.JIRA_SERVICE_MANAGEMENT}"},
         notifier_servers.GENIE_KEY,
     ),
-    "webhook": ChannelKind(
+    "webhook": NotifierSample(
         NoticeAction.EVENT,
         notifier_servers.RecordingWebhook,
         lambda url, secret: {"url": url, "secret_file": secret},

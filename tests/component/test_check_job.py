@@ -142,7 +142,7 @@ async def test_the_created_job(cluster: Cluster, setup: CanarySetup) -> None:
     assert metadata["name"].startswith("podinfo-smoke-")
     assert metadata["labels"]["app.kubernetes.io/managed-by"] == "pullback"
     assert metadata["labels"]["team"] == "shop"
-    assert metadata["annotations"]["pullback.dev/release"] == "podinfo/0123456789abcdef"
+    assert metadata["annotations"]["pullback.dev/revision"] == "podinfo/0123456789abcdef"
     (owner,) = metadata["ownerReferences"]
     assert (owner["kind"], owner["name"], owner["uid"]) == ("Canary", "podinfo", target.canary.uid)
     assert (spec["backoffLimit"], spec["activeDeadlineSeconds"], spec["ttlSecondsAfterFinished"]) == (0, 20, 3600)
@@ -285,7 +285,7 @@ async def test_a_job_that_does_not_belong_to_the_release_is_no_result(cluster: C
         spec = {"template": {"spec": pod}}
         forged = {"apiVersion": "batch/v1", "kind": "Job", "metadata": {"name": name}, "spec": spec}
         await finish_job(setup, await setup.create(JOBS, forged), succeeded=True)
-        with pytest.raises(errors.Rejected, match="exists and does not belong to this release"):
+        with pytest.raises(errors.Rejected, match="exists and does not belong to this revision"):
             await check.run(target)
 
 

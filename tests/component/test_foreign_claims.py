@@ -143,7 +143,7 @@ class TestAlerts:
         await eventually(is_created)
         owner = intruder if names_own_services else shop
         services = {track: f"{APP}-{track}.{owner.namespace}" for track in ("canary", "stable")}
-        status = {"phase": "Analysing", "revision": "a", "release": pullback_annotations(**services)}
+        status = {"phase": "Analysing", "revision": "a", "routeAnnotations": pullback_annotations(**services)}
         await intruder.merge(REVISIONS, "claim/status", {"status": status})
         async with shared_cluster.running() as daemon:
             _, answer = await daemon.get("/api/v1/canaries")

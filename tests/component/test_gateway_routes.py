@@ -298,16 +298,16 @@ async def test_a_change_is_pending_until_the_gateway_has_applied_it(
     writer: Writer, gateway_routes: GatewayRoutes, kind: str
 ) -> None:
     await gateway_routes.add(split(5), kind=kind)
-    assert routes.pending(await writer.read(kind)) == "no gateway has accepted it (generation 1)"
+    assert routes.pending_reason(await writer.read(kind)) == "no gateway has accepted it (generation 1)"
     await gateway_routes.confirm(kind)
-    assert routes.pending(await writer.read(kind)) == ""
+    assert routes.pending_reason(await writer.read(kind)) == ""
     await writer.zero(kind)
-    assert routes.pending(await writer.read(kind)) == (
+    assert routes.pending_reason(await writer.read(kind)) == (
         f"Gateway {gateway_routes.setup.namespace}/public (example.net/gateway) has not applied generation 2: its "
         "condition Accepted is for generation 1"
     )
     await gateway_routes.confirm(kind)
-    assert routes.pending(await writer.read(kind)) == ""
+    assert routes.pending_reason(await writer.read(kind)) == ""
 
 
 async def test_the_deprecated_api_version_returns_the_same_object(gateway_routes: GatewayRoutes) -> None:

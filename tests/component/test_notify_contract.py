@@ -39,7 +39,7 @@ async def setup_channel(request: pytest.FixtureRequest, tmp_path: Path) -> Async
 @pytest.mark.parametrize("kind", notifiers.find_kinds())
 def test_all_kinds_of_channels_are_tested(kind: str) -> None:
     is_tested = kind in KINDS or kind == "kubernetes-events"
-    assert is_tested, f"add a ChannelKind for {kind} to KINDS in tests/component/notifier_setup.py"
+    assert is_tested, f"add a NotifierSample for {kind} to KINDS in tests/component/notifier_setup.py"
 
 
 async def test_a_notice_is_delivered_once_and_returns_a_reference(setup_channel: ChannelSetup) -> None:

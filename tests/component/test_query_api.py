@@ -113,11 +113,11 @@ async def test_healthz_and_readyz_return_ok(cluster: Cluster, tmp_path: Path) ->
 
 async def test_the_api_is_not_available_without_configured_credentials(cluster: Cluster, tmp_path: Path) -> None:
     async with (
-        running(cluster, tmp_path, web={"console": {}}) as daemon,
+        running(cluster, tmp_path, web={"dashboard": {}}) as daemon,
         daemon.http.get("/api/v1/canaries") as response,
     ):
         assert response.status == 401
-        assert "web.console" in (await response.json())["error"]
+        assert "web.dashboard" in (await response.json())["error"]
 
 
 # -- traffic in Prometheus

@@ -174,7 +174,7 @@ async def test_a_patch_fails_if_the_destinations_have_changed(route_object: Rout
     ref = (await route_object.create()).ref
     _, view = await route_object.inspect(ref)
     assert view.zero is not None
-    await route_object.merge(ref, route_object.sample.moved)
+    await route_object.merge(ref, route_object.sample.replace_canary_patch)
     with pytest.raises(errors.Conflict):
         await route_object.write(view.zero)
 
@@ -225,8 +225,8 @@ async def test_a_restore_returns_everything_except_the_weights(route_object: Rou
     await route_object.write(patch)
     route, after = await route_object.inspect(ref)
     # Opt-in requests reach the canary again. Only a person or a stage raises the weight.
-    assert {path.path for path in after.paths if path.share and not path.weighted} == {
-        path.path for path in view.paths if path.share and not path.weighted
+    assert {path.path for path in after.paths if path.fraction and not path.weighted} == {
+        path.path for path in view.paths if path.fraction and not path.weighted
     }
     assert after.weight == 0
     assert routes.plan_restore(route, route_object.backends, view.zero.originals) is None

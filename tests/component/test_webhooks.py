@@ -271,7 +271,7 @@ async def test_without_the_definition_of_rollbacks_the_daemon_is_not_ready_but_s
             assert status == 503
             assert await setup.weights() == [100, 0]
             metrics = (await daemon.get("/metrics"))[1]
-            assert 'pullback_steps_total{outcome="NotFound",step="CreateRecord"}' in metrics
+            assert 'pullback_steps_total{outcome="NotFound",step="CreateRollback"}' in metrics
 
 
 async def test_a_rollback_without_a_record_is_503_and_the_retry_creates_one_record(

@@ -184,7 +184,7 @@ async def _start_daemon(lab: Lab, configured: Json) -> None:
         proof["prometheus_url"] = lab.prometheus.url
     document = {
         "web": {"host": "127.0.0.1", "port": int(lab.daemon_url.rpartition(":")[2]),
-                "alertmanager": door, "console": door, "flagger": {"allow_anonymous": True}},
+                "alertmanager": door, "dashboard": door, "flagger": {"allow_anonymous": True}},
         "kubernetes": {"kubeconfig": str(lab.api.kubeconfig(lab.folder / "kubeconfig", user=DAEMON))},
         "proof": proof,
         "log": {"format": "console"},

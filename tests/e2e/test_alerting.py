@@ -84,10 +84,10 @@ async def test_an_alert_for_a_failing_canary_reaches_the_webhook(
 
 @pytest.mark.usefixtures("alerting")
 async def test_the_watchdog_alert_reaches_the_webhook(webhook: Webhook) -> None:
-    async def heard() -> bool:
+    async def is_received() -> bool:
         return "Watchdog" in {alert["labels"]["alertname"] for alert in webhook.alerts()}
 
-    await eventually(heard, within=20, every=0.1)
+    await eventually(is_received, within=20, every=0.1)
 
 
 async def _canary_alert(webhook: Webhook, seconds: float) -> float:

@@ -72,7 +72,7 @@ async def test_after_a_lost_webhook_there_is_one_rollback_with_one_notice(
             return bool(forgetful.requests)
 
         await eventually(lost)
-        assert await setup.weights() == [75, 25], "nobody has heard of it"
+        assert await setup.weights() == [75, 25], "Pullback has not received the alert"
 
         servers.slack.fail(notifier_servers.throttled("1"), notifier_servers.status(500), notifier_servers.HANG)
         servers.pager.fail(notifier_servers.LOST, notifier_servers.throttled("1"))

@@ -23,7 +23,7 @@ from daemon.model.decision import (
 from daemon.model.rollback import FINISHED, Rollback, RollbackPhase, Timeline, Trigger
 from daemon.model.rollback_status import MAX_OBJECT_NAME_LENGTH
 from daemon.model.route import PatchOperation, PathWeight, RoutePatch, RouteRef, RouteStatus, WeightChange
-from daemon.model.steps import CreateRecord, SetRouteToZero, UpdateRecord
+from daemon.model.steps import CreateRollback, SetRouteToZero, UpdateRollback
 from daemon.policy import evaluation, rollback_plan, versions
 
 NOON = datetime.datetime(2026, 11, 23, 12, tzinfo=datetime.UTC)
@@ -226,7 +226,7 @@ def test_an_active_rollback_writes_every_raised_route_and_its_record(snapshot: C
 
     above_zero = [route for route in snapshot.routes if not route.at_zero]
     assert len([step for step in steps if isinstance(step, SetRouteToZero)]) == len(above_zero)
-    assert [step for step in steps if isinstance(step, CreateRecord)] if snapshot.record is None else True
+    assert [step for step in steps if isinstance(step, CreateRollback)] if snapshot.record is None else True
 
 
 @given(snapshots(recorded=True))
@@ -236,7 +236,7 @@ def test_a_finished_record_is_not_changed(snapshot: CanarySnapshot) -> None:
     for decision in (evaluation.evaluate_active(snapshot), evaluation.evaluate_request(snapshot)):
         steps = rollback_plan.plan_rollback(snapshot, decision).steps
 
-        assert not [step for step in steps if isinstance(step, UpdateRecord | CreateRecord)]
+        assert not [step for step in steps if isinstance(step, UpdateRollback | CreateRollback)]
 
 
 @given(snapshots(state=True, recorded=True))
@@ -244,7 +244,7 @@ def test_a_finished_record_is_not_changed(snapshot: CanarySnapshot) -> None:
 def test_a_status_is_not_written_twice(snapshot: CanarySnapshot) -> None:
     decision = evaluation.evaluate_active(snapshot)
     patches = [
-        step.patch for step in rollback_plan.plan_rollback(snapshot, decision).steps if isinstance(step, UpdateRecord)
+        step.patch for step in rollback_plan.plan_rollback(snapshot, decision).steps if isinstance(step, UpdateRollback)
     ]
     assume(patches and snapshot.record)
     assert snapshot.record is not None
@@ -267,7 +267,7 @@ def test_a_status_is_not_written_twice(snapshot: CanarySnapshot) -> None:
     assert not [
         step
         for step in rollback_plan.plan_rollback(after, evaluation.evaluate_active(after)).steps
-        if isinstance(step, UpdateRecord)
+        if isinstance(step, UpdateRollback)
     ]
 
 

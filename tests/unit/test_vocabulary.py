@@ -34,6 +34,16 @@ RETIRED_NAMES = {
     "SecondBrake": "Fallback",
     "second_brake": "fallback",
     "break_glass": "manual_commands",
+    "Sight": "Snapshot",
+    "Rooms": "EvidenceStore",
+    "letters": "pending_alerts",
+    "hearing": "observer",
+    "heard": "received",
+    "lending": "saved_values",
+    "ReleaseStatus": "CanaryStatus",
+    "ChannelOptions": "NotifierOptions",
+    "CreateRecord": "CreateRollback",
+    "UpdateRecord": "UpdateRollback",
 }
 
 # Phrases in texts, with the standard term.
@@ -87,3 +97,11 @@ def test_texts_use_no_retired_name_or_phrase() -> None:
 def test_the_code_contains_no_retired_phrase() -> None:
     code = {path: path.read_text(encoding="utf-8") for path in files("daemon/**/*.py", "tests/**/*.py")}
     assert [one for path, text in code.items() for one in violations(path, text, PHRASES)] == []
+
+
+def test_the_dashboard_uses_no_retired_name_or_phrase() -> None:
+    paths = files("daemon/dashboard/ui/src/**/*.ts", "daemon/dashboard/ui/src/**/*.tsx")
+    texts = {path: path.read_text(encoding="utf-8") for path in paths}
+    assert len(texts) > 5
+    found = [one for path, text in texts.items() for regex in (NAMES, PHRASES) for one in violations(path, text, regex)]
+    assert found == []

@@ -75,7 +75,7 @@ class GatewayRoutes:
     def patch(self, route: Route, plan: RoutePlan) -> RoutePatch | None:
         return _Patcher(route).patch(plan)
 
-    def pending(self, route: Route) -> str:
+    def pending_reason(self, route: Route) -> str:
         """The gateways that have not applied this generation, with reasons. Empty if all have.
 
         A route without a status stays pending, because the API does not show what its gateway does. Only metrics can

@@ -63,7 +63,7 @@ class VirtualServices:
     def patch(self, route: Route, plan: RoutePlan) -> RoutePatch | None:
         return _Patcher(route).patch(plan)
 
-    def pending(self, route: Route) -> str:
+    def pending_reason(self, route: Route) -> str:
         """Always empty: the status of a VirtualService does not show whether proxies have applied it."""
         del route
         return ""

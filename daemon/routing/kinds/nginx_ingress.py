@@ -101,7 +101,7 @@ class Ingresses:
     def patch(self, route: Route, plan: RoutePlan) -> RoutePatch | None:
         return _Patcher(route).patch(plan)
 
-    def pending(self, route: Route) -> str:
+    def pending_reason(self, route: Route) -> str:
         """Always empty: the status of an Ingress has addresses and nothing about its configuration."""
         del route
         return ""

@@ -278,7 +278,7 @@ def _configure(stack: Stack) -> None:
         query = f"sum(rate({series}[{round(stack.load_profile.window * 1000)}ms]))"
         proof |= {"prometheus_url": stack.prometheus.url, "prometheus_query": query}
     port = int(stack.daemon_url.rpartition(":")[2])
-    endpoints = {"alertmanager": credentials, "console": credentials, "flagger": {"secret_files": files}}
+    endpoints = {"alertmanager": credentials, "dashboard": credentials, "flagger": {"secret_files": files}}
     document = {
         "web": {
             "host": "127.0.0.1",

@@ -130,7 +130,7 @@ spec:
                 stableTemplateHash:
                   description: The pod template of the stable Deployment at the start of the analysis. Only without a controller.
                   type: string
-                release:
+                routeAnnotations:
                   description: The canary in annotations of Pullback, for the time after the release has removed it. Only without a controller.
                   type: object
                   nullable: true

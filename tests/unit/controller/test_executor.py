@@ -9,7 +9,7 @@ from daemon.controller.executor import Executor
 from daemon.model import errors
 from daemon.model.rollback import Rollback, RollbackPhase, StatusPatch, Timeline
 from daemon.model.rollback_status import EvidenceRecord
-from daemon.model.steps import Plan, StepResult, UpdateRecord
+from daemon.model.steps import Plan, StepResult, UpdateRollback
 from tests.unit import samples
 
 PLANNED = samples.record(RollbackPhase.PROVED)
@@ -44,7 +44,7 @@ async def execute(latest: Rollback) -> tuple[list[str], StepResult]:
         canaries=unused,
         fallback_client=unused,
     )
-    result = await executor.execute(Plan((UpdateRecord(PLANNED, COMPLETED),)), lambda _: None)
+    result = await executor.execute(Plan((UpdateRollback(PLANNED, COMPLETED),)), lambda _: None)
     return rollback_client.versions, result.steps[0]
 
 

@@ -18,7 +18,7 @@ from daemon.model.decision import CanarySnapshot, Decision, Reason, Verdict
 from daemon.model.rollback import FINISHED, ConditionType, Rollback, RollbackPhase, StatusPatch, Timeline
 from daemon.model.rollback_status import MAX_OBJECT_NAME_LENGTH, evidence_config_map_name
 from daemon.model.route import OriginalValue, RouteRef, WeightChange
-from daemon.model.steps import AddAlertPause, CreateRecord, Plan, RemoveAlertPause, SetRouteToZero, UpdateRecord
+from daemon.model.steps import AddAlertPause, CreateRollback, Plan, RemoveAlertPause, SetRouteToZero, UpdateRollback
 from daemon.policy import evaluation, rollback_plan
 from daemon.policy.rollback_plan import next_record_name, record_name
 from tests.unit import samples
@@ -62,14 +62,14 @@ def apply_plan(snapshot: CanarySnapshot, plan: Plan) -> CanarySnapshot:
                     samples.route(0, ref=one.ref) if one.ref == patch.route else one for one in snapshot.routes
                 )
                 snapshot = dataclasses.replace(snapshot, routes=routes)
-            case CreateRecord(new):
+            case CreateRollback(new):
                 record = samples.record(
                     name=new.name, revision=new.revision, weights=new.weights, originals=new.originals,
                     dry_run=new.dry_run, checksum=new.checksum,
                     timeline=Timeline(started_at=new.started_at, decided_at=new.decided_at),
                 )  # fmt: skip
                 snapshot = dataclasses.replace(snapshot, record=record)
-            case UpdateRecord(patch=patch):
+            case UpdateRollback(patch=patch):
                 assert snapshot.record is not None
                 snapshot = dataclasses.replace(snapshot, record=apply_status_patch(snapshot.record, patch))
     return snapshot
@@ -83,13 +83,13 @@ def test_a_new_rollback_writes_all_routes_and_the_record() -> None:
     routes = (samples.route(10), samples.route(50, ref=OTHER), samples.route(0))
     plan = plan_active(samples.snapshot(request=samples.request(), routes=routes))
 
-    assert [type(step) for step in plan.steps] == [SetRouteToZero, SetRouteToZero, CreateRecord]
+    assert [type(step) for step in plan.steps] == [SetRouteToZero, SetRouteToZero, CreateRollback]
     created = plan.steps[-1]
-    assert isinstance(created, CreateRecord)
-    assert [(str(one.route), one.before, one.after) for one in created.record.weights] == [
+    assert isinstance(created, CreateRollback)
+    assert [(str(one.route), one.before, one.after) for one in created.rollback.weights] == [
         ("VirtualService shop/podinfo", 10, 0), ("VirtualService shop/podinfo-gateway", 50, 0),
     ]  # fmt: skip
-    assert (created.record.name, created.record.started_at) == ("podinfo-rev2", samples.after(61))
+    assert (created.rollback.name, created.rollback.started_at) == ("podinfo-rev2", samples.after(61))
 
 
 def test_without_a_request_there_is_no_plan() -> None:
@@ -99,11 +99,11 @@ def test_without_a_request_there_is_no_plan() -> None:
 def test_a_dry_run_creates_a_record_and_writes_no_route() -> None:
     snapshot = samples.snapshot(request=samples.request(dry_run=True))
     plan = plan_active(snapshot)
-    assert [type(step) for step in plan.steps] == [CreateRecord]
+    assert [type(step) for step in plan.steps] == [CreateRollback]
 
     ended = plan_active(apply_plan(snapshot, plan))
     (step,) = ended.steps
-    assert isinstance(step, UpdateRecord)
+    assert isinstance(step, UpdateRollback)
     assert (step.patch.phase, step.patch.message) == (
         RollbackPhase.DRY_RUN, "dry run; would write VirtualService shop/podinfo http[0]: 10% -> 0%",
     )  # fmt: skip
@@ -119,7 +119,7 @@ def test_the_record_contains_the_times_of_zero_and_proof() -> None:
         proof=samples.proof(66), now=samples.after(67),
     )  # fmt: skip
     (step,) = plan_active(snapshot).steps
-    assert isinstance(step, UpdateRecord)
+    assert isinstance(step, UpdateRollback)
     patch = step.patch
 
     assert (patch.phase, patch.seconds_to_zero) == (RollbackPhase.PROVED, 0.25)
@@ -133,14 +133,14 @@ def test_seconds_to_zero_are_never_negative() -> None:
         request=samples.request(), record=samples.record(), routes=(samples.route(0),), zero_since=samples.after(50)
     )
     (step,) = plan_active(snapshot).steps
-    assert isinstance(step, UpdateRecord)
+    assert isinstance(step, UpdateRollback)
     assert step.patch.seconds_to_zero == 0.0
 
 
 def test_an_escalated_rollback_continues_and_can_be_proved() -> None:
     late = samples.snapshot(request=samples.request(), record=samples.record(), now=samples.after(200))
     plan = plan_active(late)
-    assert [type(step) for step in plan.steps] == [SetRouteToZero, UpdateRecord]
+    assert [type(step) for step in plan.steps] == [SetRouteToZero, UpdateRollback]
     escalated = apply_plan(late, plan)
     assert escalated.record is not None
     assert escalated.record.phase is RollbackPhase.ESCALATED
@@ -163,7 +163,7 @@ def test_drift_corrections_are_written_when_their_number_doubles() -> None:
                 drift_corrections=corrections,
             )
         ).steps
-        if isinstance(step, UpdateRecord)
+        if isinstance(step, UpdateRollback)
     ]
     assert written == [1, 2, 4, 8, 16]
 
@@ -176,9 +176,11 @@ def test_drift_corrections_are_written_after_a_pause() -> None:
         last_drift_at=samples.after(62),
     )
     assert rollback_plan.drift_update_delay(snapshot) == 1.0
-    assert not [step for step in plan_active(snapshot).steps if isinstance(step, UpdateRecord)]
+    assert not [step for step in plan_active(snapshot).steps if isinstance(step, UpdateRollback)]
     later = dataclasses.replace(snapshot, now=samples.after(63))
-    assert [step.patch.drift_corrections for step in plan_active(later).steps if isinstance(step, UpdateRecord)] == [3]
+    assert [step.patch.drift_corrections for step in plan_active(later).steps if isinstance(step, UpdateRollback)] == [
+        3
+    ]
 
 
 def test_original_values_are_never_replaced() -> None:
@@ -280,7 +282,7 @@ def test_an_interrupted_plan_is_completed_by_the_next_one(snapshot: CanarySnapsh
 def test_a_finished_record_is_not_changed(snapshot: CanarySnapshot, phase: RollbackPhase) -> None:
     finished = dataclasses.replace(snapshot, record=samples.record(phase))
     plan = plan_active(finished)
-    assert not [step for step in plan.steps if isinstance(step, UpdateRecord | CreateRecord)]
+    assert not [step for step in plan.steps if isinstance(step, UpdateRollback | CreateRollback)]
 
 
 @given(snapshots)

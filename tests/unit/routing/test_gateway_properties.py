@@ -92,7 +92,7 @@ def _copies_to_canary(one: Document, home: str) -> bool:
 @given(st.data())
 def test_status_and_evaluator_agree(kind: str, data: st.DataObject) -> None:
     document = data.draw(gateway_strategies.routes(kind))
-    found = {path.path: path.share for path in inspect(document).paths}
+    found = {path.path: path.fraction for path in inspect(document).paths}
 
     assert found == {where: float(share) for where, share in canary_shares(document).items()}
 
@@ -333,7 +333,7 @@ def test_a_canary_without_a_stable_backend_is_reported(kind: str, data: st.DataO
         assert "stable" not in roles
     again = inspect(after, ORPHANED)
     assert again.zero is None
-    assert left == {path.path for path in again.paths if path.share}
+    assert left == {path.path for path in again.paths if path.fraction}
 
 
 @every_kind
@@ -382,7 +382,7 @@ def test_plan_weight_sets_the_percentage(kind: str, data: st.DataObject, percent
 def test_invalid_objects_raise_no_error(kind: str, data: st.DataObject) -> None:
     document = data.draw(gateway_strategies.broken(kind))
     route = parse(document, kind)
-    assert isinstance(routes.pending(route), str)
+    assert isinstance(routes.pending_reason(route), str)
     infer_backends(route)
     steered = routes.plan_weight(route, BACKENDS, 25)
     istio_evaluator.apply(document, operations(steered))
@@ -391,7 +391,7 @@ def test_invalid_objects_raise_no_error(kind: str, data: st.DataObject) -> None:
     again = routes.inspect(parse(after, kind), BACKENDS)
 
     assert again.zero is None
-    assert {path.path for path in again.paths if path.share} <= {p.path for p in status.paths if p.share}
+    assert {path.path for path in again.paths if path.fraction} <= {p.path for p in status.paths if p.fraction}
     originals = status.zero.originals if status.zero else ()
     istio_evaluator.apply(after, restore(parse(after, kind), originals, BACKENDS))
 

@@ -36,7 +36,7 @@ def parent(*conditions: Json, name: str = "public", controller: str = "example.n
 
 def pending(status: Any, kind: str = "HTTPRoute") -> str:
     metadata = {"name": "podinfo", "namespace": "test", "generation": 4}
-    return routes.pending(parse({"metadata": metadata, "spec": {}, "status": status}, kind))
+    return routes.pending_reason(parse({"metadata": metadata, "spec": {}, "status": status}, kind))
 
 
 @pytest.mark.parametrize("kind", ["HTTPRoute", "GRPCRoute"])

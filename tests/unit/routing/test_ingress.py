@@ -49,7 +49,7 @@ def written(patch: RoutePatch | None) -> list[tuple[str, str, Any]]:
 
 
 def paths(document: Document, backends: CanaryBackends = BACKENDS) -> dict[str, float]:
-    return {path.path: path.share for path in seen(document, backends).paths}
+    return {path.path: path.fraction for path in seen(document, backends).paths}
 
 
 def restored(document: Document, originals: tuple[OriginalValue, ...]) -> Document:
@@ -443,7 +443,7 @@ def test_the_only_other_service_is_stable() -> None:
 
 
 def test_an_ingress_is_never_pending() -> None:
-    assert routes.pending(parse(canary(canary_weight="0"))) == ""
+    assert routes.pending_reason(parse(canary(canary_weight="0"))) == ""
 
 
 def test_patches_are_json() -> None:

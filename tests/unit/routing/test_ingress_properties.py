@@ -81,7 +81,7 @@ def test_status_and_evaluator_agree_on_the_weight(release: list[Document]) -> No
     """
     documents = [one for one in release if one["metadata"]["name"] != "opt-in"]
     controller = Controller(documents)
-    shares = [path.share for one in documents for path in inspect(one).paths if path.path == "canary-weight"]
+    shares = [path.fraction for one in documents for path in inspect(one).paths if path.path == "canary-weight"]
     for location, primary in controller.locations.items():
         others = [other[1] for other in controller.peers[primary].others]
         if "podinfo-canary" in others:
@@ -180,9 +180,9 @@ def test_plan_weight_sets_the_percentage(release: list[Document], percent: float
         after = inspect(istio_evaluator.apply(document, operations(patch)))
         for path in after.paths:
             if path.path == "canary-weight":
-                assert abs(100 * path.share - percent) <= 1
-                assert (path.share > 0) == (percent > 0)
-                assert (path.share < 1) == (percent < 100)
+                assert abs(100 * path.fraction - percent) <= 1
+                assert (path.fraction > 0) == (percent > 0)
+                assert (path.fraction < 1) == (percent < 100)
 
 
 @settings(parent=thorough, max_examples=200)

@@ -81,7 +81,7 @@ def _copies(percentage: Document | None) -> bool:
 @thorough
 @given(route_strategies.virtual_services())
 def test_status_and_evaluator_agree(document: Document) -> None:
-    found = {path.path: path.share for path in inspect(document).paths}
+    found = {path.path: path.fraction for path in inspect(document).paths}
 
     expected = {where: float(share) for where, share in canary_shares(document).items()}
     assert expected == found
@@ -282,7 +282,7 @@ def test_a_canary_without_a_stable_backend_is_reported(document: Document) -> No
         assert "stable" not in roles
     again = inspect(after, ORPHANED)
     assert again.zero is None
-    assert left == {path.path for path in again.paths if path.share}
+    assert left == {path.path for path in again.paths if path.fraction}
 
 
 @thorough
@@ -301,7 +301,7 @@ def test_invalid_objects_raise_no_error(document: Document) -> None:
     originals = status.zero.originals if status.zero else ()
 
     assert again.zero is None
-    assert {path.path for path in again.paths if path.share} <= {p.path for p in status.paths if p.share}
+    assert {path.path for path in again.paths if path.fraction} <= {p.path for p in status.paths if p.fraction}
     istio_evaluator.apply(after, restore(parse(after, "VirtualService"), originals, BACKENDS))
 
 

@@ -63,17 +63,17 @@ def test_the_status_contains_the_current_gateways_and_keeps_other_controllers() 
 @given(document=gateway_strategies.routes("HTTPRoute"))
 def test_the_daemon_accepts_the_status_of_the_sandbox_gateway(document: Json) -> None:
     before = parse(document)
-    assert routes.pending(before) == "no gateway has accepted it (generation 3)"
+    assert routes.pending_reason(before) == "no gateway has accepted it (generation 3)"
     names = {name for rule in document["spec"].get("rules", []) for name in _names(rule)}
     known = {f"{name}.{home}.svc.cluster.local" if home else name for home, name in names}
     known |= {name for _, name in names}
     accepted = accepted_parents(document, known, now=NOW)
     assert accepted is not None
-    pending = routes.pending(parse({**document, "status": {"parents": accepted}}))
+    pending = routes.pending_reason(parse({**document, "status": {"parents": accepted}}))
     resolved = accepted[0]["conditions"][1]["status"] == "True"
     assert (pending == "") is resolved
     newer = {**document, "metadata": {**document["metadata"], "generation": 4}, "status": {"parents": accepted}}
-    assert "has not applied generation 4" in routes.pending(parse(newer))
+    assert "has not applied generation 4" in routes.pending_reason(parse(newer))
 
 
 def _names(node: Any) -> list[tuple[str, str]]:

@@ -18,7 +18,7 @@ from daemon.model.canary import Canary, CanaryPhase, CanaryRef
 from daemon.model.decision import Decision, Reason, Verdict
 from daemon.model.gate import FlaggerWebhook, WebhookType
 from daemon.model.rollback import RollbackPhase, Timeline, Trigger
-from daemon.model.steps import CreateRecord, StepResult
+from daemon.model.steps import CreateRollback, StepResult
 from daemon.policy import rollback_plan
 from daemon.telemetry import observers
 from daemon.telemetry.metrics import GaugeValues, Metrics, PrometheusExporter
@@ -213,8 +213,8 @@ def test_events_of_leader_tasks_are_counted() -> None:
 def test_steps_gates_and_escalations_are_counted() -> None:
     metrics, _ = build_metrics()
     record = rollback_plan.build_record(samples.snapshot(), samples.request())
-    metrics.step_done(samples.REF, StepResult(CreateRecord(record), samples.after(62)))
-    metrics.step_done(samples.REF, StepResult(CreateRecord(record), samples.after(62), errors.RateLimited("slow", 1)))
+    metrics.step_done(samples.REF, StepResult(CreateRollback(record), samples.after(62)))
+    metrics.step_done(samples.REF, StepResult(CreateRollback(record), samples.after(62), errors.RateLimited("slow", 1)))
     metrics.gate_answered(
         FlaggerWebhook(WebhookType.ROLLBACK, samples.REF, "Progressing", "58b65dd85", {}),
         Decision(Verdict.IGNORE, Reason.NO_ROLLBACK),
@@ -226,8 +226,8 @@ def test_steps_gates_and_escalations_are_counted() -> None:
     metrics.reconcile_failed(samples.REF, ValueError())
     shown = series(metrics)
     counted = (
-        "pullback_steps_total{outcome=done,step=CreateRecord}",
-        "pullback_steps_total{outcome=RateLimited,step=CreateRecord}",
+        "pullback_steps_total{outcome=done,step=CreateRollback}",
+        "pullback_steps_total{outcome=RateLimited,step=CreateRollback}",
         "pullback_gate_answers_total{answer=403,hook=rollback}",
         "pullback_escalations_total{reason=deadline-exceeded}",
         "pullback_escalations_total{reason=promotion-failed}",

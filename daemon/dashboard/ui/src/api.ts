@@ -59,13 +59,13 @@ class Live {
     const source = new EventSource(new URL("/api/v1/events", location.origin), { withCredentials: true });
     this.source = source;
     source.addEventListener("connected", () => {
-      this.heard("live");
+      this.resetTimeout("live");
       this.notify(null);
       void this.checkBuild();
     });
-    source.addEventListener("heartbeat", () => this.heard("live"));
+    source.addEventListener("heartbeat", () => this.resetTimeout("live"));
     source.addEventListener("change", (event) => {
-      this.heard("live");
+      this.resetTimeout("live");
       this.notify(JSON.parse(event.data).canaries);
     });
     source.addEventListener("error", () => {
@@ -73,7 +73,7 @@ class Live {
       // The browser reconnects by itself, except after an HTTP error.
       if (source.readyState === EventSource.CLOSED) setTimeout(this.open, REOPEN_MS);
     });
-    this.heard(this.connection);
+    this.resetTimeout(this.connection);
   };
 
   start(): void {
@@ -91,7 +91,7 @@ class Live {
     return () => this.watchers.delete(watcher);
   }
 
-  private heard(connection: Connection): void {
+  private resetTimeout(connection: Connection): void {
     this.set(connection);
     clearTimeout(this.silence);
     this.silence = window.setTimeout(() => {

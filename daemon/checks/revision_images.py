@@ -1,4 +1,4 @@
-"""The images of a release, and their digests in the registries."""
+"""The images of a revision, and their digests in the registries."""
 
 import asyncio
 import dataclasses
@@ -30,7 +30,7 @@ class ImageOptions(RegistryOptions):
     """Selects the images of a check."""
 
     images: Annotated[tuple[ImageTemplate, ...], pydantic.Field(max_length=50)] = ()
-    """Images of the release in addition to those in the canary's pod template, for example of other Deployments:
+    """Images of the revision in addition to those in the canary's pod template, for example of other Deployments:
     ``ghcr.io/shop/client:$version``."""
     only: CompiledRegex | None = None
     """Check only images of the pod template whose name matches."""
