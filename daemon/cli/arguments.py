@@ -99,29 +99,32 @@ def read_context_namespace(kubeconfig: pathlib.Path | None, context: str | None)
 # -- types of values
 
 
-def parse_age(text: str) -> datetime.timedelta:
+def parse_duration(text: str) -> float:
+    """Seconds, 0 or more."""
     try:
-        return datetime.timedelta(seconds=formats.parse_duration(text))
+        seconds = formats.parse_duration(text)
+        datetime.timedelta(seconds=seconds)  # raises OverflowError if the duration is too long
     except (ValueError, OverflowError):
-        raise argparse.ArgumentTypeError(f"expected a duration such as 90m, 12h or 7d, got {text!r}") from None
+        raise argparse.ArgumentTypeError(f"expected a duration such as 90s, 30m or 4h, got {text!r}") from None
+    return seconds
+
+
+def parse_positive_duration(text: str) -> float:
+    """Seconds, more than 0."""
+    seconds = parse_duration(text)
+    if seconds <= 0:
+        raise argparse.ArgumentTypeError(f"expected a duration above 0, got {text!r}")
+    return seconds
+
+
+def parse_age(text: str) -> datetime.timedelta:
+    return datetime.timedelta(seconds=parse_duration(text))
 
 
 def parse_count(text: str) -> int:
     if not (text.isascii() and text.isdigit() and int(text) > 0):
         raise argparse.ArgumentTypeError(f"expected a number from 1, got {text!r}")
     return int(text)
-
-
-def parse_positive_duration(text: str) -> float:
-    """Seconds, more than 0."""
-    try:
-        seconds = float(formats.parse_duration(text))
-        datetime.timedelta(seconds=seconds)
-    except (ValueError, OverflowError):
-        seconds = 0.0
-    if not seconds > 0:
-        raise argparse.ArgumentTypeError(f"expected a duration such as 90s, 30m or 4h, got {text!r}")
-    return seconds
 
 
 def parse_percent(text: str) -> float:

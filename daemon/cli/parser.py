@@ -80,8 +80,8 @@ def _add_command(commands: Commands, name: str, purpose: str, details: str = "")
 
 def _add_wait(parser: argparse.ArgumentParser, seconds: int) -> None:
     parser.add_argument(
-        "--wait", type=float, default=float(seconds), metavar="SECONDS",
-        help=f"how long to wait for the result (default {seconds}); 0: do not wait",
+        "--wait", type=arguments.parse_duration, default=float(seconds), metavar="DURATION",
+        help=f"how long to wait for the result (default {seconds}s); 0: do not wait",
     )  # fmt: skip
 
 

@@ -20,3 +20,17 @@ def test_the_help_begins_with_the_purpose(command: argparse.Action, capsys: pyte
     purpose = (command.help or "").replace("%%", "%")
     printed = " ".join(capsys.readouterr().out.split())
     assert f"{purpose[0].upper()}{purpose[1:]}." in printed
+
+
+@pytest.mark.parametrize("command", ["rollback --reason x", "release", "revert", "finish"])
+@pytest.mark.parametrize(("text", "seconds"), [("30s", 30), ("1m30s", 90), ("0.3", 0.3), ("0", 0)])
+def test_wait_is_a_duration(command: str, text: str, seconds: float) -> None:
+    assert build_parser().parse_args([*command.split(), "podinfo", "--wait", text]).wait == seconds
+
+
+@pytest.mark.parametrize("text", ["-1", "nan", "inf", "99999999999d"])
+def test_an_invalid_wait_is_rejected(text: str, capsys: pytest.CaptureFixture[str]) -> None:
+    with pytest.raises(SystemExit):
+        build_parser().parse_args(["release", "podinfo", f"--wait={text}"])
+
+    assert "expected a duration" in capsys.readouterr().err
