@@ -19,7 +19,9 @@ from daemon.routing.kinds import ROUTE_KINDS, describe_kinds
 from daemon.settings import Settings
 
 _GATEWAY_KINDS = frozenset({"HTTPRoute", "GRPCRoute"})
-_EXAMINED_KINDS = frozenset({"VirtualService", "TLSRoute", "TCPRoute"}) | _GATEWAY_KINDS
+_UNSUPPORTED_KINDS = frozenset({"TLSRoute", "TCPRoute"})
+_KINDS_WITH_RULE_CHECKS = _GATEWAY_KINDS | _UNSUPPORTED_KINDS | {"VirtualService"}
+"""The formats that ``_iterate_rules`` reads. A new kind needs no entry: ``_find_open_paths`` examines it."""
 _VIRTUAL_SERVICE_SECTIONS = ("http", "tcp", "tls")
 _MESH_GATEWAY = "mesh"
 
@@ -37,7 +39,7 @@ def examine_routes(
         *_find_duplicate_hosts(documents), *_find_duplicate_objects(documents), *_find_missing_subsets(documents),
     ]  # fmt: skip
     for document in documents:
-        if document.kind not in _EXAMINED_KINDS:
+        if document.kind not in _KINDS_WITH_RULE_CHECKS:
             continue
         ref = RouteRef(document.kind, document.namespace, document.name)
         shared = (shared_paths or {}).get(ref, frozenset())
@@ -79,7 +81,7 @@ def _find_duplicate_hosts(documents: Sequence[Document]) -> Iterator[Finding]:
 def _find_duplicate_objects(documents: Sequence[Document]) -> Iterator[Finding]:
     first_documents: dict[tuple[str, str, str], Document] = {}
     for document in documents:
-        if document.kind not in _EXAMINED_KINDS:
+        if document.kind not in ROUTE_KINDS and document.kind not in _UNSUPPORTED_KINDS:
             continue
         first = first_documents.setdefault((document.kind, document.namespace, document.name), document)
         if first is not document and first.data != document.data:
@@ -328,7 +330,7 @@ def _examine_provider(canary: Canary, document: Document, store: DocumentStore) 
 def _find_open_paths(canary: Canary, store: DocumentStore) -> Iterator[Finding]:
     """For the kinds whose rules ``examine_routes`` does not read, such as Ingress."""
     for route in store.store.routes(canary):
-        if route.ref.kind in _EXAMINED_KINDS:
+        if route.ref.kind in _KINDS_WITH_RULE_CHECKS:
             continue
         status = routes.inspect(route, canary.backends)
         closed_paths = {change.path for change in status.zero.changes} if status.zero else set()

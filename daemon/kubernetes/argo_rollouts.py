@@ -15,13 +15,12 @@ from daemon.model.canary import Canary, CanaryPhase, CanaryRef, Controller, Work
 from daemon.model.resources import ObjectKind
 from daemon.model.route import Backend, CanaryBackends, ServiceSubsets
 from daemon.routing.kind import mapping, text
-from daemon.routing.kinds import FLAGGER_PROVIDERS
+from daemon.routing.kinds import ROUTE_KINDS
 
 KIND = "Rollout"
 POD_HASH = "rollouts-pod-template-hash"
 """Pod label that holds the revision (``status.currentPodHash``)."""
 
-_GATEWAY_API_PLUGIN = "argoproj-labs/gatewayAPI"
 _ROUTING_OPTIONS = frozenset({"plugins", "managedRoutes", "maxTrafficWeight"})
 """Fields of ``trafficRouting`` that are not routers."""
 _BY_REPLICAS = "Argo Rollouts by replicas"
@@ -109,14 +108,14 @@ def _read_updated_replicas(status: Mapping[str, Any]) -> int:
 
 
 def _read_provider(strategy: Mapping[str, Any]) -> str:
-    """The name of the provider in Flagger. A router in ``trafficRouting`` has the same name."""
+    """Flagger's name for the first supported router or plugin. Without one, a description for messages."""
     routing = mapping(strategy.get("trafficRouting"))
-    for router, options in routing.items():
-        if router in FLAGGER_PROVIDERS and options is not None:
-            return router
     plugins = mapping(routing.get("plugins"))
-    if _GATEWAY_API_PLUGIN in plugins:
-        return "gatewayapi:v1"
+    configured = [router for router, options in routing.items() if options is not None]
+    for router in (*configured, *plugins):
+        for kind in ROUTE_KINDS.values():
+            if router in kind.argo_routers:
+                return kind.argo_routers[router]
     routers = sorted({*routing, *plugins} - _ROUTING_OPTIONS)
     return f"Argo Rollouts with {', '.join(routers)}" if routers else _BY_REPLICAS
 

@@ -134,8 +134,13 @@ class RouteKind(Protocol):
 
     @property
     def flagger_providers(self) -> frozenset[str]:
-        """Values of Flagger's ``spec.provider`` for which Flagger writes objects of this kind. Argo Rollouts uses the
-        same names for its routers."""
+        """Values of Flagger's ``spec.provider`` for which Flagger writes objects of this kind."""
+        ...
+
+    @property
+    def argo_routers(self) -> Mapping[str, str]:
+        """The routers and plugins in ``trafficRouting`` with which Argo Rollouts writes objects of this kind. The value
+        is the equivalent one of ``flagger_providers``: ``{"argoproj-labs/gatewayAPI": "gatewayapi:v1"}``."""
         ...
 
     def parse(self, document: Mapping[str, Any], cluster_domain: str) -> Route:

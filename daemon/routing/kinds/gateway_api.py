@@ -55,6 +55,7 @@ class GatewayRoutes:
     kind: str
     resources: tuple[Resource, ...]
     flagger_providers: frozenset[str] = frozenset()
+    argo_routers: Mapping[str, str] = dataclasses.field(default_factory=dict)
     display_name: str = "the Gateway API"
 
     def parse(self, document: Mapping[str, Any], cluster_domain: str) -> Route:
@@ -90,7 +91,8 @@ class GatewayRoutes:
 HTTP_ROUTES = GatewayRoutes(
     "HTTPRoute",
     (Resource(_GROUP, "v1", "httproutes", "HTTPRoute"), Resource(_GROUP, "v1beta1", "httproutes", "HTTPRoute")),
-    frozenset({"gatewayapi:v1", "gatewayapi:v1beta1"}),
+    flagger_providers=frozenset({"gatewayapi:v1", "gatewayapi:v1beta1"}),
+    argo_routers={"argoproj-labs/gatewayAPI": "gatewayapi:v1"},
 )
 """``gatewayapi`` without a version is missing: Flagger treats it as unknown and writes Istio objects."""
 GRPC_ROUTES = GatewayRoutes("GRPCRoute", (Resource(_GROUP, "v1", "grpcroutes", "GRPCRoute"),))

@@ -48,6 +48,7 @@ class VirtualServices:
     display_name: ClassVar[str] = "Istio"
     resources: ClassVar[tuple[Resource, ...]] = (VIRTUAL_SERVICES_V1, VIRTUAL_SERVICES_V1BETA1)
     flagger_providers: ClassVar[frozenset[str]] = frozenset({"istio"})
+    argo_routers: ClassVar[Mapping[str, str]] = {"istio": "istio"}
 
     def parse(self, document: Mapping[str, Any], cluster_domain: str) -> Route:
         common = read_metadata(self.kind, document)

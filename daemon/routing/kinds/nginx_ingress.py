@@ -74,6 +74,7 @@ class Ingresses:
     display_name: ClassVar[str] = "ingress-nginx"
     resources: ClassVar[tuple[Resource, ...]] = (INGRESSES,)
     flagger_providers: ClassVar[frozenset[str]] = frozenset({"nginx"})
+    argo_routers: ClassVar[Mapping[str, str]] = {"nginx": "nginx"}
 
     def parse(self, document: Mapping[str, Any], cluster_domain: str) -> Route:
         annotations = string_map(mapping(document.get("metadata")).get("annotations"))

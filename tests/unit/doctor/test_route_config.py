@@ -7,6 +7,7 @@ from typing import Any
 import pytest
 import yaml
 
+from daemon.routing.kinds import ROUTE_KINDS
 from tests.unit.doctor.examination import CHECKOUT, examine, find_one, problem_ids
 from tests.unit.doctor.test_flagger_config import ALL, canary
 
@@ -92,6 +93,13 @@ def test_two_virtual_services_for_one_host(first: Any, second: Any, found: str) 
 def test_two_documents_for_one_object() -> None:
     assert problem_ids(examine(service(split()), service(split()))) == []
     assert problem_ids(examine(service(split()), service(split(50, 50)))) == ["routes/duplicate-object"]
+
+
+@pytest.mark.parametrize("kind", ROUTE_KINDS)
+def test_conflicting_documents_are_found_for_every_route_kind(kind: str) -> None:
+    header = {"apiVersion": ROUTE_KINDS[kind].resources[0].api_version, "kind": kind, "spec": {}}
+    copies = [yaml.safe_dump({**header, "metadata": {"name": "shop", "labels": {"copy": one}}}) for one in "ab"]
+    assert problem_ids(examine(*copies)) == ["routes/duplicate-object"]
 
 
 def gateway(*backends: dict[str, Any], kind: str = "HTTPRoute", version: str = "v1", **metadata: Any) -> str:
