@@ -4,6 +4,8 @@ from __future__ import annotations
 
 import importlib
 import re
+import subprocess
+import sys
 from pathlib import Path
 
 import pytest
@@ -15,12 +17,34 @@ from tests.cluster import ROOT
 from tests.component.notifier_setup import build_notice, build_summary, notifier_dependencies
 
 
-async def test_the_example_sends_one_message_for_each_state_and_reply(
-    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
-) -> None:
+@pytest.fixture(autouse=True)
+def write_example(tmp_path: Path) -> None:
     source = re.search(r"```python\n(.*?)```", (ROOT / "CONTRIBUTING.md").read_text("utf-8"), re.DOTALL)
     assert source is not None
     (tmp_path / "example_chat.py").write_text(source[1], "utf-8")
+
+
+def run_module(*arguments: str, source: str = "") -> None:
+    command = [sys.executable, "-m", *arguments]
+    result = subprocess.run(command, input=source, cwd=ROOT, capture_output=True, text=True, check=False)
+    assert result.returncode == 0, result.stdout + result.stderr
+
+
+def test_the_example_passes_the_linter(tmp_path: Path) -> None:
+    source = (tmp_path / "example_chat.py").read_text("utf-8")
+    run_module("ruff", "check", "--stdin-filename", "daemon/notifiers/example_chat.py", source=source)
+
+
+def test_the_example_passes_the_contract_tests(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    """They run in another process, so that other tests do not find the example among the notifiers."""
+    monkeypatch.setenv("EXAMPLE_CHAT_DIRECTORY", str(tmp_path))
+    options = ("-p", "tests.component.example_chat_plugin", "-k", "example-chat", f"--basetemp={tmp_path / 'runs'}")
+    run_module("pytest", *options, "tests/component/test_notify_contract.py")
+
+
+async def test_the_example_sends_one_message_for_each_state_and_reply(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
     monkeypatch.syspath_prepend(tmp_path)
     module = importlib.import_module("example_chat")
     received = []
@@ -43,5 +67,5 @@ async def test_the_example_sends_one_message_for_each_state_and_reply(
             reference = await channel.deliver(notice, reference, uncertain=False)
 
     assert [text.partition("\n")[0] for text in received] == ["Rolling back test/podinfo"] * 3
-    assert received[1].endswith("\na person must act")
+    assert received[1].splitlines()[1] == "a person must act"
     assert reference == "at-zero"

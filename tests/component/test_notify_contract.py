@@ -173,8 +173,9 @@ async def test_markup_in_texts_stays_text(setup_channel: ChannelSetup, markup: s
     await setup_channel.deliver_summary(summary)
 
     [shown] = setup_channel.shown()
-    assert text in shown
-    assert shown.count("begin ") == shown.count(text)
+    hint = "escape markup, and do not truncate a text of up to 40 characters, including the name of a fact"
+    assert text in shown, hint
+    assert shown.count("begin ") == shown.count(text), hint
 
 
 @pytest.mark.parametrize("state", list(RollbackState))
@@ -222,7 +223,9 @@ async def test_a_command_is_complete_or_left_out(setup_channel: ChannelSetup) ->
     for name in lengths:
         assert shown_text.count(f"begin-{name}-") == shown_text.count(f"-end-{name}."), name
     if setup_channel.kind != "kubernetes-events":
-        assert [shown_text.count(f"-end-{name}.") for name in ("first", "patch", "last")] == [1, 1, 1]
+        assert [shown_text.count(f"-end-{name}.") for name in ("first", "patch", "last")] == [1, 1, 1], (
+            "show a command of 2,700 characters and two short ones, each once; see delivery.select_commands"
+        )
 
 
 async def test_long_keys_stay_different(setup_channel: ChannelSetup) -> None:
