@@ -26,6 +26,7 @@ _HEADING = re.compile(r"^#{1,6} +(.+?)(?: *\{#([\w-]+)\})? *$", re.MULTILINE)
 _LINK = re.compile(r"!?\[(?:[^\[\]]|\[[^\]]*\])*\]\(([^()\s]+)(?: +\"[^\"]*\")?\)")
 _INLINE = re.compile(r"(?<!`)`([^`]+)`(?!`)")
 _PATH = re.compile(r"(?:\.github|config|daemon|docs|helm|tests)/[\w./-]*")
+_PATH_ARGUMENT = re.compile(rf"(?<![\w./-])(?:\./)?({_PATH.pattern})")
 _SHELL = frozenset({"sh", "shell", "bash", "console"})
 
 
@@ -83,6 +84,18 @@ class Document:
     def paths(self) -> tuple[str, ...]:
         """Files and directories of the repository in the text."""
         return tuple(code for code in _INLINE.findall(self.prose) if _PATH.fullmatch(code))
+
+    @cached_property
+    def scripts(self) -> tuple[str, ...]:
+        """The shell code blocks, and the ``kubectl``, ``docker`` and ``helm`` commands in the text."""
+        inline = [" ".join(code.split()) for code in _INLINE.findall(self.prose)]
+        from_text = [code for code in inline if code.startswith(("kubectl ", "docker ", "helm "))]
+        return (*(block.text for block in self.blocks if block.language in _SHELL), *from_text)
+
+    @cached_property
+    def script_paths(self) -> tuple[str, ...]:
+        """Files and directories of the repository in ``scripts``."""
+        return tuple(path for script in self.scripts for path in _PATH_ARGUMENT.findall(script))
 
     @cached_property
     def commands(self) -> tuple[str, ...]:

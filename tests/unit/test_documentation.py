@@ -6,6 +6,7 @@ import ast
 import inspect
 import re
 import shlex
+import subprocess
 import sys
 import tomllib
 
@@ -45,6 +46,23 @@ def test_paths_in_the_text_exist(page: Document) -> None:
     """In a path with NAME, which the reader replaces, the directory must exist."""
     existing = [path.rpartition("/")[0] if "NAME" in path else path for path in page.paths]
     assert [path for path in existing if not (ROOT / path).exists()] == []
+
+
+@pytest.mark.parametrize("page", PAGES, ids=str)
+def test_paths_in_shell_commands_exist(page: Document) -> None:
+    assert [path for path in page.script_paths if not (ROOT / path).exists()] == []
+
+
+@pytest.mark.parametrize("page", PAGES, ids=str)
+def test_shell_commands_have_valid_syntax(page: Document) -> None:
+    for script in page.scripts:
+        result = subprocess.run(["bash", "-n"], input=script, capture_output=True, text=True, check=False)
+        # A here-document without an end causes only a warning.
+        assert (result.returncode, result.stderr) == (0, ""), script
+
+
+def test_paths_in_shell_commands_are_found() -> None:
+    assert "helm/pullback" in Document(DOCS / "how-to/install.md").script_paths
 
 
 def test_the_architecture_page_describes_every_package_and_module() -> None:
