@@ -99,7 +99,7 @@ class Approval:
         prefix, suffix = f"{self.revision} ", f" {self.key.rpartition(' ')[2]}"
         if not (earlier_key.startswith(prefix) and earlier_key.endswith(suffix)):
             return ()
-        names = earlier_key.removeprefix(prefix).removesuffix(suffix).split(",")
+        names = set(earlier_key.removeprefix(prefix).removesuffix(suffix).split(","))
         return tuple(name for name in self.by if name in names)
 
 

@@ -154,7 +154,8 @@ def _find_start(
         case _:
             return None
     entries = (entry for one in revisions for entry in one.timeline if entry.kind is kind)
-    return max((one.at for one in entries if one.key.startswith(tuple(keys))), default=None)
+    prefixes, lengths = set(keys), set(map(len, keys))
+    return max((one.at for one in entries if any(one.key[:length] in prefixes for length in lengths)), default=None)
 
 
 def _rollback_health(canary: Canary, rollback: Rollback, weight: float | None, last_good: str) -> CanaryHealth | None:

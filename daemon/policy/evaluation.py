@@ -72,11 +72,11 @@ def build_lasting_pause(snapshot: CanarySnapshot, alert: Alert, decision: Decisi
 def find_resolved_pauses(snapshot: CanarySnapshot) -> tuple[str, ...]:
     """The fingerprints of pauses whose alert is resolved and has not fired again."""
     firing = {pause.fingerprint for pause in snapshot.pending_alert_pauses}
-    resolved = [key for key in snapshot.resolved_alerts if key[0] not in firing]
+    latest_starts = dict(sorted(key for key in snapshot.resolved_alerts if key[0] not in firing))
     return tuple(
         pause.fingerprint
         for pause in (snapshot.canary.alert_pauses if snapshot.canary else ())
-        if any(pause.fingerprint == fingerprint and pause.starts_at <= start for fingerprint, start in resolved)
+        if pause.fingerprint in latest_starts and pause.starts_at <= latest_starts[pause.fingerprint]
     )
 
 

@@ -262,11 +262,12 @@ class KeepSuspended:
 
 def plan_resumption(state: GitOpsState | None, ended: tuple[str, ...]) -> Resume | KeepSuspended | None:
     """What to do after the rollbacks of these holders. ``None`` if the object has no suspension for them."""
-    if state is None or state.suspension is None or not set(ended) & set(state.suspension.holders):
+    removed = set(ended)
+    if state is None or state.suspension is None or removed.isdisjoint(state.suspension.holders):
         return None
     if state.is_reconciling:
         return Resume(None)
-    left = tuple(holder for holder in state.suspension.holders if holder not in ended)
+    left = tuple(holder for holder in state.suspension.holders if holder not in removed)
     return KeepSuspended(replace(state.suspension, holders=left)) if left else Resume(state.suspension.original)
 
 

@@ -302,9 +302,10 @@ def is_possibly_delivered(state: DeliveryState, notice: Notice) -> bool:
 
 def mark_rejected(state: DeliveryState, notice: Notice, problem: str, now: datetime.datetime) -> DeliveryState:
     keys = dict.fromkeys((*state.rejected, notice.key, *notice.included_keys))
+    delivered = set(state.delivered)
     return dataclasses.replace(
         state,
-        rejected=tuple(key for key in keys if key not in state.delivered),
+        rejected=tuple(key for key in keys if key not in delivered),
         pending=tuple(key for key in state.pending if key not in keys),
         in_flight=tuple(key for key in state.in_flight if key != notice.key),
         error=problem,

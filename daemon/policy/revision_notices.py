@@ -4,6 +4,7 @@ Each channel gets each of these notices once per analysis. Incident services get
 affected.
 """
 
+import bisect
 import dataclasses
 import datetime
 import itertools
@@ -25,7 +26,7 @@ from daemon.model.notice import (
     RollbackState,
     Severity,
 )
-from daemon.model.revision import CanaryRevision, EntryKind, GateRecord, RevisionPhase
+from daemon.model.revision import CanaryRevision, EntryKind, GateRecord, RevisionPhase, TimelineEntry
 from daemon.policy import stages, versions
 from daemon.policy.messages import pullback_command
 
@@ -215,17 +216,20 @@ def summarize_stages(record: CanaryRevision, now: datetime.datetime | None = Non
         weights.pop()
     end = record.weights[len(weights)].since if len(weights) < len(record.weights) else record.promoted_at or now
     ends = [*(one.since for one in weights[1:]), end or weights[-1].since]
-    return tuple(
-        StageSummary(
-            one.weight, max(0.0, (end - one.since).total_seconds()), tuple(_last_results(record, one.since, end))
-        )
-        for one, end in zip(weights, ends, strict=True)
-    )
+    checks = sorted((one for one in record.timeline if one.kind is EntryKind.CHECK), key=lambda one: one.at)
+    times = [one.at for one in checks]
+    summaries, stop = [], 0
+    for one, until in zip(weights, ends, strict=True):
+        # An entry belongs to at most one stage, even if the times of the weights are not in order.
+        start = bisect.bisect_left(times, one.since, stop)
+        stop = bisect.bisect_left(times, until, start)
+        seconds = max(0.0, (until - one.since).total_seconds())
+        summaries.append(StageSummary(one.weight, seconds, tuple(_last_results(checks[start:stop]))))
+    return tuple(summaries)
 
 
-def _last_results(record: CanaryRevision, since: datetime.datetime, until: datetime.datetime) -> Iterator[str]:
+def _last_results(entries: Iterable[TimelineEntry]) -> Iterator[str]:
     """The last entry of each check. The timeline starts a new entry for a check at every stage."""
-    entries = [one for one in record.timeline if one.kind is EntryKind.CHECK and since <= one.at < until]
     last = {one.key.rpartition(" ")[0]: one.text for one in sorted(entries, key=lambda one: one.last_at or one.at)}
     yield from (text for _, text in sorted(last.items()))
 

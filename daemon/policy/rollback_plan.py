@@ -124,7 +124,8 @@ def plan_alert_pauses(snapshot: CanarySnapshot) -> tuple[Step, ...]:
     if canary is None:
         return ()
     steps: list[Step] = []
-    outdated = tuple(pause.fingerprint for pause in canary.alert_pauses if pause not in canary.active_alert_pauses)
+    active = set(canary.active_alert_pauses)
+    outdated = tuple(pause.fingerprint for pause in canary.alert_pauses if pause not in active)
     if outdated:
         steps.append(RemoveAlertPause(canary.ref, outdated))
     if not snapshot.awaits_proof:
