@@ -112,17 +112,15 @@ def read_file(path: pathlib.Path) -> tuple[list[Document], list[Script]]:
 
 def parse_yaml(source: str, text: str, first_line: int = 1) -> list[Document]:
     """All documents of the text. ``first_line`` is its position in ``source``. Raises ConfigurationError."""
-    loader = strict_yaml.StrictLoader(text)
     documents = []
     try:
+        loader = strict_yaml.StrictLoader(text)
         while loader.check_node():
             node = loader.get_node()
             lines = dict(_find_lines(node, (), first_line))
             documents += _split_list(Document(source, loader.construct_document(node), lines))
-    except (yaml.YAMLError, ValueError, RecursionError) as error:
+    except strict_yaml.PARSE_ERRORS as error:
         raise errors.ConfigurationError(strict_yaml.describe(error, source, first_line)) from error
-    finally:
-        loader.dispose()
     return [one for one in documents if one.data is not None]
 
 
@@ -131,29 +129,22 @@ def _split_list(document: Document) -> list[Document]:
     items = document.data.get("items") if document.kind.endswith("List") else None
     if not isinstance(items, list):
         return [document]
-    return [
-        Document(document.source, item, {
-            path[2:]: line for path, line in document.lines.items() if path[:2] == ("items", index)
-        })
-        for index, item in enumerate(items)
-    ]  # fmt: skip
+    lines: dict[Path, dict[Path, int]] = {}
+    for path, line in document.lines.items():
+        lines.setdefault(path[:2], {})[path[2:]] = line
+    return [Document(document.source, item, lines.get(("items", index), {})) for index, item in enumerate(items)]
 
 
-def _find_lines(
-    node: Any, path: Path, first_line: int, parents: frozenset[int] = frozenset()
-) -> Iterator[tuple[Path, int]]:
-    if id(node) in parents:
-        return  # an alias of a parent
+def _find_lines(node: Any, path: Path, first_line: int) -> Iterator[tuple[Path, int]]:
     yield path, node.start_mark.line + first_line
-    parents = parents | {id(node)}
     if isinstance(node, yaml.MappingNode):
         for key, value in node.value:
             if isinstance(key, yaml.ScalarNode):
-                yield from _find_lines(value, (*path, key.value), first_line, parents)
+                yield from _find_lines(value, (*path, key.value), first_line)
                 yield (*path, key.value), key.start_mark.line + first_line
     elif isinstance(node, yaml.SequenceNode):
         for index, value in enumerate(node.value):
-            yield from _find_lines(value, (*path, index), first_line, parents)
+            yield from _find_lines(value, (*path, index), first_line)
 
 
 def _parse_markdown(source: str, text: str) -> tuple[list[Document], list[Script]]:

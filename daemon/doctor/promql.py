@@ -91,7 +91,12 @@ def parse(text: str) -> Expression:
         raise PromqlError(f"expected at most {_MAX_NESTING} operators and brackets in one expression")
     try:
         return _convert(parser.parse(text))
-    except ValueError as error:
+    except (ValueError, OverflowError) as error:
+        raise PromqlError(str(error)) from error
+    except BaseException as error:
+        # The parser is Rust code that panics, for example for `a[1e30]`. No module exports the class of this error.
+        if type(error).__name__ != "PanicException":
+            raise
         raise PromqlError(str(error)) from error
 
 

@@ -19,6 +19,7 @@ from daemon.model.rollback import Rollback
 from daemon.model.rollback_status import EvidenceRecord, evidence_config_map_name, shorten_name
 from daemon.ownership import Actor
 from daemon.redaction import RedactionTimeoutError, Redactor, remove_control_characters
+from daemon.routing.kind import mapping
 
 # -- the keys and the size limit of the ConfigMap
 
@@ -26,6 +27,7 @@ COLLECTED_AT = "pullback.dev/evidence-at"
 POD_COUNT = "pullback.dev/evidence-pods"
 MISSING = "pullback.dev/evidence-missing"
 
+_MAX_POD_COUNT_DIGITS = 9
 MAX_MISSING = 40
 _MAX_ANNOTATION_BYTES = 64 * 1024
 _MAX_TOTAL_BYTES = 1_000_000
@@ -135,18 +137,18 @@ def belongs_to_predecessor(record: Rollback, existing: Mapping[str, Any]) -> boo
 
 def parse_config_map(existing: Mapping[str, Any], now: datetime.datetime) -> EvidenceRecord:
     """Reads the annotations. People can have changed them, so invalid values are replaced."""
-    metadata = existing["metadata"]
-    annotations = metadata.get("annotations") or {}
+    metadata = mapping(existing.get("metadata"))
+    annotations = mapping(metadata.get("annotations"))
     pods = str(annotations.get(POD_COUNT, ""))
     try:
-        missing = json_reader.loads(annotations.get(MISSING, "[]"))
+        missing = json_reader.loads(str(annotations.get(MISSING, "[]")))
     except ValueError:
         missing = [f"unknown: the annotation {MISSING} is invalid"]
     created_at = formats.parse_time(metadata.get("creationTimestamp"))
     return EvidenceRecord(
-        config_map=metadata["name"],
+        config_map=str(metadata.get("name") or ""),
         at=formats.parse_time(annotations.get(COLLECTED_AT)) or created_at or now,
-        pods=int(pods) if pods.isascii() and pods.isdigit() else 0,
+        pods=int(pods) if pods.isascii() and pods.isdigit() and len(pods) <= _MAX_POD_COUNT_DIGITS else 0,
         missing=limit_missing([str(one) for one in missing]) if isinstance(missing, list) else (),
     )
 

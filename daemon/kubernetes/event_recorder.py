@@ -113,7 +113,7 @@ class EventRecorder:
 
 def read_ignored_drill(event: Mapping[str, Any], drill_id: str) -> str:
     """Why the alert of this drill was ignored. Empty if the Event is about something else."""
-    annotations = event["metadata"].get("annotations") or {}
+    annotations = mapping(mapping(event.get("metadata")).get("annotations"))
     return str(event.get("message") or "") if annotations.get(DRILL_ID) == drill_id else ""
 
 

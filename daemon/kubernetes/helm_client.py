@@ -26,7 +26,7 @@ from typing import Any
 import yaml
 
 from daemon.kubernetes.client import KubernetesClient
-from daemon.model import errors, formats, json_reader
+from daemon.model import errors, formats, json_reader, strict_yaml
 from daemon.model.gitops import DeployedRelease, HelmRelease, HelmRevision, NextHelmRevision
 from daemon.model.resources import Resource
 from daemon.model.route import CanaryBackends, PatchOperation
@@ -272,13 +272,22 @@ def set_manifest_to_zero(manifest: str, planners: Mapping[str, ZeroPlanner]) -> 
 
 def _parse_document(text: str) -> dict[str, Any] | None:
     try:
-        # A few lines with aliases can expand to gigabytes.
-        if any(isinstance(token, yaml.AliasToken) for token in yaml.scan(text, Loader=_LOADER)):
+        if not _is_safe_to_load(text):
             return None
         document = yaml.load(text, Loader=_LOADER)  # noqa: S506 - a safe loader
-    except (yaml.YAMLError, ValueError, RecursionError):
+    except strict_yaml.PARSE_ERRORS:
         return None
     return document if isinstance(document, dict) else None
+
+
+def _is_safe_to_load(text: str) -> bool:
+    """A few lines with aliases can expand to gigabytes. The C loader recurses, and not every libyaml limits depth."""
+    depth = 0
+    for event in yaml.parse(text, Loader=_LOADER):
+        depth += isinstance(event, yaml.CollectionStartEvent) - isinstance(event, yaml.CollectionEndEvent)
+        if isinstance(event, yaml.AliasEvent) or depth > json_reader.MAX_DEPTH:
+            return False
+    return True
 
 
 def _read_leading_comments(text: str) -> str:

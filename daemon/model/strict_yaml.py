@@ -4,13 +4,18 @@ PyYAML keeps the last of two equal keys and drops the first without a warning. I
 setting off, so it is an error here, as in ``kubectl`` and in YAML 1.2.
 """
 
-from typing import Any
+from typing import Any, cast
 
 import yaml
 
 from daemon.model import errors
 
 _SCALARS = frozenset(f"tag:yaml.org,2002:{name}" for name in ("str", "int", "float", "bool", "null"))
+_MAX_ALIASED_VALUES = 50_000
+"""Values that all aliases of a text repeat. Without a limit, a few lines can expand to gigabytes."""
+
+PARSE_ERRORS = (yaml.YAMLError, ValueError, RecursionError, LookupError, AttributeError, OverflowError, TypeError)
+"""What PyYAML raises for invalid texts. It does not check a value before it converts it, for example ``!!bool x``."""
 
 
 class DuplicateKeyError(yaml.MarkedYAMLError):
@@ -18,7 +23,26 @@ class DuplicateKeyError(yaml.MarkedYAMLError):
 
 
 class StrictLoader(yaml.SafeLoader):
-    """``yaml.SafeLoader`` that raises DuplicateKeyError."""
+    """``yaml.SafeLoader`` that raises DuplicateKeyError, and limits the expansion of aliases."""
+
+    def __init__(self, text: str) -> None:
+        super().__init__(text)
+        self._written = self._aliased = 0
+        self._sizes: dict[yaml.Node | None, int] = {}
+        """The number of values in each complete node, with expanded aliases."""
+
+    def compose_node(self, parent: Any, index: Any) -> Any:
+        event, before = self.peek_event(), self._written + self._aliased  # type: ignore[no-untyped-call]
+        node = super().compose_node(parent, index)
+        if not isinstance(event, yaml.AliasEvent):
+            self._written += 1
+            self._sizes[node] = self._written + self._aliased - before
+        elif node in self._sizes and self._aliased + self._sizes[node] <= _MAX_ALIASED_VALUES:
+            self._aliased += self._sizes[node]
+        else:  # An alias of an incomplete node is recursive, so it has no finite size.
+            problem = f"aliases expand to more than {_MAX_ALIASED_VALUES} values"
+            raise yaml.MarkedYAMLError(problem=problem, problem_mark=cast("yaml.Mark", event.start_mark))
+        return node
 
     def compose_mapping_node(self, anchor: Any) -> Any:
         node = super().compose_mapping_node(anchor)
@@ -41,7 +65,7 @@ def load(text: str, source: str) -> Any:
     """The only document of ``text``. Raises ConfigurationError with ``source``, the line and the reason."""
     try:
         return yaml.load(text, StrictLoader)  # noqa: S506 - a subclass of SafeLoader
-    except (yaml.YAMLError, ValueError, RecursionError) as error:
+    except PARSE_ERRORS as error:
         raise errors.ConfigurationError(describe(error, source)) from error
 
 

@@ -7,7 +7,7 @@ or ``groups:history`` for a private channel. See docs.slack.dev/reference/method
 
 import asyncio
 import logging
-from collections.abc import Awaitable, Callable
+from collections.abc import Awaitable, Callable, Mapping
 from typing import Annotated, Any
 
 import aiohttp
@@ -22,6 +22,7 @@ from daemon.model import errors
 from daemon.model.notice import ChannelStyle, Notice, NoticeAction, RollbackState
 from daemon.notifiers import NotifierDependencies, NotifierOptions, Timeout, slack_blocks
 from daemon.options import Group, HttpUrl, Secret, SecretFile
+from daemon.routing.kind import mapping, sequence
 
 KIND = "slack"
 
@@ -254,10 +255,10 @@ class SlackClient:
             except (errors.Rejected, errors.NotFound, http_responses.AccessError):
                 # A repeated message is better than a missing one.
                 return ""
-            for message in page.get("messages") or ():
-                if is_match(message):
+            for message in sequence(page.get("messages")):
+                if isinstance(message, dict) and is_match(message):
                     return str(message.get("ts", ""))
-            cursor = (page.get("response_metadata") or {}).get("next_cursor")
+            cursor = mapping(page.get("response_metadata")).get("next_cursor")
             if not cursor:
                 break
         return ""
@@ -267,8 +268,8 @@ class SlackClient:
         status = int(getattr(response, "status_code", 0) or getattr(response, "status", 0))
         data = getattr(response, "data", None)
         code = str(data.get("error") or "") if isinstance(data, dict) else ""
-        details = (data.get("response_metadata") or {}).get("messages") if isinstance(data, dict) else None
-        reason = f"{code} {'; '.join(map(str, details or ()))}".strip() or "no reason given"
+        details = sequence(mapping(mapping(data).get("response_metadata")).get("messages"))
+        reason = f"{code} {'; '.join(map(str, details))}".strip() or "no reason given"
         problem = f"{self._name}: HTTP {status}: {reason}"
         problem = http_responses.hide(problem, [self._token.read()])[:_MAX_PROBLEM_LENGTH]
         if code in _MESSAGE_LOST_ERRORS:
@@ -288,7 +289,7 @@ def _build_metadata(notice: Notice) -> dict[str, Any]:
     return {"event_type": EVENT_TYPE, "event_payload": {"dedup_key": notice.summary.dedup_key, "key": notice.key}}
 
 
-def read_payload(message: dict[str, Any]) -> dict[str, Any]:
+def read_payload(message: object) -> Mapping[str, Any]:
     """The metadata of a message of Pullback. Empty for other messages."""
-    metadata = message.get("metadata") or {}
-    return metadata.get("event_payload") or {} if metadata.get("event_type") == EVENT_TYPE else {}
+    metadata = mapping(mapping(message).get("metadata"))
+    return mapping(metadata.get("event_payload")) if metadata.get("event_type") == EVENT_TYPE else {}

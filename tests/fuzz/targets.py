@@ -25,6 +25,8 @@ from daemon.clients import pod_metrics
 from daemon.clients.alertmanager import AlertmanagerAlerts, BadRequestError, parse_webhook
 from daemon.clients.http_client import HttpResponse
 from daemon.clients.prometheus import PrometheusCanaryMetrics, PrometheusTrafficMetrics
+from daemon.doctor import documents, promql
+from daemon.evidence import store
 from daemon.kubernetes import (
     argo_rollouts,
     event_recorder,
@@ -52,7 +54,7 @@ from daemon.model.measurements import (
 )
 from daemon.model.rollback_status import FollowUpKind
 from daemon.model.route import RouteRef
-from daemon.notifiers import slack_buttons
+from daemon.notifiers import slack, slack_buttons
 from daemon.policy import detection
 from daemon.routing import routes
 from daemon.routing.kinds import ROUTE_KINDS, gateway_api, istio
@@ -201,6 +203,15 @@ EVENT: Any = {
     "lastTimestamp": "2026-11-23T07:01:02Z", "message": "401",
 }  # fmt: skip
 
+DRILL_EVENT: Any = EVENT | {"metadata": EVENT["metadata"] | {"annotations": {event_recorder.DRILL_ID: "d-1"}}}
+
+EVIDENCE: Any = {
+    "metadata": {
+        "namespace": "shop", "name": "podinfo-1-evidence",
+        "annotations": {store.POD_COUNT: "2", store.MISSING: '["logs"]', store.COLLECTED_AT: "2026-11-23T07:02:00Z"},
+    },
+}  # fmt: skip
+
 JOB: Any = {
     "apiVersion": "batch/v1", "kind": "Job", "metadata": {"labels": {"team": "web"}, "annotations": {"a": "b"}},
     "spec": {
@@ -340,6 +351,17 @@ def _settings(document: Any) -> object:
         return settings.load(path, {})
 
 
+def _text(document: Any) -> str:
+    """Join the parts of a text. A mutation of one part leaves the syntax around it intact."""
+    return "".join(map(str, document)) if isinstance(document, list) else str(document)
+
+
+PROMQL = (
+    ["sum by (", "pod", ") (rate(", "requests", '{code=~"', "5..", '"}[', "5m", "] offset ", "1m", ")) > ", "0.01"],
+    ["-max_over_time(a[", "1h", ":", "1m", "] @ ", "100", ") ", "/", " on (a) group_left (b) topk(", "3", ", c)"],
+)
+YAML = ["kind: List\nitems:\n- &a {name: ", "a", "}\n- {<<: *a, b: !!bool ", "true", "}\n---\n", "a: 1"]
+
 COMMIT = "7" * 40
 POLLED_ALERT: Any = {
     "labels": {"alertname": "A", "canary": "podinfo"}, "annotations": {"summary": "a"}, "fingerprint": "a7",
@@ -373,6 +395,7 @@ SETTINGS: Any = {
 _ROLLOUT = argo_rollout_setup.rollout("shop", argo_rollout_setup.BY_SUBSETS) | {"status": argo_rollout_setup.status()}
 
 _SLACK_TARGET: Any = {"namespace": "shop", "canary": "podinfo", "key": "pullback/shop/podinfo-1/u-1"}
+SLACK_MESSAGE: Any = {"metadata": {"event_type": slack.EVENT_TYPE, "event_payload": {"dedup_key": "a", "key": "b"}}}
 SLACK_INTERACTIONS: Any = (
     {
         "type": "block_actions", "user": {"id": "U1"}, "trigger_id": "1.2",
@@ -415,6 +438,8 @@ TARGETS: dict[str, Target] = {
     "flux-helm-release": _gitops(FollowUpKind.HELM_RELEASE, KUSTOMIZATION),
     "scaled-object": _object(lambda one: workload_client.is_autoscaler_of(one, samples.workload()), SCALED_OBJECT),
     "refused-hook-event": _object(event_recorder.read_rejection, EVENT),
+    "drill-event": _object(lambda one: event_recorder.read_ignored_drill(one, "d-1"), DRILL_EVENT),
+    "evidence": _object(lambda one: store.parse_config_map(one, samples.after(0)), EVIDENCE),
     "job-template": Target(_job, (JOB,), (ValueError,)),
     "helm-release": Target(_helm_release, ({"name": "a", "config": {"canary": {"weight": 5}}},), (errors.Rejected,)),
     "prometheus-answer": Target(
@@ -440,6 +465,9 @@ TARGETS: dict[str, Target] = {
         SLACK_INTERACTIONS,
         (),
     ),
+    "slack-message": Target(lambda document: slack.read_payload(document).get("dedup_key"), (SLACK_MESSAGE,), ()),
+    "promql": Target(lambda document: promql.parse(_text(document)), PROMQL, (promql.PromqlError,)),
+    "yaml": Target(lambda document: documents.parse_yaml("a", _text(document)), (YAML,), (errors.ConfigurationError,)),
     "settings": Target(_settings, (SETTINGS,), (errors.ConfigurationError,)),
     **{kind: _route(kind) for kind in ROUTE_KINDS},
 }

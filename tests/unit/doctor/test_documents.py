@@ -9,6 +9,7 @@ import pytest
 from daemon.doctor import documents, runbook_scripts
 from daemon.doctor.documents import Script
 from daemon.model import errors, formats
+from tests import cpu_time
 from tests.unit.doctor.examination import examine_files
 
 
@@ -21,9 +22,24 @@ def test_documents_have_the_lines_of_their_values() -> None:
     assert second.locate("spec", "nothing") == "f:6 B x spec.nothing"
 
 
-def test_anchors_and_recursive_aliases() -> None:
-    (one,) = documents.parse_yaml("f", "a: &x {b: 1}\nc: {<<: *x}\nd: &y [*y]\n")
+def test_anchors_and_aliases() -> None:
+    (one,) = documents.parse_yaml("f", "a: &x {b: 1}\nc: {<<: *x}\n")
     assert one.data["c"] == {"b": 1}
+
+
+@pytest.mark.parametrize("value", ["[*a{0}, *a{0}]", "{{<<: [*a{0}, *a{0}]}}", "[*a{1}]"])
+def test_aliases_that_expand_exponentially_or_recursively_are_refused(value: str) -> None:
+    lines = [f"- &a{number + 1} {value.format(number, number + 1)}" for number in range(16)]
+    with pytest.raises(errors.ConfigurationError, match=r"f:\d+: .*aliases expand to more than 50000 values"):
+        documents.parse_yaml("f", "\n".join(["- &a0 {b: 1}", *lines]))
+
+
+def test_a_list_is_split_in_linear_time() -> None:
+    def split(size: int) -> object:
+        lines: dict[documents.Path, int] = {("items", index): index for index in range(size)}
+        return documents._split_list(documents.Document("f", {"kind": "List", "items": [{}] * size}, lines))
+
+    assert cpu_time.is_linear(split, 500)
 
 
 def test_a_list_is_split_into_its_objects() -> None:

@@ -113,8 +113,10 @@ def test_a_changed_manifest_can_be_set_to_zero_again() -> None:
         "---\n- kind: VirtualService\n",
         ROUTE.replace("timeout: 10s", "since: 2026-11-23"),
         ROUTE.replace("hosts: [web]", "hosts: &hosts [web]\n  gateways: *hosts"),
+        ROUTE.replace("hosts: [web]", "hosts: !!bool web"),
+        ROUTE.replace("hosts: [web]", "hosts:\n  " + "- " * 200_000 + "web"),
     ],
-    ids=range(10),
+    ids=range(12),
 )
 def test_a_document_that_cannot_be_changed_safely_stays_as_it_is(manifest: str) -> None:
     assert helm_client.set_manifest_to_zero(manifest, PLANNERS) == (manifest, ())
