@@ -2,6 +2,7 @@
 
 The evaluator is not the one of the API server. The functions `split` and `trim` of Kubernetes are added here. The tests
 in test_accepted use a real API server, which also checks types.
+The tests in test_installed_policy send requests to it.
 """
 
 from __future__ import annotations

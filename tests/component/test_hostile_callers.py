@@ -13,16 +13,20 @@ from typing import Any
 
 import aiohttp
 import pytest
+import yaml
+import yarl
 
 from daemon.model.resources import EVENTS
 from daemon.server.authentication import webhook_password
 from tests import builders
-from tests.canary_setup import CanarySetup
+from tests.canary_setup import CANARIES, CanarySetup
 from tests.certificates import certificate
+from tests.cli_runner import exit_code
 from tests.cluster import Cluster
+from tests.component.shared_cluster import SharedCluster, shared_cluster
 from tests.daemon_runner import TOKEN, WEBHOOK_SECRET, Daemon, eventually, running, webhook_credentials
 
-__all__ = ["certificate"]
+__all__ = ["certificate", "shared_cluster"]
 
 ALERTS, HOOK = "/webhooks/alertmanager", "/webhooks/flagger/rollback"
 
@@ -314,29 +318,40 @@ async def test_a_pause_by_an_alert_with_a_future_time_ends_with_the_alert(
 
 
 async def test_webhook_credentials_are_valid_for_their_own_namespace_only(
-    cluster: Cluster, setup: CanarySetup, tmp_path: Path
+    shared_cluster: SharedCluster, tmp_path: Path, capfd: pytest.CaptureFixture[str]
 ) -> None:
-    await setup.add_canary(weight=10)
-    shop, hook = setup.namespace, builders.hook(setup.namespace)
+    """The attacker reads the password in its own Canary, which has the webhooks that `pullback hooks` prints."""
+    shop, intruder = shared_cluster.shop.namespace, shared_cluster.intruder
+    await shared_cluster.shop.add_canary(weight=10)
+    (tmp_path / "secret").write_text(WEBHOOK_SECRET)
+    options = ("--secret-file", str(tmp_path / "secret"), "--url", "http://pullback")
+    assert await asyncio.to_thread(exit_code, "hooks", "-n", intruder.namespace, *options) == 0
+    canary = builders.canary(intruder.namespace)
+    canary["spec"]["analysis"]["webhooks"] = yaml.safe_load(capfd.readouterr().out)
+    webhooks = (await intruder.create(CANARIES, canary))["spec"]["analysis"]["webhooks"]
+    password = str(yarl.URL(webhooks[0]["url"]).password)
+    async with intruder.http.get(CANARIES.format(shop)) as response:
+        assert response.status == 403
     credentials = {
-        "of the namespace": (webhook_credentials(shop), 200),
-        "of another namespace": (webhook_credentials("intruder"), 403),
-        "the password of another namespace": (basic(shop, webhook_password(WEBHOOK_SECRET, "intruder")), 401),
+        "of another namespace": (basic(intruder.namespace, password), 403),
+        "the password of another namespace": (basic(shop, password), 401),
         "the secret itself": (basic(shop, WEBHOOK_SECRET), 401),
         "the secret as the administrator": (basic("pullback", WEBHOOK_SECRET), 401),
         "the secret as a token": (f"Bearer {WEBHOOK_SECRET}", 401),
         "the token of Alertmanager": (f"Bearer {TOKEN}", 401),
         "without a user name": (basic("", webhook_password(WEBHOOK_SECRET, "")), 401),
         "none": ("", 401),
+        "of the namespace": (webhook_credentials(shop), 200),
     }
     statuses_by_name = {}
-    async with running(cluster, tmp_path) as daemon:
-        for name, (authorization, _) in credentials.items():
+    async with shared_cluster.running() as daemon:
+        for name, (authorization, expected) in credentials.items():
+            hook = builders.hook(shop) if expected == 200 else builders.hook(shop, checksum="5f87b6767b")
             path = "/webhooks/flagger/confirm-traffic-increase"
             async with daemon.http.post(path, json=hook, headers={"Authorization": authorization}) as response:
                 statuses_by_name[name] = response.status
                 if response.status == 403:
-                    assert f"for canaries in namespace intruder, not for {shop}/podinfo" in await response.text()
+                    assert f"in namespace {intruder.namespace}, not for {shop}/podinfo" in await response.text()
     assert statuses_by_name == {name: status for name, (_, status) in credentials.items()}
 
 

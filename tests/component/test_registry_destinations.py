@@ -16,12 +16,16 @@ from aiohttp import web
 from daemon.checks.registry import _CHALLENGE_PARAMETER
 from daemon.clients.http_client import RestrictedHttpClient, is_public_address
 from daemon.model import errors
-from tests import cpu_time
+from tests import builders, cpu_time
+from tests.canary_setup import DEPLOYMENTS, CanarySetup
 from tests.certificates import certificate
 from tests.check_setup import build_target, run, serving
+from tests.component.shared_cluster import SharedCluster, shared_cluster
+from tests.daemon_runner import eventually
 
-__all__ = ["certificate"]
+__all__ = ["certificate", "shared_cluster"]
 
+REVISIONS = "/apis/pullback.dev/v1alpha1/namespaces/{}/canaryrevisions"
 SECRET = "the-content-of-an-internal-service"
 
 
@@ -128,6 +132,33 @@ async def test_a_registry_cannot_lead_to_a_private_address(
     entry = {"internal": [registry], "ca_file": str(certificate)}
     assert "127.0.0.1 has a private address" in await rejection(entry, f"{registry}/podinfo:v2")
     assert internal.requests == []
+
+
+async def test_an_editor_cannot_read_an_internal_service_through_a_canary_revision(
+    shared_cluster: SharedCluster, fake_registry: FakeRegistry, registry: str, certificate: Path,
+    internal: InternalService, internal_url: str,
+) -> None:  # fmt: skip
+    intruder = shared_cluster.intruder
+    fake_registry.response = {"status": 307, "headers": {"Location": f"{internal_url}/latest/meta-data"}}
+    async with shared_cluster.administrator.session() as flagger:
+        await CanarySetup(flagger, intruder.namespace).add_canary(weight=0)
+    pod = {"containers": [{"name": "podinfo", "image": f"{registry}/podinfo:v2"}]}
+    await intruder.merge(DEPLOYMENTS, "podinfo", {"spec": {"template": {"spec": pod}}})
+    gates = {
+        "checks": {"images": {"kind": "image", "internal": [registry], "ca_file": str(certificate)}},
+        "profiles": {"default": {"pre_rollout": ["images"]}},
+    }
+    async with shared_cluster.running(gates=gates) as daemon:
+
+        async def is_refusal_recorded() -> bool:
+            _, answer = await daemon.hook("pre-rollout", builders.hook(intruder.namespace))
+            async with intruder.http.get(REVISIONS.format(intruder.namespace)) as response:
+                records = await response.text()
+            assert SECRET not in answer + records
+            assert internal.requests == []
+            return "expected https, got http URL" in records
+
+        await eventually(is_refusal_recorded)
 
 
 async def test_a_token_service_without_tls_is_refused(
