@@ -2,6 +2,7 @@
 
 import asyncio
 import dataclasses
+import functools
 from collections.abc import Callable, Mapping, Sequence
 from typing import TYPE_CHECKING, Any
 
@@ -176,8 +177,8 @@ _LARGE_ROUTE_BYTES, _LARGE_BYTES = 64 * 1024, 1024 * 1024
 """Memory from which objects count for ``LargeObjects``. A route object stays in memory as it is, and an ordinary one
 needs less than a third of this. Of other objects, only a part stays in memory."""
 
-Put = Callable[[Mapping[str, Any]], None]
-"""Parses an object and puts it into the store."""
+Put = Callable[[Mapping[str, Any]], str | None]
+"""Parses an object and puts it into the store. If a part of it was not read, returns the reason."""
 Drop = Callable[[str, str], None]
 """Removes the object with this namespace and name from the store."""
 
@@ -319,13 +320,15 @@ def build_event_handlers(view: ClusterView) -> list[tuple[Sequence[Resource], in
 
 
 def _route_handlers(view: ClusterView) -> list[tuple[Sequence[Resource], Put, Drop]]:
-    def put(kind: str) -> Put:
-        return lambda document: view.store.put_route(routes.parse(kind, document, view.cluster_domain))
+    def put(kind: str, document: Mapping[str, Any]) -> str:
+        route = routes.parse(kind, document, view.cluster_domain)
+        view.store.put_route(route)
+        return route.problem and f"{route.problem}, so only a part of it was read"
 
     def drop(kind: str) -> Drop:
         return lambda namespace, name: view.store.drop_route(RouteRef(kind, namespace, name))
 
-    return [(kind.resources, put(name), drop(name)) for name, kind in ROUTE_KINDS.items()]
+    return [(kind.resources, functools.partial(put, name), drop(name)) for name, kind in ROUTE_KINDS.items()]
 
 
 def _handler(
@@ -342,7 +345,7 @@ def _handler(
             if is_deleted:
                 drop(received.namespace, received.name)
             elif not problem:
-                put(received.document)
+                problem = put(received.document) or ""
         except Exception as error:  # noqa: BLE001 - the watch of all other objects must go on
             problem = describe_error(error)
         unreadable.update(kind, received.namespace, received.name, received.version, problem)

@@ -12,6 +12,7 @@ from daemon.controller.store import Store
 from daemon.model import errors
 from daemon.model.alert import AlertGroup, AlertSource
 from daemon.model.canary import Canary, CanaryRef
+from daemon.time_slices import iterate_in_slices
 
 _RETRY_SECONDS = 2.0
 """Until the next poll after the first error, or when a decision could not be stored."""
@@ -99,26 +100,27 @@ class StalePauseRemover:
         self._canaries = canaries
         self._clock = clock
         self._observer = observer
-        self._missing_since: dict[tuple[CanaryRef, str], datetime.datetime] = {}
+        self._missing_since: dict[CanaryRef, dict[str, datetime.datetime]] = {}
         """By the canary and the fingerprint of the alert."""
 
     async def update(self, group: AlertGroup) -> None:
         """Must be called with every complete list of firing alerts."""
         now = self._clock.now()
         firing = {alert.fingerprint for alert in group.alerts}
-        missing = {
-            (canary.ref, pause.fingerprint): canary
-            for canary in self._store.canaries()
-            for pause in canary.alert_pauses
-            if pause.fingerprint not in firing
-        }
-        self._missing_since = {key: self._missing_since.get(key, now) for key in missing}
-        for (ref, fingerprint), since in self._missing_since.items():
-            if (now - since).total_seconds() >= _STALE_AFTER_SECONDS:
-                await self._remove(missing[ref, fingerprint], fingerprint)
+        missing_since: dict[CanaryRef, dict[str, datetime.datetime]] = {}
+        async for canary in iterate_in_slices(one for one in self._store.canaries() if one.alert_pauses):
+            known = self._missing_since.get(canary.ref, {})
+            fingerprints = (pause.fingerprint for pause in canary.alert_pauses if pause.fingerprint not in firing)
+            missing = missing_since[canary.ref] = {one: known.get(one, now) for one in fingerprints}
+            stale = tuple(
+                one for one, since in missing.items() if (now - since).total_seconds() >= _STALE_AFTER_SECONDS
+            )
+            if stale:
+                await self._remove(canary, stale)
+        self._missing_since = missing_since
 
-    async def _remove(self, canary: Canary, fingerprint: str) -> None:
+    async def _remove(self, canary: Canary, fingerprints: tuple[str, ...]) -> None:
         try:
-            self._store.put_canary(await self._canaries.remove_alert_pauses(canary.ref, (fingerprint,)))
+            self._store.put_canary(await self._canaries.remove_alert_pauses(canary.ref, fingerprints))
         except errors.ExternalError as error:
             self._observer.task_failed(canary.ref, "stale-alert-pauses", error)  # retried with the next list

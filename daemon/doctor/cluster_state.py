@@ -318,7 +318,7 @@ async def examine_objects(settings: Settings, client: KubernetesClient) -> list[
         return [ok("cluster/readable", _SOURCE, "the daemon can read every object that it watches")]
     findings = [
         warn("cluster/unreadable", f"{_SOURCE} {one.kind} {one.namespace}/{one.name}", one.problem,
-             "a valid object within the size limits", "correct or delete the object; the daemon ignores it")
+             "a valid object within the size limits", "correct or delete the object")
         for one in unreadable[:_MAX_REPORTED_OBJECTS]
     ]  # fmt: skip
     if len(unreadable) > _MAX_REPORTED_OBJECTS:

@@ -130,6 +130,7 @@ async def test_an_ingress_with_thousands_of_services_does_not_block_the_daemon(s
     began = time.thread_time()
     async with shared_cluster.running() as daemon:
         await assert_rollback(daemon, shared_cluster.shop)
+        assert 'pullback_unreadable_objects{kind="Ingress"} 1' in (await daemon.get("/metrics"))[1]
     assert time.thread_time() - began < 10
 
 
