@@ -41,7 +41,7 @@ class UnreadableObjects:
             self._objects.pop(key, None)
             return
         known = self._objects.get(key)
-        if known is not None and known.version == version:
+        if known is not None and (known.version, known.problem) == (version, problem):
             return
         versions = 1 if known is None else known.versions + 1
         unreadable = UnreadableObject(kind, namespace, name, version, problem, versions)

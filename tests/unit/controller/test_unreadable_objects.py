@@ -12,6 +12,7 @@ from daemon.model.canary import CanaryRef
 from daemon.model.decision import Reason, Verdict
 from daemon.model.route import RouteRef
 from daemon.policy import evaluation, preconditions
+from daemon.routing.kind import TOO_LARGE
 from tests import builders
 from tests.unit.observed_cluster import SHOP, ObservedCluster, rollback_document
 
@@ -102,4 +103,5 @@ def test_the_large_objects_of_one_namespace_do_not_use_up_the_memory() -> None:
     # A deleted object leaves room for another one.
     cluster.receive("VirtualService", Event.DELETED, ReceivedObject("intruder", "web-0", ""))
     cluster.receive("VirtualService", Event.UPDATED, large_route("intruder", "web-29"))
-    assert cluster.view.unreadable.problem("VirtualService", "intruder", "web-29") == ""
+    assert cluster.view.unreadable.problem("VirtualService", "intruder", "web-29").startswith(TOO_LARGE)
+    assert cluster.view.store.route(RouteRef("VirtualService", "intruder", "web-29")) is not None
