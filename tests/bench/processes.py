@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import asyncio
 import contextlib
 import json
 import sys
@@ -111,5 +112,6 @@ class Launcher:
 
 @contextlib.asynccontextmanager
 async def launch(folder: Path) -> AsyncIterator[Launcher]:
+    await asyncio.to_thread(folder.mkdir, parents=True, exist_ok=True)
     async with aiohttp.ClientSession() as http, Children(folder) as children:
         yield Launcher(children, folder, http)
