@@ -198,6 +198,7 @@ def print_result(state_counts: Counter[str], kills: int, seed: int) -> None:
     print(f"\n{kills} kills (seed {seed}), 0 lost, 0 double records, all at zero and proved; at the kill: {states}")
 
 
+@pytest.mark.slow
 async def test_after_a_kill_at_any_time_the_next_daemon_completes_the_rollback(tmp_path: Path, capsys: Any) -> None:
     kills, seed = min(KILLS, 40), random.SystemRandom().randrange(10**6)
     state_counts = await run(kills, seed, tmp_path)
