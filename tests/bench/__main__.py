@@ -39,8 +39,8 @@ BENCHES: dict[str, Callable[[Path], Awaitable[list[Figure]]]] = {
     "scale": bench_scale.measure,
 }
 RESULTS = Path("bench-results/bench.json")
-MAX_SECONDS = 360.0
-"""The timeout of one benchmark. All of them together need about seven minutes."""
+MAX_SECONDS = 480.0
+"""The timeout of one benchmark. All of them together need about ten minutes."""
 
 
 async def measure(names: Sequence[str], folder: Path) -> list[Figure]:

@@ -137,7 +137,7 @@ async def measure_scenario(folder: Path, build: Callable[[], Scenario]) -> list[
     async with launch(folder) as launcher:
         api = await launcher.api(canaries=1, objects=objects)
         daemon = await launcher.daemon(module=timed_daemon.__name__)
-        await wait_until_idle(daemon)
+        await daemon.wait_until_idle(0.4, attempts=10)
         answer_seconds = await _change_and_alert(launcher, api, daemon, change)
         lines = (folder / timed_daemon.LOG).read_text("utf-8").splitlines()
     longest = max(float(line.split()[0]) for line in lines)
@@ -156,17 +156,8 @@ async def _change_and_alert(launcher: Launcher, api: Process, daemon: Process, c
     await asyncio.sleep(0.05)  # until the daemon has received the change
     answer = await burst(daemon, [request(builders.webhook(builders.alert(NAMESPACE, "canary-0")))])
     assert {action for action, _ in reasons(answer.bodies)} == {"ROLL_BACK"}, answer.bodies
-    await wait_until_idle(daemon)
+    await daemon.wait_until_idle(0.4, attempts=10)
     async with launcher.http.delete(f"{url}/{metadata['name']}") as response:
         assert response.status == 200, await response.text()
-    await wait_until_idle(daemon)
+    await daemon.wait_until_idle(0.4, attempts=10)
     return answer.seconds
-
-
-async def wait_until_idle(daemon: Process) -> None:
-    """Wait until the daemon uses less than a tenth of a core, for at most four seconds."""
-    for _ in range(10):
-        before = daemon.cpu_seconds()
-        await asyncio.sleep(0.4)
-        if daemon.cpu_seconds() - before < 0.04:
-            return

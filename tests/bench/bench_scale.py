@@ -89,6 +89,8 @@ async def measure(folder: Path, rounds: int = ROUNDS) -> list[Figure]:
         daemons = [await start_daemon(launcher, SMALL, empty), await start_daemon(launcher, LARGE, empty)]
         filled = [daemon.process.resident() for daemon in daemons]
         for daemon in daemons:
+            # After its start, the daemon writes one CanaryRevision per canary. That is not CPU time of alerts.
+            await daemon.process.wait_until_idle(3, attempts=25)
             await roll_back(launcher, daemon.api, daemon.process)
         for index in range(rounds + WARM_UP):
             for kind in EXPECTED:

@@ -42,6 +42,14 @@ class Process:
         spent = Path(f"/proc/{self.child.pid}/schedstat").read_text(encoding="ascii")
         return int(spent.split()[0]) / 1e9
 
+    async def wait_until_idle(self, seconds: float, *, attempts: int) -> None:
+        """Wait for an interval of this length in which the process uses less than a fifth of a core."""
+        for _ in range(attempts):
+            before = self.cpu_seconds()
+            await asyncio.sleep(seconds)
+            if self.cpu_seconds() - before < seconds / 5:
+                return
+
     def resident(self) -> int:
         """Return the resident memory in bytes (VmRSS)."""
         status = Path(f"/proc/{self.child.pid}/status").read_text(encoding="ascii")
