@@ -42,7 +42,8 @@ async def test_a_dry_run_creates_everything(cluster: Cluster, namespace: str) ->
     refused, seen = [], set()
     async with cluster.session() as http:
         for name, values in MATRIX.items():
-            for manifest in render(values, namespace=namespace):
+            # Other tests install ClusterRoles with the default name of the release.
+            for manifest in render(values, name="dry-run", namespace=namespace):
                 if "namespace" in manifest["metadata"]:
                     manifest["metadata"]["namespace"] = namespace
                 query = {"dryRun": "All", "fieldValidation": "Strict"}

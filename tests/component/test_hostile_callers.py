@@ -297,7 +297,7 @@ async def test_an_alert_with_an_extreme_time_does_not_affect_another_alert(
             assert status == (400 if expected == "malformed" else 200)
             assert expected in {answer["alerts"][0]["verdict"], answer["alerts"][0]["reason"]}
             assert answer["alerts"][1]["verdict"] == "ROLL_BACK"
-            assert await setup.weights() == [100, 0]
+            await setup.wait_for_zero()
             await setup.record("Proved")
 
 

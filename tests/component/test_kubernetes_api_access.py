@@ -184,7 +184,8 @@ class TestImpersonation:
     async def test_a_group_without_a_user_is_an_error(self, shared_cluster: SharedCluster) -> None:
         path = ROLLBACKS.format(shared_cluster.shop.namespace)
         headers = {"Impersonate-Group": "system:masters"}
-        assert (await answer(shared_cluster.shop.http, "GET", path, headers=headers))[0] in {400, 500}
+        async with shared_cluster.shop.http.get(path, headers=headers) as response:
+            assert response.status in {400, 500}  # the body is not JSON in every version of Kubernetes
 
 
 class TestDaemon:

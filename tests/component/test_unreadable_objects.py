@@ -52,7 +52,7 @@ async def assert_rollback(daemon: Daemon, setup: CanarySetup) -> None:
     """Verify that a rollback of another canary works."""
     status, answer = await daemon.alert(builders.webhook(builders.alert(setup.namespace)))
     assert (status, answer["alerts"][0]["verdict"]) == (200, "ROLL_BACK")
-    assert await setup.weights() == [100, 0]
+    await setup.wait_for_zero()
     await setup.record("Proved")
 
 
