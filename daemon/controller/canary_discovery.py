@@ -34,9 +34,6 @@ from daemon.time_slices import END_SLICE, UpdatePriority, UpdateQueue
 _MAX_ORIGINAL_VALUES = 200
 """Discovery reads at most this many original values of a route object to find the canary that was rolled back."""
 
-Primaries = dict[RouteRef, RouteClaim | None]
-"""The primary route of the canary that a route object belongs to. ``None`` without a canary. Valid for one rebuild."""
-
 
 class CanaryDiscovery:
     """The store calls this for each change. It puts canaries into the store and removes them."""
@@ -50,6 +47,8 @@ class CanaryDiscovery:
         """Route objects that cannot declare their canary, with the reason."""
         self._earlier: dict[RouteRef, tuple[object, CanaryBackends | None]] = {}
         """Input and result of ``_declared_before_rollback``."""
+        self._primaries: dict[RouteRef, RouteClaim | None] = {}
+        """The primary route of each route object's canary, ``None`` without a canary. Valid until the next change."""
         self._claims: dict[RouteRef, RouteClaim] = {}
         self._by_backend: defaultdict[Backend, set[RouteRef]] = defaultdict(set)
         self._by_service: defaultdict[Service, set[RouteRef]] = defaultdict(set)
@@ -244,6 +243,7 @@ class CanaryDiscovery:
         self._request_rebuild(self._by_service.get(service, ()), UpdatePriority.REBUILD)
 
     def _request_rebuild(self, refs: Iterable[RouteRef], priority: UpdatePriority = UpdatePriority.INDEX) -> None:
+        self._primaries.clear()
         requested = set(refs)
         self._outdated |= requested
         self._updates.add(self._rebuild, requested, priority)
@@ -305,8 +305,7 @@ class CanaryDiscovery:
         """``None`` if every object has the name of another canary."""
         held = self._find_held(claims)
         group = {one.route.ref for one in claims}
-        primaries: Primaries = {}
-        free = [one for one in claims if not self._is_name_taken(one, group, primaries)]
+        free = [one for one in claims if not self._is_name_taken(one, group)]
         return discovery.find_primary(free, held) if free else None
 
     def _find_held(self, claims: Iterable[RouteClaim]) -> frozenset[RouteRef]:
@@ -318,14 +317,14 @@ class CanaryDiscovery:
             if record.is_active and record.canary_kind.kind in {ref.kind, FLAGGER_CANARY.kind}
         )
 
-    def _is_name_taken(self, claim: RouteClaim, group: set[RouteRef], primaries: Primaries) -> bool:
+    def _is_name_taken(self, claim: RouteClaim, group: set[RouteRef]) -> bool:
         for ref in self._by_name[_canary_ref(claim.route.ref)] - group:
             rival = self._claims[ref]
-            if ref not in primaries:
+            if ref not in self._primaries:
                 others = [self._claims[one] for one in self._find_related(rival)]
                 primary = discovery.find_primary(others, self._find_held(others)) if self._is_canary(others) else None
-                primaries.update(dict.fromkeys((one.route.ref for one in others), primary))
-            if primaries[ref] is rival and discovery.takes_name(rival, claim, self._find_held([rival, claim])):
+                self._primaries.update(dict.fromkeys((one.route.ref for one in others), primary))
+            if self._primaries[ref] is rival and discovery.takes_name(rival, claim, self._find_held([rival, claim])):
                 return True
         return False
 

@@ -29,7 +29,7 @@ _RELEASE_ANNOTATIONS = (
     PROFILE_ANNOTATION,
 )  # fmt: skip
 
-MAX_DECLARING_ROUTES = 1_500
+MAX_DECLARING_ROUTES = 1_000
 """Route objects that declare one canary. Each change of one of them reads all of them."""
 MAX_DECLARED_BACKENDS = 100
 """Different Services and subsets of one canary. A release usually has two."""

@@ -79,7 +79,9 @@ def one_grant_for_all_routes() -> Scenario:
 
 
 def many_routes_of_one_canary() -> Scenario:
-    return [route(f"web-{n}", split("web")) for n in range(COUNT)], route("more", [to("api-canary", 0), *split("web")])
+    return [route(f"web-{n}", split("web")) for n in range(1, COUNT)], route(
+        "more", [to("api-canary", 0), *split("web")]
+    )
 
 
 def routes_with_many_services() -> Scenario:
@@ -102,7 +104,7 @@ def large_routes_to_a_foreign_canary() -> Scenario:
 
 
 def rollback_of_many_routes() -> Scenario:
-    objects = [route("web", split("web")), *(route(f"web-{n}", split("web")) for n in range(COUNT))]
+    objects = [route("web", split("web")), *(route(f"web-{n}", split("web")) for n in range(1, COUNT))]
     return [*objects, builders.deployment(INTRUDER, "web-canary")], within(INTRUDER, rollback("web"))
 
 

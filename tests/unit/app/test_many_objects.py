@@ -44,6 +44,19 @@ def with_two_canaries_and_the_same_names(count: int) -> tuple[ObservedCluster, J
     return cluster, routes[0]
 
 
+def with_many_canaries_and_the_names_of_one(count: int) -> tuple[ObservedCluster, Json]:
+    """Each small canary competes for its name with one route of a large canary."""
+    cluster = ObservedCluster()
+    with cluster.view.store.updates.change(INTRUDER):
+        for number in range(count):
+            name, tracks = (
+                f"route-{number}",
+                ({"name": f"api-{number}-{one}", "port": 80} for one in ("canary", "stable")),
+            )
+            cluster.put(split(name, "web"), within(INTRUDER, gateway_route("HTTPRoute", name, *tracks)))
+    return cluster, split("route-0", "web")
+
+
 def with_canaries_in_one_foreign_route(count: int) -> tuple[ObservedCluster, Json]:
     """The route of the attacker leads to the canary of every other team."""
     cluster = ObservedCluster()
@@ -58,7 +71,10 @@ def with_canaries_in_one_foreign_route(count: int) -> tuple[ObservedCluster, Jso
 
 @pytest.mark.parametrize(
     ("build", "size"),
-    [(with_two_canaries_and_the_same_names, 30), (with_canaries_in_one_foreign_route, 200)],
+    [
+        (with_two_canaries_and_the_same_names, 30),
+        (with_canaries_in_one_foreign_route, 200),
+    ],
 )
 def test_the_time_for_one_change_grows_linearly(build: Build, size: int) -> None:
     prepared = functools.cache(build)
@@ -90,6 +106,21 @@ def test_a_new_deployment_searches_the_relations_of_its_routes_once(monkeypatch:
     monkeypatch.setattr(CanaryDiscovery, "_find_related", count)
     cluster.put(within(INTRUDER, builders.deployment(SHOP, "web-canary")))
     assert 0 < len(searches) < 10
+
+
+def test_competing_canaries_share_the_search_for_the_routes_of_a_large_canary(monkeypatch: pytest.MonkeyPatch) -> None:
+    """Otherwise, the time grows with the square of their number: more than a minute for 1,000 canaries."""
+    (cluster, route), sizes = with_many_canaries_and_the_names_of_one(50), []
+    search = CanaryDiscovery._find_related
+
+    def measure(discovery: CanaryDiscovery, claim: RouteClaim) -> set[RouteRef]:
+        found = search(discovery, claim)
+        sizes.append(len(found))
+        return found
+
+    monkeypatch.setattr(CanaryDiscovery, "_find_related", measure)
+    cluster.put(route)
+    assert 0 < sizes.count(50) < 10
 
 
 def test_only_a_limited_number_of_patches_is_checked_in_advance() -> None:
