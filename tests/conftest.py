@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+import gc
 import os
 from collections.abc import AsyncIterator
 
@@ -21,6 +22,22 @@ hypothesis.settings.register_profile(
     "pullback", deadline=None, suppress_health_check=[hypothesis.HealthCheck.too_slow]
 )  # fmt: skip
 hypothesis.settings.load_profile("pullback")
+
+# A full garbage collection blocks a test process for up to a second, which exceeds the short timeouts of some tests.
+# It therefore runs between tests. Both thresholds count the collections of the middle generation.
+_GC_THRESHOLD_BETWEEN_TESTS, _GC_THRESHOLD_DURING_TEST = 100, 1000
+
+
+def pytest_collection_finish() -> None:
+    gc.collect()
+    gc.freeze()
+    young, middle, _ = gc.get_threshold()
+    gc.set_threshold(young, middle, _GC_THRESHOLD_DURING_TEST)
+
+
+def pytest_runtest_logfinish() -> None:
+    if gc.get_count()[2] > _GC_THRESHOLD_BETWEEN_TESTS:
+        gc.collect()
 
 
 @pytest.fixture(autouse=True)
