@@ -25,7 +25,9 @@ from tests.component.flagger_recordings import HOOKS
 from tests.daemon_runner import Daemon, eventually
 
 SOAK = 0.4
-"""The duration of every stage in seconds."""
+"""The minimum duration of every stage in seconds."""
+CONFIGURED_SOAK = SOAK / 0.9
+"""For Flagger, the gate opens after 90% of a short soak time."""
 STEPS = {"analysis": {"stepWeights": [5, 25, 50], "maxWeight": 50}}
 REVISIONS = "/apis/pullback.dev/v1alpha1/namespaces/{}/canaryrevisions"
 INITIALIZED = ("full-life", "Initialization done!")
@@ -79,7 +81,7 @@ async def check_servers() -> AsyncIterator[CheckServers]:
         yield stub
 
 
-def settings(stub: CheckServers, *, soak: float = SOAK, **promotion: Any) -> dict[str, Any]:
+def settings(stub: CheckServers, *, soak: float = CONFIGURED_SOAK, **promotion: Any) -> dict[str, Any]:
     """Return settings with short stages, and with checks that call the stub."""
     return {
         "policy": {

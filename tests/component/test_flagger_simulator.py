@@ -13,6 +13,7 @@ from tests.cluster import Cluster
 from tests.component.flagger_recordings import CUT, RECORDINGS, Recording, Step
 from tests.component.flagger_setup import run_simulator
 from tests.daemon_runner import eventually
+from tests.unit.virtual_time import run_in_virtual_time
 
 PHASE, WEIGHTS = r"CANARY phase=(\w+)", r"VS weights=(\S+)"
 
@@ -208,19 +209,19 @@ async def test_a_changed_interval_restarts_the_timer(cluster: Cluster, namespace
         assert second.at - first.at < 0.5
 
 
-async def test_after_a_long_tick_the_timer_makes_up_for_one_missed_tick() -> None:
+def test_after_a_long_tick_the_timer_makes_up_for_one_missed_tick() -> None:
     starts: list[float] = []
-    loop = asyncio.get_running_loop()
 
     async def tick(_namespace: str, _name: str) -> None:
-        starts.append(loop.time())
+        starts.append(asyncio.get_running_loop().time())
         await asyncio.sleep(0.5 if len(starts) == 1 else 0)
 
-    job = CanaryTimer("test", "podinfo", 0.2, tick)
-    async with asyncio.timeout(5), asyncio.TaskGroup() as tasks:
-        tasks.create_task(job.run())
-        await asyncio.sleep(0.9)
-        job.stop()
+    async def run_timer() -> None:
+        job = CanaryTimer("test", "podinfo", 0.2, tick)
+        asyncio.get_running_loop().call_later(0.9, job.stop)
+        await job.run()
+
+    run_in_virtual_time(run_timer())
     start_times = [start - starts[0] for start in starts]
     assert len(start_times) == 4, start_times
-    assert start_times == pytest.approx([0, 0.5, 0.6, 0.8], abs=0.09)
+    assert start_times == pytest.approx([0, 0.5, 0.6, 0.8])

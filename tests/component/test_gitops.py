@@ -294,7 +294,8 @@ async def test_a_missing_permission_is_reported_and_the_follow_up_fails_after_it
     fault_setup: FaultSetup,
 ) -> None:
     fault_setup.api.faults.fail(403, "forbidden", resource=KUSTOMIZATIONS, user_agent="pullback", times=None)
-    async with fault_setup.daemon(give_up_after=1.5) as daemon:
+    # The first attempt can wait for a backoff of one second. The entry must stay pending for longer.
+    async with fault_setup.daemon(give_up_after=5) as daemon:
         await gitops_setup.roll_back(daemon, fault_setup.setup)
         async with gitops_setup.run_controller(fault_setup.setup, KUSTOMIZATION) as controller:
             await gitops_setup.wait_for_follow_up(fault_setup.setup, "Pending", "if gitops.namespaces contains shop")

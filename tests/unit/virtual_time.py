@@ -12,9 +12,23 @@ import heapq
 import itertools
 from collections import deque
 from collections.abc import Callable, Coroutine
-from typing import Any
+from typing import Any, TypeVar
 
 MAX_STEPS = 10_000
+
+Result = TypeVar("Result")
+
+
+def run_in_virtual_time(coroutine: Coroutine[Any, Any, Result], *, within: float = 3600.0) -> Result:
+    """Like ``asyncio.run``, with a virtual clock that starts at 0."""
+    time = VirtualTime()
+    time.now = 0.0
+    loop = time.loop()
+    task: asyncio.Task[Result] = loop.start(coroutine)
+    time.run(within)
+    assert not loop.unhandled
+    assert task.done(), f"still running after {within:g} s"
+    return task.result()
 
 
 class VirtualTime:

@@ -19,6 +19,7 @@ from daemon.model.alert import AlertGroup
 from daemon.model.canary import Canary, CanaryRef
 from daemon.model.decision import AlertAnswer, Decision, GroupAnswer, Reason, Verdict
 from tests.unit import samples
+from tests.unit.virtual_time import run_in_virtual_time
 
 NO_ALERTS = AlertGroup(alerts=(), truncated=0, group_key="", receiver="")
 INTERVAL = 600.0
@@ -57,7 +58,7 @@ async def accept(_: AlertGroup) -> GroupAnswer:
     return GroupAnswer((), 0)
 
 
-async def poll(
+def poll(
     alerts: Any,
     receive: Callable[[AlertGroup], Awaitable[GroupAnswer]],
     seconds: float,
@@ -65,7 +66,7 @@ async def poll(
     interval: float = INTERVAL,
     is_ready: Callable[[], bool] = lambda: True,
 ) -> list[errors.ExternalError | None]:
-    """Returns the results of all polls in ``seconds``."""
+    """Returns the results of all polls in ``seconds`` of virtual time."""
     observer: Any = PollObserver()
     cache = mock.Mock()
     type(cache).has_synced = mock.PropertyMock(side_effect=is_ready)
@@ -80,34 +81,32 @@ async def poll(
         interval=interval,
     )
     with contextlib.suppress(TimeoutError):
-        async with asyncio.timeout(seconds):
-            await poller.run()
+        run_in_virtual_time(asyncio.wait_for(poller.run(), seconds))
     results: list[errors.ExternalError | None] = observer.results
     return results
 
 
-async def test_an_alert_that_causes_an_unexpected_error_does_not_end_the_polling() -> None:
+def test_an_alert_that_causes_an_unexpected_error_does_not_end_the_polling() -> None:
     """Otherwise the daemon would stop, and meet the same alert after its restart."""
     alertmanager = Alertmanager()
 
     async def fail(_: AlertGroup) -> GroupAnswer:
         raise KeyError("severity")
 
-    results = await poll(alertmanager, fail, 0.5, interval=0.05)
+    results = poll(alertmanager, fail, 0.5, interval=0.05)
     assert len(alertmanager.polls) >= 2
     assert all(isinstance(error, errors.Unavailable) and "severity" in str(error) for error in results)
 
 
-async def test_the_first_poll_follows_when_the_daemon_is_ready() -> None:
+def test_the_first_poll_follows_when_the_daemon_is_ready() -> None:
     alertmanager = Alertmanager()
     ready = [True, False, False]
-    began = asyncio.get_running_loop().time()
-    await poll(alertmanager, accept, 1.5, is_ready=ready.pop)
+    poll(alertmanager, accept, 1.5, is_ready=ready.pop)
     (polled,) = alertmanager.polls
-    assert polled - began >= 0.4
+    assert polled >= 0.4
 
 
-async def test_after_an_answer_with_retry_the_next_poll_follows_soon(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_after_an_answer_with_retry_the_next_poll_follows_soon(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr("daemon.controller.alert_poller._RETRY_SECONDS", 0.05)
     retry = AlertAnswer("", Decision(Verdict.IGNORE, Reason.STATE_UNKNOWN, "the work queue is full"), retry=True)
 
@@ -115,23 +114,23 @@ async def test_after_an_answer_with_retry_the_next_poll_follows_soon(monkeypatch
         return GroupAnswer((retry,), 0)
 
     alertmanager = Alertmanager()
-    await poll(alertmanager, refuse, 0.5)
+    poll(alertmanager, refuse, 0.5)
     assert len(alertmanager.polls) >= 3
 
 
-async def test_the_interval_after_failed_polls_grows(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_the_interval_after_failed_polls_grows(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr("daemon.controller.alert_poller._RETRY_SECONDS", 0.05)
     alertmanager = Alertmanager(failures=3)
-    results = await poll(alertmanager, accept, 2.0)
+    results = poll(alertmanager, accept, 2.0)
     first, second, third, fourth = alertmanager.polls
-    assert [second - first >= 0.05, third - second >= 0.1, fourth - third >= 0.2] == [True] * 3
+    assert [second - first, third - second, fourth - third] == pytest.approx([0.05, 0.1, 0.2])
     assert [error is None for error in results] == [False, False, False, True]
 
 
-async def test_the_interval_after_failed_polls_never_exceeds_the_regular_one(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_the_interval_after_failed_polls_never_exceeds_the_regular_one(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr("daemon.controller.alert_poller._RETRY_SECONDS", 0.05)
     alertmanager = Alertmanager(failures=1_000)
-    await poll(alertmanager, accept, 0.6, interval=0.06)
+    poll(alertmanager, accept, 0.6, interval=0.06)
     assert len(alertmanager.polls) >= 7
 
 
