@@ -282,9 +282,12 @@ class ConfigMapEvidenceStore:
         try:
             await self._client.create(Actor(record.namespace), CONFIG_MAPS, record.namespace, document)
         except errors.AlreadyExists as conflict:
-            existing = await self._client.get(CONFIG_MAPS, record.namespace, entry.config_map)
+            name = f"{CONFIG_MAPS.kind} {record.namespace}/{entry.config_map}"
+            try:
+                existing = await self._client.get(CONFIG_MAPS, record.namespace, entry.config_map)
+            except errors.NotFound as error:
+                raise errors.Conflict(f"{name} was deleted during the write") from error
             if not belongs_to(record, existing):
-                name = f"{CONFIG_MAPS.kind} {record.namespace}/{entry.config_map}"
                 if belongs_to_predecessor(record, existing):
                     raise errors.Conflict(f"{name} still belongs to a deleted rollback of the same name") from conflict
                 raise errors.Rejected(f"{name} exists and does not belong to this rollback") from conflict

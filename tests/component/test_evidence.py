@@ -325,6 +325,25 @@ class TestContent:
         assert (await writing).pods == 1
         assert "podinfo-7c9bd-x2k4q" in (await evidence_setup.saved_data())["summary.txt"]
 
+    async def test_the_write_is_repeated_if_the_existing_config_map_is_deleted_before_it_is_read(
+        self, evidence_setup: EvidenceSetup, monkeypatch: pytest.MonkeyPatch
+    ) -> None:
+        name = f"{NAME}-evidence"
+        await evidence_setup.setup.create(CONFIG_MAPS, {"metadata": {"name": name}})
+        await evidence_setup.add_pod("podinfo-7c9bd-x2k4q", status=crashing())
+        create = evidence_setup.client.create
+
+        async def delete_after_conflict(*arguments: Any) -> Any:
+            try:
+                return await create(*arguments)
+            except errors.AlreadyExists:
+                await evidence_setup.setup.delete(CONFIG_MAPS, name)
+                raise
+
+        monkeypatch.setattr(evidence_setup.client, "create", delete_after_conflict)
+        assert (await evidence_setup.save()).pods == 1
+        assert "podinfo-7c9bd-x2k4q" in (await evidence_setup.saved_data())["summary.txt"]
+
 
 class TestMissingParts:
     async def test_deleted_pods(self, evidence_setup: EvidenceSetup) -> None:
