@@ -318,7 +318,7 @@ async def test_evidence_is_stored_later_if_config_maps_cannot_be_created(
     pod = {"metadata": {"name": "podinfo-1", "labels": labels}, "spec": {"containers": [{"name": "app", "image": "i"}]}}
     await setup.create(PODS, pod)
     api.faults.fail(503, verb="create", resource="configmaps", times=None)
-    settings: Any = {**SHORT_INTERVALS, "evidence": {"timeout": 0.2}}
+    settings: Any = {**SHORT_INTERVALS, "evidence": {"timeout": 1.0}}
     async with (
         notice_servers(tmp_path) as channels,
         running(cluster, tmp_path, notices=channels.notices, **settings) as daemon,
@@ -327,7 +327,7 @@ async def test_evidence_is_stored_later_if_config_maps_cannot_be_created(
         await accept_failure(setup)
         record = await setup.record("Completed")
         await setup.delete(PODS, "podinfo-1")
-        await asyncio.sleep(1.0)  # longer than the timeout of the evidence
+        await asyncio.sleep(2.0)  # longer than the timeout of the evidence
         assert "evidence" not in (await setup.record())["status"]
         api.faults.clear()
         record = await wait_for_completion(setup)

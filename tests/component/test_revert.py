@@ -340,13 +340,17 @@ async def test_without_a_daemon_the_command_deploys_the_version_to_the_primary(
     cluster: Cluster, setup: CanarySetup, tmp_path: Path, pullback: Pullback, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     """Flagger waits for the confirm-rollout webhook of Pullback, also with ``skipAnalysis``."""
-    monkeypatch.setattr(revert_plan, "STALLED_AFTER", datetime.timedelta(0))
     async with promoted(cluster, setup, tmp_path) as system:
+
+        async def end_timeout_when_flagger_waits() -> None:
+            await system.simulator.timeline.next(lambda line: "phase=Waiting " in line.text, within=60)
+            monkeypatch.setattr(revert_plan, "STALLED_AFTER", datetime.timedelta(0))
+
         before = (await system.simulator.canary())["spec"]
         await system.stop()
         command = ("revert", "podinfo", "-n", setup.namespace, "--yes")
         async with ticking(system):
-            code, out, err = await pullback(*command)
+            _, (code, out, err) = await asyncio.gather(end_timeout_when_flagger_waits(), pullback(*command))
         assert code == 0, (out, err)
         assert "(Waiting), so podinfo-primary was changed directly" in out
         assert (await system.phase(), await image(system, "podinfo-primary")) == ("Waiting", "podinfo:1")
