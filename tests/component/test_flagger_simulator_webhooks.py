@@ -121,8 +121,9 @@ async def test_other_statuses_are_errors(hooks: WebhookClient, stub: Stub, statu
 
 async def test_a_missing_response_is_an_error(hooks: WebhookClient, stub: Stub) -> None:
     stub.answers["rollback"], stub.seconds["rollback"] = 200, 0.2
+    scaled = WebhookClient(Timeline(), second=0.01, now=lambda: STAMP, leave_open=False)
     with pytest.raises(WebhookFailedError, match=r"giving up after 1 attempt\(s\)"):
-        await hooks.call(build_canary(), build_webhook(f"{stub.url}/rollback", timeout="50ms"), "Progressing")
+        await scaled.call(build_canary(), build_webhook(f"{stub.url}/rollback", timeout="5s"), "Progressing")
     with pytest.raises(WebhookFailedError, match=r"giving up after 1 attempt\(s\): Client"):
         await hooks.call(build_canary(), build_webhook("http://127.0.0.1:1/rollback"), "Progressing")
 

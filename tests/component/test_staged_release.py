@@ -669,7 +669,7 @@ async def test_a_gate_that_stays_closed_is_reported_once(cluster: Cluster, setup
 
 
 async def test_a_slow_check_does_not_delay_the_webhook(cluster: Cluster, setup: CanarySetup, tmp_path: Path) -> None:
-    async with run_staged_release(cluster, setup, tmp_path, gates={"response_timeout": 0.3}) as release:
+    async with run_staged_release(cluster, setup, tmp_path) as release:
         await release.tick_until_weight(5)
         release.stub.delay = 1.5
         await asyncio.sleep(0.06)
