@@ -12,23 +12,21 @@ import heapq
 import itertools
 from collections import deque
 from collections.abc import Callable, Coroutine
-from typing import Any, TypeVar
+from typing import Any
 
 MAX_STEPS = 10_000
 
-Result = TypeVar("Result")
 
-
-def run_in_virtual_time(coroutine: Coroutine[Any, Any, Result], *, within: float = 3600.0) -> Result:
+def run_in_virtual_time(coroutine: Coroutine[Any, Any, None]) -> None:
     """Like ``asyncio.run``, with a virtual clock that starts at 0."""
     time = VirtualTime()
     time.now = 0.0
     loop = time.loop()
-    task: asyncio.Task[Result] = loop.start(coroutine)
-    time.run(within)
+    task = loop.start(coroutine)
+    time.run(3600)
     assert not loop.unhandled
-    assert task.done(), f"still running after {within:g} s"
-    return task.result()
+    assert task.done(), "still running after one hour of virtual time"
+    task.result()
 
 
 class VirtualTime:
