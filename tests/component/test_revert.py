@@ -342,7 +342,7 @@ async def test_without_a_daemon_the_command_deploys_the_version_to_the_primary(
     """Flagger waits for the confirm-rollout webhook of Pullback, also with ``skipAnalysis``."""
     async with promoted(cluster, setup, tmp_path) as system:
 
-        async def end_timeout_when_flagger_waits() -> None:
+        async def skip_delay_in_phase_waiting() -> None:
             await system.simulator.timeline.next(lambda line: "phase=Waiting " in line.text, within=60)
             monkeypatch.setattr(revert_plan, "STALLED_AFTER", datetime.timedelta(0))
 
@@ -350,7 +350,7 @@ async def test_without_a_daemon_the_command_deploys_the_version_to_the_primary(
         await system.stop()
         command = ("revert", "podinfo", "-n", setup.namespace, "--yes")
         async with ticking(system):
-            _, (code, out, err) = await asyncio.gather(end_timeout_when_flagger_waits(), pullback(*command))
+            _, (code, out, err) = await asyncio.gather(skip_delay_in_phase_waiting(), pullback(*command))
         assert code == 0, (out, err)
         assert "(Waiting), so podinfo-primary was changed directly" in out
         assert (await system.phase(), await image(system, "podinfo-primary")) == ("Waiting", "podinfo:1")
