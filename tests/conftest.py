@@ -27,6 +27,14 @@ hypothesis.settings.load_profile("pullback")
 # It therefore runs between tests. Both thresholds count the collections of the middle generation.
 _GC_THRESHOLD_BETWEEN_TESTS, _GC_THRESHOLD_DURING_TEST = 100, 1000
 
+_SLOW_TEST_TIMEOUT_SECONDS = 1500
+
+
+def pytest_collection_modifyitems(items: list[pytest.Item]) -> None:
+    for item in items:
+        if item.get_closest_marker("slow"):
+            item.add_marker(pytest.mark.timeout(_SLOW_TEST_TIMEOUT_SECONDS))
+
 
 def pytest_collection_finish() -> None:
     gc.collect()

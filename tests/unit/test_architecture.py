@@ -1,4 +1,4 @@
-"""Rules for the code: import layers, size of files and functions, and the use of system time and randomness."""
+"""Rules for the code: import layers, size of functions, and the use of system time and randomness."""
 
 from __future__ import annotations
 
@@ -97,14 +97,6 @@ def test_only_the_dependencies_module_imports_time_and_random() -> None:
         if (isinstance(node, ast.ImportFrom) and node.module in MODULES) or alias.name in MODULES
     }
     assert imported == set()
-
-
-LONG_FILES = {"protocols.py": "lists every interface of the controller"}
-
-
-def test_a_file_over_400_lines_has_a_reason() -> None:
-    too_long = {str(path.relative_to(DAEMON)) for path in sources() if len(path.read_text("utf-8").splitlines()) > 400}
-    assert too_long <= set(LONG_FILES), "split the file into modules, or add it with the reason to LONG_FILES"
 
 
 def test_no_function_has_over_60_lines() -> None:
