@@ -7,7 +7,7 @@ PYTEST := $(BIN)/python -m pytest
 # The tests start many Python processes. Without the bytecode, each of them compiles all modules.
 export PYTHONDONTWRITEBYTECODE :=
 
-.PHONY: help demo test test-quick coverage test-slow test-apiserver fuzz lint types bench image generate ui docs lock clean
+.PHONY: help demo test test-quick coverage test-slow test-real test-apiserver fuzz lint types bench image generate ui docs lock clean
 
 help:                   ## this list
 	@grep -hE '^[a-z-]+: .*##' $(MAKEFILE_LIST) | sed -E 's/: .*## /\t/' | expand -t 18
@@ -26,17 +26,23 @@ test: lint types test-quick  ## lint, types and all tests except the slow ones
 
 # The tests wait for most of their time, so more processes than cores are faster.
 test-quick: $(VENV)/installed  ## unit and component tests
-	$(PYTEST) -n 5 --dist worksteal -m 'not slow and not e2e' $(ARGS)
+	$(PYTEST) -n 5 --dist worksteal -m 'not slow and not e2e and not real' $(ARGS)
 
 coverage: $(VENV)/installed  ## which lines the unit and component tests run
 	$(MAKE) test-quick ARGS='--cov --cov-report=term --cov-report=xml'
 
 test-slow: $(VENV)/installed   ## tests that take 30 seconds or more
-	PULLBACK_KILLS=200 $(PYTEST) -m slow $(ARGS)
+	PULLBACK_KILLS=200 $(PYTEST) -m 'slow and not real' $(ARGS)
 
-test-apiserver: $(VENV)/installed  ## component and chart tests with a real kube-apiserver; needs KUBEBUILDER_ASSETS
-	@test -n "$$KUBEBUILDER_ASSETS" || { echo "KUBEBUILDER_ASSETS must be a directory with etcd and kube-apiserver"; exit 2; }
-	$(PYTEST) tests/component tests/chart $(ARGS)
+WITH_API_SERVER := assets=$$($(BIN)/python -m tests.real_programs) && KUBEBUILDER_ASSETS=$$assets
+
+test-real: $(VENV)/installed  ## tests with real Helm, kubectl, Traefik and cosign; installs them with micromamba
+	$(WITH_API_SERVER) $(PYTEST) -m real $(ARGS)
+
+TESTS ?= tests/component tests/chart
+
+test-apiserver: $(VENV)/installed  ## component and chart tests with a real kube-apiserver; TESTS selects some
+	$(WITH_API_SERVER) $(PYTEST) $(TESTS) $(ARGS)
 
 fuzz: $(VENV)/installed  ## random input for every parser; FUZZ_SECONDS sets the duration (default 120)
 	$(BIN)/python -m tests.fuzz --seconds $(or $(FUZZ_SECONDS),120) $(ARGS)
