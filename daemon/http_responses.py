@@ -26,6 +26,10 @@ _RETRYABLE_STATUSES = frozenset({408, 425})
 ACCESS_STATUSES = frozenset({401, 403, 404, 407})
 """Errors that a person can correct outside Pullback, for example by a new key, a permission or a correct address."""
 
+NO_TIMEOUT = aiohttp.ClientTimeout(total=None)
+"""For requests inside ``asyncio.timeout``. If aiohttp's own ``total`` expires while the task is cancelled, aiohttp
+raises TimeoutError and the cancellation is lost: its two nested timers each call ``uncancel``."""
+
 
 class AccessError(errors.Unavailable):
     """The service refuses access. The same request can succeed after a person has corrected this."""

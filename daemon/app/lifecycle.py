@@ -6,6 +6,8 @@ from collections.abc import Awaitable, Callable, Coroutine
 from typing import Any
 
 _CLEANUP_SECONDS = 10.0
+_CANCEL_SECONDS = (8.0, 2.0)
+"""Time for the background tasks to end after the first and the second cancellation."""
 
 
 class Lifecycle:
@@ -62,6 +64,16 @@ class Lifecycle:
                 self._report(name, f"not stopped within {seconds:.0f} s")
             except Exception as error:  # noqa: BLE001 - reported; the other cleanups must run
                 self._report(name, f"failed to stop: {error!r}")
+        await self._cancel_tasks()
+
+    async def _cancel_tasks(self) -> None:
+        """A library can lose a cancellation, so a task that continues is cancelled again."""
+        for seconds in _CANCEL_SECONDS:
+            running = [task for task in self._tasks if task.cancel()]
+            if running:
+                await asyncio.wait(running, timeout=seconds)
         for task in self._tasks:
-            task.cancel()
-        await asyncio.gather(*self._tasks, return_exceptions=True)
+            if not task.done():
+                self.failed = True
+                self._report(task.get_name(), f"not stopped within {sum(_CANCEL_SECONDS):.0f} s")
+        await asyncio.gather(*(task for task in self._tasks if task.done()), return_exceptions=True)

@@ -9,7 +9,7 @@ from collections.abc import AsyncIterator, Awaitable, Callable
 
 import aiohttp
 
-from daemon import checks, notifiers, redaction
+from daemon import checks, fencing, notifiers, redaction
 from daemon.app.cluster_view import build_cluster_view, build_informers
 from daemon.app.dependencies import Dependencies
 from daemon.app.gates import (
@@ -123,7 +123,7 @@ async def start_daemon(
     )
     async with (
         client,
-        aiohttp.ClientSession(trust_env=True, cookie_jar=aiohttp.DummyCookieJar()) as session,
+        open_session() as session,
         # Without proxies: the addresses are those of pods.
         aiohttp.ClientSession(
             connector=aiohttp.TCPConnector(limit=_POD_CONNECTIONS), cookie_jar=aiohttp.DummyCookieJar()
@@ -135,6 +135,13 @@ async def start_daemon(
         daemon.plan_shutdown(server)
         daemon.start_tasks()
         yield server
+
+
+def open_session() -> aiohttp.ClientSession:
+    """The session for notifiers, checks and monitoring systems."""
+    fence = aiohttp.TraceConfig()
+    fence.on_request_chunk_sent.append(fencing.check_before_send)
+    return aiohttp.ClientSession(trust_env=True, cookie_jar=aiohttp.DummyCookieJar(), trace_configs=[fence])
 
 
 class Daemon:

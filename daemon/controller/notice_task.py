@@ -10,7 +10,7 @@ import datetime
 from collections import defaultdict
 from collections.abc import Awaitable, Callable
 
-from daemon import protocols
+from daemon import fencing, protocols
 from daemon.controller.leader_election import Leadership
 from daemon.controller.reconcile_state import ReconcileState
 from daemon.controller.record_updater import RecordUpdater, RevisionUpdater
@@ -75,8 +75,10 @@ class DeliveryQueue:
             leadership.check()
             reference = "" if is_separate else state.reference
             try:
-                new_reference = await self.channel.deliver(notice, reference, uncertain=uncertain)
+                with fencing.fenced(leadership.check):
+                    new_reference = await self.channel.deliver(notice, reference, uncertain=uncertain)
             except errors.ExternalError as error:
+                leadership.check()
                 self._observer.notice_sent(ref, self.name, notice.key, error)
                 await self._record_failure(notice, error, update)
                 return

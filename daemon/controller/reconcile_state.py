@@ -8,12 +8,15 @@ import datetime
 from collections import OrderedDict
 from collections.abc import Iterable
 
+from daemon.model import errors
 from daemon.model.canary import AlertPause, CanaryRef
 from daemon.model.decision import Decision, RollbackRequest, ZeroProof
 from daemon.model.gate import FlaggerWebhook
 
 _LATE_PAUSE_WINDOW = datetime.timedelta(seconds=60)
 """The time that another replica gets to write its pauses after the proof, retries included."""
+_WRITE_PATIENCE = datetime.timedelta(seconds=6)
+"""Route writes that fail for this time need a person, whatever the error is."""
 _MAX_RESOLVED = 256
 _MAX_ALERT_PAUSES = 32
 _MAX_WEBHOOKS = 32
@@ -72,6 +75,7 @@ class ReconcileState:
     late_pauses_until: datetime.datetime | None = None
     """Until then, another replica can still write the pause of an alert in ``resolved``."""
     hooks: list[WebhookRecord] = dataclasses.field(default_factory=list)
+    writes_fail_since: datetime.datetime | None = None
 
     def begin_rollback(self, request: RollbackRequest, *, durable: bool, accepted: bool) -> None:
         self.request, self.durable, self.accepted, self.reported = request, durable, accepted, False
@@ -84,6 +88,16 @@ class ReconcileState:
     def end_rollback(self) -> None:
         self.request, self.durable, self.accepted, self.proof = None, False, False, None
         self.write_refused, self.escalated = "", False
+
+    def record_failed_write(
+        self, error: errors.ExternalError, sent_at: datetime.datetime, now: datetime.datetime
+    ) -> None:
+        """A route write that cannot succeed soon counts as refused, which escalates and starts the fallback."""
+        self.writes_fail_since = self.writes_fail_since or sent_at
+        if isinstance(error, errors.AdmissionFailed):
+            self.write_refused = str(error)
+        elif now - self.writes_fail_since >= _WRITE_PATIENCE and not self.write_refused:
+            self.write_refused = f"{error}; the API server or one of its admission webhooks does not work"
 
     def remember_alert_pause(self, pause: AlertPause) -> None:
         self.pending_alert_pauses[pause.fingerprint] = pause

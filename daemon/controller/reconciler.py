@@ -232,6 +232,8 @@ class Reconciler:
                 state.fallback = f"Deployment {workload.namespace}/{workload.name} is scaled to 0"
             case SetRouteToZero() | RestoreRoute() if isinstance(result.error, errors.Rejected):
                 state.write_refused = str(result.error)
+            case SetRouteToZero() if isinstance(result.error, errors.Unavailable | errors.RateLimited):
+                state.record_failed_write(result.error, snapshot.now, result.at)
             case AddAlertPause(_, pause) if result.error is None:
                 state.pending_alert_pauses.pop(pause.fingerprint, None)
             case UpdateRollback(record, status_patch) if (
@@ -273,7 +275,7 @@ class Reconciler:
     def _requeue_after(self, state: ReconcileState, snapshot: CanarySnapshot, result: PlanResult) -> float | None:
         failures = result.errors
         if not any(isinstance(step_result.step, SetRouteToZero) for step_result in result.steps):
-            state.rewrites = 0
+            state.rewrites, state.writes_fail_since = 0, None
         if not failures:
             state.failures = state.conflicts = 0
             if not result.steps:

@@ -1,5 +1,9 @@
 """Reads and writes objects of the Kubernetes API as JSON."""
 
+import asyncio
+import contextlib
+import copy
+import functools
 import pathlib
 import urllib.parse
 from collections.abc import AsyncIterator, Callable, Mapping, Sequence
@@ -10,8 +14,10 @@ import aiohttp
 from daemon import http_responses, ownership
 from daemon.kubernetes import responses
 from daemon.kubernetes.connection import ApiConnection, Background, Priority, Urgent
+from daemon.kubernetes.slow_writes import SlowWrites, Write
+from daemon.kubernetes.write_queue import Rank, WriteQueue
 from daemon.model import errors, json_reader
-from daemon.model.resources import FIELD_MANAGER, PODS, SELF_SUBJECT_REVIEWS, Resource
+from daemon.model.resources import FIELD_MANAGER, PODS, ROLLBACKS, SELF_SUBJECT_REVIEWS, Resource
 from daemon.model.route import PatchOperation
 from daemon.ownership import DAEMON, Actor, Grants
 from daemon.time_slices import TimeSlices
@@ -34,6 +40,9 @@ _MAX_WAIT_SECONDS = 1.0
 """Time that a background request waits for writes of routes and records."""
 _MAX_RELEASE_ATTEMPTS = 5
 
+_Answer = bytes | errors.ExternalError | None
+"""The body of a response, or the error that it reports. None if the body is too large."""
+
 
 class KubernetesClient:
     """Sends single requests and watches. It does not retry, because only the caller knows whether that is safe.
@@ -48,6 +57,8 @@ class KubernetesClient:
         self._timeout = timeout
         self._urgent = Urgent()
         self._priority = priority or self._urgent
+        self._write_queue = WriteQueue() if priority is None else None
+        self._slow_writes = SlowWrites[_Answer](timeout)
         self.grants: Callable[[], Grants] = Grants
         """Returns the current consent of namespaces to changes of their objects."""
 
@@ -63,18 +74,18 @@ class KubernetesClient:
 
         It shares the connection, which this client closes.
         """
-        priority = Background(self._urgent, connections, max_wait)
-        client = KubernetesClient(self._connection, timeout=self._timeout, priority=priority)
-        client.grants = self.grants
-        return client
+        return self._derive(self._connection, Background(self._urgent, connections, max_wait))
 
     def impersonate(self, user: str) -> "KubernetesClient":
         """A client with the permissions of ``user``. The API server checks whether this client may impersonate them.
 
         It shares the connection, which this client closes.
         """
-        client = KubernetesClient(self._connection.impersonate(user), timeout=self._timeout, priority=self._priority)
-        client.grants = self.grants
+        return self._derive(self._connection.impersonate(user), self._priority)
+
+    def _derive(self, connection: ApiConnection, priority: Priority) -> "KubernetesClient":
+        client = copy.copy(self)
+        client._connection, client._priority, client._write_queue = connection, priority, None  # noqa: SLF001
         return client
 
     @property
@@ -83,6 +94,7 @@ class KubernetesClient:
         return self._connection.url
 
     async def close(self) -> None:
+        await self._slow_writes.close()
         await self._connection.close()
 
     async def __aenter__(self) -> "KubernetesClient":
@@ -94,7 +106,8 @@ class KubernetesClient:
     # Reading
 
     async def get(self, resource: Resource, namespace: str, name: str) -> dict[str, Any]:
-        return await self._request("GET", _path(resource, namespace, name))
+        path = _path(resource, namespace, name)
+        return _decode(await self._read(path, {}, _MAX_BODY_BYTES), f"GET {path}")
 
     async def list(
         self,
@@ -142,7 +155,7 @@ class KubernetesClient:
         while True:
             query["limit"] = str(limit)
             max_bytes = _MAX_BODY_BYTES if limit == 1 else _MAX_PAGE_BYTES
-            raw = await self._read("GET", path, query=query, max_bytes=max_bytes)
+            raw = await self._read(path, query, max_bytes)
             if raw is None and limit > 1:
                 # The token of the next page holds a version and a key, so the limit may change between pages.
                 limit = max(1, limit // 8)
@@ -196,11 +209,11 @@ class KubernetesClient:
         """The last ``max_bytes`` of a log of the pod (namespace, name), and whether the log is longer."""
         path = _path(PODS, *pod, "log")
         request = f"GET {path}"
-        timeout = aiohttp.ClientTimeout(total=self._timeout)
         with responses.map_errors(request):
             async with (
                 self._priority.slot("GET"),
-                await self._connection.send("GET", path, query, None, None, timeout) as response,
+                asyncio.timeout(self._timeout),
+                await self._connection.send("GET", path, query, None, None, http_responses.NO_TIMEOUT) as response,
             ):
                 if not 200 <= response.status <= 299:
                     raise await _read_error(response, request)
@@ -219,8 +232,7 @@ class KubernetesClient:
     ) -> dict[str, Any]:
         """Raises AlreadyExists if the name is in use."""
         self._authorize(actor, resource, namespace)
-        query = {"fieldManager": FIELD_MANAGER}
-        return await self._request("POST", _path(resource, namespace), query=query, body=dict(body))
+        return await self._write("POST", resource, namespace, "", dict(body))
 
     async def patch(
         self,
@@ -233,10 +245,7 @@ class KubernetesClient:
         """Sends a JSON Patch. Raises Conflict if a ``test`` fails, because the object has changed."""
         self._authorize(actor, resource, namespace)
         body = [operation.as_json() for operation in operations]
-        return await self._request(
-            "PATCH", _path(resource, namespace, name), query={"fieldManager": FIELD_MANAGER},
-            body=body, content_type=JSON_PATCH,
-        )  # fmt: skip
+        return await self._write("PATCH", resource, namespace, name, body, JSON_PATCH)
 
     async def merge(
         self,
@@ -250,18 +259,14 @@ class KubernetesClient:
     ) -> dict[str, Any]:
         """Sends a JSON Merge Patch. It replaces lists completely, and None removes a field."""
         self._authorize(actor, resource, namespace)
-        return await self._request(
-            "PATCH", _path(resource, namespace, name, subresource), query={"fieldManager": FIELD_MANAGER},
-            body=dict(body), content_type=MERGE_PATCH,
-        )  # fmt: skip
+        return await self._write("PATCH", resource, namespace, name, dict(body), MERGE_PATCH, subresource)
 
     async def replace(
         self, actor: Actor, resource: Resource, namespace: str, name: str, body: Mapping[str, Any]
     ) -> dict[str, Any]:
         """Replaces the complete object. Raises Conflict if its ``metadata.resourceVersion`` has changed."""
         self._authorize(actor, resource, namespace)
-        query = {"fieldManager": FIELD_MANAGER}
-        return await self._request("PUT", _path(resource, namespace, name), query=query, body=dict(body))
+        return await self._write("PUT", resource, namespace, name, dict(body))
 
     async def release_fields(
         self,
@@ -301,7 +306,7 @@ class KubernetesClient:
         expected = {"uid": uid, "resourceVersion": resource_version}
         preconditions = {key: value for key, value in expected.items() if value}
         body = {"apiVersion": "v1", "kind": "DeleteOptions", "preconditions": preconditions} if preconditions else None
-        await self._request("DELETE", _path(resource, namespace, name), body=body)
+        await self._write("DELETE", resource, namespace, name, body)
 
     def _authorize(self, actor: Actor, resource: Resource, namespace: str | None) -> None:
         refusal = ownership.refuse(actor, resource, namespace, self.grants())
@@ -310,47 +315,67 @@ class KubernetesClient:
 
     # Requests
 
-    async def _request(
-        self,
-        method: str,
-        path: str,
-        *,
-        query: Mapping[str, str] | None = None,
-        body: Any = None,
-        content_type: str | None = None,
-    ) -> dict[str, Any]:
-        request = f"{method} {path}"
-        raw = await self._read(method, path, query=query, body=body, content_type=content_type)
-        if raw is None:
-            raise errors.Unreadable(f"{request}: the response is larger than {_MAX_BODY_BYTES >> 20} MiB")
-        with responses.map_errors(request):
-            document = json_reader.loads(raw)
-        if not isinstance(document, dict):
-            raise errors.Unreadable(f"{request}: expected a JSON object, got {type(document).__name__}")
-        return document
-
-    async def _read(
-        self,
-        method: str,
-        path: str,
-        *,
-        query: Mapping[str, str] | None = None,
-        body: Any = None,
-        content_type: str | None = None,
-        max_bytes: int = _MAX_BODY_BYTES,
-    ) -> bytes | None:
+    async def _read(self, path: str, query: Mapping[str, str], max_bytes: int) -> bytes | None:
         """The body of a successful response. None if it has more than ``max_bytes``."""
-        request = f"{method} {path}"
-        timeout = aiohttp.ClientTimeout(total=self._timeout)
-        with responses.map_errors(request):
-            async with (
-                self._priority.slot(method),
-                await self._connection.send(method, path, query or {}, body, content_type, timeout) as response,
-            ):
-                if not 200 <= response.status <= 299:
-                    raise await _read_error(response, request)
-                raw, is_truncated = await http_responses.read_body(response, max_bytes)
-                return None if is_truncated else raw
+        with responses.map_errors(f"GET {path}"):
+            async with self._priority.slot("GET"), asyncio.timeout(self._timeout):
+                return _raise_error(await self._send("GET", path, query, None, None, max_bytes))
+
+    async def _write(
+        self,
+        method: str,
+        resource: Resource,
+        namespace: str | None,
+        name: str,
+        body: Any,
+        content_type: str | None = None,
+        subresource: str = "",
+    ) -> dict[str, Any]:
+        path = _path(resource, namespace, name, subresource)
+        query = {} if method == "DELETE" else {"fieldManager": FIELD_MANAGER}
+        send = functools.partial(self._send, method, path, query, body, content_type, _MAX_BODY_BYTES)
+        target = path if name else f"{path}/{body.get('metadata', {}).get('name')}"
+        # The connection distinguishes users, so that nobody gets the answer to the write of another one.
+        write = Write(resource, target, (self._connection, method, body))
+        queue = self._write_queue
+        turn = queue.turn(_rank(method, resource, body), namespace or "") if queue else contextlib.nullcontext()
+        with responses.map_errors(f"{method} {path}"):
+            async with self._priority.slot(method), turn:
+                answer = await self._slow_writes.send(write, send)
+        return _decode(_raise_error(answer), f"{method} {path}")
+
+    async def _send(
+        self, method: str, path: str, query: Mapping[str, str], body: Any, content_type: str | None, max_bytes: int
+    ) -> _Answer:
+        timeout = http_responses.NO_TIMEOUT
+        async with await self._connection.send(method, path, query, body, content_type, timeout) as response:
+            if not 200 <= response.status <= 299:
+                return await _read_error(response, f"{method} {path}")
+            raw, is_truncated = await http_responses.read_body(response, max_bytes)
+            return None if is_truncated else raw
+
+
+def _rank(method: str, resource: Resource, body: Any) -> Rank:
+    if resource.group == ROLLBACKS.group:
+        return Rank.INTENT if method == "POST" else Rank.PROGRESS
+    is_annotation = isinstance(body, dict) and body.keys() == {"metadata"}
+    return Rank.INTENT if is_annotation else Rank.TRAFFIC
+
+
+def _raise_error(answer: _Answer) -> bytes | None:
+    if isinstance(answer, errors.ExternalError):
+        raise answer
+    return answer
+
+
+def _decode(raw: bytes | None, request: str) -> dict[str, Any]:
+    if raw is None:
+        raise errors.Unreadable(f"{request}: the response is larger than {_MAX_BODY_BYTES >> 20} MiB")
+    with responses.map_errors(request):
+        document = json_reader.loads(raw)
+    if not isinstance(document, dict):
+        raise errors.Unreadable(f"{request}: expected a JSON object, got {type(document).__name__}")
+    return document
 
 
 async def _read_error(response: aiohttp.ClientResponse, request: str) -> errors.ExternalError:

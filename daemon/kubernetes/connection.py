@@ -20,7 +20,8 @@ from daemon.kubernetes import library
 from daemon.model import errors
 from daemon.model.resources import FIELD_MANAGER
 
-_MAX_CONNECTIONS = 256
+_MAX_CONNECTIONS = 0
+"""No limit: a route write must not wait for a connection that a watch or a slow request occupies."""
 _READ_BUFFER_BYTES = 256 * 1024
 _SERVICE_ACCOUNT_TOKEN = pathlib.Path("/var/run/secrets/kubernetes.io/serviceaccount/token")
 POD_NAMESPACE_FILE = pathlib.Path("/var/run/secrets/kubernetes.io/serviceaccount/namespace")

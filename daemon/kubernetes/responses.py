@@ -179,6 +179,8 @@ def error_for_response(status: int, headers: Mapping[str, str], raw: bytes, requ
             return errors.RateLimited(text, _read_retry_after(headers))
         case 400 | 401 | 403 | 405 | 413 | 415 | 422:
             return errors.Rejected(text)
+        case 500 if "webhook" in message:
+            return errors.AdmissionFailed(text)
         case _:
             return errors.Unavailable(text)
 

@@ -5,6 +5,7 @@
     PullbackError
     ├── ExternalError             a request to another system failed
     │   ├── Unavailable           timeout, connection error or 5xx: retry
+    │   │   ├── AdmissionFailed   the API server cannot call an admission webhook that it requires
     │   │   └── Unreadable        the response, or an object in it, exceeds a limit or has an unexpected form
     │   ├── RateLimited           429: retry after ``retry_after`` seconds
     │   ├── Conflict              409, or a failed ``test`` of a JSON Patch (422): read and plan again
@@ -27,6 +28,10 @@ class ExternalError(PullbackError):
 
 class Unavailable(ExternalError):
     """No usable response: timeout, connection error or 5xx."""
+
+
+class AdmissionFailed(Unavailable):
+    """An admission webhook with ``failurePolicy: Fail`` does not work. Writes fail until it does."""
 
 
 class Unreadable(Unavailable):

@@ -3,6 +3,7 @@
 Each notifier escapes the markup of its service itself. Errors contain no secrets.
 """
 
+import asyncio
 import dataclasses
 import hashlib
 import json
@@ -117,9 +118,9 @@ class HttpClient:
         """Raises Unavailable, RateLimited or Rejected. These errors contain none of the ``secrets``, and with
         ``is_url_secret`` only the host and the port of the URL."""
         service = f"{self._service} at {url.origin()}"
-        timeout = aiohttp.ClientTimeout(total=self._timeout)
+        timeout = http_responses.NO_TIMEOUT
         try:
-            async with self._session.post(
+            async with asyncio.timeout(self._timeout), self._session.post(
                 url, data=body, headers={"Content-Type": "application/json", **headers}, timeout=timeout,
                 allow_redirects=False,
             ) as response:  # fmt: skip

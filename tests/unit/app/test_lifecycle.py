@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+import contextlib
 import os
 import signal
 from collections.abc import Awaitable, Callable
@@ -11,6 +12,7 @@ import pytest
 
 from daemon.app import lifecycle
 from daemon.app.lifecycle import Lifecycle
+from tests import simulation
 
 
 def build_lifecycle() -> tuple[Lifecycle, list[str]]:
@@ -108,3 +110,22 @@ async def test_a_signal_stops_the_process(number: signal.Signals) -> None:
             asyncio.get_running_loop().remove_signal_handler(each)
 
     assert (stopped, reports, process.failed) == (["server"], [], False)
+
+
+@pytest.mark.parametrize(("lost", "expected"), [(1, []), (2, ["election: not stopped within 10 s"])])
+def test_a_task_that_loses_its_cancellation_does_not_block_the_shutdown(lost, expected):
+    async def ignore_cancellations():
+        for _ in range(lost):
+            with contextlib.suppress(asyncio.CancelledError):
+                await run_forever()
+        await run_forever()
+
+    async def main(loop):
+        process, reports = build_lifecycle()
+        process.start("election", ignore_cancellations())
+        process.stop()
+        await process.run()
+        assert (reports, process.failed) == (expected, bool(expected))
+        assert loop.time() <= 10
+
+    simulation.run(main, seed=0)
