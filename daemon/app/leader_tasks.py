@@ -33,9 +33,9 @@ from daemon.kubernetes.workload_client import KubernetesFallbackClient, Kubernet
 from daemon.model.notice import ChannelStyle
 from daemon.model.resources import LeaderElectionConfig
 from daemon.ownership import Actor
-from daemon.policy.cleanup import CleanupOptions
 from daemon.policy.retention import Retention
 from daemon.policy.rollback_summary import SummaryOptions
+from daemon.rollouts.cleanup_steps import CleanupOptions
 from daemon.settings import Settings
 
 

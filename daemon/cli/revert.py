@@ -13,11 +13,12 @@ from daemon.controller.user_actions import PlannedRevert, plan_revert
 from daemon.kubernetes.client import KubernetesClient
 from daemon.kubernetes.revert_client import KubernetesRevertClient
 from daemon.model import errors, steps, text
-from daemon.model.canary import Canary, CanaryRef, Controller
+from daemon.model.canary import Canary, CanaryRef
 from daemon.model.revision import RevertState
 from daemon.ownership import USER
-from daemon.policy import revert_plan
 from daemon.policy.revert_plan import ChosenVersion
+from daemon.rollouts import revert_steps
+from daemon.rollouts.controllers import controller_of
 from daemon.settings import Settings
 
 _POLL_SECONDS = 0.5
@@ -42,7 +43,7 @@ def run_revert(options: argparse.Namespace) -> int:
             terminal.print_error("nothing is changed")
             return 1
     document = asyncio.run(_execute(settings, plan, options.wait))
-    if document["state"] == "finished" and options.to_revision is None and plan.canary.controller is Controller.NONE:
+    if document["state"] == "finished" and options.to_revision is None and not plan.canary.has_controller:
         asyncio.run(_roll_back_canary(settings, ref))
     terminal.print_document(document, options.output, table=_format_result(document))
     return 1 if document["state"] in {"failed", "waiting"} else 0
@@ -83,26 +84,26 @@ async def _execute(settings: Settings, plan: PlannedRevert, wait: float) -> dict
         if plan.choice is not None:
             await reverter.begin(plan.canary, plan.state, plan.choice, await cluster.read_user_or_login(client))
         started_at, step = clock.now(), await reverter.advance(plan.canary)
-        if wait > 0 and not isinstance(step, revert_plan.Finished | revert_plan.Failed):
+        if wait > 0 and not isinstance(step, revert_steps.Finished | revert_steps.Failed):
             with ProgressLine(_describe_step(step)) as progress:
                 try:
                     async with asyncio.timeout(wait):
                         step = await run_until_ended(reverter, plan.canary, progress.update)
                 except TimeoutError:
                     step = await reverter.advance(plan.canary)  # what it waits for now
-        if isinstance(step, revert_plan.Finished) and plan.state.canary.promotion_failed:
+        if isinstance(step, revert_steps.Finished) and plan.state.canary.promotion_failed:
             step = await _return_to_primary(settings, client, plan.canary, wait)
         state = await _build_client(client).read(plan.canary)
     return _result_document(plan, state, step, (clock.now() - started_at).total_seconds(), has_waited=wait > 0)
 
 
-def _describe_step(step: revert_plan.RevertStep) -> str:
+def _describe_step(step: revert_steps.RevertStep) -> str:
     return step.detail if isinstance(step, steps.Wait) else "Deploying the previous version"
 
 
 async def _return_to_primary(
     settings: Settings, client: KubernetesClient, canary: Canary, wait: float
-) -> revert_plan.RevertStep:  # fmt: skip
+) -> revert_steps.RevertStep:  # fmt: skip
     """Deploys the reverted version to the primary, and then moves all requests back to it.
 
     After a failed promotion, Flagger leaves them at the pods of the target.
@@ -124,7 +125,7 @@ async def _return_to_primary(
     for route in view.snapshots.route_statuses(canary):
         if route.zero is not None:
             await view.routes.write(route.zero, canary.backends)
-    return revert_plan.Finished()
+    return revert_steps.Finished()
 
 
 def _build_client(client: KubernetesClient) -> KubernetesRevertClient:
@@ -132,9 +133,9 @@ def _build_client(client: KubernetesClient) -> KubernetesRevertClient:
 
 
 def _result_document(
-    plan: PlannedRevert, state: RevertState, step: revert_plan.RevertStep, seconds: float, *, has_waited: bool
+    plan: PlannedRevert, state: RevertState, step: revert_steps.RevertStep, seconds: float, *, has_waited: bool
 ) -> dict[str, Any]:  # fmt: skip
-    results = {revert_plan.Finished: "finished", revert_plan.Failed: "failed"}
+    results = {revert_steps.Finished: "finished", revert_steps.Failed: "failed"}
     revert = state.workload.revert
     return {
         "namespace": plan.canary.ref.namespace, "name": plan.canary.ref.name,
@@ -152,23 +153,13 @@ def _format_question(plan: PlannedRevert, choice: ChosenVersion) -> str:
     return "\n".join([
         f"{canary.ref}: {workload.name} runs {_format_images(workload.all_images)}",
         f"  reverts to revision {template.number}: {_format_images(template.images)} ({choice.evidence})",
-        f"  writes the pod template of {workload.name}{_describe_side_effect(canary)}",
+        f"  writes the pod template of {workload.name}{controller_of(canary).describe_revert(canary)}",
         "revert?",
     ])  # fmt: skip
 
 
 def _format_images(images: Iterable[str]) -> str:
     return text.to_single_line(", ".join(images))
-
-
-def _describe_side_effect(canary: Canary) -> str:
-    match canary.controller:
-        case Controller.FLAGGER if not canary.promotion_failed:
-            return ", and temporarily skipAnalysis and analysis.interval of the Canary"
-        case Controller.ARGO:
-            return ", and skips the steps of the Rollout"
-        case _:
-            return ""
 
 
 def _format_result(document: dict[str, Any]) -> str:

@@ -25,8 +25,9 @@ from daemon.model.canary import Canary, CanaryRef
 from daemon.model.notice import Button, Click, ClickRefusedError, Dialog, Reply, Severity
 from daemon.model.revision import CanaryRevision, GateRecord
 from daemon.model.rollback import Rollback
-from daemon.policy import messages, notice_plan, revert_plan, revision_notices
+from daemon.policy import messages, notice_plan, revision_notices
 from daemon.policy.messages import pullback_command
+from daemon.rollouts import revert_steps
 
 _REVERT_SECONDS = 300.0
 """Time in which the result of a revert is reported. The leader continues the revert after it."""
@@ -289,7 +290,7 @@ class ButtonService:
         except TimeoutError:
             yield Reply(f"{record.canary} is not reverted after {_REVERT_SECONDS / 60:g} minutes")
             return
-        if isinstance(step, revert_plan.Failed):
+        if isinstance(step, revert_steps.Failed):
             raise errors.PullbackError(f"{record.canary} is not reverted: {step.detail}")
         yield Reply(f"{record.canary} is reverted and serves {images}. Revert the release in Git or Helm too")
 

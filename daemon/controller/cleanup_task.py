@@ -15,12 +15,18 @@ from daemon.controller.record_updater import RecordUpdater
 from daemon.controller.snapshot import SnapshotBuilder
 from daemon.controller.store import Store
 from daemon.model import errors, steps
-from daemon.model.canary import CanaryPhase, CanaryRef, Controller, Workload
+from daemon.model.canary import CanaryPhase, CanaryRef, Workload
 from daemon.model.rollback import Rollback, StatusPatch
 from daemon.model.rollback_status import FINISHED_CLEANUPS, Cleanup, CleanupState, PausedAutoscaler
 from daemon.model.route import describe_shared_paths
 from daemon.policy import cleanup as cleanup_policy
-from daemon.policy.cleanup import SHORT_DEADLINE_SECONDS, RestoreDeadline, ShortenDeadline, plan_orphan_restore
+from daemon.rollouts import cleanup_steps
+from daemon.rollouts.progress_deadline import (
+    SHORT_DEADLINE_SECONDS,
+    RestoreDeadline,
+    ShortenDeadline,
+    plan_orphan_restore,
+)
 
 _MAX_PROBLEM_CHARACTERS = 500
 _MAX_STEPS = 12
@@ -43,7 +49,7 @@ class CleanupTask:
         canaries: protocols.CanaryClient,
         workloads: protocols.WorkloadClient,
         clock: protocols.Clock,
-        options: cleanup_policy.CleanupOptions,
+        options: cleanup_steps.CleanupOptions,
     ) -> None:
         self._store = store
         self._snapshots = snapshots
@@ -87,7 +93,7 @@ class CleanupTask:
 
     def _can_have_forgotten_autoscalers(self, ref: CanaryRef, records: Sequence[Rollback]) -> bool:
         canary = self._store.canary(ref)
-        if canary is None or canary.controller is not Controller.NONE:
+        if canary is None or canary.has_controller:
             return False
         return (
             not any(map(cleanup_policy.has_paused_autoscalers, records)) and ref not in self._without_paused_autoscalers
@@ -142,7 +148,7 @@ class CleanupTask:
                 break
         return _OBSERVE_SECONDS
 
-    async def _build_input(self, record: Rollback) -> cleanup_policy.CleanupInput:
+    async def _build_input(self, record: Rollback) -> cleanup_steps.CleanupInput:
         ref, now = record.canary, self._clock.now()
         canary = self._store.canary(ref)
         workload = self._store.workload(canary) if canary else None
@@ -153,9 +159,9 @@ class CleanupTask:
         else:
             self._replicas_since.pop(ref, None)
         autoscalers: tuple[PausedAutoscaler, ...] = ()
-        if canary is not None and workload is not None and canary.controller is Controller.NONE:
+        if canary is not None and workload is not None and not canary.has_controller:
             autoscalers = await self._workloads.list_autoscalers(workload)
-        return cleanup_policy.CleanupInput(
+        return cleanup_steps.CleanupInput(
             now=now,
             record=record,
             canary=canary,
@@ -178,20 +184,20 @@ class CleanupTask:
 
     # -- one step
 
-    async def _execute(self, record: Rollback, step: cleanup_policy.CleanupStep, leadership: Leadership) -> None:
+    async def _execute(self, record: Rollback, step: cleanup_steps.CleanupStep, leadership: Leadership) -> None:
         match step:
             case steps.Wait():
                 return
-            case cleanup_policy.RecordCleanup(cleanup):
+            case cleanup_steps.RecordCleanup(cleanup):
                 await self._update(record, cleanup)
             case ShortenDeadline(original):
                 ref, seconds = record.canary, SHORT_DEADLINE_SECONDS
                 self._store.put_canary(await self._canaries.shorten_deadline(ref, original, seconds))
             case RestoreDeadline(found, original):
                 self._store.put_canary(await self._canaries.restore_deadline(record.canary, found, original))
-            case cleanup_policy.PauseAutoscalers(autoscalers):
+            case cleanup_steps.PauseAutoscalers(autoscalers):
                 await self._pause_autoscalers(record, autoscalers, leadership)
-            case cleanup_policy.ResumeAutoscalers(autoscalers):
+            case cleanup_steps.ResumeAutoscalers(autoscalers):
                 await self._restore_autoscalers(record, autoscalers)
             case steps.ScaleCanaryToZero(_, workload, ends):
                 await self._scale_to_zero(record, workload, ends, leadership)

@@ -21,6 +21,7 @@ from daemon.model.revision import RevertState
 from daemon.model.rollback import Rollback, Trigger
 from daemon.policy import revert_plan
 from daemon.policy.revert_plan import ChosenVersion
+from daemon.rollouts import revert_steps
 
 REQUESTED_BY = "pullback (promotion.on_alert)"
 
@@ -65,25 +66,25 @@ class Reverter:
                     await _retry(lambda: self._reverts.restore_analysis(canary))
             raise
 
-    async def advance(self, canary: Canary) -> revert_plan.RevertStep:
+    async def advance(self, canary: Canary) -> revert_steps.RevertStep:
         """Executes and returns the next step. After a conflict, the step is decided again."""
         return await _retry(lambda: self._advance(canary))
 
-    async def _advance(self, canary: Canary) -> revert_plan.RevertStep:
+    async def _advance(self, canary: Canary) -> revert_steps.RevertStep:
         state = await self._reverts.read(canary)
         step = revert_plan.plan_revert(state)
         match step:
-            case revert_plan.SkipAnalysis() | revert_plan.PromoteFully():
+            case revert_steps.SkipAnalysis() | revert_steps.PromoteFully():
                 await self._reverts.skip_analysis(canary, state.workload.template_hash, self._clock.now())
-            case revert_plan.RestoreAnalysis():
+            case revert_steps.RestoreAnalysis():
                 await self._reverts.restore_analysis(canary)
             case steps.Wait() if self._replaces_flagger and revert_plan.has_stalled(state, self._clock.now()):
                 return await self._deploy_to_stable(canary, state)
-            case steps.Wait() | revert_plan.Finished() | revert_plan.Failed():
+            case steps.Wait() | revert_steps.Finished() | revert_steps.Failed():
                 pass
         return step
 
-    async def _deploy_to_stable(self, canary: Canary, state: RevertState) -> revert_plan.RevertStep:
+    async def _deploy_to_stable(self, canary: Canary, state: RevertState) -> revert_steps.RevertStep:
         images = state.workload.all_images
         if state.stable is None or state.stable.all_images != images:
             try:
@@ -93,7 +94,7 @@ class Reverter:
             return steps.Wait(f"{canary.stable_workload} gets the version, because Flagger does not promote it")
         if state.pending_stable_rollout:
             return steps.Wait(f"{canary.stable_workload}: {state.pending_stable_rollout}")
-        return revert_plan.Finished(
+        return revert_steps.Finished(
             f"Flagger has not promoted the version yet ({state.canary.phase}), so {canary.stable_workload} was changed "
             "directly; when Flagger and Pullback run again, they end the revert and restore spec.skipAnalysis"
         )
@@ -111,7 +112,7 @@ async def _retry(write: Callable[[], Awaitable[T]]) -> T:
 
 async def run_until_ended(
     reverter: Reverter, canary: Canary, report: Callable[[str], None]
-) -> revert_plan.Finished | revert_plan.Failed:
+) -> revert_steps.Finished | revert_steps.Failed:
     """Executes all steps. ``report`` is called with what the revert waits for, when that changes."""
     reported = ""
     while True:
@@ -119,7 +120,7 @@ async def run_until_ended(
             step = await reverter.advance(canary)
         except (errors.Conflict, errors.Unavailable) as error:
             step = steps.Wait(str(error))
-        if isinstance(step, revert_plan.Finished | revert_plan.Failed):
+        if isinstance(step, revert_steps.Finished | revert_steps.Failed):
             return step
         if isinstance(step, steps.Wait):
             if step.detail != reported:
@@ -179,7 +180,7 @@ class RevertTask:
         workload = self._store.workload(canary)
         if workload is None or workload.revert is None or canary.promotion_failed:
             return False
-        if self._clock.now() - workload.revert.at > revert_plan.MAX_REVERT_DURATION or revert_plan.has_ended(
+        if self._clock.now() - workload.revert.at > revert_plan.MAX_REVERT_DURATION or revert_steps.has_ended(
             canary, workload
         ):
             return False

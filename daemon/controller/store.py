@@ -28,7 +28,8 @@ from daemon.model.route import (
 )
 from daemon.ownership import Grants
 from daemon.policy.correlation import CanaryIndex, CorrelationResult, build_identity
-from daemon.policy.versions import correct_analysis_start, possible_versions, use_recorded_start
+from daemon.policy.versions import possible_versions
+from daemon.rollouts.start_times import correct_analysis_start, use_recorded_start
 from daemon.routing.backends import host_names
 from daemon.routing.kinds import ROUTE_KINDS
 from daemon.routing.kinds.istio import is_trusted_rule

@@ -7,7 +7,7 @@ import functools
 from collections.abc import Iterable, Mapping
 
 from daemon.model.resources import FLAGGER_CANARY, ObjectKind
-from daemon.model.route import Backend, CanaryBackends, Service
+from daemon.model.route import Backend, CanaryBackends, RouteRef, Service
 
 
 class CanaryPhase(enum.StrEnum):
@@ -190,10 +190,31 @@ class Workload:
         return (*self.images, *self.init_images)
 
     @property
+    def can_serve(self) -> bool:
+        """False if it is known that no pod is ready, or that the last pods are being deleted."""
+        return self.replicas > 0 and (self.ready_replicas > 0 or not self.has_status)
+
+    @property
     def version(self) -> tuple[object, ...]:
         """Everything that identifies the version, and whether it runs. It does not depend on the number of ready pods,
         which changes all the time."""
         return self.labels, self.images, self.template_hash, self.template_changed_at, self.replicas > 0, self.revert
+
+
+@dataclasses.dataclass(frozen=True, slots=True)
+class ReportedTraffic:
+    """The paths by which a controller sends requests to a canary, and the share that it reports."""
+
+    weight: float | None
+    """Percent. None if the controller reports none."""
+    is_applied: bool = False
+    """The controller has written ``weight`` to all routers, and none of them contradicts it."""
+    routes: tuple[RouteRef, ...] = ()
+    """The route objects that the controller writes. An empty name stands for any object of the kind."""
+    unread: tuple[str, ...] = ()
+    """The other paths, which Pullback cannot read, as messages name them."""
+    is_routed: bool = True
+    """False if only the numbers of pods decide which version gets a request."""
 
 
 @dataclasses.dataclass(frozen=True)
@@ -272,6 +293,25 @@ class Canary:
     """Without a controller: no route object names the canary, and its Deployment does not exist."""
     is_drill: bool = False
     """``pullback drill`` has created it. The alert of a drill affects no other canary."""
+    is_start_estimated: bool = False
+    """``analysis_started_at`` is the last write of the workload, which can be later than the start of the revision."""
+    paused_in_controller: bool = False
+    """The controller itself is paused (``spec.paused`` of Argo Rollouts)."""
+    paused_by_other_client: bool = False
+    """Another client than Pullback has paused the controller."""
+    traffic: ReportedTraffic | None = None
+    """What the controller's object says about the traffic, beyond ``provider`` and ``status_weight``."""
+    ready_pod_count: int | None = None
+    """The ready pods among ``pod_count``."""
+    own_workload: Workload | None = dataclasses.field(default=None, hash=False)
+    """The pod template of the revision, if no Deployment holds it."""
+    own_stable_workload: Workload | None = dataclasses.field(default=None, hash=False)
+    """The stable pods, if no Deployment runs them. Its ``replicas`` are the pods that all requests need."""
+
+    @property
+    def has_controller(self) -> bool:
+        """Otherwise Pullback has discovered the canary in route objects, and people change its weight."""
+        return self.controller is not Controller.NONE
 
     @functools.cached_property
     def backends(self) -> CanaryBackends:

@@ -84,7 +84,7 @@ class Reason(enum.StrEnum):
     DEADLINE_EXCEEDED = "deadline-exceeded"
     """0% was not proved within ``rollback.deadline``."""
     WRITE_REJECTED = "write-rejected"
-    """The API server rejects the write to a route: permission, admission or validation."""
+    """The API server rejects a route write or an abort, or another client undoes every route write."""
     FAILURE_ACCEPTED = "failure-accepted"
     """The controller reports Failed and the routes are at 0. The rollback ends."""
     NEW_REVISION_BEGAN = "new-revision-began"
@@ -292,6 +292,16 @@ class CanarySnapshot:
     revert_command: str = ""
     """The command that reverts the workload to its last good version."""
     limits: RollbackLimits = RollbackLimits()
+    unread_paths: str = ""
+    """The paths that make ``routes_known`` false, as messages name them."""
+    controller_reports_zero: bool = False
+    """The controller has failed the revision, and reports that it has removed its traffic. This is no proof."""
+    ended_pause: bool = False
+    """The rollback has ended a pause of the controller."""
+    abort_refused: str = ""
+    """Why the API server refuses the abort. Empty if it does not."""
+    correction_delay: float = 0.0
+    """Seconds until Pullback may set a raised weight back to zero again."""
 
     @property
     def routes_at_zero(self) -> bool:
@@ -300,8 +310,9 @@ class CanarySnapshot:
 
     @property
     def receives_no_traffic(self) -> bool:
-        """All routes are at zero, or the routes are unknown and the canary has no pods."""
-        return self.routes_at_zero or (not self.routes_known and has_no_pods(self.workload))
+        """The routes are at zero. For other paths, the controller reports zero or the canary has no pods."""
+        is_closed = self.routes_known or self.controller_reports_zero or has_no_pods(self.workload)
+        return is_closed and all(route.at_zero for route in self.routes)
 
     @property
     def awaits_proof(self) -> bool:

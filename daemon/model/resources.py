@@ -19,6 +19,10 @@ class Resource:
     version: str
     plural: str
     kind: str
+    labels: str = ""
+    """A label selector for every list and watch."""
+    is_optional: bool = False
+    """Pullback also works without the permission to read it."""
 
     @property
     def api_version(self) -> str:
@@ -46,6 +50,9 @@ DESTINATION_RULES_V1BETA1 = Resource("networking.istio.io", "v1beta1", "destinat
 REFERENCE_GRANTS_V1 = Resource("gateway.networking.k8s.io", "v1", "referencegrants", "ReferenceGrant")
 REFERENCE_GRANTS_V1BETA1 = Resource("gateway.networking.k8s.io", "v1beta1", "referencegrants", "ReferenceGrant")
 ROLLOUTS = Resource("argoproj.io", "v1alpha1", "rollouts", "Rollout")
+ROLLOUT_REVISION_LABEL = "rollouts-pod-template-hash"
+"""The label of pods and ReplicaSets that holds the revision of a Rollout."""
+ROLLOUT_REPLICA_SETS = dataclasses.replace(REPLICA_SETS, labels=ROLLOUT_REVISION_LABEL, is_optional=True)
 SERVICES = Resource("", "v1", "services", "Service")
 
 
@@ -107,9 +114,14 @@ class ObjectKind:
     api_version: str = "flagger.app/v1beta1"
     kind: str = "Canary"
 
+    def is_of(self, resource: Resource) -> bool:
+        """Compares the API group and the kind. Other projects also have a ``Canary`` or a ``Rollout``."""
+        return (self.api_version.rpartition("/")[0], self.kind) == (resource.group, resource.kind)
+
 
 FLAGGER_CANARY = ObjectKind()
-CONTROLLER_KINDS = frozenset({FLAGGER_CANARY.kind, "Rollout"})
-"""Kinds of objects whose controllers create route objects and change their weights."""
+CONTROLLER_RESOURCES = (CANARIES, ROLLOUTS)
+"""Objects whose controllers create route objects and change their weights."""
+CONTROLLER_KINDS = frozenset(resource.kind for resource in CONTROLLER_RESOURCES)
 DEPLOYMENT = "Deployment"
 """The only workload kind of a Flagger ``Canary`` whose pod template is read, so that revisions are recorded."""

@@ -247,6 +247,8 @@ class PodTemplate:
     images: tuple[str, ...]
     document: Mapping[str, Any] = dataclasses.field(repr=False)
     """The pod template itself, without the labels that the workload controller adds."""
+    revision: str = ""
+    """The rollout controller's name for this template, if the ReplicaSet states it."""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)

@@ -6,11 +6,14 @@ import shlex
 from collections.abc import Iterable, Mapping, Sequence
 from typing import Any
 
-from daemon.model.canary import Canary, CanaryRef, Controller
+from daemon.model.canary import CanaryRef
 from daemon.model.decision import CanarySnapshot
 from daemon.model.formats import describe_duration
 from daemon.model.route import RoutePatch, RouteRef
-from daemon.model.steps import ABORT_ROLLOUT_PATCH
+from daemon.rollouts.controllers import controller_of
+from daemon.rollouts.controllers.argo_rollouts import (  # noqa: F401 - also importable from this module
+    abort_command,
+)
 from daemon.routing.kinds import ROUTE_KINDS
 
 # -- commands; each works as printed
@@ -28,26 +31,13 @@ def pullback_command(command: str, canary: CanaryRef, options: str = "") -> str:
 def zero_commands(snapshot: CanarySnapshot) -> Sequence[str]:
     """The commands that set the canary to 0 without Pullback. If its routes are at 0, the commands that show them."""
     canary = snapshot.canary
-    aborts = [abort_command(canary)] if canary is not None and _can_abort(canary) else []
+    aborts = controller_of(canary).commands(canary).stop if canary is not None else ()
     patches = [route.zero for route in snapshot.routes if route.zero is not None]
     if patches or aborts:
         return [*aborts, *(patch_command(patch) for patch in patches)]
     if canary is None:
         return []
     return [f"kubectl get {_kubectl_name(route.ref)} -o jsonpath={shlex.quote('{.spec}')}" for route in snapshot.routes]
-
-
-def abort_command(canary: Canary) -> str:
-    """Aborts a Rollout. The command does not need the kubectl plugin of Argo Rollouts."""
-    document = json.dumps(ABORT_ROLLOUT_PATCH, separators=(",", ":"))
-    return (
-        f"kubectl patch rollouts.argoproj.io {shlex.quote(canary.ref.name)} -n {shlex.quote(canary.ref.namespace)} "
-        f"--subresource=status --type=merge -p {shlex.quote(document)}"
-    )
-
-
-def _can_abort(canary: Canary) -> bool:
-    return canary.controller is Controller.ARGO and canary.is_under_analysis and not canary.abort_requested
 
 
 def patch_command(patch: RoutePatch) -> str:

@@ -8,9 +8,19 @@ import dataclasses
 import datetime
 from collections.abc import Iterable, Sequence
 
-from daemon.model.canary import Canary, CanaryPhase, Controller, Workload
+from daemon.model.canary import Canary, CanaryPhase, Workload
 from daemon.model.revision import CanaryRevision, EntryKind, PodTemplate, RevertState, RevisionPhase
-from daemon.model.steps import Wait
+from daemon.rollouts.controllers import controller_of
+from daemon.rollouts.revert_steps import (  # noqa: F401 - also importable from this module
+    STALLED_AFTER,
+    Failed,
+    Finished,
+    PromoteFully,
+    RestoreAnalysis,
+    RevertStep,
+    SkipAnalysis,
+    has_ended,
+)
 
 MAX_REVERT_DURATION = datetime.timedelta(minutes=10)
 """If Flagger does not promote the restored version within this time, it analyses revisions again."""
@@ -20,10 +30,6 @@ _READ_TOLERANCE = datetime.timedelta(seconds=2)
 It is shorter than the shortest interval of Flagger (10 s). Otherwise Flagger could promote a new version without an
 analysis.
 """
-
-
-STALLED_AFTER = datetime.timedelta(seconds=30)
-"""In this time, Flagger observes a new pod template and calls the confirm-rollout webhooks more than once."""
 
 
 # -- the version
@@ -107,45 +113,9 @@ def describe_history(history: Iterable[PodTemplate], present: Workload) -> str:
 # -- the steps
 
 
-@dataclasses.dataclass(frozen=True, slots=True)
-class SkipAnalysis:
-    """Let Flagger promote the version without an analysis."""
-
-
-@dataclasses.dataclass(frozen=True, slots=True)
-class RestoreAnalysis:
-    """Restore the fields of the Canary that ``SkipAnalysis`` changed."""
-
-
-@dataclasses.dataclass(frozen=True, slots=True)
-class PromoteFully:
-    """Let Argo Rollouts skip the steps."""
-
-
-@dataclasses.dataclass(frozen=True, slots=True)
-class Finished:
-    """The version serves all requests. No field is left to restore, unless ``detail`` says who restores it later."""
-
-    detail: str = ""
-
-
-@dataclasses.dataclass(frozen=True, slots=True)
-class Failed:
-    """The controller has rejected the version. No field is left to restore."""
-
-    detail: str
-
-
-RevertStep = SkipAnalysis | RestoreAnalysis | PromoteFully | Wait | Finished | Failed
-
-
 def skips_analysis_first(state: RevertState) -> bool:
-    """Whether the Canary is changed before the pod template, so that Flagger completes an interrupted revert.
-
-    During an analysis, Flagger would promote the present canary.
-    """
-    canary = state.canary
-    return canary.controller is Controller.FLAGGER and canary.phase is CanaryPhase.SUCCEEDED
+    """Whether the canary object is changed before the pod template."""
+    return controller_of(state.canary).skips_analysis_first(state.canary)
 
 
 def plan_revert(state: RevertState) -> RevertStep:
@@ -157,71 +127,12 @@ def plan_revert(state: RevertState) -> RevertStep:
             f"another client has changed the pod template of {state.workload.name}: "
             "stop Argo CD, Flux or the pipeline that writes it"
         )
-    match state.canary.controller:
-        case Controller.FLAGGER:
-            return _plan_with_flagger(state)
-        case Controller.ARGO:
-            return _plan_with_argo(state)
-        case _:
-            return _wait_for_rollout(state)
-
-
-def _wait_for_rollout(state: RevertState) -> RevertStep:
-    return Wait(state.pending_rollout) if state.pending_rollout else Finished()
-
-
-def _plan_with_flagger(state: RevertState) -> RevertStep:
-    canary, skipped = state.canary, state.canary.analysis_skipped
-    if canary.promotion_failed:
-        # All requests go to the pods of the target, and Flagger ignores a version that was stable before.
-        return _wait_for_rollout(state)
-    if has_ended(canary, state.workload):
-        if skipped is not None:
-            return RestoreAnalysis()
-        if canary.phase is CanaryPhase.FAILED and canary.revision != canary.promoted_revision:
-            reason = state.pending_rollout or f"see kubectl describe canary {canary.ref.name}"
-            return Failed(f"Flagger has rejected the restored version: {reason}")
-        missing = state.pending_stable_rollout
-        return Wait(f"{canary.stable_workload}: {missing}") if missing else Finished()
-    if skipped is None or not state.skips_analysis:
-        return SkipAnalysis()
-    return Wait(f"{canary.ref} is {canary.phase}" + (f": {state.pending_rollout}" if state.pending_rollout else ""))
-
-
-def _plan_with_argo(state: RevertState) -> RevertStep:
-    canary, revert = state.canary, state.workload.revert
-    if revert is not None and canary.revision == revert.revision:
-        return Wait("Argo Rollouts has not observed the new template yet")
-    if canary.phase is CanaryPhase.SUCCEEDED:
-        return _wait_for_rollout(state)
-    if canary.phase is CanaryPhase.FAILED:
-        return Failed("Argo Rollouts has rejected the restored version")
-    return Wait(f"{canary.ref} is promoted: {state.pending_rollout}") if state.skips_analysis else PromoteFully()
+    return controller_of(state.canary).plan_revert(state)
 
 
 def has_stalled(state: RevertState, now: datetime.datetime) -> bool:
-    """Whether Flagger does not begin to promote the version, although it had time for that.
-
-    For example, Pullback does not answer the confirm-rollout webhook, or Flagger does not run.
-    """
-    canary, revert = state.canary, state.workload.revert
-    if canary.controller is not Controller.FLAGGER or revert is None or has_ended(canary, state.workload):
-        return False
-    idle = {CanaryPhase.SUCCEEDED, CanaryPhase.FAILED, CanaryPhase.WAITING}
-    return canary.phase in idle and now - revert.at > STALLED_AFTER
-
-
-def has_ended(canary: Canary, workload: Workload) -> bool:
-    """Whether Flagger has promoted or rejected the restored version."""
-    revert = workload.revert
-    if revert is None:
-        return True
-    promoted = canary.promoted_revision
-    if canary.phase is CanaryPhase.FAILED:
-        # After an earlier failure, Flagger first writes the name of the new revision, and then starts it.
-        has_failed = canary.analysis_started_at is None or canary.analysis_started_at > revert.at
-        return canary.revision != revert.revision and (has_failed or canary.revision == promoted)
-    return canary.phase is CanaryPhase.SUCCEEDED and promoted == canary.revision and promoted != revert.revision
+    """Whether the controller does not begin to promote the version, so that the command deploys it to stable."""
+    return controller_of(state.canary).has_revert_stalled(state, now)
 
 
 def skips_other_version(canary: Canary, workload: Workload | None) -> bool:
@@ -234,7 +145,7 @@ def is_under_way(canary: Canary, workload: Workload | None) -> bool:
     """Whether the revision under analysis is a version that a revert restores."""
     if workload is None or workload.revert is None or not canary.is_under_analysis:
         return False
-    return canary.controller is Controller.ARGO or canary.analysis_skipped is not None
+    return controller_of(canary).promotes_revert(canary)
 
 
 def is_restore_due(canary: Canary, workload: Workload | None, now: datetime.datetime) -> bool:

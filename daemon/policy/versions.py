@@ -1,14 +1,11 @@
-"""Identifies what a canary runs: the version of its workload, and the time at which its analysis started."""
-
-import dataclasses
-import datetime
-from collections.abc import Iterable
+"""Identifies the version that a canary runs, as people and metrics call it."""
 
 from daemon.model.alert import Alert, LabelNames
-from daemon.model.canary import Canary, Controller, Workload
-from daemon.model.revision import CanaryRevision
-
-# -- the version, as people and metrics call it
+from daemon.model.canary import Canary, Workload
+from daemon.rollouts.start_times import (  # noqa: F401 - also importable from this module
+    correct_analysis_start,
+    use_recorded_start,
+)
 
 UNKNOWN_VALUES = frozenset({"", "unknown", "latest"})
 """Label values and image tags that name no version. Istio writes ``unknown`` where it has no value."""
@@ -80,35 +77,3 @@ def _tag_without_digest(image: str) -> str:
 def _without_prefix(version: str) -> str:
     """``v4.0.0`` and ``4.0.0`` are the same version."""
     return version[1:] if version[:1] == "v" and version[1:2].isdigit() else version
-
-
-# -- the start of the analysis
-#
-# Flagger keeps `conditions[0].lastTransitionTime` when a new revision replaces one that is still analysed. So the time
-# of the `Canary` object can be that of an earlier revision, and alerts about that revision would concern the new one.
-
-
-def correct_analysis_start(canary: Canary, known: Canary, now: datetime.datetime) -> Canary:
-    """The analysis of a new revision starts when this replica observes it. ``known`` is the earlier observation."""
-    if not known.revision:
-        return canary
-    started_at = canary.analysis_started_at
-    if known.revision == canary.revision:
-        known_start = known.analysis_started_at
-        if started_at is not None and known_start is not None and known_start > started_at:
-            return dataclasses.replace(canary, analysis_started_at=known_start)
-        return canary
-    if known.is_under_analysis and canary.is_under_analysis:
-        later = now if started_at is None else max(started_at, now)
-        return dataclasses.replace(canary, analysis_started_at=later)
-    return canary
-
-
-def use_recorded_start(canary: Canary, revisions: Iterable[CanaryRevision]) -> Canary:
-    """Another replica can have observed the start, and written it to the record of the revision."""
-    started_at = canary.analysis_started_at
-    if canary.controller is not Controller.FLAGGER or not canary.is_under_analysis or started_at is None:
-        return canary
-    starts = (one.started_at for one in revisions if one.revision == canary.revision and one.started_at is not None)
-    latest = max([started_at, *starts])
-    return canary if latest == started_at else dataclasses.replace(canary, analysis_started_at=latest)

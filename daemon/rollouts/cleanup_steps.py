@@ -1,0 +1,100 @@
+"""The input and the steps of the cleanup after a rollback, for all controllers."""
+
+import dataclasses
+import datetime
+
+from daemon.model.canary import Canary, Workload
+from daemon.model.rollback import Rollback
+from daemon.model.rollback_status import (
+    Cleanup,
+    CleanupPolicy,
+    CleanupState,
+    PausedAutoscaler,
+)
+from daemon.model.steps import RestoreReplicas, ScaleCanaryToZero, Wait
+from daemon.rollouts.progress_deadline import RestoreDeadline, ShortenDeadline
+
+MAX_SCALE_DOWNS = 3
+"""After this number of scale-downs, a person must find out which client scales the workload up again."""
+
+
+@dataclasses.dataclass(frozen=True, slots=True)
+class CleanupOptions:
+    """Settings. Times are in seconds."""
+
+    policy: CleanupPolicy = CleanupPolicy.SCALE_TO_ZERO
+    shorten_progress_deadline: bool = False
+    shorten_progress_deadline_after: float = 15.0
+    """Time after the routes are at 0. A controller whose pods are ready does not need a shorter deadline."""
+    grace: float = 60.0
+    """Time for which pods must exist after ``Failed``. At the start of a release, Flagger scales the canary up shortly
+    before it changes the phase."""
+    settle: float = 12.0
+    """Time for the data plane to apply the routes, before a scale-down ends the last requests."""
+    evidence_within: float = 20.0
+    """Time for evidence to be stored. After it, the pods are deleted without evidence."""
+
+
+@dataclasses.dataclass(frozen=True, slots=True)
+class CleanupInput:
+    """Everything that the next step depends on. ``raised_since`` is the time since which a failed canary has pods."""
+
+    now: datetime.datetime
+    record: Rollback
+    canary: Canary | None
+    workload: Workload | None
+    routes_at_zero: bool
+    shared_paths: str = ""
+    """Paths by which the canary gets requests for as long as it has pods; see ``RouteStatus.shared_paths``."""
+    scalers: tuple[PausedAutoscaler, ...] = ()
+    """Active autoscalers of the workload, with the values to restore."""
+    raised_since: datetime.datetime | None = None
+    evidence_waited: float = 0.0
+    """Seconds for which this leader has waited for evidence. A new leader starts from 0."""
+    options: CleanupOptions = CleanupOptions()
+
+
+@dataclasses.dataclass(frozen=True, slots=True)
+class RecordCleanup:
+    """Write this state into the record."""
+
+    cleanup: Cleanup
+
+
+@dataclasses.dataclass(frozen=True, slots=True)
+class PauseAutoscalers:
+    scalers: tuple[PausedAutoscaler, ...]
+
+
+@dataclasses.dataclass(frozen=True, slots=True)
+class ResumeAutoscalers:
+    scalers: tuple[PausedAutoscaler, ...]
+
+
+CleanupStep = (
+    Wait | RecordCleanup | ShortenDeadline | RestoreDeadline | PauseAutoscalers | ResumeAutoscalers | ScaleCanaryToZero
+    | RestoreReplicas
+)  # fmt: skip
+
+
+def stop_scaling(state: CleanupInput, cleanup: Cleanup, workload: Workload) -> CleanupStep:
+    detail = (
+        f"another client scales {workload.name} up again ({cleanup.scaled_down} times scaled down); it has no traffic"
+    )
+    return finish_cleanup(state, cleanup, CleanupState.MANUAL_ACTION, detail)
+
+
+def wait_for_evidence(state: CleanupInput) -> Wait | None:
+    """Logs must be stored before their pods are deleted."""
+    if state.record.evidence is not None:
+        return None
+    left = state.options.evidence_within - state.evidence_waited
+    return Wait(seconds=left) if left > 0 else None
+
+
+def finish_cleanup(state: CleanupInput, cleanup: Cleanup, result: CleanupState, detail: str) -> CleanupStep:
+    return Wait() if cleanup.state is result else record_cleanup(state, cleanup, result, detail)
+
+
+def record_cleanup(state: CleanupInput, cleanup: Cleanup, result: CleanupState, detail: str) -> RecordCleanup:
+    return RecordCleanup(dataclasses.replace(cleanup, state=result, detail=detail, at=state.now))

@@ -1,0 +1,180 @@
+"""Argo Rollouts: it watches its routes and restores their weights at once, so a rollback begins with an abort."""
+
+import datetime
+import json
+import shlex
+from collections.abc import Sequence
+
+from daemon.model.canary import Canary, CanaryPhase, Controller
+from daemon.model.decision import CanarySnapshot
+from daemon.model.resources import ROLLOUT_REVISION_LABEL, ROLLOUTS
+from daemon.model.revision import CanaryRevision, RevertState, newest
+from daemon.model.rollback_status import Cleanup, CleanupState
+from daemon.model.route import Route, RouteRef, Service
+from daemon.model.steps import ABORT_ROLLOUT_PATCH, Wait
+from daemon.rollouts.cleanup_steps import CleanupInput, CleanupStep, finish_cleanup
+from daemon.rollouts.controller import (
+    ControllerCommands,
+    ControllerTexts,
+    ControllerTraits,
+    Promotion,
+    leads_to_canary,
+)
+from daemon.rollouts.revert_steps import (
+    Failed,
+    PromoteFully,
+    RevertStep,
+    wait_for_rollout,
+)
+from daemon.rollouts.start_times import correct_analysis_start, with_start
+
+_ABORT_SECONDS = 15.0
+"""If Argo Rollouts has not accepted an abort after this time, it does not run."""
+
+
+class ArgoRollouts:
+    """Implements ``RolloutController``."""
+
+    traits = ControllerTraits(
+        name=Controller.ARGO,
+        resource=ROLLOUTS,
+        has_one_object=False,
+        revision_label=ROLLOUT_REVISION_LABEL,
+        uses_gates=False,
+        polls_gates=False,
+        repeats_analysis=False,
+    )
+    texts = ControllerTexts(
+        pause_effect="Argo Rollouts stays at the current step",
+        stop="Argo Rollouts aborts it at its next reconcile",
+        cleanup_wait="for Argo Rollouts to abort the revision",
+    )
+
+    def commands(self, canary: Canary) -> ControllerCommands:
+        name = _kubectl_name(canary)
+        stop = [abort_command(canary)] if canary.is_under_analysis and not canary.abort_requested else []
+        if canary.paused_in_controller and (stop or canary.abort_requested):
+            stop.append(f"""kubectl patch rollouts.argoproj.io {name} --type=merge -p '{{"spec":{{"paused":null}}}}'""")
+        stable = shlex.quote(f"{ROLLOUT_REVISION_LABEL}={canary.promoted_revision}")
+        return ControllerCommands(
+            stop=tuple(stop),
+            retry=f"kubectl argo rollouts retry rollout {name}",
+            promote=f"kubectl argo rollouts promote {name}",
+            inspect_stable=f"kubectl describe replicasets,pods -l {stable} -n {canary.ref.namespace}",
+        )
+
+    def follow_start(self, canary: Canary, known: Canary, now: datetime.datetime) -> Canary:
+        """The condition ``Completed`` changes neither with a retry nor with a revision that follows an aborted one."""
+        if not known.revision:
+            return canary
+        is_same = known.revision == canary.revision
+        has_started = canary.is_under_analysis and not (is_same and known.is_under_analysis)
+        is_promoted = canary.phase is CanaryPhase.SUCCEEDED and known.phase is not CanaryPhase.SUCCEEDED
+        if has_started or is_promoted:
+            has_exact_time = not canary.is_start_estimated and (is_promoted or known.phase is CanaryPhase.SUCCEEDED)
+            return canary if has_exact_time else with_start(canary, now)
+        if is_same and canary.is_start_estimated:
+            return with_start(canary, known.analysis_started_at)
+        return canary if known.is_start_estimated else correct_analysis_start(canary, known, now)
+
+    def find_promotion(self, canary: Canary, revisions: Sequence[CanaryRevision]) -> Promotion | None:
+        """A Rollout also completes when it gets its stable pod template back. That is no promotion."""
+        if canary.phase is not CanaryPhase.SUCCEEDED or canary.analysis_started_at is None:
+            return None
+        record = newest(one for one in revisions if one.revision == canary.revision)
+        if record is not None:
+            return Promotion(record.promoted_at or canary.analysis_started_at, record.started_at)
+        last = newest(revisions)
+        was_stable = last is not None and last.promoted_at is None and last.stable_template == canary.revision
+        return None if was_stable else Promotion(canary.analysis_started_at, None)
+
+    def has_failed(self, canary: Canary) -> bool:
+        return canary.phase is CanaryPhase.FAILED and canary.abort_requested
+
+    def describe_unread_paths(self, canary: Canary, routes: Sequence[Route]) -> str:
+        if canary.traffic is None:
+            return canary.provider or str(Controller.ARGO)
+        found = {one.ref for one in routes if leads_to_canary(one, canary)}
+        found |= {RouteRef(ref.kind, ref.namespace, "") for ref in found}
+        missing = (str(ref) if ref.name else f"its {ref.kind}" for ref in canary.traffic.routes if ref not in found)
+        return ", ".join((*canary.traffic.unread, *missing))
+
+    def reported_weight(self, canary: Canary) -> float | None:
+        return None if canary.traffic is None else canary.traffic.weight
+
+    def reports_zero(self, canary: Canary) -> bool:
+        traffic = canary.traffic
+        return self.has_failed(canary) and traffic is not None and traffic.weight == 0 and traffic.is_applied
+
+    def reports_no_pods(self, canary: Canary) -> bool:
+        return self.has_failed(canary) and canary.pod_count == 0
+
+    def stable_services(self, canary: Canary) -> frozenset[Service]:
+        return frozenset(one.key for one in canary.backends.stable)
+
+    def needs_abort(self, canary: Canary, *, is_stable_ready: bool) -> bool:
+        """An abort takes no full effect while the Rollout is paused.
+
+        If Argo Rollouts has scaled stable down itself, only an abort brings those pods back, and the traffic follows
+        them. Otherwise an abort points the canary's Service at the stable pods, even if none of them is ready.
+        """
+        scales_stable = canary.dynamic_stable_scale or (canary.traffic is not None and not canary.traffic.is_routed)
+        return (is_stable_ready or scales_stable) and (not canary.abort_requested or canary.paused_in_controller)
+
+    def wait_before_zero(self, snapshot: CanarySnapshot, canary: Canary) -> Wait | None:
+        """With ``dynamicStableScale``, Argo Rollouts moves the traffic as stable grows, and undoes any faster change.
+
+        If it does not run, stable does not grow. It then gets all requests if it has at least half of its pods.
+        """
+        stable, request = snapshot.stable_workload, snapshot.request
+        if not canary.dynamic_stable_scale or request is None or snapshot.routes_at_zero:
+            return None
+        ready, needed = (stable.ready_replicas, stable.replicas) if stable is not None else (0, 0)
+        detail = f"{ready} of {needed} stable pods are ready, and Argo Rollouts moves the traffic as they start"
+        if self.has_failed(canary):
+            return None if ready >= needed else Wait(detail)
+        left = _ABORT_SECONDS - (snapshot.now - request.decided_at).total_seconds()
+        if left > 0:
+            return Wait(detail, left)
+        return None if 2 * ready >= needed else Wait(detail)
+
+    def plan_cleanup(self, state: CleanupInput, cleanup: Cleanup, canary: Canary) -> CleanupStep:
+        """One Rollout runs both versions, and only Argo Rollouts can separate them."""
+        if canary.phase is not CanaryPhase.FAILED:
+            return Wait()
+        detail = "Argo Rollouts scales the aborted ReplicaSet down itself (abortScaleDownDelaySeconds)"
+        return finish_cleanup(state, cleanup, CleanupState.KEPT, detail)
+
+    def skips_analysis_first(self, _canary: Canary) -> bool:
+        """A new pod template clears ``status.promoteFull``."""
+        return False
+
+    def plan_revert(self, state: RevertState) -> RevertStep:
+        canary, revert = state.canary, state.workload.revert
+        if revert is not None and canary.revision == revert.revision:
+            return Wait("Argo Rollouts has not observed the new template yet")
+        if canary.phase is CanaryPhase.SUCCEEDED:
+            return wait_for_rollout(state)
+        if canary.phase is CanaryPhase.FAILED:
+            return Failed("Argo Rollouts has rejected the restored version")
+        return Wait(f"{canary.ref} is promoted: {state.pending_rollout}") if state.skips_analysis else PromoteFully()
+
+    def promotes_revert(self, _canary: Canary) -> bool:
+        return True
+
+    def has_revert_stalled(self, _state: RevertState, _now: datetime.datetime) -> bool:
+        """No stable Deployment exists that the command could change."""
+        return False
+
+    def describe_revert(self, _canary: Canary) -> str:
+        return ", and skips the steps of the Rollout"
+
+
+def abort_command(canary: Canary) -> str:
+    """Aborts a Rollout. The command does not need the kubectl plugin of Argo Rollouts."""
+    patch = shlex.quote(json.dumps(ABORT_ROLLOUT_PATCH, separators=(",", ":")))
+    return f"kubectl patch rollouts.argoproj.io {_kubectl_name(canary)} --subresource=status --type=merge -p {patch}"
+
+
+def _kubectl_name(canary: Canary) -> str:
+    return f"{shlex.quote(canary.ref.name)} -n {shlex.quote(canary.ref.namespace)}"

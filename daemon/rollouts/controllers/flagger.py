@@ -1,0 +1,204 @@
+"""Flagger: it asks the gates in every interval, and does not watch its routes in between."""
+
+import dataclasses
+import datetime
+import shlex
+from collections.abc import Sequence
+
+from daemon.model.canary import Canary, CanaryPhase, Controller
+from daemon.model.decision import CanarySnapshot
+from daemon.model.resources import CANARIES, DEPLOYMENT
+from daemon.model.revision import CanaryRevision, RevertState
+from daemon.model.rollback_status import Cleanup, CleanupPolicy, CleanupState, DeadlineOverride
+from daemon.model.route import Route, Service
+from daemon.model.steps import ScaleCanaryToZero, Wait
+from daemon.rollouts.cleanup_steps import (
+    MAX_SCALE_DOWNS,
+    CleanupInput,
+    CleanupStep,
+    finish_cleanup,
+    record_cleanup,
+    stop_scaling,
+    wait_for_evidence,
+)
+from daemon.rollouts.controller import (
+    ControllerCommands,
+    ControllerTexts,
+    ControllerTraits,
+    Promotion,
+    find_gate_opening,
+    leads_to_canary,
+)
+from daemon.rollouts.progress_deadline import SHORT_DEADLINE_SECONDS
+from daemon.rollouts.revert_steps import (
+    STALLED_AFTER,
+    Failed,
+    Finished,
+    RestoreAnalysis,
+    RevertStep,
+    SkipAnalysis,
+    has_ended,
+    wait_for_rollout,
+)
+from daemon.rollouts.start_times import correct_analysis_start
+from daemon.routing.kinds import ROUTE_KINDS
+
+
+class Flagger:
+    """Implements ``RolloutController``."""
+
+    traits = ControllerTraits(
+        name=Controller.FLAGGER,
+        resource=CANARIES,
+        has_one_object=True,
+        revision_label="",
+        uses_gates=True,
+        polls_gates=True,
+        repeats_analysis=True,
+    )
+    texts = ControllerTexts(
+        pause_effect="Flagger does not raise the weight",
+        stop="Flagger rolls it back at its next reconcile",
+        cleanup_wait="for Flagger to accept the failure and scale the canary down",
+    )
+
+    def commands(self, canary: Canary) -> ControllerCommands:
+        kind, namespace = canary.workload_kind.lower(), canary.workload_namespace
+        return ControllerCommands(
+            stop=(),
+            # Flagger does not analyse a pod template again that has failed. A restart changes the template.
+            retry=f"kubectl rollout restart {shlex.quote(f'{kind}/{canary.workload}')} -n {namespace}",
+            promote="",
+            inspect_stable=f"kubectl rollout status {shlex.quote(f'{kind}/{canary.stable_workload}')} -n {namespace}",
+        )
+
+    def follow_start(self, canary: Canary, known: Canary, now: datetime.datetime) -> Canary:
+        return correct_analysis_start(canary, known, now)
+
+    def find_promotion(self, canary: Canary, revisions: Sequence[CanaryRevision]) -> Promotion | None:
+        """In the phase ``Succeeded``, the last transition is the promotion."""
+        if canary.phase is not CanaryPhase.SUCCEEDED or canary.analysis_started_at is None:
+            return None
+        return Promotion(canary.analysis_started_at, find_gate_opening(canary, revisions))
+
+    def has_failed(self, canary: Canary) -> bool:
+        return canary.phase is CanaryPhase.FAILED
+
+    def describe_unread_paths(self, canary: Canary, routes: Sequence[Route]) -> str:
+        """Without ``spec.provider``, a flag of Flagger selects the provider. Only a route of Flagger shows which."""
+        own = (one for one in routes if one.ref.namespace == canary.ref.namespace and leads_to_canary(one, canary))
+        if canary.provider:
+            is_found = any(canary.provider in ROUTE_KINDS[one.ref.kind].flagger_providers for one in own)
+        else:
+            is_found = any(one.controller_owner == CANARIES.kind or one.ref.name == canary.service for one in own)
+        return "" if is_found else canary.provider or "Flagger's default provider"
+
+    def reported_weight(self, canary: Canary) -> float | None:
+        if canary.phase is CanaryPhase.WAITING_PROMOTION:
+            # The status has the weight 0 in this phase, while the routes stay at the last step.
+            return max(canary.weight_steps, default=None)
+        return None if canary.phase is CanaryPhase.UNKNOWN else float(canary.status_weight)
+
+    def reports_zero(self, canary: Canary) -> bool:
+        """Flagger writes the routes and removes the pods before it writes the phase."""
+        return canary.phase is CanaryPhase.FAILED and not canary.status_weight
+
+    def reports_no_pods(self, canary: Canary) -> bool:
+        return canary.workload_kind != DEPLOYMENT and self.reports_zero(canary)
+
+    def stable_services(self, canary: Canary) -> frozenset[Service]:
+        """The Service without a suffix selects the stable pods too. With ingress-nginx, clients use it."""
+        return frozenset(one.key for one in canary.backends.stable) | canary.backends.shared
+
+    def needs_abort(self, _canary: Canary, *, is_stable_ready: bool) -> bool:  # noqa: ARG002
+        """Flagger learns of a rollback through its webhook."""
+        return False
+
+    def wait_before_zero(self, _snapshot: CanarySnapshot, _canary: Canary) -> Wait | None:
+        return None
+
+    def plan_cleanup(self, state: CleanupInput, cleanup: Cleanup, canary: Canary) -> CleanupStep:
+        """Nothing is scaled down before the phase ``Failed``.
+
+        Flagger treats an empty Deployment as ready. If it cannot reach its rollback webhook once, it would promote the
+        empty canary and scale the stable version to 0.
+        """
+        workload = state.workload
+        if canary.phase is not CanaryPhase.FAILED:
+            return _plan_before_failed(state, cleanup, canary)
+        if canary.promotion_failed or not state.routes_at_zero:
+            return Wait()  # the canary can be the only healthy version, or still has traffic
+        if canary.workload_kind != "Deployment":
+            detail = f"a {canary.workload_kind} has no replicas, and Flagger has stopped it"
+            return finish_cleanup(state, cleanup, CleanupState.KEPT, detail)
+        if state.options.policy is CleanupPolicy.KEEP:
+            return finish_cleanup(
+                state, cleanup, CleanupState.KEPT, "cleanup.policy is keep: only Flagger scales the canary"
+            )
+        if workload is None or workload.replicas == 0:
+            return finish_cleanup(
+                state, cleanup, CleanupState.DONE, "Flagger reports Failed and the canary has 0 replicas"
+            )
+        # Flagger scales the canary down once, when it fails. Another client has scaled it up after that.
+        if cleanup.scaled_down >= MAX_SCALE_DOWNS:
+            return stop_scaling(state, cleanup, workload)
+        elapsed = (state.now - state.raised_since).total_seconds() if state.raised_since else 0.0
+        if elapsed < state.options.grace:
+            return Wait(seconds=max(0.05, state.options.grace - elapsed))
+        return wait_for_evidence(state) or ScaleCanaryToZero(state.record.canary, workload)
+
+    def skips_analysis_first(self, canary: Canary) -> bool:
+        """Flagger then completes an interrupted revert. During an analysis, it would promote the present canary."""
+        return canary.phase is CanaryPhase.SUCCEEDED
+
+    def plan_revert(self, state: RevertState) -> RevertStep:
+        canary, skipped = state.canary, state.canary.analysis_skipped
+        if canary.promotion_failed:
+            # All requests go to the pods of the target, and Flagger ignores a version that was stable before.
+            return wait_for_rollout(state)
+        if has_ended(canary, state.workload):
+            if skipped is not None:
+                return RestoreAnalysis()
+            if canary.phase is CanaryPhase.FAILED and canary.revision != canary.promoted_revision:
+                reason = state.pending_rollout or f"see kubectl describe canary {canary.ref.name}"
+                return Failed(f"Flagger has rejected the restored version: {reason}")
+            missing = state.pending_stable_rollout
+            return Wait(f"{canary.stable_workload}: {missing}") if missing else Finished()
+        if skipped is None or not state.skips_analysis:
+            return SkipAnalysis()
+        return Wait(f"{canary.ref} is {canary.phase}" + (f": {state.pending_rollout}" if state.pending_rollout else ""))
+
+    def promotes_revert(self, canary: Canary) -> bool:
+        return canary.analysis_skipped is not None
+
+    def has_revert_stalled(self, state: RevertState, now: datetime.datetime) -> bool:
+        """For example, Pullback does not answer the confirm-rollout webhook, or Flagger does not run."""
+        canary, revert = state.canary, state.workload.revert
+        if revert is None or has_ended(canary, state.workload):
+            return False
+        idle = {CanaryPhase.SUCCEEDED, CanaryPhase.FAILED, CanaryPhase.WAITING}
+        return canary.phase in idle and now - revert.at > STALLED_AFTER
+
+    def describe_revert(self, canary: Canary) -> str:
+        return "" if canary.promotion_failed else ", and temporarily skipAnalysis and analysis.interval of the Canary"
+
+
+def _plan_before_failed(state: CleanupInput, cleanup: Cleanup, canary: Canary) -> CleanupStep:
+    """Shortens the progress deadline if pods are not ready, because Flagger then does not call its webhook."""
+    workload, zeroed_at = state.workload, state.record.timeline.zeroed_at
+    is_stuck = workload is not None and workload.replicas > 0 and workload.ready_replicas < workload.replicas
+    if not (state.options.shorten_progress_deadline and is_stuck and zeroed_at and state.routes_at_zero):
+        return Wait()
+    if not canary.is_under_analysis or cleanup.deadline_override is not None or state.record.is_finished:
+        return Wait()
+    if canary.saved_progress_deadline is not None or canary.progress_deadline == SHORT_DEADLINE_SECONDS:
+        return Wait()  # an earlier change is not restored yet, or the deadline is already short
+    left = state.options.shorten_progress_deadline_after - (state.now - zeroed_at).total_seconds()
+    if left > 0:
+        return Wait(seconds=left)
+    changed = dataclasses.replace(cleanup, deadline_override=DeadlineOverride(canary.progress_deadline, state.now))
+    detail = (
+        "pods are not ready, so Flagger does not call its rollback webhook: "
+        f"progress deadline set to {SHORT_DEADLINE_SECONDS} s for a short time"
+    )
+    return record_cleanup(state, changed, CleanupState.DEADLINE_SHORTENED, detail)

@@ -1,0 +1,139 @@
+"""No controller: people, a pipeline or the stage driver change the weights, and Pullback removes the pods."""
+
+import datetime
+from collections.abc import Sequence
+
+from daemon.model.canary import Canary, CanaryPhase, Controller
+from daemon.model.decision import CanarySnapshot
+from daemon.model.revision import CanaryRevision, RevertState, RevisionPhase
+from daemon.model.rollback_status import Cleanup, CleanupPolicy, CleanupState
+from daemon.model.route import Route, Service
+from daemon.model.steps import ScaleCanaryToZero, Wait
+from daemon.rollouts.cleanup_steps import (
+    MAX_SCALE_DOWNS,
+    CleanupInput,
+    CleanupStep,
+    PauseAutoscalers,
+    finish_cleanup,
+    stop_scaling,
+    wait_for_evidence,
+)
+from daemon.rollouts.controller import (
+    ControllerCommands,
+    ControllerTexts,
+    ControllerTraits,
+    Promotion,
+    find_gate_opening,
+)
+from daemon.rollouts.revert_steps import (
+    RevertStep,
+    wait_for_rollout,
+)
+
+
+class NoController:
+    """Implements ``RolloutController``."""
+
+    traits = ControllerTraits(
+        name=Controller.NONE,
+        resource=None,
+        has_one_object=False,
+        revision_label="",
+        uses_gates=True,
+        polls_gates=False,
+        repeats_analysis=False,
+    )
+    texts = ControllerTexts(
+        pause_effect="Pullback undoes every increase of the weight, also by Helm, until `pullback promote` or `resume`",
+        stop="a person must set it to 0%",
+        cleanup_wait="for the proof of 0%",
+    )
+
+    def commands(self, canary: Canary) -> ControllerCommands:
+        inspect = f"kubectl rollout status deployment/{canary.stable_workload} -n {canary.workload_namespace}"
+        return ControllerCommands(stop=(), retry="", promote="", inspect_stable=inspect)
+
+    def follow_start(self, canary: Canary, _known: Canary, _now: datetime.datetime) -> Canary:
+        """The discovery keeps the start of a known revision."""
+        return canary
+
+    def find_promotion(self, canary: Canary, revisions: Sequence[CanaryRevision]) -> Promotion | None:
+        """Only the revision record shows that the stable Deployment has taken over the canary's version."""
+        promoted = (canary.revision, RevisionPhase.PROMOTED)
+        record = next((one for one in revisions if (one.revision, one.phase) == promoted), None)
+        if canary.phase is not CanaryPhase.AT_ZERO or record is None or record.promoted_at is None:
+            return None
+        return Promotion(record.promoted_at, find_gate_opening(canary, revisions) or record.started_at)
+
+    def has_failed(self, _canary: Canary) -> bool:
+        return False
+
+    def describe_unread_paths(self, canary: Canary, _routes: Sequence[Route]) -> str:
+        """The route objects define this canary, so it has no others."""
+        return "" if canary.services else "unknown Services"
+
+    def reported_weight(self, _canary: Canary) -> float | None:
+        return None
+
+    def reports_zero(self, _canary: Canary) -> bool:
+        return False
+
+    def reports_no_pods(self, _canary: Canary) -> bool:
+        return False
+
+    def stable_services(self, canary: Canary) -> frozenset[Service]:
+        return frozenset(one.key for one in canary.backends.stable)
+
+    def needs_abort(self, _canary: Canary, *, is_stable_ready: bool) -> bool:  # noqa: ARG002
+        return False
+
+    def wait_before_zero(self, _snapshot: CanarySnapshot, _canary: Canary) -> Wait | None:
+        return None
+
+    def plan_cleanup(self, state: CleanupInput, cleanup: Cleanup, canary: Canary) -> CleanupStep:
+        """Scales the canary down after zero is proved. Before that, users would get errors."""
+        workload, timeline = state.workload, state.record.timeline
+        if state.options.policy is CleanupPolicy.KEEP:
+            return finish_cleanup(state, cleanup, CleanupState.KEPT, "cleanup.policy is keep")
+        if not state.routes_at_zero:
+            return Wait()
+        if timeline.proved_at is None:
+            # If a Service selects the pods of both versions, zero cannot be proved before the canary pods are deleted.
+            if not state.shared_paths or timeline.zeroed_at is None:
+                return Wait()
+            left = state.options.settle - (state.now - timeline.zeroed_at).total_seconds()
+            if left > 0:
+                return Wait(seconds=left)
+        if workload is None and not canary.workload:
+            return finish_cleanup(
+                state, cleanup, CleanupState.KEPT, "the Deployment of its pods is unknown (pullback.dev/workload)"
+            )
+        if workload is None or workload.replicas == 0:
+            return finish_cleanup(state, cleanup, CleanupState.DONE, "0% is proved, and the canary has 0 replicas")
+        if workload.name == canary.stable_workload:
+            detail = f"Deployment {workload.name} also runs the stable version: see pullback.dev/workload"
+            return finish_cleanup(state, cleanup, CleanupState.KEPT, detail)
+        if cleanup.scaled_down >= MAX_SCALE_DOWNS:
+            return stop_scaling(state, cleanup, workload)
+        ended_requests = f"the requests of {state.shared_paths} to the canary" if state.shared_paths else ""
+        return (
+            wait_for_evidence(state)
+            or (PauseAutoscalers(state.scalers) if state.scalers else None)
+            or ScaleCanaryToZero(state.record.canary, workload, ended_requests)
+        )
+
+    def skips_analysis_first(self, _canary: Canary) -> bool:
+        return False
+
+    def plan_revert(self, state: RevertState) -> RevertStep:
+        return wait_for_rollout(state)
+
+    def promotes_revert(self, _canary: Canary) -> bool:
+        """A revert changes the stable Deployment, not the canary."""
+        return False
+
+    def has_revert_stalled(self, _state: RevertState, _now: datetime.datetime) -> bool:
+        return False
+
+    def describe_revert(self, _canary: Canary) -> str:
+        return ""

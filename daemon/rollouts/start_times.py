@@ -1,0 +1,49 @@
+"""Corrects the time at which the analysis of a revision has started. Earlier alerts do not roll the revision back.
+
+The time of a controller can be too early: it stays when a new revision replaces one that is still analysed. An estimate
+from ``managedFields`` can be too late: it changes with every write, also one of ``replicas``.
+"""
+
+import dataclasses
+import datetime
+from collections.abc import Iterable
+
+from daemon.model.canary import Canary
+from daemon.model.revision import CanaryRevision, RevisionPhase
+
+
+def correct_analysis_start(canary: Canary, known: Canary, now: datetime.datetime) -> Canary:
+    """The analysis of a new revision starts when this replica observes it. ``known`` is the earlier observation."""
+    if not known.revision:
+        return canary
+    started_at = canary.analysis_started_at
+    if known.revision == canary.revision:
+        known_start = known.analysis_started_at
+        if started_at is not None and known_start is not None and known_start > started_at:
+            return dataclasses.replace(canary, analysis_started_at=known_start)
+        return canary
+    if known.is_under_analysis and canary.is_under_analysis:
+        later = now if started_at is None else max(started_at, now)
+        return dataclasses.replace(canary, analysis_started_at=later)
+    return canary
+
+
+def use_recorded_start(canary: Canary, revisions: Iterable[CanaryRevision]) -> Canary:
+    """Another replica can have observed the start, and written it to the record of the revision."""
+    started_at = canary.analysis_started_at
+    if started_at is None:
+        return canary
+    records = [one for one in revisions if one.revision == canary.revision]
+    if canary.is_start_estimated or not canary.has_controller:
+        # A record that has ended belongs to an earlier release of the same pod template.
+        starts = (one.started_at for one in records if one.phase is RevisionPhase.ANALYSING)
+        is_promoted = canary.revision == canary.promoted_revision
+        return canary if is_promoted else with_start(canary, min([started_at, *filter(None, starts)]))
+    if not canary.is_under_analysis:
+        return canary
+    return with_start(canary, max([started_at, *(one.started_at for one in records if one.started_at)]))
+
+
+def with_start(canary: Canary, started_at: datetime.datetime | None) -> Canary:
+    is_same = started_at == canary.analysis_started_at
+    return canary if is_same else dataclasses.replace(canary, analysis_started_at=started_at)
