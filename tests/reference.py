@@ -259,6 +259,8 @@ def custom_resources() -> str:
 
 def _fields(schema: Mapping[str, Any], prefix: str) -> Iterator[tuple[str, str, str]]:
     for name, field in schema.get("properties", {}).items():
+        if field.get("description", "").startswith("Deprecated name"):
+            continue
         path, required = f"`{prefix}{name}`", name in schema.get("required", ())
         kind = field.get("type", "any")
         items = field.get("items", {})

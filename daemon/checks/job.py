@@ -25,6 +25,7 @@ from daemon.checks import (
     shorten_to_end,
 )
 from daemon.checks.templates import fill_known, read_variables
+from daemon.compat import stored
 from daemon.kubernetes.client import KubernetesClient
 from daemon.model import errors, formats, strict_yaml
 from daemon.model.gate import CheckResult, CheckTarget
@@ -296,7 +297,7 @@ class JobCheck:
 def _require_revision(job: Mapping[str, Any], target: CheckTarget) -> Mapping[str, Any]:
     """Raises Rejected for a Job that Pullback has not created for this revision."""
     annotations = job["metadata"].get("annotations") or {}
-    if annotations.get(REVISION_ANNOTATION) != revision_value(target):
+    if stored.read_annotation(annotations, REVISION_ANNOTATION) != revision_value(target):
         raise errors.Rejected(f"Job {job['metadata']['name']} exists and does not belong to this revision")
     return job
 

@@ -9,6 +9,7 @@ import re
 from collections.abc import Callable, Mapping, Sequence
 from typing import Any
 
+from daemon.compat import stored
 from daemon.kubernetes.client import KubernetesClient
 from daemon.kubernetes.flagger import ABSENT, SAVED_DEADLINE, read_canary
 from daemon.model import annotations as model_annotations
@@ -78,7 +79,10 @@ class KubernetesCanaryClient:
         if current.progress_deadline != expected:
             raise errors.Conflict(f"the progress deadline of Canary {canary} has changed")
         body: dict[str, Any] = {
-            "metadata": {"resourceVersion": current.resource_version, "annotations": {SAVED_DEADLINE: annotation}},
+            "metadata": {
+                "resourceVersion": current.resource_version,
+                "annotations": stored.write_annotation(SAVED_DEADLINE, annotation),
+            },
             "spec": {"progressDeadlineSeconds": seconds},
         }
         actor = Actor(canary.namespace)

@@ -6,6 +6,7 @@ import json
 from collections.abc import Mapping
 from typing import Any
 
+from daemon.compat import stored
 from daemon.kubernetes.object_parser import object_parser
 from daemon.model import annotations as model_annotations
 from daemon.model import formats
@@ -167,7 +168,7 @@ def _read_skipped_analysis(annotations: Mapping[str, str]) -> SkippedAnalysis | 
 
 
 def _read_saved_deadline(annotations: Mapping[str, str]) -> SavedDeadline | None:
-    value = str(annotations.get(SAVED_DEADLINE) or "")
+    value = str(stored.read_annotation(annotations, SAVED_DEADLINE) or "")
     if value == ABSENT:
         return SavedDeadline(None)
     is_valid = value.isascii() and value.isdigit() and len(value) <= _MAX_DEADLINE_DIGITS

@@ -4,6 +4,7 @@ import json
 from collections.abc import Mapping
 from typing import Any
 
+from daemon.compat import names, stored
 from daemon.kubernetes.client import KubernetesClient
 from daemon.model import errors, json_reader
 from daemon.model.gitops import GitOpsOwner, GitOpsState, Suspension
@@ -60,7 +61,10 @@ class GitOpsClient:
             {"original": _decode(suspension.original), "holders": list(suspension.holders)}
         )  # fmt: skip
         body: dict[str, Any] = {
-            "metadata": {"resourceVersion": state.resource_version, "annotations": {SUSPENDED: annotation}}
+            "metadata": {
+                "resourceVersion": state.resource_version,
+                "annotations": stored.write_annotation(SUSPENDED, annotation),
+            }
         }
         if field is not None and state.owner.kind is FollowUpKind.APPLICATION:
             body["spec"] = {"syncPolicy": {"automated": {"selfHeal": _decode(field)}}}
@@ -108,7 +112,7 @@ def read_state(owner: GitOpsOwner, document: Mapping[str, Any], route: RouteRef 
         field=json.dumps(value),
         managed_by=_find_application_set(document),
         lists_route=_has_in_inventory(owner, spec, fields["status"], route) if route is not None else None,
-        suspension=_read_suspension(owner, fields["annotations"].get(SUSPENDED)),
+        suspension=_read_suspension(owner, stored.read_annotation(fields["annotations"], SUSPENDED)),
         writer=fields["writers"][0] if fields["writers"] else "",
     )
 
@@ -139,7 +143,7 @@ def _has_in_inventory(owner: GitOpsOwner, spec: Mapping[str, Any], status: Mappi
 
 def _read_suspension(owner: GitOpsOwner, annotation: str | None) -> Suspension | None:
     """An invalid annotation counts as absent, because other people can write it too."""
-    fields = _decode(annotation or "null")
+    fields = names.SUSPENSION.upgrade(_decode(annotation or "null"))
     holders = fields.get("holders") if isinstance(fields, dict) else None
     if not isinstance(fields, dict) or not isinstance(holders, list):
         return None

@@ -4,6 +4,7 @@ import datetime
 from collections.abc import Callable, Mapping
 from typing import Any
 
+from daemon.compat import names, stored
 from daemon.kubernetes import rollback_client, status_fields
 from daemon.kubernetes.client import KubernetesClient
 from daemon.kubernetes.object_parser import object_parser
@@ -46,6 +47,7 @@ class KubernetesRevisionClient:
             "metadata": {"resourceVersion": before.resource_version},
             "status": as_status(changes(before, after)),
         }
+        body = stored.extend_removals(names.CANARY_REVISION, body)
         updated = await self._client.merge(
             DAEMON, CANARY_REVISIONS, before.namespace, before.name, body, subresource="status"
         )
@@ -188,6 +190,7 @@ _STATUS_FIELDS: Mapping[str, tuple[str, Callable[[Any], Any]]] = {
 @object_parser("CanaryRevision")
 def read_revision(document: Mapping[str, Any]) -> CanaryRevision:
     """Parses an object. Unknown and unreadable values are left out."""
+    document = stored.upgrade_revision(document)
     metadata = document["metadata"]
     spec, status = status_fields.read_mapping(document, "spec"), status_fields.read_mapping(document, "status")
     namespace = metadata.get("namespace", "")

@@ -8,6 +8,7 @@ import datetime
 from collections.abc import Mapping
 from typing import Any
 
+from daemon.compat import names, stored
 from daemon.kubernetes import status_fields
 from daemon.kubernetes.client import KubernetesClient
 from daemon.kubernetes.object_parser import object_parser
@@ -59,6 +60,7 @@ class KubernetesRollbackClient:
 
     async def update_status(self, namespace: str, name: str, patch: StatusPatch, *, resource_version: str) -> Rollback:
         body = {"metadata": {"resourceVersion": resource_version}, "status": as_status(patch)}
+        body = stored.extend_removals(names.ROLLBACK, body)
         return read_rollback(await self._client.merge(DAEMON, ROLLBACKS, namespace, name, body, subresource="status"))
 
     async def read(self, namespace: str, name: str) -> Rollback | None:
@@ -208,6 +210,7 @@ def _write_condition(condition: Condition) -> dict[str, str]:
 @object_parser("Rollback")
 def read_rollback(document: Mapping[str, Any]) -> Rollback:
     """Parses an object that Pullback or a person has created. A field of an unexpected type counts as empty."""
+    document = stored.upgrade_rollback(document)
     metadata = document["metadata"]
     spec, status = status_fields.read_mapping(document, "spec"), status_fields.read_mapping(document, "status")
     annotations = status_fields.read_text_mapping(metadata, "annotations")

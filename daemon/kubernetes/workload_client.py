@@ -10,6 +10,7 @@ import json
 from collections.abc import Mapping
 from typing import Any
 
+from daemon.compat import stored
 from daemon.kubernetes.client import KubernetesClient
 from daemon.kubernetes.object_parser import object_parser
 from daemon.model import annotations as model_annotations
@@ -166,13 +167,13 @@ class KubernetesWorkloadClient:
         autoscalers = []
         for resource in (HORIZONTAL_POD_AUTOSCALERS, SCALED_OBJECTS):
             for document in await self._list_autoscalers_of(workload, resource):
-                original = _read_annotations(document).get(ORIGINAL_VALUE)
+                original = stored.read_annotation(_read_annotations(document), ORIGINAL_VALUE)
                 if original is not None:
                     autoscalers.append(_to_autoscaler(resource, document, original))
         return tuple(autoscalers)
 
     async def pause_autoscaler(self, canary: CanaryRef, autoscaler: PausedAutoscaler) -> None:
-        annotations = {ORIGINAL_VALUE: autoscaler.original}
+        annotations = stored.write_annotation(ORIGINAL_VALUE, autoscaler.original)
         body: dict[str, Any] = {"metadata": {"annotations": annotations}}
         if autoscaler.kind == HORIZONTAL_POD_AUTOSCALERS.kind:
             # By default an autoscaler ignores a workload with 0 replicas, but not with the feature HPAScaleToZero.
@@ -188,10 +189,11 @@ class KubernetesWorkloadClient:
         resource, namespace, name = _find_resource(autoscaler), autoscaler.namespace, autoscaler.name
         with contextlib.suppress(errors.NotFound):
             documents, _ = await self._client.list(resource, namespace, fields=f"metadata.name={name}")
-            original = _read_annotations(documents[0]).get(ORIGINAL_VALUE) if documents else None
+            annotations = _read_annotations(documents[0]) if documents else {}
+            original = stored.read_annotation(annotations, ORIGINAL_VALUE)
             if original is None:
                 return
-            annotation = model_annotations.json_pointer(ORIGINAL_VALUE)
+            annotation = model_annotations.json_pointer(stored.annotation_key(annotations, ORIGINAL_VALUE))
             operations = [PatchOperation("test", annotation, original), PatchOperation("remove", annotation)]
             if resource is HORIZONTAL_POD_AUTOSCALERS:
                 # A merge patch would keep the default values that the API server has added.
@@ -301,7 +303,8 @@ class KubernetesFallbackClient:
         changes = {**dict.fromkeys(_read_selector(service)), **selector}
         body = {
             "metadata": {
-                "resourceVersion": metadata.get("resourceVersion"), "annotations": {ORIGINAL_SELECTOR: annotation},
+                "resourceVersion": metadata.get("resourceVersion"),
+                "annotations": stored.write_annotation(ORIGINAL_SELECTOR, annotation),
             },
             "spec": {"selector": changes},
         }  # fmt: skip
@@ -315,7 +318,7 @@ def _read_selector(service: Mapping[str, Any]) -> dict[str, Any]:
 
 
 def _read_annotation(service: Mapping[str, Any]) -> str:
-    return str((service["metadata"].get("annotations") or {}).get(ORIGINAL_SELECTOR) or "")
+    return str(stored.read_annotation(_read_annotations(service), ORIGINAL_SELECTOR) or "")
 
 
 def _describe_difference(canary_service: Mapping[str, Any], stable_service: Mapping[str, Any]) -> str:

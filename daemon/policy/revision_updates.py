@@ -129,11 +129,13 @@ def _start_analysis(
     if workload.template_hash != record.template_hash or (bound is not None and bound.name != record.name):
         return record
     route_annotations = {**record.route_annotations, **discovery.build_route_annotations(canary)}
+    stable_template = observed.stable.template_hash if observed.stable is not None else ""
     if record.revision == canary.revision and not _is_new_run(record, canary):
         return dataclasses.replace(
             record,
             config_hash=record.config_hash or canary.config_hash,
             workload_revision=workload.revision_number or record.workload_revision,
+            stable_template=record.stable_template or stable_template,
             route_annotations=route_annotations,
         )
     started = dataclasses.replace(
@@ -146,7 +148,7 @@ def _start_analysis(
         promoted_at=None,
         config_hash=canary.config_hash,
         workload_revision=workload.revision_number,
-        stable_template=observed.stable.template_hash if observed.stable is not None else "",
+        stable_template=stable_template,
         weights=(),
         checks=() if record.attempt else record.checks,
         gates=(),

@@ -9,6 +9,7 @@ Values come from three places. A later one replaces an earlier one:
 Secrets are files, so settings contain only their paths.
 """
 
+import difflib
 import os
 import pathlib
 from collections.abc import Mapping
@@ -17,10 +18,11 @@ from typing import Any, Literal
 import pydantic
 import pydantic_settings
 
+from daemon.compat import names
 from daemon.model import errors, strict_yaml
 from daemon.model.alert import LabelNames, Matcher, PolicyRule
 from daemon.model.gate import GateProfile
-from daemon.options import Group, Seconds
+from daemon.options import Group, Seconds, decode_text
 from daemon.settings.analysis import CorrelationSettings, DetectionSettings, GateSettings, PolicySettings
 from daemon.settings.endpoints import AlertPollingSettings, KubernetesSettings, LeaseSettings, WebSettings
 from daemon.settings.rollbacks import (
@@ -34,6 +36,10 @@ from daemon.settings.rollbacks import (
 )
 
 PREFIX = "PULLBACK_"
+SHARED_CREDENTIALS_WARNING = (
+    "web.flagger.password_files and bearer_token_files are deprecated: everybody who can read one Canary can send "
+    "webhooks for the canaries of all namespaces; use web.flagger.secret_files"
+)
 
 
 class LogSettings(Group):
@@ -43,6 +49,11 @@ class LogSettings(Group):
     """The lowest level that is logged."""
     format: Literal["json", "console"] = "json"
     """``json`` for log collectors, ``console`` for people."""
+
+    @pydantic.field_validator("level", "format", mode="before")
+    @classmethod
+    def _ignore_case(cls, value: Any) -> Any:
+        return {"warn": "warning"}.get(value.lower(), value.lower()) if isinstance(value, str) else value
 
 
 class LifecycleSettings(Group):
@@ -83,6 +94,14 @@ class Settings(pydantic_settings.BaseSettings):
     log: LogSettings = LogSettings()
     lifecycle: LifecycleSettings = LifecycleSettings()
 
+    _deprecations: tuple[str, ...] = ()
+
+    @pydantic.model_validator(mode="before")
+    @classmethod
+    def _upgrade_names(cls, values: Any) -> Any:
+        """For old names within the JSON of an environment variable. ``parse`` has replaced all others."""
+        return names.SETTINGS.upgrade(values)
+
     @classmethod
     def settings_customise_sources(
         cls,
@@ -93,7 +112,17 @@ class Settings(pydantic_settings.BaseSettings):
         file_secret_settings: pydantic_settings.PydanticBaseSettingsSource,  # noqa: ARG003
     ) -> tuple[pydantic_settings.PydanticBaseSettingsSource, ...]:
         """The environment has priority over the file. ``load`` passes the file's content as arguments."""
+        if isinstance(env_settings, pydantic_settings.EnvSettingsSource):
+            given = env_settings.env_vars
+            renamed = {_upgrade_variable(name).lower(): value for name, value in given.items()}
+            env_settings.env_vars = {name: given.get(name, value) for name, value in renamed.items()}
         return env_settings, init_settings
+
+    @property
+    def deprecations(self) -> tuple[str, ...]:
+        """One warning for each deprecated setting in use."""
+        shared = self.web.flagger.has_shared_credentials
+        return (*self._deprecations, *([SHARED_CREDENTIALS_WARNING] if shared else []))
 
     @property
     def rules(self) -> tuple[PolicyRule, ...]:
@@ -123,25 +152,52 @@ def load(path: pathlib.Path | None, environment: Mapping[str, str] | None = None
 def parse(text: str, source: str, environment: Mapping[str, str] | None = None) -> Settings:
     """Like ``load``, with the content of a file. ``source`` names it in errors."""
     environment = os.environ if environment is None else environment
-    document = _parse_groups(text, source)
-    for name in environment:
-        group, delimiter, _ = name.removeprefix(PREFIX).partition("__")
-        if name.startswith(PREFIX) and delimiter and group.lower() not in Settings.model_fields:
-            raise errors.ConfigurationError(
-                f"{name}: no group {group.lower()!r}; expected one of {', '.join(Settings.model_fields)}"
-            )
+    renamed: dict[str, str] = {}
+    document = names.SETTINGS.upgrade(_parse_groups(text, source), renamed.__setitem__)
+    for name, value in environment.items():
+        # Kubernetes sets PULLBACK_WEB_PORT=tcp://... for a Service named pullback-web.
+        if name.startswith(PREFIX) and not value.startswith("tcp://"):
+            current = _upgrade_variable(name)
+            _check_variable(current)
+            if current != name.upper():
+                renamed[name] = current
     try:
-        return Settings(**document)
+        loaded = Settings(**document)
     except pydantic.ValidationError as error:
         lines = [f"{'.'.join(map(str, one['loc']))}: {one['msg']}" for one in error.errors(include_url=False)]
         raise errors.ConfigurationError(f"{source}: " + "\n  ".join(lines)) from error
     except pydantic_settings.SettingsError as error:
         raise errors.ConfigurationError(f"the environment: {error}") from error
+    loaded._deprecations = tuple(f"{old} is deprecated; use {new}" for old, new in renamed.items())  # noqa: SLF001
+    return loaded
+
+
+def _upgrade_variable(name: str) -> str:
+    if not name.upper().startswith(PREFIX):
+        return name
+    return PREFIX + "__".join(names.SETTINGS.upgrade_path(tuple(name[len(PREFIX) :].lower().split("__")))).upper()
+
+
+def _check_variable(name: str) -> None:
+    """Raises ConfigurationError for a misspelt setting. Other variables are valid, such as those for a Service."""
+    group, delimiter, _ = name.removeprefix(PREFIX).lower().partition("__")
+    if group in Settings.model_fields:
+        return
+    known = [
+        f"{one}__{field}" for one, info in Settings.model_fields.items() for field in type(info.default).model_fields
+    ]
+    similar = difflib.get_close_matches(name.removeprefix(PREFIX).lower(), known, n=1, cutoff=0.88)
+    hint = f"; did you mean {PREFIX}{similar[0].upper()}?" if similar else ""
+    if delimiter:
+        groups = ", ".join(Settings.model_fields)
+        raise errors.ConfigurationError(f"{name}: no group {group!r}; expected one of {groups}{hint}")
+    if similar:
+        raise errors.ConfigurationError(f"{name}: expected two underscores between the group and the setting{hint}")
 
 
 def _read_file(path: pathlib.Path) -> str:
     try:
-        return path.read_text(encoding="utf-8")
+        return decode_text(path.read_bytes())
     except OSError as error:
         raise errors.ConfigurationError(f"{path}: {error.strerror}") from error
     except UnicodeDecodeError as error:
@@ -154,4 +210,4 @@ def _parse_groups(text: str, source: str) -> dict[str, Any]:
         return {}
     if not isinstance(document, dict):
         raise errors.ConfigurationError(f"{source}: expected groups of settings, got {type(document).__name__}")
-    return {str(key): value for key, value in document.items()}
+    return {str(key): {} if value is None else value for key, value in document.items()}

@@ -32,6 +32,16 @@ class WebhookAuthenticationSettings(Group):
     allow_anonymous: bool = False
     """Accept webhooks without credentials, for every namespace. For a service mesh that authenticates callers
     itself."""
+    password_files: tuple[pathlib.Path, ...] = ()
+    """Deprecated: use ``secret_files``. Files with one password each that is valid for all namespaces."""
+    bearer_token_files: tuple[pathlib.Path, ...] = ()
+    """Deprecated: use ``secret_files``. Files with one token each that is valid for all namespaces."""
+    username: str = "pullback"
+    """Deprecated. The user name for ``password_files``."""
+
+    @property
+    def has_shared_credentials(self) -> bool:
+        return bool(self.password_files or self.bearer_token_files)
 
 
 class TlsSettings(Group):
@@ -103,6 +113,16 @@ class KubernetesSettings(Group):
     trusted_route_namespaces: tuple[str, ...] = ()
     """Namespaces whose route objects may declare canaries of other namespaces, for example the namespace of a shared
     gateway. Everybody who can edit route objects there can raise and approve those canaries."""
+
+    @pydantic.field_validator("namespaces", "trusted_route_namespaces")
+    @classmethod
+    def _check_namespaces(cls, namespaces: tuple[str, ...]) -> tuple[str, ...]:
+        for name in namespaces:
+            if not re.fullmatch(r"[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?", name):
+                parts = name.replace(",", " ").split()
+                hint = f"; write one entry for each: [{', '.join(parts)}]" if len(parts) > 1 else ""
+                raise ValueError(f"{name!r} is not the name of a namespace{hint}")
+        return namespaces
 
 
 class LeaseSettings(Group):

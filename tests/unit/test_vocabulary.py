@@ -56,6 +56,8 @@ RETIRED_PHRASES = {
     "whoever": "a noun",
 }
 
+LIST_OLD_NAMES = {"CHANGELOG.md", "renamed.md", "renamed-values.yaml"}
+
 NAMES = re.compile(rf"\b({'|'.join(RETIRED_NAMES)})\b")
 PHRASES = re.compile(r"\b(" + "|".join(RETIRED_PHRASES).replace(" ", r"[\s#]+") + r")\b", re.IGNORECASE)
 
@@ -88,7 +90,8 @@ def test_code_uses_no_retired_name() -> None:
 
 def test_texts_use_no_retired_name_or_phrase() -> None:
     paths = files("*.md", "docs/**/*.md", "config/**/*.yaml", "helm/**/*.yaml", "helm/**/*.tpl", "helm/**/*.json")
-    texts = {path: path.read_text(encoding="utf-8") for path in paths if path.name != "CHANGELOG.md"}
+    texts = {path: path.read_text(encoding="utf-8") for path in paths if path.name not in LIST_OLD_NAMES}
+    texts = {path: re.sub(r".*Deprecated name of.*", "", text) for path, text in texts.items()}
     assert len(texts) > 50
     found = [one for path, text in texts.items() for regex in (NAMES, PHRASES) for one in violations(path, text, regex)]
     assert found == []

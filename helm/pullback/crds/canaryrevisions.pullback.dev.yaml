@@ -63,7 +63,8 @@ spec:
             spec:
               description: The revision. It cannot be changed afterwards.
               type: object
-              required: [canaryRef, templateHash]
+              required: [canaryRef]
+              anyOf: [{required: [templateHash]}, {required: [template]}]
               x-kubernetes-validations:
                 - rule: self == oldSelf
                   message: spec is immutable
@@ -86,6 +87,7 @@ spec:
                       type: string
                       minLength: 1
                       maxLength: 253
+                template: {description: Deprecated name of templateHash., type: string}
                 templateHash:
                   description: A hash of the pod template. It identifies the revision before the controller does.
                   type: string
@@ -111,10 +113,12 @@ spec:
                   type: string
                   enum: [Pending, Analysing, Promoted, Failed, Reverted, Superseded, Cancelled]
                   default: Pending
+                run: {description: Deprecated name of attempt., type: integer}
                 attempt:
                   description: How often the revision was analysed.
                   type: integer
                   minimum: 0
+                began: {description: Deprecated name of startedAt., type: string}
                 startedAt:
                   description: When the last analysis of the revision started.
                   type: string
@@ -124,6 +128,7 @@ spec:
                   type: string
                   format: date-time
                   nullable: true
+                configs: {description: Deprecated name of configHash., type: string}
                 configHash:
                   description: A hash of its ConfigMaps and Secrets.
                   type: string
@@ -225,10 +230,12 @@ spec:
                         description: When the answer last changed.
                         type: string
                         format: date-time
+                      refusingSince: {description: Deprecated name of closedSince., type: string}
                       closedSince:
                         description: Since when the gate is closed, not counting soak times.
                         type: string
                         format: date-time
+                acts: {description: Deprecated name of annotations., type: object, x-kubernetes-preserve-unknown-fields: true}
                 annotations:
                   description: The annotations of people on the canary object, as last observed.
                   type: object
@@ -268,7 +275,7 @@ spec:
                       kind:
                         description: The type of the event.
                         type: string
-                        enum: [phase, stage, check, hook, alert, action, rollback, flagger]
+                        enum: [phase, stage, check, hook, alert, action, rollback, flagger, act]  # deprecated: act
                       key:
                         description: Events with the same key share one entry.
                         type: string
@@ -279,10 +286,12 @@ spec:
                         description: How often it happened within one stage.
                         type: integer
                         minimum: 1
+                      last: {description: Deprecated name of lastAt., type: string}
                       lastAt:
                         description: When it last happened.
                         type: string
                         format: date-time
+                dropped: {description: Deprecated name of droppedEntries., type: integer}
                 droppedEntries:
                   description: Number of entries that were deleted because there were too many.
                   type: integer
@@ -351,24 +360,28 @@ spec:
                       dedupKey:
                         description: The key by which the channel recognises a repeated notification.
                         type: string
+                      due: {description: Deprecated name of pending., type: array, items: {description: One entry., type: string}}
                       pending:
                         description: Notifications that are not delivered yet.
                         type: array
                         items:
                           description: The key of a notification.
                           type: string
+                      said: {description: Deprecated name of delivered., type: array, items: {description: One entry., type: string}}
                       delivered:
                         description: Notifications that the channel has accepted.
                         type: array
                         items:
                           description: The key of a notification.
                           type: string
+                      refused: {description: Deprecated name of rejected., type: array, items: {description: One entry., type: string}}
                       rejected:
                         description: Notifications that the channel has rejected. Pullback does not send them again.
                         type: array
                         items:
                           description: The key of a notification.
                           type: string
+                      begun: {description: Deprecated name of inFlight., type: array, items: {description: One entry., type: string}}
                       inFlight:
                         description: Notifications that were sent, but without a response. The channel may have accepted them.
                         type: array
@@ -382,6 +395,7 @@ spec:
                         description: Number of delivery attempts.
                         type: integer
                         minimum: 0
+                      problem: {description: Deprecated name of error., type: string}
                       error:
                         description: Why the last attempt failed.
                         type: string
@@ -393,6 +407,7 @@ spec:
                         description: When the channel last accepted a notification.
                         type: string
                         format: date-time
+                      refusedAt: {description: Deprecated name of rejectedAt., type: string}
                       rejectedAt:
                         description: When the channel last rejected a notification.
                         type: string

@@ -96,7 +96,7 @@ spec:
                     What requested the rollback - an alert (Alert), a person (Manual), a failure by the canary's controller
                     (Controller), failed success criteria (Criteria), or the comparison of requests (Detection).
                   type: string
-                  enum: [Alert, Manual, Controller, Criteria, Detection]
+                  enum: [Alert, Manual, Controller, Criteria, Detection, Operator, Flagger]  # deprecated: Operator, Flagger
                   default: Manual
                 reason:
                   description: The reason as text.
@@ -105,6 +105,7 @@ spec:
                 requestedBy:
                   description: The person or system that started the rollback.
                   type: string
+                signal: {description: Deprecated name of alert., type: object, x-kubernetes-preserve-unknown-fields: true}
                 alert:
                   description: The alert that caused the rollback.
                   type: object
@@ -212,6 +213,7 @@ spec:
                 secondsToZero:
                   description: Seconds from startedAt to zeroedAt.
                   type: number
+                holds: {description: Deprecated name of driftCorrections., type: integer}
                 driftCorrections:
                   description: How often the canary was raised during the rollback and set to 0 again.
                   type: integer
@@ -318,6 +320,7 @@ spec:
                     configMap:
                       description: Name of the ConfigMap, in this namespace.
                       type: string
+                    keptAt: {description: Deprecated name of storedAt., type: string}
                     storedAt:
                       description: When it was written.
                       type: string
@@ -339,7 +342,7 @@ spec:
                     state:
                       description: State of the cleanup.
                       type: string
-                      enum: [Waiting, DeadlineShortened, Done, Kept, Superseded, ManualAction]
+                      enum: [Waiting, DeadlineShortened, Done, Kept, Superseded, ManualAction, Nudged, Overtaken, Trouble]  # deprecated: Nudged, Overtaken, Trouble
                     detail:
                       description: The reason as text.
                       type: string
@@ -347,9 +350,11 @@ spec:
                       description: Since when the cleanup is in this state.
                       type: string
                       format: date-time
+                    template: {description: Deprecated name of templateHash., type: string}
                     templateHash:
                       description: A hash of the pod template that was rolled back. No other is scaled down.
                       type: string
+                    nudge: {description: Deprecated name of deadlineOverride., type: object, x-kubernetes-preserve-unknown-fields: true}
                     deadlineOverride:
                       description: The original progress deadline of the Canary while it is shortened.
                       type: object
@@ -373,6 +378,7 @@ spec:
                           type: string
                           format: date-time
                           nullable: true
+                    scalers: {description: Deprecated name of autoscalers., type: array, items: {description: One entry., type: object, x-kubernetes-preserve-unknown-fields: true}}
                     autoscalers:
                       description: Autoscalers that were paused.
                       type: array
@@ -431,6 +437,7 @@ spec:
                         description: Since when it is in this state.
                         type: string
                         format: date-time
+                      undo: {description: Deprecated name of savedValues., type: object, x-kubernetes-preserve-unknown-fields: true}
                       savedValues:
                         description: Original values, which are restored when the rollback ends.
                         type: object
@@ -453,24 +460,28 @@ spec:
                       dedupKey:
                         description: The key by which the channel recognises a repeated notification.
                         type: string
+                      due: {description: Deprecated name of pending., type: array, items: {description: One entry., type: string}}
                       pending:
                         description: Notifications that are not delivered yet.
                         type: array
                         items:
                           description: The key of a notification.
                           type: string
+                      said: {description: Deprecated name of delivered., type: array, items: {description: One entry., type: string}}
                       delivered:
                         description: Notifications that the channel has accepted.
                         type: array
                         items:
                           description: The key of a notification.
                           type: string
+                      refused: {description: Deprecated name of rejected., type: array, items: {description: One entry., type: string}}
                       rejected:
                         description: Notifications that the channel has rejected. Pullback does not send them again.
                         type: array
                         items:
                           description: The key of a notification.
                           type: string
+                      begun: {description: Deprecated name of inFlight., type: array, items: {description: One entry., type: string}}
                       inFlight:
                         description: Notifications that were sent, but without a response. The channel may have accepted them.
                         type: array
@@ -484,6 +495,7 @@ spec:
                         description: Number of delivery attempts.
                         type: integer
                         minimum: 0
+                      problem: {description: Deprecated name of error., type: string}
                       error:
                         description: Why the last attempt failed.
                         type: string
@@ -495,6 +507,7 @@ spec:
                         description: When the channel last accepted a notification.
                         type: string
                         format: date-time
+                      refusedAt: {description: Deprecated name of rejectedAt., type: string}
                       rejectedAt:
                         description: When the channel last rejected a notification.
                         type: string

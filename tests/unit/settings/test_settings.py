@@ -95,7 +95,7 @@ def test_the_example_file_contains_all_settings() -> None:
         ({"alert_polling": {"receiver": "("}}, "alert_polling.receiver: "),
         ({"log": {"level": "loud"}}, "log.level: "),
         ({"correlation": {"fallback": "guess"}}, "correlation.fallback: "),
-        ({"web": None}, "web: "),
+        ({"web": 5}, "web: "),
         ([1], "expected groups of settings, got list"),
         ("a: [", "not YAML"),
         ("rollback: {dry_run: true}\nlog: {}\nrollback: {}", ":3: duplicate key 'rollback', first set in line 1"),

@@ -1,0 +1,107 @@
+"""The names of earlier releases, each with the name that replaces it."""
+
+from daemon.compat.renames import Renames
+
+# fmt: off
+
+# -- settings
+
+SETTINGS = Renames({"records": "retention", "pull": "alert_polling"}, below={
+    "web": Renames({"console": "dashboard", "answer_within": "response_timeout"}),
+    "kubernetes": Renames({"absent_retry": "discovery_interval"}),
+    "correlation": Renames(below={"fallback": Renames(values={"refuse": "none"})}),
+    "policy": Renames({"watchdog_late": "watchdog_timeout"}, below={"rules": Renames({"act": "action"})}),
+    "gates": Renames({
+        "answer_within": "response_timeout", "pre_rollout_within": "pre_rollout_timeout", "retry": "retry_interval",
+        "recheck": "recheck_interval", "refusing_late": "closed_notice_after", "drive_every": "stage_driver_interval",
+        "drive_threshold": "stage_driver_failure_threshold",
+    }),
+    "rollback": Renames(
+        {"second_brake": "fallback", "mailbox": "queue_size", "backoff_first": "backoff_initial",
+         "backoff_most": "backoff_max"},
+        below={"fallback": Renames(values={"divert": "redirect", "divert-or-scale": "redirect-or-scale"})},
+    ),
+    "proof": Renames({"read_back": "read_interval", "read_back_after": "read_interval_after_proof"}),
+    "evidence": Renames({"within": "timeout", "pods": "max_pods"}),
+    "cleanup": Renames({
+        "nudge": "shorten_progress_deadline", "nudge_after": "shorten_progress_deadline_after", "grace": "grace_period",
+    }),
+    "retention": Renames({"keep_for": "max_age", "keep": "max_per_canary", "prune_every": "interval"}),
+    "lease": Renames({"retry": "retry_period"}),
+    "alert_polling": Renames({"every": "interval"}),
+    "lifecycle": Renames({"linger": "shutdown_delay", "drain": "drain_timeout"}),
+})
+
+# -- stored state. The custom resource definitions keep the old fields, because the API server drops unknown ones.
+
+TRIGGERS = {"Operator": "Manual", "Flagger": "Controller"}
+
+REASONS = {
+    "operator-asks": "rollback-requested", "rollback-in-force": "rollback-active",
+    "resolved-never-undoes": "resolved-keeps-rollback", "heartbeat": "watchdog",
+    "signal-older-than-revision": "alert-older-than-revision", "promotion-under-way": "promotion-in-progress",
+    "stable-is-gone": "stable-not-ready", "promotion-broke": "promotion-failed", "write-refused": "write-rejected",
+    "cannot-know": "state-unknown",
+}
+_CONDITION_REASONS = {old.title().replace("-", ""): new.title().replace("-", "") for old, new in REASONS.items()}
+
+EVENTS = {
+    "second-brake": "fallback-used", "raised-again": "drift-corrected", "raised-by-gitops": "gitops-drift",
+    "gitops-stopped": "gitops-suspended", "gitops-goes-on": "gitops-resumed", "evidence-kept": "evidence-stored",
+    "cleanup-trouble": "cleanup-failed",
+}
+_REPLIES = {f"remark-{old}": f"reply-{EVENTS.get(old, old)}" for old in (*EVENTS, "escalated", "follow-up-failed")}
+_NOTICES = Renames(
+    {"due": "pending", "said": "delivered", "refused": "rejected", "begun": "inFlight", "problem": "error",
+     "refusedAt": "rejectedAt"},
+    below=dict.fromkeys(("pending", "delivered", "rejected", "inFlight"), Renames(values=EVENTS | _REPLIES)),
+)
+
+ROLLBACK = Renames(below={
+    "spec": Renames({"signal": "alert"}, below={"trigger": Renames(values=TRIGGERS)}),
+    "status": Renames({"holds": "driftCorrections"}, below={
+        "conditions": Renames(below={
+            "type": Renames(values={"SecondBrake": "FallbackApplied"}), "reason": Renames(values=_CONDITION_REASONS),
+        }),
+        "evidence": Renames({"keptAt": "storedAt"}),
+        "cleanup": Renames({"template": "templateHash", "nudge": "deadlineOverride", "scalers": "autoscalers"}, below={
+            "state": Renames(values={
+                "Nudged": "DeadlineShortened", "Overtaken": "Superseded", "Trouble": "ManualAction",
+            }),
+        }),
+        "followUps": Renames({"undo": "savedValues"}, below={
+            "state": Renames(values={"Lent": "Suspended", "ByHand": "ManualAction"}),
+        }),
+        "notices": _NOTICES,
+    }),
+})
+
+ORIGINAL = Renames(below={
+    "field": Renames(values={"destination": "backend", "backendRef": "backend"}),
+    "replacedWith": Renames({"destination": "backend", "backendRef": "backend", "matches": "match"}),
+})
+"""An entry of ``status.originals`` of a ``Rollback``."""
+
+CANARY_REVISION = Renames(below={
+    "spec": Renames({"template": "templateHash"}),
+    "status": Renames(
+        {"run": "attempt", "began": "startedAt", "configs": "configHash", "acts": "annotations",
+         "dropped": "droppedEntries"},
+        below={
+            "gates": Renames({"refusingSince": "closedSince"}, below={"reason": Renames(values=REASONS)}),
+            "timeline": Renames({"last": "lastAt"}, below={"kind": Renames(values={"act": "action"})}),
+            "notices": _NOTICES,
+        },
+    ),
+})
+
+ANNOTATIONS = {
+    "pullback.dev/release": "pullback.dev/revision",
+    "pullback.dev/deadline-lent": "pullback.dev/saved-progress-deadline",
+    "pullback.dev/diverted-from": "pullback.dev/original-selector",
+    "pullback.dev/paused-scaler": "pullback.dev/paused-autoscaler",
+    "pullback.dev/stopped": "pullback.dev/suspended",
+}
+
+SUSPENSION = Renames({"was": "original", "for": "holders"})
+"""The JSON in the annotation ``pullback.dev/suspended``."""
