@@ -19,6 +19,7 @@ from dataclasses import asdict
 from pathlib import Path
 
 from tests.bench import (
+    bench_api_server,
     bench_dead_channels,
     bench_detection,
     bench_event_loop,
@@ -37,10 +38,13 @@ BENCHES: dict[str, Callable[[Path], Awaitable[list[Figure]]]] = {
     "detection": bench_detection.measure,
     "event-loop": bench_event_loop.measure,
     "scale": bench_scale.measure,
+    "api-server": bench_api_server.measure,
+    "api-server-start": bench_api_server.measure_start,
+    "api-server-large": bench_api_server.measure_large,
 }
 RESULTS = Path("bench-results/bench.json")
 MAX_SECONDS = 480.0
-"""The timeout of one benchmark. All of them together need about ten minutes."""
+"""The timeout of one benchmark. All of them together need about fifteen minutes."""
 
 
 async def measure(names: Sequence[str], folder: Path) -> list[Figure]:
