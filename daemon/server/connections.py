@@ -24,6 +24,9 @@ _PROGRESS_SECONDS, _PROGRESS_BYTES = 10.0, 64 * 1024
 """A caller must read this number of bytes in this time, or its connection is closed."""
 _FIRST_REQUEST_SECONDS = 0.1
 """Time for the first request on a new connection, and again after its first bytes."""
+_BURST_SECONDS = 3.0
+"""Further time for the first request, if another connection of the same address has valid credentials. Alertmanager
+opens one connection for each group of alerts, and a busy sender or server reads them late."""
 _ACCEPTS_PER_SLICE = 64
 """Connections that are accepted before other tasks run."""
 _NO_DESCRIPTOR_SECONDS = 0.05
@@ -41,6 +44,9 @@ class FairLimit(Generic[Member]):
 
     def members(self) -> tuple[Member, ...]:
         return tuple(self._owners)
+
+    def has_owner(self, owner: str) -> bool:
+        return owner in self._by_owner
 
     def add(self, member: Member, owner: str) -> Member | None:
         """Adds a member, or makes it the newest again.
@@ -118,7 +124,13 @@ class Connection(asyncio.BufferedProtocol):
 
     def _evict_unless_receiving(self, had_received: bool) -> None:
         if self._has_received and not had_received:  # the first request may be arriving now
-            self._eviction = asyncio.get_running_loop().call_later(_FIRST_REQUEST_SECONDS, self.close)
+            self._eviction = asyncio.get_running_loop().call_later(_FIRST_REQUEST_SECONDS, self._evict_unless_in_burst)
+        else:
+            self._evict_unless_in_burst()
+
+    def _evict_unless_in_burst(self) -> None:
+        if self._connections.add_to_burst(self):
+            self._eviction = asyncio.get_running_loop().call_later(_BURST_SECONDS, self.close)
         else:
             self.close()
 
@@ -195,6 +207,7 @@ class Connections:
         half = max(1, total // 2)
         self._unauthenticated: FairLimit[Connection] = FairLimit(half, min(per_address, half))
         self._authenticated: FairLimit[Connection] = FairLimit(total, total)
+        self._burst: FairLimit[Connection] = FairLimit(half, half)
         self._webhooks: FairLimit[Connection] = FairLimit(total, max(1, total // 4))
         self._unread: FairLimit[Connection] = FairLimit(_MAX_UNREAD, _MAX_UNREAD_PER_ADDRESS)
         self.make_http = make_http
@@ -213,7 +226,7 @@ class Connections:
 
     def close(self) -> None:
         """Closes all open connections."""
-        for limit in (self._unauthenticated, self._authenticated, self._webhooks):
+        for limit in (self._unauthenticated, self._burst, self._authenticated, self._webhooks):
             for connection in limit.members():
                 connection.close()
 
@@ -243,11 +256,19 @@ class Connections:
         if not isinstance(connection, Connection):
             return  # closed in the meantime
         self._unauthenticated.remove(connection)
+        self._burst.remove(connection)
         connection.cancel_eviction()
         if namespace is None:
             _close(self._authenticated.add(connection, connection.address))
         else:
             _close(self._webhooks.add(connection, namespace))
+
+    def add_to_burst(self, connection: Connection) -> bool:
+        """Returns False if no caller with valid credentials has the address of the connection."""
+        if not self._authenticated.has_owner(connection.address):
+            return False
+        _close(self._burst.add(connection, connection.address))
+        return True
 
     def add_unread(self, connection: Connection) -> None:
         _close(self._unread.add(connection, connection.address))
@@ -256,7 +277,7 @@ class Connections:
         self._unread.remove(connection)
 
     def forget(self, connection: Connection) -> None:
-        for limit in (self._unauthenticated, self._authenticated, self._webhooks, self._unread):
+        for limit in (self._unauthenticated, self._burst, self._authenticated, self._webhooks, self._unread):
             limit.remove(connection)
 
 
