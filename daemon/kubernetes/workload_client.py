@@ -1,135 +1,54 @@
-"""Parses Deployments, scales workloads, pauses their autoscalers, and redirects their Services.
-
-The supported autoscalers are ``HorizontalPodAutoscaler`` and KEDA's ``ScaledObject``.
-"""
+"""Scales workloads, and pauses their autoscalers: ``HorizontalPodAutoscaler`` and KEDA's ``ScaledObject``."""
 
 import contextlib
-import datetime
-import hashlib
 import json
 from collections.abc import Mapping
 from typing import Any
 
 from daemon.compat import stored
+from daemon.kubernetes import deployments
 from daemon.kubernetes.client import KubernetesClient
-from daemon.kubernetes.object_parser import object_parser
+from daemon.kubernetes.deployments import (
+    REVERTED,
+    REVISION_NUMBER,
+    describe_pending_rollout,
+    read_deployment,
+    template_changed_at,
+    template_hash,
+    write_revert,
+)
+from daemon.kubernetes.fallback_client import ORIGINAL_SELECTOR, KubernetesFallbackClient
+from daemon.kubernetes.shared_lists import SharedLists
 from daemon.model import annotations as model_annotations
-from daemon.model import errors, formats, json_reader
-from daemon.model.canary import CanaryRef, Revert, Workload
-from daemon.model.resources import DEPLOYMENTS, HORIZONTAL_POD_AUTOSCALERS, SCALED_OBJECTS, SERVICES, Resource
+from daemon.model import errors, json_reader
+from daemon.model.canary import CanaryRef, Workload
+from daemon.model.resources import (
+    FIELD_MANAGER,
+    HORIZONTAL_POD_AUTOSCALERS,
+    SCALED_OBJECTS,
+    Resource,
+)
 from daemon.model.rollback_status import PausedAutoscaler
 from daemon.model.route import PatchOperation
 from daemon.ownership import Actor
-from daemon.routing.kind import mapping
+from daemon.routing.kind import mapping, read_metadata
 
-# -- Deployments. Only the required fields stay in memory, because a cluster can have thousands
-
-
-REVISION_NUMBER = "deployment.kubernetes.io/revision"
-"""Written by the Deployment controller. ``kubectl rollout undo --to-revision`` takes this number."""
-REVERTED = "pullback.dev/reverted"
-"""JSON of ``Revert``, written together with the pod template."""
-
-_MAX_TEXT_LENGTH = 253
-
-
-@object_parser("Deployment")
-def read_deployment(document: Mapping[str, Any]) -> Workload:
-    metadata = document["metadata"]
-    spec = document.get("spec") or {}
-    status = document.get("status") or {}
-    template = spec.get("template") or {}
-    pod_spec = template.get("spec") or {}
-    replicas, hash_ = spec.get("replicas"), template_hash(template)
-    return Workload(
-        namespace=metadata.get("namespace", ""),
-        name=metadata["name"],
-        labels=dict((template.get("metadata") or {}).get("labels") or {}),
-        images=_read_images(pod_spec, "containers"),
-        replicas=1 if replicas is None else int(replicas),
-        ready_replicas=int(status.get("readyReplicas") or 0),
-        generation=int(metadata.get("generation") or 0),
-        template_hash=hash_,
-        resource_version=str(metadata.get("resourceVersion", "")),
-        revision_number=str((metadata.get("annotations") or {}).get(REVISION_NUMBER) or ""),
-        has_status=bool(status.get("observedGeneration")),
-        template_changed_at=template_changed_at(metadata),
-        init_images=_read_images(pod_spec, "initContainers"),
-        pending_rollout=describe_pending_rollout(document),
-        revert=_read_revert(metadata, hash_),
-    )
-
-
-def template_hash(template: Mapping[str, Any]) -> str:
-    """A hash that identifies a pod template."""
-    text = json.dumps(template, sort_keys=True, separators=(",", ":"))
-    return hashlib.sha256(text.encode()).hexdigest()[:16]
-
-
-def template_changed_at(metadata: Mapping[str, Any]) -> datetime.datetime | None:
-    """The last write of a field manager that owns a part of the pod template, else the creation of the object."""
-    times = [
-        formats.parse_time(entry.get("time"))
-        for entry in metadata.get("managedFields") or ()
-        if not entry.get("subresource") and "f:template" in ((entry.get("fieldsV1") or {}).get("f:spec") or {})
-    ]
-    return max((time for time in times if time), default=formats.parse_time(metadata.get("creationTimestamp")))
-
-
-def describe_pending_rollout(document: Mapping[str, Any]) -> str:
-    """What is missing until all pods run the current template, as in ``kubectl rollout status``.
-
-    Empty if the rollout is complete.
-    """
-    spec, status = document.get("spec") or {}, document.get("status") or {}
-    desired = 1 if spec.get("replicas") is None else int(spec["replicas"])
-    observed = str(status.get("observedGeneration") or "0")  # a string in a Rollout
-    if not observed.isdigit() or int(observed) < int(document["metadata"].get("generation") or 0):
-        return "its controller has not observed the new template yet"
-    updated, total = int(status.get("updatedReplicas") or 0), int(status.get("replicas") or 0)
-    if updated < desired:
-        return f"{updated} of {desired} pods run the new template"
-    if total > updated:
-        return f"{total - updated} pods of the previous version still run"
-    available = int(status.get("availableReplicas") or 0)
-    return f"{available} of {updated} pods are available" if available < updated else ""
-
-
-def write_revert(revert: Revert) -> str:
-    """The value of the annotation ``REVERTED``."""
-    return json.dumps({
-        "templateHash": revert.template_hash,
-        "replacedTemplateHash": revert.replaced_template_hash,
-        "revision": revert.revision,
-        "by": revert.by,
-        "at": formats.format_time(revert.at),
-    })  # fmt: skip
-
-
-def _read_revert(metadata: Mapping[str, Any], current_template_hash: str) -> Revert | None:
-    """None without a valid annotation, and for an annotation about an earlier template."""
-    value = (metadata.get("annotations") or {}).get(REVERTED)
-    if not value:
-        return None
-    try:
-        fields = json.loads(value)
-    except (TypeError, ValueError, RecursionError):
-        return None
-    at = formats.parse_time(fields.get("at")) if isinstance(fields, dict) else None
-    if at is None or fields.get("templateHash") != current_template_hash:
-        return None
-    replaced_hash, revision, by = (
-        str(fields.get(name) or "")[:_MAX_TEXT_LENGTH] for name in ("replacedTemplateHash", "revision", "by")
-    )
-    return Revert(current_template_hash, replaced_hash, revision, " ".join(by.split()), at)
-
-
-def _read_images(pod_spec: Mapping[str, Any], field: str) -> tuple[str, ...]:
-    return tuple(str(container.get("image") or "") for container in pod_spec.get(field) or ())
-
-
-# -- replicas and autoscalers
-
+__all__ = [
+    "KEDA_PAUSED",
+    "KEDA_PAUSED_REPLICAS",
+    "ORIGINAL_SELECTOR",
+    "ORIGINAL_VALUE",
+    "REVERTED",
+    "REVISION_NUMBER",
+    "KubernetesFallbackClient",
+    "KubernetesWorkloadClient",
+    "describe_pending_rollout",
+    "is_autoscaler_of",
+    "read_deployment",
+    "template_changed_at",
+    "template_hash",
+    "write_revert",
+]
 
 KEDA_PAUSED_REPLICAS = "autoscaling.keda.sh/paused-replicas"
 """KEDA keeps this number of replicas and ignores all triggers."""
@@ -144,23 +63,21 @@ class KubernetesWorkloadClient:
 
     def __init__(self, client: KubernetesClient) -> None:
         self._client = client
+        self._lists = SharedLists(client)
 
     async def scale(self, canary: CanaryRef, workload: Workload, replicas: int) -> None:
-        body = {"metadata": {"resourceVersion": workload.resource_version}, "spec": {"replicas": replicas}}
-        await self._client.merge(
-            Actor(canary.namespace), DEPLOYMENTS, workload.namespace, workload.name, body, subresource="scale"
-        )
+        await deployments.scale(self._client, canary, workload, replicas)
 
     async def list_autoscalers(self, workload: Workload) -> tuple[PausedAutoscaler, ...]:
+        """Includes those whose pause was interrupted before Pullback gave up the ownership of its fields."""
         autoscalers = []
-        for document in await self._list_autoscalers_of(workload, HORIZONTAL_POD_AUTOSCALERS):
-            behavior = mapping(document.get("spec")).get("behavior")
-            if mapping(mapping(behavior).get("scaleUp")).get("selectPolicy") != "Disabled":
-                autoscalers.append(_to_autoscaler(HORIZONTAL_POD_AUTOSCALERS, document, json.dumps(behavior)))
-        for document in await self._list_autoscalers_of(workload, SCALED_OBJECTS):
-            annotations = _read_annotations(document)
-            if KEDA_PAUSED_REPLICAS not in annotations and annotations.get(KEDA_PAUSED, "").lower() != "true":
-                autoscalers.append(_to_autoscaler(SCALED_OBJECTS, document, "null"))
+        for resource in (HORIZONTAL_POD_AUTOSCALERS, SCALED_OBJECTS):
+            for document in await self._list_autoscalers_of(workload, resource):
+                original = stored.read_annotation(_read_annotations(document), ORIGINAL_VALUE)
+                if not _is_paused(resource, document):
+                    autoscalers.append(_to_autoscaler(resource, document, json.dumps(_read_behavior(document))))
+                elif original is not None and _find_managers(document, "f:metadata") > {FIELD_MANAGER}:
+                    autoscalers.append(_to_autoscaler(resource, document, original))
         return tuple(autoscalers)
 
     async def list_paused_autoscalers(self, workload: Workload) -> tuple[PausedAutoscaler, ...]:
@@ -182,10 +99,13 @@ class KubernetesWorkloadClient:
             annotations[KEDA_PAUSED_REPLICAS] = "0"
         resource, actor = _find_resource(autoscaler), Actor(canary.namespace)
         with contextlib.suppress(errors.NotFound):
-            await self._client.merge(actor, resource, autoscaler.namespace, autoscaler.name, body)
+            namespace, name = autoscaler.namespace, autoscaler.name
+            document = await self._client.merge(actor, resource, namespace, name, body)
+            # Otherwise the deployment of the fix would fail with a conflict.
+            await self._client.release_fields(actor, resource, namespace, name, document=document)
 
     async def restore_autoscaler(self, canary: CanaryRef, autoscaler: PausedAutoscaler) -> None:
-        """Restores the value in the autoscaler's annotation. Without the annotation there is nothing to restore."""
+        """Undoes the pause, and keeps what others have changed since. Without the annotation, there is no pause."""
         resource, namespace, name = _find_resource(autoscaler), autoscaler.namespace, autoscaler.name
         with contextlib.suppress(errors.NotFound):
             documents, _ = await self._client.list(resource, namespace, fields=f"metadata.name={name}")
@@ -196,9 +116,8 @@ class KubernetesWorkloadClient:
             annotation = model_annotations.json_pointer(stored.annotation_key(annotations, ORIGINAL_VALUE))
             operations = [PatchOperation("test", annotation, original), PatchOperation("remove", annotation)]
             if resource is HORIZONTAL_POD_AUTOSCALERS:
-                # A merge patch would keep the default values that the API server has added.
-                operations += _set_or_remove("/spec/behavior", _decode(original))
-            else:
+                operations += _plan_resume(documents[0], mapping(_decode(original)))
+            elif annotations.get(KEDA_PAUSED_REPLICAS) == "0":
                 operations += _set_or_remove(model_annotations.json_pointer(KEDA_PAUSED_REPLICAS), None)
             actor = Actor(canary.namespace)
             document = await self._client.patch(actor, resource, namespace, name, operations)
@@ -207,11 +126,8 @@ class KubernetesWorkloadClient:
             with contextlib.suppress(errors.Conflict, errors.Rejected):
                 await self._client.release_fields(actor, resource, namespace, name, document=document)
 
-    async def _list_autoscalers_of(self, workload: Workload, resource: Resource) -> list[dict[str, Any]]:
-        try:
-            documents, _ = await self._client.list(resource, workload.namespace)
-        except errors.NotFound:
-            return []  # the kind is not installed
+    async def _list_autoscalers_of(self, workload: Workload, resource: Resource) -> list[Mapping[str, Any]]:
+        documents = await self._lists.read(resource, workload.namespace)
         return [document for document in documents if is_autoscaler_of(document, workload)]
 
 
@@ -219,6 +135,33 @@ def is_autoscaler_of(document: Mapping[str, Any], workload: Workload) -> bool:
     """Whether a ``HorizontalPodAutoscaler`` or ``ScaledObject`` scales this Deployment."""
     target = mapping(mapping(document.get("spec")).get("scaleTargetRef"))
     return bool(target.get("name") == workload.name and target.get("kind", "Deployment") == "Deployment")
+
+
+def _read_behavior(document: Mapping[str, Any]) -> Any:
+    return mapping(document.get("spec")).get("behavior")
+
+
+def _is_paused(resource: Resource, document: Mapping[str, Any]) -> bool:
+    if resource is HORIZONTAL_POD_AUTOSCALERS:
+        return mapping(mapping(_read_behavior(document)).get("scaleUp")).get("selectPolicy") == "Disabled"
+    annotations = _read_annotations(document)
+    return KEDA_PAUSED_REPLICAS in annotations or annotations.get(KEDA_PAUSED, "").lower() == "true"
+
+
+def _find_managers(document: Mapping[str, Any], field: str) -> set[str]:
+    return set(read_metadata("", document, managed_field=field)["writers"])
+
+
+def _plan_resume(document: Mapping[str, Any], original: Mapping[str, Any]) -> list[PatchOperation]:
+    """Restores ``selectPolicy`` of a ``HorizontalPodAutoscaler``. ``original`` is its behavior before the pause."""
+    if not _is_paused(HORIZONTAL_POD_AUTOSCALERS, document):
+        return []
+    unchanged = PatchOperation("test", "/spec/behavior", _read_behavior(document))
+    if not original and _find_managers(document, "f:spec/f:behavior") <= {FIELD_MANAGER}:
+        # The rest of the behavior consists of the defaults that the API server has added to the pause.
+        return [unchanged, PatchOperation("remove", "/spec/behavior")]
+    policy = mapping(original.get("scaleUp")).get("selectPolicy")
+    return [unchanged, *_set_or_remove("/spec/behavior/scaleUp/selectPolicy", policy)]
 
 
 def _to_autoscaler(resource: Resource, document: Mapping[str, Any], original: str) -> PausedAutoscaler:
@@ -247,96 +190,3 @@ def _set_or_remove(path: str, value: Any) -> list[PatchOperation]:
     if value:
         return [PatchOperation("add", path, value)]
     return [PatchOperation("add", path, ""), PatchOperation("remove", path)]
-
-
-# -- the fallback for a canary whose route cannot be written
-
-ORIGINAL_SELECTOR = "pullback.dev/original-selector"
-"""JSON of the selector before the redirect, written together with the new selector. It is on the Service, so that the
-selector can be restored even if the ``Rollback`` is deleted."""
-
-
-class KubernetesFallbackClient:
-    """Implements ``protocols.FallbackClient``."""
-
-    def __init__(self, client: KubernetesClient) -> None:
-        self._client = client
-        self._workloads = KubernetesWorkloadClient(client)
-
-    async def redirect_service(self, canary: CanaryRef, namespace: str, service: str, stable: str) -> None:
-        canary_service = await self._client.get(SERVICES, namespace, service)
-        stable_service = await self._client.get(SERVICES, namespace, stable)
-        selector, stable_selector = _read_selector(canary_service), _read_selector(stable_service)
-        if selector == stable_selector:
-            return
-        difference = _describe_difference(canary_service, stable_service)
-        if difference:
-            raise errors.Rejected(f"Service {namespace}/{service} cannot be redirected to {stable}: {difference}")
-        # An existing annotation stays: after a repeated redirect the current selector may not be the original one.
-        original = _read_annotation(canary_service) or json.dumps(selector, sort_keys=True)
-        await self._write(canary, canary_service, stable_selector, original)
-
-    async def restore_service(self, canary: CanaryRef, namespace: str, service: str) -> None:
-        try:
-            document = await self._client.get(SERVICES, namespace, service)
-        except errors.NotFound:
-            return
-        annotation = _read_annotation(document)
-        if not annotation:
-            return
-        try:
-            original = json_reader.loads(annotation)
-        except ValueError:
-            original = None
-        if isinstance(original, dict) and original:
-            await self._write(canary, document, original, None)
-            await self._client.release_fields(Actor(canary.namespace), SERVICES, namespace, service)
-
-    async def scale_down(self, canary: CanaryRef, workload: Workload) -> None:
-        await self._workloads.scale(canary, workload, 0)
-
-    async def _write(
-        self, canary: CanaryRef, service: Mapping[str, Any], selector: Mapping[str, Any], annotation: str | None
-    ) -> None:
-        metadata = service["metadata"]
-        # A merge patch keeps the labels that it does not name, so the old ones are set to null.
-        changes = {**dict.fromkeys(_read_selector(service)), **selector}
-        body = {
-            "metadata": {
-                "resourceVersion": metadata.get("resourceVersion"),
-                "annotations": stored.write_annotation(ORIGINAL_SELECTOR, annotation),
-            },
-            "spec": {"selector": changes},
-        }  # fmt: skip
-        namespace = metadata.get("namespace", "")
-        await self._client.merge(Actor(canary.namespace), SERVICES, namespace, metadata["name"], body)
-
-
-def _read_selector(service: Mapping[str, Any]) -> dict[str, Any]:
-    selector = (service.get("spec") or {}).get("selector")
-    return dict(selector) if isinstance(selector, Mapping) else {}
-
-
-def _read_annotation(service: Mapping[str, Any]) -> str:
-    return str(stored.read_annotation(_read_annotations(service), ORIGINAL_SELECTOR) or "")
-
-
-def _describe_difference(canary_service: Mapping[str, Any], stable_service: Mapping[str, Any]) -> str:
-    """Why requests would fail after a redirect. Empty if they would not."""
-    canary_spec, stable_spec = canary_service.get("spec") or {}, stable_service.get("spec") or {}
-    for spec, name in ((canary_spec, "the canary's Service"), (stable_spec, "the stable Service")):
-        if spec.get("type") == "ExternalName" or not spec.get("selector"):
-            return f"{name} selects no pods"
-    canary_ports, stable_ports = _read_ports(canary_spec), _read_ports(stable_spec)
-    return f"ports {canary_ports}, expected {stable_ports}" if canary_ports != stable_ports else ""
-
-
-def _read_ports(spec: Mapping[str, Any]) -> list[tuple[Any, ...]]:
-    ports = (port for port in spec.get("ports") or () if isinstance(port, Mapping))
-    return sorted(
-        (
-            port.get("port"), str(port.get("targetPort") or port.get("port")), port.get("protocol") or "TCP",
-            port.get("name"),
-        )
-        for port in ports
-    )  # fmt: skip

@@ -1,0 +1,124 @@
+"""Parses and scales Deployments. Only the required fields stay in memory, because a cluster can have thousands."""
+
+import datetime
+import hashlib
+import json
+from collections.abc import Mapping
+from typing import Any
+
+from daemon.kubernetes.client import KubernetesClient
+from daemon.kubernetes.object_parser import object_parser
+from daemon.model import formats
+from daemon.model.canary import CanaryRef, Revert, Workload
+from daemon.model.resources import DEPLOYMENTS
+from daemon.ownership import Actor
+
+REVISION_NUMBER = "deployment.kubernetes.io/revision"
+"""Written by the Deployment controller. ``kubectl rollout undo --to-revision`` takes this number."""
+REVERTED = "pullback.dev/reverted"
+"""JSON of ``Revert``, written together with the pod template."""
+
+_MAX_TEXT_LENGTH = 253
+
+
+@object_parser("Deployment")
+def read_deployment(document: Mapping[str, Any]) -> Workload:
+    metadata = document["metadata"]
+    spec = document.get("spec") or {}
+    status = document.get("status") or {}
+    template = spec.get("template") or {}
+    pod_spec = template.get("spec") or {}
+    replicas, hash_ = spec.get("replicas"), template_hash(template)
+    return Workload(
+        namespace=metadata.get("namespace", ""),
+        name=metadata["name"],
+        labels=dict((template.get("metadata") or {}).get("labels") or {}),
+        images=_read_images(pod_spec, "containers"),
+        replicas=1 if replicas is None else int(replicas),
+        ready_replicas=int(status.get("readyReplicas") or 0),
+        generation=int(metadata.get("generation") or 0),
+        template_hash=hash_,
+        resource_version=str(metadata.get("resourceVersion", "")),
+        revision_number=str((metadata.get("annotations") or {}).get(REVISION_NUMBER) or ""),
+        has_status=bool(status.get("observedGeneration")),
+        template_changed_at=template_changed_at(metadata),
+        init_images=_read_images(pod_spec, "initContainers"),
+        pending_rollout=describe_pending_rollout(document),
+        revert=_read_revert(metadata, hash_),
+    )
+
+
+def template_hash(template: Mapping[str, Any]) -> str:
+    """A hash that identifies a pod template."""
+    text = json.dumps(template, sort_keys=True, separators=(",", ":"))
+    return hashlib.sha256(text.encode()).hexdigest()[:16]
+
+
+def template_changed_at(metadata: Mapping[str, Any]) -> datetime.datetime | None:
+    """The last write of a field manager that owns a part of the pod template, else the creation of the object."""
+    times = [
+        formats.parse_time(entry.get("time"))
+        for entry in metadata.get("managedFields") or ()
+        if not entry.get("subresource") and "f:template" in ((entry.get("fieldsV1") or {}).get("f:spec") or {})
+    ]
+    return max((time for time in times if time), default=formats.parse_time(metadata.get("creationTimestamp")))
+
+
+def describe_pending_rollout(document: Mapping[str, Any]) -> str:
+    """What is missing until all pods run the current template, as in ``kubectl rollout status``.
+
+    Empty if the rollout is complete.
+    """
+    spec, status = document.get("spec") or {}, document.get("status") or {}
+    desired = 1 if spec.get("replicas") is None else int(spec["replicas"])
+    observed = str(status.get("observedGeneration") or "0")  # a string in a Rollout
+    if not observed.isdigit() or int(observed) < int(document["metadata"].get("generation") or 0):
+        return "its controller has not observed the new template yet"
+    updated, total = int(status.get("updatedReplicas") or 0), int(status.get("replicas") or 0)
+    if updated < desired:
+        return f"{updated} of {desired} pods run the new template"
+    if total > updated:
+        return f"{total - updated} pods of the previous version still run"
+    available = int(status.get("availableReplicas") or 0)
+    return f"{available} of {updated} pods are available" if available < updated else ""
+
+
+def write_revert(revert: Revert) -> str:
+    """The value of the annotation ``REVERTED``."""
+    return json.dumps({
+        "templateHash": revert.template_hash,
+        "replacedTemplateHash": revert.replaced_template_hash,
+        "revision": revert.revision,
+        "by": revert.by,
+        "at": formats.format_time(revert.at),
+    })  # fmt: skip
+
+
+def _read_revert(metadata: Mapping[str, Any], current_template_hash: str) -> Revert | None:
+    """None without a valid annotation, and for an annotation about an earlier template."""
+    value = (metadata.get("annotations") or {}).get(REVERTED)
+    if not value:
+        return None
+    try:
+        fields = json.loads(value)
+    except (TypeError, ValueError, RecursionError):
+        return None
+    at = formats.parse_time(fields.get("at")) if isinstance(fields, dict) else None
+    if at is None or fields.get("templateHash") != current_template_hash:
+        return None
+    replaced_hash, revision, by = (
+        str(fields.get(name) or "")[:_MAX_TEXT_LENGTH] for name in ("replacedTemplateHash", "revision", "by")
+    )
+    return Revert(current_template_hash, replaced_hash, revision, " ".join(by.split()), at)
+
+
+def _read_images(pod_spec: Mapping[str, Any], field: str) -> tuple[str, ...]:
+    return tuple(str(container.get("image") or "") for container in pod_spec.get(field) or ())
+
+
+async def scale(client: KubernetesClient, canary: CanaryRef, workload: Workload, replicas: int) -> None:
+    """Raises Conflict if the Deployment has changed since it was read."""
+    body = {"metadata": {"resourceVersion": workload.resource_version}, "spec": {"replicas": replicas}}
+    await client.merge(
+        Actor(canary.namespace), DEPLOYMENTS, workload.namespace, workload.name, body, subresource="scale"
+    )
