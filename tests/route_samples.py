@@ -142,7 +142,39 @@ def _with_other_backend(rules: list[Json]) -> list[Json]:
     return [*rules[:1], {**rules[1], "backendRefs": [_ref("primary", 90), another]}]
 
 
+def _services(weight, canary="canary"):
+    return {"services": [_ref("primary", 100 - weight), _ref(canary, weight)]}
+
+
+def _traefik_service(*arguments):
+    mirroring = {**_ref("primary"), "mirrors": [{**_ref("canary"), "percent": 10}]}
+    return {"weighted": _services(*arguments), "mirroring": mirroring}
+
+
+def _ingress_route(*arguments):
+    opt_in = {"match": f"Host(`{HOST}`) && Header(`x-canary`, `true`)", "services": [_ref("canary")]}
+    return {"routes": [opt_in, {"match": f"Host(`{HOST}`)", **_services(*arguments)}]}
+
+
+def _http_proxy(*arguments):
+    opt_in = {"conditions": [{"header": {"name": "x-canary", "exact": "true"}}], "services": [_ref("canary")]}
+    services = [{**_ref("canary"), "mirror": True}, *_services(*arguments)["services"]]
+    return {"virtualhost": {"fqdn": HOST}, "routes": [opt_in, {"services": services}]}
+
+
+def _sample(kind, build_spec, example):
+    return Sample(
+        lambda namespace: _object(ROUTE_KINDS[kind].resources[0].api_version, kind, namespace, NAME, build_spec(10)),
+        {"spec": build_spec(10, "another")},
+        {"spec": build_spec(40)},
+        Example(example, f"{example}-canary", f"{example}-stable"),
+    )
+
+
 SAMPLES = Samples({
+    "TraefikService": _sample("TraefikService", _traefik_service, "catalog"),
+    "IngressRoute": _sample("IngressRoute", _ingress_route, "reviews"),
+    "HTTPProxy": _sample("HTTPProxy", _http_proxy, "billing"),
     "VirtualService": Sample(
         _virtual_service,
         {"spec": {"http": [_istio(10)[0], {"route": [{"destination": {"host": "another"}}]}]}},

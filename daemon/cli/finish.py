@@ -39,7 +39,8 @@ class FinishProgress:
     @property
     def is_finished(self) -> bool:
         workload = self.scene.workload
-        return self.has_begun and self.scene.at_zero and (workload is None or not workload.replicas)
+        is_scaled = workload is None or not workload.replicas or bool(self.scene.needed_pods)
+        return self.has_begun and self.scene.at_zero and is_scaled
 
     @property
     def waits_for(self) -> str:
@@ -62,7 +63,7 @@ def run_finish(options: argparse.Namespace) -> int:
             return 1
     progress = asyncio.run(_execute(settings, progress, options.wait))
     document = _result_document(progress)
-    terminal.print_document(document, options.output, table=_format_result(document))
+    terminal.print_document(document, options.output, table=_format_result(document, _describe_pods(progress)))
     return 0 if progress.is_finished or options.wait == 0 else 1
 
 
@@ -138,6 +139,10 @@ async def _read_progress(settings: Settings, client: KubernetesClient, ref: Cana
     return FinishProgress(canary, scene, stage_plan.plan_finish(scene))
 
 
+def _describe_pods(progress: FinishProgress) -> str:
+    return f"keeps its pods: {progress.scene.needed_pods}" if progress.scene.needed_pods else "is scaled to 0"
+
+
 def _format_question(progress: FinishProgress) -> str:
     workload, stable = progress.scene.workload, progress.scene.stable
     assert workload is not None  # noqa: S101 - ``_check`` requires both
@@ -146,7 +151,7 @@ def _format_question(progress: FinishProgress) -> str:
         f"{progress.canary.ref}: the canary {workload.name} is at {progress.scene.weight:g}%\n"
         f"  {stable.name}: {text.to_single_line(', '.join(stable.all_images))} is replaced by "
         f"{text.to_single_line(', '.join(workload.all_images))}\n"
-        f"  when its pods are ready, it gets all traffic, and {workload.name} is scaled to 0\n"
+        f"  when its pods are ready, it gets all traffic, and {workload.name} {_describe_pods(progress)}\n"
         "finish?"
     )
 
@@ -162,7 +167,7 @@ def _result_document(progress: FinishProgress) -> dict[str, Any]:
     }  # fmt: skip
 
 
-def _format_result(document: dict[str, Any]) -> str:
+def _format_result(document: dict[str, Any], pods: str) -> str:
     name = f"{document['namespace']}/{document['name']}"
     if not document["finished"]:
         return (
@@ -171,6 +176,6 @@ def _format_result(document: dict[str, Any]) -> str:
         )
     return (
         f"{name} finished: {document['stable']} serves {text.to_single_line(', '.join(document['images']))}, "
-        f"and {document['canary']} is scaled to 0\n"
+        f"and {document['canary']} {pods}\n"
         "  write the new version to Git or the Helm values too, else the next deployment restores the old one"
     )

@@ -18,7 +18,7 @@ from daemon.model import errors, steps
 from daemon.model.canary import CanaryPhase, CanaryRef, Workload
 from daemon.model.rollback import Rollback, StatusPatch
 from daemon.model.rollback_status import FINISHED_CLEANUPS, Cleanup, CleanupState, PausedAutoscaler
-from daemon.model.route import describe_shared_paths
+from daemon.model.route import describe_needed_pods, describe_shared_paths
 from daemon.policy import cleanup as cleanup_policy
 from daemon.rollouts import cleanup_steps
 from daemon.rollouts.progress_deadline import (
@@ -95,6 +95,10 @@ class CleanupTask:
         canary = self._store.canary(ref)
         if canary is None or canary.has_controller:
             return False
+        if any(one.finish is not None and one.revision == canary.revision for one in self._store.revisions(ref)):
+            # The end of a release pauses them until the next revision.
+            self._without_paused_autoscalers.discard(ref)
+            return False
         return (
             not any(map(cleanup_policy.has_paused_autoscalers, records)) and ref not in self._without_paused_autoscalers
         )
@@ -139,7 +143,7 @@ class CleanupTask:
             record = self._store.record(ref, name)
             if record is None:
                 return None
-            step = cleanup_policy.plan_cleanup(await self._build_input(record))
+            step = await self._plan(record)
             if isinstance(step, steps.Wait):
                 return step.seconds
             leadership.check()
@@ -148,7 +152,16 @@ class CleanupTask:
                 break
         return _OBSERVE_SECONDS
 
-    async def _build_input(self, record: Rollback) -> cleanup_steps.CleanupInput:
+    async def _plan(self, record: Rollback) -> cleanup_steps.CleanupStep:
+        """Lists the autoscalers only directly before a scale-down."""
+        state = self._build_input(record)
+        step = cleanup_policy.plan_cleanup(state)
+        if not isinstance(step, steps.ScaleCanaryToZero) or state.canary is None or state.canary.has_controller:
+            return step
+        autoscalers = await self._workloads.list_autoscalers(step.workload)
+        return cleanup_policy.plan_cleanup(dataclasses.replace(self._build_input(record), scalers=autoscalers))
+
+    def _build_input(self, record: Rollback) -> cleanup_steps.CleanupInput:
         ref, now = record.canary, self._clock.now()
         canary = self._store.canary(ref)
         workload = self._store.workload(canary) if canary else None
@@ -158,9 +171,6 @@ class CleanupTask:
             self._replicas_since.setdefault(ref, now)
         else:
             self._replicas_since.pop(ref, None)
-        autoscalers: tuple[PausedAutoscaler, ...] = ()
-        if canary is not None and workload is not None and not canary.has_controller:
-            autoscalers = await self._workloads.list_autoscalers(workload)
         return cleanup_steps.CleanupInput(
             now=now,
             record=record,
@@ -168,7 +178,7 @@ class CleanupTask:
             workload=workload,
             routes_at_zero=routes_known and all(status.at_zero for status in statuses),
             shared_paths=describe_shared_paths(statuses),
-            scalers=autoscalers,
+            needed_pods=describe_needed_pods(statuses),
             raised_since=self._replicas_since.get(ref),
             evidence_waited=self._seconds_without_evidence(record),
             options=self._options,

@@ -20,6 +20,7 @@ from daemon.model.decision import Reason
 from daemon.model.gate import WebhookType
 from daemon.model.revision import CanaryRevision, EntryKind, Finish, TimelineEntry
 from daemon.model.rollback import NewRollback, Rollback, Trigger
+from daemon.model.route import describe_needed_pods
 from daemon.policy import revision_updates, rollback_plan, stage_plan
 from daemon.policy.stage_plan import (
     AskGates,
@@ -302,6 +303,8 @@ class FinishTask:
                 await self._send_to_stable(canary, record)
             case steps.ScaleCanaryToZero(_, workload):
                 assert state.record is not None  # noqa: S101 - this step needs a record
+                for autoscaler in await self._workloads.list_autoscalers(workload):
+                    await self._workloads.pause_autoscaler(ref, autoscaler)
                 # Recorded first, so that the next revision gets its pods even after a crash.
                 await self._record_replicas(state.record, workload.replicas)
                 await self._workloads.scale(ref, workload, 0)
@@ -321,6 +324,7 @@ class FinishTask:
             stable=self._store.stable_workload(canary),
             record=revision_updates.find_current(self._store.revisions(canary.ref), canary),
             finished=self._find_finished(canary),
+            needed_pods=describe_needed_pods(self._snapshots.route_statuses(canary)),
             rollback=self._context.active_rollback(canary),
             fresh=self._context.is_current(canary),
         )

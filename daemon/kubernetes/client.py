@@ -149,13 +149,19 @@ class KubernetesClient:
         size: int = PAGE_SIZE,
     ) -> AsyncIterator[responses.Page]:
         """The pages of a list, including invalid objects. ``size`` is the maximum number of objects in a page."""
+        labels = ",".join(filter(None, (resource.labels, labels)))
         query = {key: value for key, value in (("labelSelector", labels), ("fieldSelector", fields)) if value}
         path = _path(resource, namespace)
         limit = size
         while True:
             query["limit"] = str(limit)
             max_bytes = _MAX_BODY_BYTES if limit == 1 else _MAX_PAGE_BYTES
-            raw = await self._read(path, query, max_bytes)
+            try:
+                raw = await self._read(path, query, max_bytes)
+            except errors.Rejected as error:
+                if resource.is_optional:
+                    raise errors.NotFound(str(error)) from error
+                raise
             if raw is None and limit > 1:
                 # The token of the next page holds a version and a key, so the limit may change between pages.
                 limit = max(1, limit // 8)
@@ -182,6 +188,7 @@ class KubernetesClient:
             "allowWatchBookmarks": "true",
             "resourceVersion": resource_version,
             "timeoutSeconds": str(max(1, round(seconds))),
+            **({"labelSelector": resource.labels} if resource.labels else {}),
         }
         timeout = aiohttp.ClientTimeout(total=None, sock_connect=self._timeout, sock_read=idle_timeout)
         request = f"watch {resource}"

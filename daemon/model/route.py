@@ -186,6 +186,10 @@ class Route:
     """Objects of this kind can send requests to a subset of a Service, so the planner can write one."""
     problem: str = ""
     """Why a part of the object was not read; empty if all of it was."""
+    needs_endpoints: bool = False
+    """The data plane can drop a whole rule if one of its Services has no ready pods, also at weight 0."""
+    is_patched_by_helm: bool = False
+    """Helm manages the object without server-side apply. It then writes only what differs between two manifests."""
     _rules_by_service: Mapping[Service, tuple[int, ...]] = dataclasses.field(init=False, repr=False, compare=False)
 
     def __post_init__(self) -> None:
@@ -353,6 +357,8 @@ class RouteStatus:
     rollback ends without waiting for it, because its owner could raise the weight repeatedly."""
     zero_refusal: str | None = None
     """Why ``daemon.ownership`` refuses ``zero``. Empty if it is allowed, ``None`` if it is not checked yet."""
+    needs_endpoints: bool = False
+    """See ``Route.needs_endpoints``."""
 
     @property
     def weight(self) -> float:
@@ -367,6 +373,12 @@ class RouteStatus:
     @property
     def sends_requests(self) -> bool:
         return any(path.fraction > 0 for path in self.paths)
+
+
+def describe_needed_pods(routes: Iterable[RouteStatus]) -> str:
+    """Why a canary at 0% must keep its pods. Empty if they can be removed."""
+    names = ", ".join(str(route.ref) for route in routes if route.needs_endpoints and route.has_consent and route.paths)
+    return names and f"{names} names the canary, and can fail all requests if the canary has no pods"
 
 
 def describe_shared_paths(routes: Iterable[RouteStatus]) -> str:

@@ -290,6 +290,8 @@ class FinishInput:
     finished: CanaryRevision | None
     rollback: str | None
     fresh: bool
+    needed_pods: str = ""
+    """Why the canary must keep its pods."""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
@@ -345,7 +347,7 @@ def _plan_completion(state: FinishInput, record: CanaryRevision, finish: Finish,
     left = (finish.at + PROPAGATION_DELAY - state.now).total_seconds()
     if left > 0:
         return Wait("proxies can still send requests to the canary", seconds=left)
-    if workload.replicas and not finish.scaled_from:
+    if workload.replicas and not finish.scaled_from and not state.needed_pods:
         return ScaleCanaryToZero(state.canary.ref, workload)
     return Wait("finished")
 

@@ -52,6 +52,8 @@ class CleanupInput:
     evidence_waited: float = 0.0
     """Seconds for which this leader has waited for evidence. A new leader starts from 0."""
     options: CleanupOptions = CleanupOptions()
+    needed_pods: str = ""
+    """Why the canary must keep its pods."""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
@@ -80,6 +82,7 @@ CleanupStep = (
 def stop_scaling(state: CleanupInput, cleanup: Cleanup, workload: Workload) -> CleanupStep:
     detail = (
         f"another client scales {workload.name} up again ({cleanup.scaled_down} times scaled down); it has no traffic"
+        ". If Argo CD or Flux manages this Deployment, let it ignore /spec/replicas"
     )
     return finish_cleanup(state, cleanup, CleanupState.MANUAL_ACTION, detail)
 

@@ -51,6 +51,7 @@ def read_metadata(kind: str, document: Mapping[str, Any], *, managed_field: str 
         "generation": generation if isinstance(generation, int) else 0,
         "spec": mapping(document.get("spec")),
         "has_own_fields": _has_own_fields(metadata.get("managedFields")),
+        "is_patched_by_helm": _is_patched_by_helm(metadata.get("managedFields")),
         "writers": _writers(metadata.get("managedFields"), managed_field),
         "uid": text(metadata.get("uid")),
         "labels": string_map(metadata.get("labels")),
@@ -87,6 +88,11 @@ def _controller_owner(references: object) -> str:
 
 def _has_own_fields(managed: object) -> bool:
     return any(one.get("manager") == FIELD_MANAGER for one in map(mapping, sequence(managed)))
+
+
+def _is_patched_by_helm(managed: object) -> bool:
+    operations = [one.get("operation") for one in map(mapping, sequence(managed)) if one.get("manager") == "helm"]
+    return "Update" in operations and "Apply" not in operations
 
 
 def _writers(managed: object, field: str) -> tuple[str, ...]:

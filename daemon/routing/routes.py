@@ -19,7 +19,8 @@ def inspect(route: Route, backends: CanaryBackends) -> RouteStatus:
     """The paths to the canary through this object, and the patch that closes them."""
     paths, plan = planner.plan_zero(route, backends)
     zero = ROUTE_KINDS[route.ref.kind].patch(route, plan) if plan.edits else None
-    return RouteStatus(route.ref, paths, zero, route.writers, planner.shared_paths(route, backends))
+    shared = planner.shared_paths(route, backends)
+    return RouteStatus(route.ref, paths, zero, route.writers, shared, needs_endpoints=route.needs_endpoints)
 
 
 def skip(route: Route) -> RouteStatus:

@@ -124,3 +124,14 @@ async def test_a_record_with_an_invalid_time_does_not_stop_the_daemon(
         assert (await daemon.get("/healthz"))[0] == 200
     async with running(cluster, tmp_path) as daemon:
         assert (await daemon.get("/readyz"))[0] == 200
+
+
+async def test_a_role_without_an_optional_route_kind_still_allows_rollbacks(cluster, setup, tmp_path):
+    if cluster.emulator is None:
+        pytest.skip("needs faults")
+    for resource in ("traefikservices", "ingressroutes", "httpproxies"):
+        cluster.emulator.faults.fail(403, resource=resource, user_agent="pullback", times=None)
+    await setup.add_canary()
+    async with running(cluster, tmp_path) as daemon:
+        assert (await daemon.alert(builders.webhook(builders.alert(setup.namespace))))[0] == 200
+        await setup.wait_for_zero()

@@ -97,6 +97,8 @@ class NoController:
             return finish_cleanup(state, cleanup, CleanupState.KEPT, "cleanup.policy is keep")
         if not state.routes_at_zero:
             return Wait()
+        if state.needed_pods:
+            return finish_cleanup(state, cleanup, CleanupState.KEPT, state.needed_pods)
         if timeline.proved_at is None:
             # If a Service selects the pods of both versions, zero cannot be proved before the canary pods are deleted.
             if not state.shared_paths or timeline.zeroed_at is None:

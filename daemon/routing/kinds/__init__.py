@@ -6,12 +6,23 @@ The order is the order of preference: if several objects describe one canary, th
 from collections.abc import Mapping
 
 from daemon.routing.kind import RouteKind
+from daemon.routing.kinds.contour import HttpProxies
 from daemon.routing.kinds.gateway_api import GRPC_ROUTES, HTTP_ROUTES
 from daemon.routing.kinds.istio import VirtualServices
 from daemon.routing.kinds.nginx_ingress import Ingresses
+from daemon.routing.kinds.traefik import INGRESS_ROUTES, TRAEFIK_SERVICES
 
 ROUTE_KINDS: Mapping[str, RouteKind] = {
-    kind.kind: kind for kind in (VirtualServices(), HTTP_ROUTES, GRPC_ROUTES, Ingresses())
+    kind.kind: kind
+    for kind in (
+        VirtualServices(),
+        HTTP_ROUTES,
+        GRPC_ROUTES,
+        Ingresses(),
+        TRAEFIK_SERVICES,
+        INGRESS_ROUTES,
+        HttpProxies(),
+    )
 }
 """Route kinds by the Kubernetes kind."""
 
@@ -20,6 +31,6 @@ FLAGGER_PROVIDERS: frozenset[str] = frozenset().union(*(kind.flagger_providers f
 
 
 def describe_kinds() -> str:
-    """``Istio, the Gateway API or ingress-nginx``"""
+    """``Istio, the Gateway API, … or Contour``"""
     *names, last = dict.fromkeys(kind.display_name for kind in ROUTE_KINDS.values())
     return f"{', '.join(names)} or {last}"

@@ -2,3 +2,5 @@
 - {group: networking.istio.io, resources: [virtualservices]}
 - {group: gateway.networking.k8s.io, resources: [httproutes, grpcroutes]}
 - {group: networking.k8s.io, resources: [ingresses]}
+- {group: traefik.io, resources: [traefikservices, ingressroutes]}
+- {group: projectcontour.io, resources: [httpproxies]}

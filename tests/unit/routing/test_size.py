@@ -68,6 +68,14 @@ def _mixed(names: list[str]) -> list[str]:
     return [one for name in names[::2] for one in (name, name.replace("canary", "audit"))]
 
 
+def with_spec(kind, **spec):
+    return {"kind": kind, "metadata": {"namespace": "test", "name": "web"}, "spec": spec}
+
+
+def services(names):
+    return {"services": [reference(name) for name in names]}
+
+
 SHAPES: dict[str, Callable[[list[str]], Document]] = {
     "VirtualService, one rule": lambda names: virtual_service({"route": [destination(name) for name in names]}),
     "VirtualService, many rules": lambda names: virtual_service(*({"route": [destination(name)]} for name in names)),
@@ -81,6 +89,10 @@ SHAPES: dict[str, Callable[[list[str]], Document]] = {
     "VirtualService, mirrors of others": lambda names: virtual_service(
         {"mirrors": [destination(name) for name in _mixed(names)]}
     ),
+    "TraefikService": lambda names: with_spec("TraefikService", weighted=services(names)),
+    "IngressRoute": lambda names: with_spec("IngressRoute", routes=[services([name]) for name in names]),
+    "HTTPProxy, one rule": lambda names: with_spec("HTTPProxy", routes=[services(names)]),
+    "HTTPProxy, many rules": lambda names: with_spec("HTTPProxy", routes=[services([name]) for name in names]),
     "Ingress": ordinary_ingress,
     "canary Ingress": canary_ingress,
 }
