@@ -13,9 +13,9 @@ policy:
   #   pause     prevents traffic increases while the alert fires
   #   ignore    does nothing
   rules:
-    - match: ['severity="critical"']
+    - match: ['severity=~"(?i)critical"']
       action: rollback
-    - match: ['severity="warning"']
+    - match: ['severity=~"(?i)warning"']
       action: pause
   severity: P1                      # of the incident that a rollback opens: P1 to P5. A rule can have its own severity
   watchdog_alertname: Watchdog      # an alert that always fires, to detect a broken connection. "": none
@@ -88,18 +88,29 @@ detection:
   source: auto                      # auto, pods or gateways
 
 correlation:
-  # For an alert without labels that identify a canary: none does nothing, single-active uses the canary of the alert's
-  # namespace that is under analysis, if there is only one.
-  fallback: none
+  # For an alert without labels that identify a canary:
+  #   auto           read its expression. If that names nothing, an alert named Canary... means the only canary under analysis
+  #   single-active  use the only canary under analysis in the alert's namespace
+  #   none           do nothing
+  fallback: auto
   clock_tolerance: 5s               # the largest difference between the clocks of Prometheus and the cluster
-  # Names of alert labels. The first label that an alert has is used.
+  # Namespaces of gateways and monitoring. Only their metrics may describe other namespaces.
+  infrastructure_namespaces: [envoy-gateway-system, flagger-system, argo-rollouts, ingress-nginx, istio-ingress, istio-system,
+    kube-system, linkerd, linkerd-viz, monitoring, nginx-ingress, observability, opentelemetry, projectcontour, prometheus, traefik,
+    traefik-system]
+  # Names of alert labels. Except for namespace, each name also counts with the prefix exported_.
   labels:
-    namespace: [namespace, destination_workload_namespace, destination_service_namespace, exported_namespace, kubernetes_namespace]
+    namespace: [namespace, destination_workload_namespace, destination_service_namespace, exported_namespace, kubernetes_namespace,
+      dst_namespace, k8s_namespace_name]
     canary: [canary, name]
-    workload: [deployment, workload, destination_workload]
-    application: [app, service, destination_service_name]
-    version: [version, destination_version, revision, pod_template_hash]
-    host: [host, destination_service, authority, server_name]
+    workload: [deployment, workload, destination_workload, rollout, daemonset, statefulset, dst_deployment, k8s_deployment_name]
+    pod: [pod, pod_name, kubernetes_pod_name, dst_pod, k8s_pod_name]
+    application: [app, service, destination_service_name, job, application, app_kubernetes_io_name, destination_app,
+      destination_canonical_service, dst_service, service_name]
+    route: [ingress, httproute, virtualservice]
+    version: [version, destination_version, revision, pod_template_hash, rollouts_pod_template_hash, app_kubernetes_io_version,
+      destination_canonical_revision, dst_pod_template_hash, service_version]
+    host: [host, destination_service, authority, server_name, server_address, http_host]
     # Labels of the pod template, not of an alert, that contain its version.
     template_version: [version, app.kubernetes.io/version]
 

@@ -26,7 +26,7 @@ from daemon.model.measurements import (
 )
 from daemon.model.notice import Button, ChannelStyle, Notice
 from daemon.model.resources import LeaderElectionRecord
-from daemon.model.revision import CanaryRevision, NewRevision, PodTemplate, RevertState
+from daemon.model.revision import CanaryRevision, MissedAlert, NewRevision, PodTemplate, RevertState
 from daemon.model.rollback import NewRollback, Rollback, StatusPatch
 from daemon.model.rollback_status import PausedAutoscaler
 from daemon.model.route import CanaryBackends, Route, RoutePatch, RouteRef, RouteStatus
@@ -407,6 +407,9 @@ class Observer:
     def alert_evaluated(
         self, source: AlertSource, decision: Decision, canary: CanaryRef | None, alert: Alert
     ) -> None: ...
+
+    def alert_missed(self, missed: MissedAlert) -> None:
+        """An alert that would roll back matches no single canary, while some are active."""
 
     def alert_malformed(self, alert: MalformedAlert) -> None: ...
 

@@ -13,6 +13,7 @@ from daemon.controller.gitops_task import DriftRecorder, GitOpsTask
 from daemon.controller.helm_task import HelmTask
 from daemon.controller.leader_election import LeaderElector
 from daemon.controller.leader_tasks import LeaderTask, LeaderTaskRunner, RetentionTask
+from daemon.controller.missed_alert_task import MissedAlertTask
 from daemon.controller.notice_task import DeliveryQueue, GateNoticeTask, PromotionNoticeTask, RollbackNoticeTask
 from daemon.controller.record_updater import RecordUpdater, RevisionUpdater
 from daemon.controller.restore_tasks import FieldReleaseTask, RouteRestoreTask, ServiceRestoreTask
@@ -223,13 +224,11 @@ def _build_notice_tasks(
             continue
         tasks.append(
             PromotionNoticeTask(
-                delivery_queue=delivery_queue,
-                store=view.store,
-                recorder=revisions,
-                clock=dependencies.clock,
+                delivery_queue=delivery_queue, store=view.store, recorder=revisions, clock=dependencies.clock,
                 severity=settings.policy.severity,
             )
-        )
+        )  # fmt: skip
+        tasks.append(MissedAlertTask(delivery_queue, view.store, revisions, settings.policy.severity))
         has_buttons = bool(settings.notices.channels[name].get("buttons"))
         if has_buttons:
             tasks.append(

@@ -55,7 +55,7 @@ def _explain_alert(settings: Settings, view: ClusterView, alert: Alert | Malform
     if rule is None:
         no_rule = Decision(Verdict.IGNORE, Reason.NO_RULE_MATCHES, "no rule of policy.rules matches")
         return _describe_decision(alert.fingerprint, alert.name, no_rule)
-    match = view.snapshots.correlate(alert.labels)
+    match = view.snapshots.correlate_alert(alert)
     if match.ref is None:
         unmatched = Decision(Verdict.IGNORE, match.reason or Reason.UNMATCHED, match.detail)
         return _describe_decision(alert.fingerprint, alert.name, unmatched, rule=rule)

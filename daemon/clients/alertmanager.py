@@ -4,6 +4,7 @@ import asyncio
 import base64
 import datetime
 import hashlib
+import itertools
 import json
 import pathlib
 import re
@@ -17,6 +18,7 @@ import yarl
 from daemon import http_responses
 from daemon.model import errors, json_reader
 from daemon.model.alert import Alert, AlertGroup, MalformedAlert
+from daemon.model.text import ELLIPSIS, without_credentials
 
 # -- webhooks, payload version 4
 #
@@ -28,6 +30,8 @@ MAX_LABELS = 256
 MAX_NAME_LENGTH = 256
 MAX_VALUE_LENGTH = 16 * 1024
 _MAX_QUOTED_LENGTH = 64
+_GRAFANA_VERSION = "1"
+"""The default webhook of Grafana has the fields of Alertmanager's version 4."""
 
 _FINGERPRINT = re.compile(r"[A-Za-z0-9]([A-Za-z0-9_.-]{0,61}[A-Za-z0-9])?")
 """Fingerprints that are allowed in the name of an annotation."""
@@ -53,10 +57,10 @@ class _Alert(pydantic.BaseModel):
 
     status: Literal["firing", "resolved"]
     labels: dict[pydantic.StrictStr, pydantic.StrictStr]
-    annotations: dict[pydantic.StrictStr, pydantic.StrictStr] = {}
+    annotations: Any = None
     startsAt: pydantic.StrictStr  # noqa: N815
     endsAt: pydantic.StrictStr = ""  # noqa: N815
-    generatorURL: pydantic.StrictStr = ""  # noqa: N815
+    generatorURL: pydantic.StrictStr | None = ""  # noqa: N815
     fingerprint: pydantic.StrictStr = ""
 
 
@@ -66,10 +70,10 @@ def parse_webhook(body: bytes) -> AlertGroup:
         webhook = _Webhook.model_validate_json(body)
     except pydantic.ValidationError as error:
         raise BadRequestError(describe_validation_error(error)) from error
-    if webhook.version != "4":
+    if webhook.version not in {"4", _GRAFANA_VERSION}:
         raise BadRequestError(
             f'version: expected "4" (Alertmanager\'s own webhook payload), got {webhook.version[:32]!r}; '
-            "custom payload templates are not supported"
+            "Grafana's default payload is supported too, but custom payload templates are not supported"
         )
     if len(webhook.alerts) > MAX_ALERTS:
         raise BadRequestError(f"alerts: {len(webhook.alerts)} alerts, at most {MAX_ALERTS} are accepted")
@@ -88,40 +92,53 @@ def _parse_alert(document: Any, position: int, external_url: str) -> Alert | Mal
         return MalformedAlert(position, "", f"alerts[{position}]: expected an object, got {type(document).__name__}")
     fingerprint = document.get("fingerprint")
     quoted_fingerprint = fingerprint[:_MAX_QUOTED_LENGTH] if isinstance(fingerprint, str) else ""
+
+    def malformed(problem: str) -> MalformedAlert:
+        labels = _limit_texts(document.get("labels"))
+        return MalformedAlert(position, quoted_fingerprint, f"alerts[{position}].{problem}", labels)
+
     try:
         alert = _Alert.model_validate(document)
         _check_size(alert)
         starts_at = _parse_alert_time(alert.startsAt, "startsAt")
         ends_at = _parse_alert_time(alert.endsAt, "endsAt") if alert.endsAt else None
     except pydantic.ValidationError as error:
-        return MalformedAlert(position, quoted_fingerprint, f"alerts[{position}].{describe_validation_error(error)}")
+        return malformed(describe_validation_error(error))
     except BadRequestError as error:
-        return MalformedAlert(position, quoted_fingerprint, f"alerts[{position}].{error}")
+        return malformed(str(error))
     if starts_at is None:
-        problem = f"alerts[{position}].startsAt: year 1 is the zero time of Go, expected when the alert began to fire"
-        return MalformedAlert(position, quoted_fingerprint, problem)
+        return malformed("startsAt: year 1 is the zero time of Go, expected when the alert began to fire")
     return Alert(
         fingerprint=_to_valid_fingerprint(alert),
         firing=alert.status == "firing",
         starts_at=starts_at,
         ends_at=ends_at,
-        labels=alert.labels,
-        annotations=alert.annotations,
-        generator_url=alert.generatorURL,
-        external_url=external_url,
+        labels={name: without_credentials(value) for name, value in alert.labels.items()},
+        annotations=_limit_texts(alert.annotations),
+        generator_url=without_credentials(alert.generatorURL or ""),
+        external_url=without_credentials(external_url),
     )
 
 
 def _check_size(alert: _Alert) -> None:
-    for field, values in (("labels", alert.labels), ("annotations", alert.annotations)):
-        if len(values) > MAX_LABELS:
-            raise BadRequestError(f"{field}: {len(values)} {field}, at most {MAX_LABELS} are accepted")
-        for name, value in values.items():
-            if len(name) > MAX_NAME_LENGTH or len(value) > MAX_VALUE_LENGTH:
-                raise BadRequestError(
-                    f"{field}.{name[:32]}: name of {len(name)} or value of {len(value)} characters, "
-                    f"at most {MAX_NAME_LENGTH} and {MAX_VALUE_LENGTH} are accepted"
-                )
+    if len(alert.labels) > MAX_LABELS:
+        raise BadRequestError(f"labels: {len(alert.labels)} labels, at most {MAX_LABELS} are accepted")
+    for name, value in alert.labels.items():
+        if len(name) > MAX_NAME_LENGTH or len(value) > MAX_VALUE_LENGTH:
+            raise BadRequestError(
+                f"labels.{name[:32]}: name of {len(name)} or value of {len(value)} characters, "
+                f"at most {MAX_NAME_LENGTH} and {MAX_VALUE_LENGTH} are accepted"
+            )
+
+
+def _limit_texts(values: Any) -> dict[str, str]:
+    """Truncates long texts, and skips other values. No decision depends on an annotation."""
+    items = values.items() if isinstance(values, dict) else ()
+    texts = ((name, without_credentials(value)) for name, value in items if isinstance(value, str))
+    return {
+        name[:MAX_NAME_LENGTH]: value if len(value) <= MAX_VALUE_LENGTH else value[: MAX_VALUE_LENGTH - 1] + ELLIPSIS
+        for name, value in itertools.islice(texts, MAX_LABELS)
+    }
 
 
 def _parse_alert_time(text: str, field: str) -> datetime.datetime | None:

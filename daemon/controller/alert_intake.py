@@ -3,16 +3,29 @@
 import asyncio
 import dataclasses
 import datetime
+import functools
 
 from daemon import protocols
 from daemon.controller.pending_alerts import PendingAlert
 from daemon.controller.snapshot import SnapshotBuilder
 from daemon.controller.workqueue import WorkQueues
 from daemon.model import errors
-from daemon.model.alert import Alert, AlertGroup, AlertSource, LabelNames, MalformedAlert, PolicyRule, find_rule
+from daemon.model.alert import (
+    Alert,
+    AlertAction,
+    AlertGroup,
+    AlertSource,
+    LabelNames,
+    MalformedAlert,
+    PolicyRule,
+    find_rule,
+)
 from daemon.model.canary import CanaryRef
 from daemon.model.decision import AlertAnswer, Decision, GroupAnswer, Reason, Verdict
 from daemon.model.resources import CANARIES
+from daemon.policy import missed_alerts
+from daemon.policy.alert_labels import LabelReader
+from daemon.policy.correlation import CorrelationResult
 from daemon.time_slices import iterate_in_slices
 
 # -- the Watchdog alert, which always fires: if it does not arrive, real alerts do not arrive either
@@ -107,10 +120,14 @@ class AlertIntake:
         )
         return GroupAnswer(tuple(answers), group.truncated)
 
+    @functools.cached_property
+    def _reader(self) -> LabelReader:
+        return LabelReader(self._labels)
+
     def _require_current_canaries(self, alert: Alert | MalformedAlert, answer: AlertAnswer) -> AlertAnswer:
         if isinstance(alert, MalformedAlert) or answer.decision.reason not in _NEEDS_CURRENT_CANARIES:
             return answer
-        if self._cache.is_kind_current(CANARIES.kind, self._labels.find_namespace(alert.labels)):
+        if self._cache.is_kind_current(CANARIES.kind, self._reader.read(alert.labels).namespace):
             return answer
         detail = f"the known canaries are not up to date: {answer.decision.detail}"
         return dataclasses.replace(answer, decision=Decision(Verdict.IGNORE, Reason.STATE_UNKNOWN, detail), retry=True)
@@ -143,19 +160,26 @@ class AlertIntake:
             return self._ignore(alert, source, Reason.NO_RULE_MATCHES, "no rule of policy.rules matches")
         if not self._cache.has_synced:
             return _retry(alert, f"starting: {self._cache.describe_problem()}")
-        match = self._snapshots.correlate(alert.labels)
+        match = self._snapshots.correlate_alert(alert)
         if match.ref is None:
-            namespace = self._labels.find_namespace(alert.labels)
+            namespace = match.namespace or self._labels.find_namespace(alert.labels)
             if self._snapshots.has_updates(namespace):
                 return _retry(alert, f"the known canaries are not up to date: {match.detail}")
+            if rule.action is AlertAction.ROLLBACK and match.reason in missed_alerts.REASONS and not alert.is_drill:
+                self._report_missed(alert, match, received_at)
             return self._ignore(alert, source, match.reason or Reason.UNMATCHED, match.detail)
         answer = asyncio.get_running_loop().create_future()
-        pending = PendingAlert(alert, rule, match.ref, received_at, answer, source)
+        pending = PendingAlert(alert, rule, match.ref, received_at, answer, source, match.detail)
         try:
             self._queues.enqueue_alert(match.ref, pending)
         except errors.NotPersisted as error:
             return _retry(alert, str(error), match.ref)
         return pending
+
+    def _report_missed(self, alert: Alert, match: CorrelationResult, now: datetime.datetime) -> None:
+        candidates = self._snapshots.find_candidates(match)
+        if candidates and self._cache.is_kind_current(CANARIES.kind, match.namespace):
+            self._observer.alert_missed(missed_alerts.build(alert, str(match.reason), match.detail, candidates, now))
 
     def _ignore(self, alert: Alert, source: AlertSource, reason: Reason, detail: str) -> AlertAnswer:
         decision = Decision(Verdict.IGNORE, reason, detail)

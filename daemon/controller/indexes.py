@@ -60,6 +60,11 @@ class RecordIndex:
         """By the namespace and name of the record."""
         self._by_route: defaultdict[RouteRef, dict[tuple[str, str], Rollback]] = defaultdict(dict)
         """Records with values that are not restored yet."""
+        self._by_alert: dict[str, set[tuple[CanaryRef, str]]] = {}
+        """The canary and the name of each record, by the fingerprint of its alert."""
+
+    def of_alert(self, fingerprint: str) -> Iterator[Rollback]:
+        return (self._records[ref][name] for ref, name in self._by_alert.get(fingerprint, ()))
 
     def records(self, ref: CanaryRef) -> tuple[Rollback, ...]:
         """Oldest first."""
@@ -87,6 +92,8 @@ class RecordIndex:
         before = self._unlink(self._records[record.canary].get(record.name))
         self._records[record.canary][record.name] = record
         self._canaries[record.namespace, record.name] = record.canary
+        if record.alert is not None:
+            self._by_alert.setdefault(record.alert.fingerprint, set()).add((record.canary, record.name))
         if not record.needs_route_restore:
             return before
         after = frozenset(original.route for original in record.originals)
@@ -111,6 +118,8 @@ class RecordIndex:
     def _unlink(self, record: Rollback | None) -> frozenset[RouteRef]:
         if record is None:
             return frozenset()
+        if record.alert is not None:
+            discard(self._by_alert, record.alert.fingerprint, (record.canary, record.name))
         affected = frozenset(original.route for original in record.originals)
         for route in affected:
             records = self._by_route.get(route)
@@ -166,9 +175,16 @@ class RouteIndex:
                     found[namespace != backends.namespace, kind, namespace, name] = route
         return [found[key] for key in sorted(found)]
 
+    def names_service(self, service: Service) -> bool:
+        return service in self._by_service
+
     def services_of_host(self, host: str, wanted: KeysView[Service], grants: Grants) -> Iterator[Service]:
         """The ``wanted`` Services behind the objects that serve this host. Those of other namespaces need consent."""
-        for by_name in self._by_host.get(host, {}).values():
+        parts = host[-253:].split(".")
+        wildcards = (".".join(("*", *parts[index:])) for index in range(1, len(parts)))
+        # Gateways prefer the most exact host.
+        served = next((name for name in (host, *wildcards) if name in self._by_host), host)
+        for by_name in self._by_host.get(served, {}).values():
             route = next(iter(by_name.values()))
             services = wanted & set[Service]().union(*(one.services for one in by_name.values()))
             yield from (one for one in services if not ownership.refuse_declaration(route, one, grants))

@@ -33,6 +33,7 @@ class PendingAlert:
     received_at: datetime.datetime
     answer: "asyncio.Future[Decision]"
     source: AlertSource = AlertSource.ALERTMANAGER
+    matched_by: str = ""
 
     def reply(self, decision: Decision) -> None:
         if not self.answer.done():
@@ -166,7 +167,7 @@ class AlertEvaluator:
                 filter(None, (_describe_reason(decision, alert), preconditions.describe_unwritable_routes(snapshot)))
             ),
             requested_by=REQUESTED_BY,
-            alert=_alert_record(alert),
+            alert=_alert_record(alert, pending.matched_by),
             dry_run=dry_run,
             received_at=pending.received_at,
             decided_at=self._clock.now(),
@@ -184,7 +185,7 @@ def _describe_reason(decision: Decision, alert: Alert) -> str:
     return f"{decision.reason}: {alert.name}" if alert.name else str(decision.reason)
 
 
-def _alert_record(alert: Alert) -> AlertRecord:
+def _alert_record(alert: Alert, matched_by: str) -> AlertRecord:
     return AlertRecord(
         fingerprint=alert.fingerprint,
         starts_at=alert.starts_at,
@@ -192,6 +193,7 @@ def _alert_record(alert: Alert) -> AlertRecord:
         annotations=alert.annotations,
         generator_url=alert.generator_url,
         external_url=alert.external_url,
+        matched_by=matched_by,
     )
 
 

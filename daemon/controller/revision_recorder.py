@@ -19,7 +19,15 @@ from daemon.model.gate import CheckResult, CheckStatus, CheckTarget, FlaggerWebh
 from daemon.model.gitops import WeightDrift
 from daemon.model.measurements import RequestFinding
 from daemon.model.notice import Button
-from daemon.model.revision import DETECTION_GATE, CanaryRevision, CheckRecord, EntryKind, GateRecord, TimelineEntry
+from daemon.model.revision import (
+    DETECTION_GATE,
+    CanaryRevision,
+    CheckRecord,
+    EntryKind,
+    GateRecord,
+    MissedAlert,
+    TimelineEntry,
+)
 from daemon.model.rollback import Rollback, RollbackPhase
 from daemon.model.route import RouteStatus
 from daemon.policy import approvals, revision_updates, timeline
@@ -334,6 +342,10 @@ class TimelineObserver(Observer):
         text = f"{alert.name or alert.fingerprint} {state}: {effect} ({decision.reason})"
         key = f"{alert.fingerprint} {alert.firing} {decision.reason}"
         self._add_entry(canary, TimelineEntry(self._clock.now(), EntryKind.ALERT, key, text))
+
+    def alert_missed(self, missed: MissedAlert) -> None:
+        for ref in missed.candidates:
+            self._revision_recorder.add_entries(ref, CURRENT_REVISION, PendingEntries(missed_alerts=(missed,)))
 
     def phase_changed(self, before: Rollback | None, after: Rollback) -> None:  # noqa: ARG002 - defined by Observer
         text = _PHASES[after.phase] + (f": {without_reason(after.message)}" if after.message else "")

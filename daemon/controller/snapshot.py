@@ -9,6 +9,7 @@ from daemon.controller.reconcile_state import ReconcileState
 from daemon.controller.store import Store
 from daemon.controller.unreadable_objects import UnreadableObjects
 from daemon.model import formats
+from daemon.model.alert import Alert
 from daemon.model.canary import PRIMARY_CHANGING, Canary, CanaryPhase, CanaryRef, Controller
 from daemon.model.decision import CanarySnapshot, Reason, RollbackLimits, RollbackRequest, has_no_pods
 from daemon.model.gate import GateProfile, PromotionPolicy, WebhookType
@@ -233,7 +234,16 @@ class SnapshotBuilder:
 
     def correlate(self, labels: Mapping[str, str]) -> CorrelationResult:
         """Finds the canary of an alert. Labels of the stable version mean a revision that was just promoted."""
-        match = self._store.correlate(labels)
+        return self._refine(self._store.correlate(labels), labels)
+
+    def correlate_alert(self, alert: Alert) -> CorrelationResult:
+        """Like ``correlate``, also by the expression of the alert and by its earlier effects."""
+        return self._refine(self._store.alerts.correlate_alert(alert), alert.labels)
+
+    def find_candidates(self, match: CorrelationResult) -> tuple[CanaryRef, ...]:
+        return self._store.alerts.find_candidates(match)
+
+    def _refine(self, match: CorrelationResult, labels: Mapping[str, str]) -> CorrelationResult:
         if match.reason is Reason.UNMATCHED:
             refusal = self._store.refusal(labels)
             return CorrelationResult(None, Reason.NOT_PERMITTED, refusal) if refusal else match

@@ -11,6 +11,7 @@ from collections.abc import Iterator, Mapping
 from typing import Protocol
 
 from daemon import protocols
+from daemon.controller.alert_correlator import AlertCorrelator
 from daemon.controller.cache import ClusterCache
 from daemon.controller.canary_discovery import CanaryDiscovery
 from daemon.controller.indexes import discard
@@ -27,10 +28,9 @@ from daemon.model.route import (
     ServiceSubsets,
 )
 from daemon.ownership import Grants
-from daemon.policy.correlation import CanaryIndex, CorrelationResult, build_identity
-from daemon.policy.versions import possible_versions
+from daemon.policy.canary_identity import identify
+from daemon.policy.correlation import CanaryIndex, CorrelationResult
 from daemon.rollouts.start_times import correct_analysis_start, use_recorded_start
-from daemon.routing.backends import host_names
 from daemon.routing.kinds import ROUTE_KINDS
 from daemon.routing.kinds.istio import is_trusted_rule
 from daemon.time_slices import TimeSlices, UpdatePriority, UpdateQueue
@@ -64,7 +64,7 @@ class Store(ClusterCache):
     ) -> None:
         super().__init__(labels, grants)
         self._clock = clock
-        self._index = index
+        self.alerts = AlertCorrelator(self, index, labels, self._routes, self._records, self._canaries_by_service)
         self._cluster_domain = cluster_domain
         self._istio_root_namespace = istio_root_namespace
         self._canaries_by_workload: defaultdict[tuple[str, str], set[CanaryRef]] = defaultdict(set)
@@ -77,11 +77,7 @@ class Store(ClusterCache):
     # -- alerts
 
     def correlate(self, labels: Mapping[str, str]) -> CorrelationResult:
-        return self._index.correlate(labels, self._find_by_route_host)
-
-    def _find_by_route_host(self, host: str) -> set[CanaryRef]:
-        services = self._routes.services_of_host(host, self._canaries_by_service.keys(), self.grants)
-        return {ref for service in services for ref in self._canaries_by_service.get(service, ())}
+        return self.alerts.correlate(labels)
 
     def refusal(self, labels: Mapping[str, str]) -> str:
         """Why the route object that an alert names declares no canary. Empty if the alert names none."""
@@ -122,7 +118,7 @@ class Store(ClusterCache):
         known = self._canaries.pop(ref, None)
         if known is not None:
             self._unlink(known)
-            self._index.drop(ref)
+            self.alerts.drop(ref)
             with self.updates.change(ref.namespace):
                 if known.controller is not Controller.NONE:
                     self.discovery.controller_changed(ref, known.services)
@@ -297,10 +293,8 @@ class Store(ClusterCache):
 
     def _update_index(self, canary: Canary) -> None:
         """Updates the labels by which alerts name this canary."""
-        versions = possible_versions(canary, self.workload(canary), self._labels)
-        services = (backend.key for backend in canary.backends.canary if not backend.subset)
-        hosts = frozenset(name for service in services for name in host_names(service, self._cluster_domain)[1:])
-        self._index.put(build_identity(canary, versions, hosts))
+        workloads = self.workload(canary), self.stable_workload(canary)
+        self.alerts.put(canary, identify(canary, *workloads, self._labels, self._cluster_domain))
 
     def _unlink(self, canary: Canary) -> None:
         for workload in _workload_names(canary):

@@ -16,6 +16,7 @@ from daemon.doctor.promql import Expression, LabelMatcher, Selector
 from daemon.kubernetes.flagger import COUNTED_WEBHOOKS
 from daemon.model.alert import LabelNames
 from daemon.model.formats import duration_or_default, format_duration
+from daemon.model.gate import SHORT_WEBHOOK_PATHS, find_short_webhook
 from daemon.model.resources import DEPLOYMENT
 
 _TEMPLATE = re.compile(r"\{\{[^}]*\}\}")
@@ -55,7 +56,8 @@ def webhook_type(webhook: Mapping[str, Any]) -> str:
 
 def is_pullback_webhook(webhook: Mapping[str, Any]) -> bool:
     """The path identifies Pullback; its Service can have any name."""
-    return FLAGGER_PATH in urllib.parse.urlsplit(str(webhook.get("url") or "")).path + "/"
+    url = str(webhook.get("url") or "")
+    return FLAGGER_PATH in urllib.parse.urlsplit(url).path + "/" or find_short_webhook(url) is not None
 
 
 def calls_pullback(webhooks: Sequence[Mapping[str, Any]], type_: str) -> bool:
@@ -114,7 +116,7 @@ def _examine_target(canary: FlaggerCanary) -> Iterator[Finding]:
 def _examine_path(canary: FlaggerCanary, index: int, webhook: Mapping[str, Any]) -> Iterator[Finding]:
     path = urllib.parse.urlsplit(str(webhook.get("url") or "")).path
     type_ = webhook_type(webhook)
-    if path.partition(FLAGGER_PATH)[2] != type_:
+    if SHORT_WEBHOOK_PATHS.get(path, path.partition(FLAGGER_PATH)[2]) != type_:
         yield fail(
             "hooks/wrong-path", canary.locate("webhooks", index, "url"), f"a webhook of type {type_} calls {path}",
             f"{FLAGGER_PATH}{type_}", "end the path with the type of the webhook",

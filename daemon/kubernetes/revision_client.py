@@ -20,6 +20,7 @@ from daemon.model.revision import (
     EntryKind,
     Finish,
     GateRecord,
+    MissedAlert,
     NewRevision,
     RevisionPhase,
     TimelineEntry,
@@ -113,6 +114,19 @@ def _write_check(record: CheckRecord) -> dict[str, Any]:
     }
 
 
+def _write_missed_alert(missed: MissedAlert) -> dict[str, Any]:
+    return {
+        "fingerprint": missed.fingerprint,
+        "startsAt": formats.format_time(missed.starts_at),
+        "alertname": missed.alertname,
+        "reason": missed.reason,
+        "detail": missed.detail,
+        "candidates": list(map(str, missed.candidates)),
+        "at": formats.format_time(missed.at),
+        "resolved": missed.is_resolved,
+    }
+
+
 def _write_digest(image: ImageDigest) -> dict[str, str]:
     return {"image": image.image, "digest": image.digest}
 
@@ -178,6 +192,7 @@ _STATUS_FIELDS: Mapping[str, tuple[str, Callable[[Any], Any]]] = {
     "annotations": ("annotations", _write_annotations),
     "timeline": ("timeline", _write_each(_write_entry)),
     "dropped_entries": ("droppedEntries", int),
+    "missed_alerts": ("missedAlerts", _write_each(_write_missed_alert)),
     "finish": ("finish", _write_finish),
     "notices": ("notices", _write_each(status_fields.write_notice)),
 }
@@ -230,6 +245,7 @@ def read_revision(document: Mapping[str, Any]) -> CanaryRevision:
             for item in status_fields.read_list(status, "images")
             if (image := status_fields.read_text(item, "image"))
         ),
+        missed_alerts=tuple(_read_missed_alert(item, at) for item, at in _read_items(status, "missedAlerts")),
         gates=tuple(_read_gate(item, at) for item, at in _read_items(status, "gates")),
         annotations=_read_annotations(status_fields.read_mapping(status, "annotations")),
         timeline=tuple(_read_entry(item, at) for item, at in _read_items(status, "timeline")),
@@ -254,6 +270,20 @@ def _read_check(item: Mapping[str, Any], at: datetime.datetime) -> CheckRecord:
         state=status_fields.read_enum(CheckState, item.get("state"), CheckState.UNDECIDED),
         detail=status_fields.read_text(item, "detail"),
         at=at,
+    )
+
+
+def _read_missed_alert(item: Mapping[str, Any], at: datetime.datetime) -> MissedAlert:
+    names = (one.partition("/") for one in status_fields.read_texts(item, "candidates"))
+    return MissedAlert(
+        fingerprint=status_fields.read_text(item, "fingerprint"),
+        starts_at=status_fields.read_time(item, "startsAt") or at,
+        alertname=status_fields.read_text(item, "alertname"),
+        reason=status_fields.read_text(item, "reason"),
+        detail=status_fields.read_text(item, "detail"),
+        candidates=tuple(CanaryRef(namespace, name) for namespace, _, name in names),
+        at=at,
+        is_resolved=item.get("resolved") is True,
     )
 
 

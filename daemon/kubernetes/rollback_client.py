@@ -29,6 +29,7 @@ from daemon.model.rollback import (
 )
 from daemon.model.rollback_status import DrillOutcome, DrillResult
 from daemon.model.route import OriginalValue, RouteRef, WeightChange
+from daemon.model.text import without_credentials
 from daemon.ownership import DAEMON
 
 RECEIVED_AT = "pullback.dev/received-at"
@@ -149,6 +150,7 @@ def _write_alert(alert: AlertRecord) -> dict[str, Any]:
         "annotations": _limit_labels(alert.annotations),
         "generatorURL": alert.generator_url[:_MAX_LABEL_LENGTH],
         "externalURL": alert.external_url[:_MAX_LABEL_LENGTH],
+        **({"matchedBy": alert.matched_by[:_MAX_LABEL_LENGTH]} if alert.matched_by else {}),
     }
 
 
@@ -292,8 +294,9 @@ def _read_alert(section: Any) -> AlertRecord | None:
         starts_at=starts_at,
         labels=status_fields.read_text_mapping(section, "labels"),
         annotations=status_fields.read_text_mapping(section, "annotations"),
-        generator_url=status_fields.read_text(section, "generatorURL"),
-        external_url=status_fields.read_text(section, "externalURL"),
+        generator_url=without_credentials(status_fields.read_text(section, "generatorURL")),
+        external_url=without_credentials(status_fields.read_text(section, "externalURL")),
+        matched_by=status_fields.read_text(section, "matchedBy"),
     )
 
 

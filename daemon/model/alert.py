@@ -3,11 +3,10 @@
 import dataclasses
 import datetime
 import enum
-import re
 from collections.abc import Mapping
 
+from daemon.model.matchers import Matcher as Matcher  # noqa: PLC0414 - also imported from here
 from daemon.model.notice import Severity
-from daemon.model.patterns import Pattern
 
 
 class AlertSource(enum.StrEnum):
@@ -36,6 +35,8 @@ class Alert:
     annotations: Mapping[str, str]
     generator_url: str = ""
     external_url: str = ""
+    receivers: tuple[str, ...] = dataclasses.field(default=(), compare=False)
+    """The receivers to which Alertmanager routes it. Only its API states them."""
 
     @property
     def key(self) -> tuple[str, datetime.datetime]:
@@ -63,6 +64,8 @@ class MalformedAlert:
     position: int
     fingerprint: str
     problem: str
+    labels: Mapping[str, str] = dataclasses.field(default_factory=dict, compare=False)
+    """The labels that are readable."""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
@@ -84,55 +87,6 @@ class AlertAction(enum.StrEnum):
     IGNORE = "ignore"
 
 
-_LABEL_AND_OPERATOR = re.compile(r"\s*(?P<label>[a-zA-Z_][a-zA-Z0-9_]*)\s*(?P<operator>=~|!~|!=|=)")
-_ESCAPE = re.compile(r'\\([n"\\])')
-"""The escape sequences of Alertmanager. It keeps any other backslash, as in ``\\d``."""
-
-
-@dataclasses.dataclass(frozen=True, slots=True)
-class Matcher:
-    """One matcher with the syntax and meaning of Alertmanager's ``matchers``.
-
-    Regular expressions match the whole value. An absent label counts as an empty string.
-    """
-
-    label: str
-    operator: str
-    value: str
-    pattern: Pattern | None = None
-
-    @classmethod
-    def parse(cls, text: str) -> "Matcher":
-        """Parses ``severity="critical"``. Raises ValueError with the reason and the expected form."""
-        head = _LABEL_AND_OPERATOR.match(text)
-        if head is None:
-            raise ValueError(f"{text!r} is not a matcher; expected label, one of = != =~ !~, and a value, "
-                             'as in severity="critical"')  # fmt: skip
-        value = text[head.end() :].strip()
-        if len(value) > 1 and value[0] == value[-1] == '"':
-            value = value[1:-1]
-        unescaped = _ESCAPE.sub("", value)
-        if '"' in unescaped or unescaped.endswith("\\"):
-            raise ValueError(f"{text!r} has a double quote that is not closed, or not escaped")
-        value = _ESCAPE.sub(lambda escape: "\n" if escape[1] == "n" else escape[1], value)
-        pattern = None
-        if head["operator"] in {"=~", "!~"}:
-            try:
-                pattern = Pattern(value)
-            except ValueError as error:
-                raise ValueError(f"{text}: {error}") from error
-        return cls(label=head["label"], operator=head["operator"], value=value, pattern=pattern)
-
-    def matches(self, labels: Mapping[str, str]) -> bool:
-        actual = labels.get(self.label, "")
-        if self.pattern is not None:
-            return self.pattern.matches(actual) is (self.operator == "=~")
-        return (actual == self.value) is (self.operator == "=")
-
-    def __str__(self) -> str:
-        return f'{self.label}{self.operator}"{self.value}"'
-
-
 @dataclasses.dataclass(frozen=True, slots=True)
 class PolicyRule:
     """The action for alerts that match all matchers."""
@@ -149,9 +103,16 @@ class PolicyRule:
         return f"{{{', '.join(map(str, self.match))}}} -> {self.action}"
 
 
+_FAILED_QUERY = PolicyRule((Matcher.parse('alertname=~"DatasourceError|DatasourceNoData"'),), AlertAction.IGNORE)
+"""Grafana sends these alerts, with all labels of a rule, if it cannot evaluate the rule (invariant 8)."""
+
+
 def find_rule(rules: tuple[PolicyRule, ...], labels: Mapping[str, str]) -> PolicyRule | None:
     """The first rule that matches the labels of an alert."""
-    return next((rule for rule in rules if rule.matches(labels)), None)
+    found = next((rule for rule in rules if rule.matches(labels)), None)
+    if found is None or any(one.label == "alertname" and one.operator in {"=", "=~"} for one in found.match):
+        return found
+    return _FAILED_QUERY if _FAILED_QUERY.matches(labels) else found
 
 
 class DefaultMode(enum.StrEnum):
@@ -159,21 +120,44 @@ class DefaultMode(enum.StrEnum):
 
     NONE = "none"
     SINGLE_ACTIVE = "single-active"
+    AUTO = "auto"
+
+
+CANARY_ALERT_PREFIX = "Canary"
+"""An alert whose name begins with this concerns a canary, even if it does not say which one."""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class LabelNames:
-    """The alert labels that identify a canary. For each field the first label that is not empty counts."""
+    """The alert labels that identify a canary, and the namespaces whose labels can describe other namespaces."""
 
-    namespace: tuple[str, ...] = ("namespace", "destination_workload_namespace", "destination_service_namespace",
-                                  "exported_namespace", "kubernetes_namespace")  # fmt: skip
+    namespace: tuple[str, ...] = (
+        "namespace", "destination_workload_namespace", "destination_service_namespace", "exported_namespace",
+        "kubernetes_namespace", "dst_namespace", "k8s_namespace_name",
+    )  # fmt: skip
     canary: tuple[str, ...] = ("canary", "name")
-    workload: tuple[str, ...] = ("deployment", "workload", "destination_workload")
-    application: tuple[str, ...] = ("app", "service", "destination_service_name")
-    version: tuple[str, ...] = ("version", "destination_version", "revision", "pod_template_hash")
-    host: tuple[str, ...] = ("host", "destination_service", "authority", "server_name")
+    workload: tuple[str, ...] = (
+        "deployment", "workload", "destination_workload", "rollout", "daemonset", "statefulset", "dst_deployment",
+        "k8s_deployment_name",
+    )  # fmt: skip
+    application: tuple[str, ...] = (
+        "app", "service", "destination_service_name", "job", "application", "app_kubernetes_io_name",
+        "destination_app", "destination_canonical_service", "dst_service", "service_name",
+    )  # fmt: skip
+    version: tuple[str, ...] = (
+        "version", "destination_version", "revision", "pod_template_hash", "rollouts_pod_template_hash",
+        "app_kubernetes_io_version", "destination_canonical_revision", "dst_pod_template_hash", "service_version",
+    )  # fmt: skip
+    host: tuple[str, ...] = ("host", "destination_service", "authority", "server_name", "server_address", "http_host")
     template_version: tuple[str, ...] = ("version", "app.kubernetes.io/version")
     """Labels of a pod template that hold its version."""
+    pod: tuple[str, ...] = ("pod", "pod_name", "kubernetes_pod_name", "dst_pod", "k8s_pod_name")
+    route: tuple[str, ...] = ("ingress", "httproute", "virtualservice")
+    infrastructure_namespaces: tuple[str, ...] = (
+        "envoy-gateway-system", "flagger-system", "argo-rollouts", "ingress-nginx", "istio-ingress", "istio-system",
+        "kube-system", "linkerd", "linkerd-viz", "monitoring", "nginx-ingress", "observability", "opentelemetry",
+        "projectcontour", "prometheus", "traefik", "traefik-system",
+    )  # fmt: skip
 
     def find_namespace(self, labels: Mapping[str, str]) -> str:
         """The namespace that an alert names. Empty if it names none."""

@@ -129,6 +129,20 @@ class WebhookType(enum.StrEnum):
     EVENT = "event"
 
 
+SHORT_WEBHOOK_PATHS = {
+    "/rollback": WebhookType.ROLLBACK, "/validate": WebhookType.PRE_ROLLOUT, "/run": WebhookType.ROLLOUT,
+}  # fmt: skip
+"""Further paths of three webhooks, for Canaries that already call a service with these paths."""
+
+
+def find_short_webhook(url: str) -> WebhookType | None:
+    """The type of a URL that calls Pullback by a short path. Other services have such paths too, so the URL must also
+    have a password or name Pullback."""
+    authority, slash, path = url.partition("?")[0].partition("://")[2].partition("/")
+    is_pullback = "pullback" in authority or ":" in authority.rpartition("@")[0]
+    return SHORT_WEBHOOK_PATHS.get(slash + path) if is_pullback else None
+
+
 @dataclasses.dataclass(frozen=True, slots=True)
 class RejectedWebhook:
     """A Flagger webhook without valid credentials for its canary.

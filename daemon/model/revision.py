@@ -142,6 +142,25 @@ class Finish:
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
+class MissedAlert:
+    """An alert that would roll a canary back, but matches none or several. ``candidates`` are the active canaries that
+    it can mean, and ``at`` is when Pullback first received it."""
+
+    fingerprint: str
+    starts_at: datetime.datetime
+    alertname: str
+    reason: str
+    detail: str
+    candidates: tuple[CanaryRef, ...]
+    at: datetime.datetime
+    is_resolved: bool = False
+
+    @property
+    def key(self) -> tuple[str, datetime.datetime]:
+        return self.fingerprint, self.starts_at
+
+
+@dataclasses.dataclass(frozen=True, slots=True)
 class CanaryRevision:
     """One parsed ``CanaryRevision`` object.
 
@@ -187,6 +206,7 @@ class CanaryRevision:
     notices: tuple[DeliveryState, ...] = ()
     finish: Finish | None = None
     """Set after ``pullback finish`` until the next revision has its routes and pods back."""
+    missed_alerts: tuple[MissedAlert, ...] = ()
 
     @property
     def is_ended(self) -> bool:

@@ -52,6 +52,8 @@ class AlertRecord:
     annotations: Mapping[str, str]
     generator_url: str = ""
     external_url: str = ""
+    matched_by: str = ""
+    """How Pullback has found the canary."""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)

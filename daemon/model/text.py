@@ -7,6 +7,12 @@ ELLIPSIS = "…"
 # All control characters except line breaks and tabs, and the marks that change the text direction: with them a line
 # can look different from what it contains.
 _INVISIBLE = re.compile("[\x00-\x08\x0b-\x1f\x7f-\x9f\u061c\u200e\u200f\u202a-\u202e\u2066-\u2069]")
+_URL_CREDENTIALS = re.compile(r"://[^\s/?#]+@")
+
+
+def without_credentials(text: str) -> str:
+    """Removes the user and the password from each URL in the text."""
+    return _URL_CREDENTIALS.sub("://", text)
 
 
 def clean(text: str) -> str:

@@ -11,7 +11,7 @@ from daemon.model.decision import GateAnswer, Reason, without_reason
 from daemon.model.notice import RollbackState
 from daemon.model.revision import CanaryRevision, EntryKind, RevisionPhase
 from daemon.model.rollback import Rollback, RollbackPhase, Trigger
-from daemon.policy import messages, rollback_summary, stages
+from daemon.policy import messages, missed_alerts, rollback_summary, stages
 
 
 class HealthState(enum.StrEnum):
@@ -87,6 +87,15 @@ def evaluate(
     found = None
     if rollback is not None and not rollback.dry_run:
         found = _rollback_health(canary, rollback, weight, _last_good_version(canary, revisions))
+    missed = next((one for record in revisions for one in missed_alerts.find_open(record, canary)), None)
+    if found is None and missed is not None:
+        return CanaryHealth(
+            HealthState.ACTION_REQUIRED,
+            missed_alerts.describe(missed),
+            missed.at,
+            "If the alert concerns this canary, roll it back.",
+            _command("rollback", canary, "--reason REASON"),
+        )
     health = found or _failure(canary, _last_good_version(canary, revisions)) or _release_health(canary, weight, gate)
     return dataclasses.replace(health, since=_find_start(health, canary, rollback, gate, revisions) or health.since)
 

@@ -1,13 +1,14 @@
-"""Builds notices about revisions: closed gates, approval requests, a canary at 100%, and promotions.
+"""Builds notices about revisions: closed gates, approval requests, missed alerts, a canary at 100%, and promotions.
 
-Each channel gets each of these notices once per analysis. Incident services get none, because users are not
-affected.
+Each channel gets each of these notices once per analysis. Incident services get none, because it is not
+known that users are affected.
 """
 
 import bisect
 import dataclasses
 import datetime
 import itertools
+import shlex
 from collections.abc import Iterable, Iterator
 
 from daemon.model import formats
@@ -26,8 +27,8 @@ from daemon.model.notice import (
     RollbackState,
     Severity,
 )
-from daemon.model.revision import CanaryRevision, EntryKind, GateRecord, RevisionPhase, TimelineEntry
-from daemon.policy import stages, versions
+from daemon.model.revision import CanaryRevision, EntryKind, GateRecord, MissedAlert, RevisionPhase, TimelineEntry
+from daemon.policy import missed_alerts, stages, versions
 from daemon.policy.messages import pullback_command
 
 _ANALYSED_PHASES = frozenset({CanaryPhase.PROGRESSING, CanaryPhase.WAITING_PROMOTION})
@@ -119,6 +120,31 @@ def build_gate_notice(
         buttons=(Button.APPROVE, Button.NOT_YET) if waits_for_approval(gate) else (),
     )  # fmt: skip
     return _build_notice(gate_notice_key(record, gate), summary, style, now)
+
+
+# -- alerts without a match
+
+
+def build_missed_alert_notice(
+    record: CanaryRevision, canary: Canary, missed: MissedAlert, style: ChannelStyle, severity: Severity
+) -> Notice | None:
+    """``None`` for an incident service."""
+    key, candidates = missed_alerts.notice_key(record, missed), ", ".join(map(str, missed.candidates))
+    commands = tuple(
+        pullback_command("rollback", ref, f"--reason={shlex.quote(missed.alertname)}") for ref in missed.candidates
+    )
+    summary = _build_summary(
+        record, canary, key, severity,
+        state=RollbackState.ACTION_REQUIRED,
+        title=f"{missed.alertname} fires, but no canary was rolled back",
+        summary=f"{missed_alerts.describe(missed)} If it concerns one of the candidates, roll that one back.",
+        facts=(Fact("Alert", missed.alertname), Fact("Reason", missed.reason), Fact("Candidates", candidates)),
+        commands=commands,
+        received_at=missed.at,
+    )  # fmt: skip
+    notice = _build_notice(key, summary, style, missed.at)
+    # A Kubernetes Event has only this text.
+    return notice and dataclasses.replace(notice, text=f"{summary.description} {' or '.join(commands)}")
 
 
 # -- promotions

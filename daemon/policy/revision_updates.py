@@ -21,7 +21,7 @@ from daemon.model.revision import (
     WeightRecord,
 )
 from daemon.model.rollback_status import shorten_name
-from daemon.policy import approvals, discovery, stages, timeline
+from daemon.policy import approvals, discovery, missed_alerts, stages, timeline
 from daemon.policy.timeline import PendingEntries
 
 _ANALYSED_PHASES = frozenset({CanaryPhase.PROGRESSING, CanaryPhase.WAITING_PROMOTION})
@@ -292,6 +292,9 @@ def _add_pending(record: CanaryRevision, pending: PendingEntries) -> CanaryRevis
     if pending.checks:
         checks = {(check.gate, check.name): check for check in (*record.checks, *pending.checks)}
         updated = dataclasses.replace(updated, checks=tuple(checks[key] for key in sorted(checks)))
+    if pending.missed_alerts:
+        missed = missed_alerts.merge(record.missed_alerts, pending.missed_alerts)
+        updated = dataclasses.replace(updated, missed_alerts=missed)
     if pending.digests:
         digests = {digest.image: digest for digest in (*record.digests, *pending.digests)}
         updated = dataclasses.replace(updated, digests=tuple(digests[image] for image in sorted(digests)))

@@ -15,6 +15,7 @@ from daemon.model.decision import NO_TRAFFIC_CHANGE_REASONS, UNKNOWN_PREFIX, Rea
 from daemon.model.notice import Button, Fact, Link, NoticeSummary, RollbackState, Severity
 from daemon.model.rollback import ConditionType, Rollback, RollbackPhase
 from daemon.model.rollback_status import evidence_config_map_name
+from daemon.model.text import without_credentials
 from daemon.policy import notice_plan, versions
 from daemon.policy.messages import pullback_command
 
@@ -153,6 +154,7 @@ def _list_facts(record: Rollback) -> Iterator[tuple[str, str]]:
         yield "Cleanup", f"{record.cleanup.state}: {record.cleanup.detail}"
     for follow_up in record.follow_ups:
         yield str(follow_up.kind), f"{follow_up.state}: {follow_up.detail}"
+    yield "Canary found by", alert.matched_by if alert else ""
 
 
 def _describe_duration(since: datetime.datetime, until: datetime.datetime | None) -> str:
@@ -197,7 +199,7 @@ def _list_links(record: Rollback, options: SummaryOptions) -> tuple[Link, ...]:
         ("Alert", alert.generator_url if alert else ""),
         ("Alertmanager", alert.external_url if alert else ""),
     )
-    return tuple(Link(name, url) for name, url in candidates if is_link(url))
+    return tuple(Link(name, without_credentials(url)) for name, url in candidates if is_link(url))
 
 
 def is_link(url: str) -> bool:

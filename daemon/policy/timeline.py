@@ -11,8 +11,9 @@ from collections.abc import Iterable, Iterator
 
 from daemon.model.decision import Reason
 from daemon.model.gate import ImageDigest, WebhookType
-from daemon.model.revision import CanaryRevision, CheckRecord, EntryKind, GateRecord, TimelineEntry
+from daemon.model.revision import CanaryRevision, CheckRecord, EntryKind, GateRecord, MissedAlert, TimelineEntry
 from daemon.model.rollback import RollbackPhase
+from daemon.policy import missed_alerts
 
 MAX_ENTRIES = 200
 MAX_ENTRY_LENGTH = 400
@@ -89,6 +90,7 @@ class PendingEntries:
     gates: tuple[GateRecord, ...] = ()
     checks: tuple[CheckRecord, ...] = ()
     digests: tuple[ImageDigest, ...] = ()
+    missed_alerts: tuple[MissedAlert, ...] = ()
 
     def __bool__(self) -> bool:
         return self != PendingEntries()
@@ -112,6 +114,7 @@ def merge_pending(first: PendingEntries, second: PendingEntries) -> PendingEntri
         tuple(gates.values())[-_MAX_PENDING:],
         tuple(checks.values()),
         tuple(digests.values()),
+        missed_alerts.merge(first.missed_alerts, second.missed_alerts),
     )
 
 
@@ -122,6 +125,7 @@ def pending_since(pending: PendingEntries, time: datetime.datetime) -> PendingEn
         tuple(one for one in pending.gates if one.at >= time),
         tuple(one for one in pending.checks if one.at >= time),
         pending.digests,
+        tuple(one for one in pending.missed_alerts if one.at >= time),
     )
 
 

@@ -1,5 +1,7 @@
 """Identifies the version that a canary runs, as people and metrics call it."""
 
+from collections.abc import Mapping
+
 from daemon.model.alert import Alert, LabelNames
 from daemon.model.canary import Canary, Workload
 from daemon.rollouts.start_times import (  # noqa: F401 - also importable from this module
@@ -33,12 +35,21 @@ def display_version(workload: Workload | None, labels: LabelNames) -> str:
 
 def possible_versions(canary: Canary, workload: Workload | None, labels: LabelNames) -> frozenset[str]:
     """Every value with which a metric label can name the version that a canary runs."""
-    versions = {canary.revision, *canary.version_labels}
-    if workload is not None:
-        versions |= {workload.labels.get(name, "") for name in labels.template_version}
-        versions |= {workload.labels.get("pod-template-hash", "")}
-        versions |= {image_tag(image) for image in workload.images}
-    return frozenset(versions - UNKNOWN_VALUES)
+    return (workload_versions(workload, labels) | {canary.revision, *canary.version_labels}) - UNKNOWN_VALUES
+
+
+def workload_versions(workload: Workload | None, labels: LabelNames) -> frozenset[str]:
+    """The version labels of the pods, and the tags and digests of their images."""
+    if workload is None:
+        return frozenset()
+    labelled = (workload.labels.get(name, "") for name in (*labels.template_version, "pod-template-hash"))
+    tags = (read(image) for image in workload.images for read in (image_tag, _tag_without_digest))
+    return frozenset({*labelled, *tags}) - UNKNOWN_VALUES
+
+
+def is_reported_by_caller(labels: Mapping[str, str]) -> bool:
+    """Whether another proxy than that of the receiving pod has counted the requests, in Istio or Linkerd."""
+    return labels.get("reporter") in {"source", "waypoint"} or labels.get("direction") == "outbound"
 
 
 def names_version(alert: Alert) -> bool:
@@ -57,10 +68,11 @@ def find_other_version(alert: Alert, canary: Canary, workload: Workload, labels:
     if not is_labelled and (not tags or any(tag in UNKNOWN_VALUES for tag in tags)):
         return ""
     running = possible_versions(canary, workload, labels)
-    comparable = {_without_prefix(version) for version in running}
-    for name in ALERT_VERSION_LABELS:
+    comparable = {without_prefix(version) for version in running}
+    is_of_caller = is_reported_by_caller(alert.labels) and "destination_version" in alert.labels
+    for name in ("destination_version",) if is_of_caller else ALERT_VERSION_LABELS:
         version = alert.labels.get(name, "")
-        if version not in UNKNOWN_VALUES and _without_prefix(version) not in comparable:
+        if version not in UNKNOWN_VALUES and without_prefix(version) not in comparable:
             return f'{name}="{version}", but {canary.ref} runs {", ".join(sorted(filter(None, running)))}'
     return ""
 
@@ -74,6 +86,6 @@ def _tag_without_digest(image: str) -> str:
     return image_tag(image.split("@", 1)[0])
 
 
-def _without_prefix(version: str) -> str:
+def without_prefix(version: str) -> str:
     """``v4.0.0`` and ``4.0.0`` are the same version."""
     return version[1:] if version[:1] == "v" and version[1:2].isdigit() else version

@@ -13,7 +13,7 @@ from daemon.clients import alertmanager
 from daemon.clients.alertmanager import BadRequestError
 from daemon.model.canary import CanaryRef
 from daemon.model.decision import AlertAnswer, GroupAnswer
-from daemon.model.gate import FlaggerWebhook, RejectedWebhook, WebhookType
+from daemon.model.gate import SHORT_WEBHOOK_PATHS, FlaggerWebhook, RejectedWebhook, WebhookType
 from daemon.server import authentication
 from daemon.server.connections import Connections
 from daemon.server.dependencies import ServerDependencies, ServerLimits
@@ -36,6 +36,7 @@ class Webhooks:
 
     def routes(self) -> list[web.RouteDef]:
         flagger = [web.post(f"/webhooks/flagger/{kind.value}", self._flagger_handler(kind)) for kind in WebhookType]
+        flagger += [web.post(path, self._flagger_handler(kind)) for path, kind in SHORT_WEBHOOK_PATHS.items()]
         return [web.post("/webhooks/alertmanager", self.handle_alerts), *flagger]
 
     def close(self) -> None:

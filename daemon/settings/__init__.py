@@ -20,8 +20,9 @@ import pydantic_settings
 
 from daemon.compat import names
 from daemon.model import errors, strict_yaml
-from daemon.model.alert import LabelNames, Matcher, PolicyRule
+from daemon.model.alert import LabelNames, PolicyRule
 from daemon.model.gate import GateProfile
+from daemon.model.matchers import parse_matchers
 from daemon.options import Group, Seconds, decode_text
 from daemon.settings.analysis import CorrelationSettings, DetectionSettings, GateSettings, PolicySettings
 from daemon.settings.endpoints import AlertPollingSettings, KubernetesSettings, LeaseSettings, WebSettings
@@ -129,7 +130,9 @@ class Settings(pydantic_settings.BaseSettings):
         """``policy.rules`` with parsed matchers."""
         return tuple(
             PolicyRule(
-                tuple(Matcher.parse(text) for text in rule.match), rule.action, rule.severity or self.policy.severity
+                tuple(one for text in rule.match for one in parse_matchers(text)),
+                rule.action,
+                rule.severity or self.policy.severity,
             )
             for rule in self.policy.rules
         )
@@ -141,7 +144,9 @@ class Settings(pydantic_settings.BaseSettings):
 
     @property
     def label_names(self) -> LabelNames:
-        return LabelNames(**self.correlation.labels.model_dump())
+        gateways = (*(one.namespace for one in self.detection.gateways), *self.kubernetes.trusted_route_namespaces)
+        infrastructure = (*self.correlation.infrastructure_namespaces, *gateways)
+        return LabelNames(**self.correlation.labels.model_dump(), infrastructure_namespaces=infrastructure)
 
 
 def load(path: pathlib.Path | None, environment: Mapping[str, str] | None = None) -> Settings:

@@ -7,7 +7,8 @@ from typing import Annotated, Any, Literal
 import pydantic
 
 from daemon.model import gate
-from daemon.model.alert import AlertAction, DefaultMode, LabelNames, Matcher
+from daemon.model.alert import AlertAction, DefaultMode, LabelNames
+from daemon.model.matchers import parse_matchers
 from daemon.model.measurements import DetectionLimits, GatewayPods
 from daemon.model.notice import Severity
 from daemon.options import Group, Seconds
@@ -18,10 +19,10 @@ _NAME = re.compile(r"[a-z0-9]([a-z0-9-]{0,38}[a-z0-9])?")
 
 
 class LabelSettings(Group):
-    """Names of alert labels. The first label that an alert has is used."""
+    """Names of alert labels. Except for ``namespace``, each name also counts with the prefix ``exported_``."""
 
     namespace: tuple[str, ...] = LabelNames().namespace
-    """Labels with the namespace of the canary."""
+    """Labels with a namespace. The first one that an alert has is the namespace that reports it."""
     canary: tuple[str, ...] = LabelNames().canary
     """Labels with the name of the canary."""
     workload: tuple[str, ...] = LabelNames().workload
@@ -35,24 +36,33 @@ class LabelSettings(Group):
     template_version: tuple[str, ...] = LabelNames().template_version
     """Labels of pod templates, not of alerts. They contain the version with which Pullback compares the version of an
     alert."""
+    pod: tuple[str, ...] = LabelNames().pod
+    """Labels with the name of a pod."""
+    route: tuple[str, ...] = LabelNames().route
+    """Labels with the name of an Ingress or another route object."""
 
 
 class CorrelationSettings(Group):
     """How Pullback finds the canary that an alert concerns."""
 
     labels: LabelSettings = LabelSettings()
-    fallback: DefaultMode = DefaultMode.NONE
-    """For an alert without labels that identify a canary. ``none``: Pullback does nothing. ``single-active``: it uses
-    the canary of the alert's namespace that is under analysis, if there is only one."""
+    fallback: DefaultMode = DefaultMode.AUTO
+    """For an alert without labels that identify a canary. ``auto``: Pullback reads the expression of the alert. If that
+    names nothing either and the alert's name begins with ``Canary``, it uses the only canary under analysis. ``none``:
+    it does nothing. ``single-active``: it uses the only canary under analysis in the alert's namespace."""
     clock_tolerance: Seconds = 5.0
     """The largest expected difference between the clocks of Prometheus and the cluster."""
+    infrastructure_namespaces: tuple[str, ...] = LabelNames().infrastructure_namespaces
+    """Namespaces of gateways and monitoring, whose metrics may describe other namespaces. Everybody who can run a pod
+    there can cause rollbacks. The namespaces of ``detection.gateways`` and ``kubernetes.trusted_route_namespaces``
+    count too."""
 
 
 class RuleSettings(Group):
     """A rule for alerts."""
 
     match: tuple[str, ...]
-    """Matchers as in Alertmanager: ``severity="critical"``, ``team=~"a|b"``. All must match."""
+    """Matchers as in Alertmanager: ``severity="critical"``, ``{team=~"a|b", env=prod}``. All must match."""
     action: AlertAction
     """``rollback`` sets the canary to 0%. ``pause`` prevents traffic increases while the alert fires. ``ignore`` does
     nothing."""
@@ -63,7 +73,7 @@ class RuleSettings(Group):
     @classmethod
     def _check_matchers(cls, matchers: tuple[str, ...]) -> tuple[str, ...]:
         for matcher in matchers:
-            Matcher.parse(matcher)
+            parse_matchers(matcher)
         return matchers
 
 
@@ -106,8 +116,8 @@ class PolicySettings(Group):
     """The effects of alerts, the stages of a release, and its promotion."""
 
     rules: tuple[RuleSettings, ...] = (
-        RuleSettings(match=('severity="critical"',), action=AlertAction.ROLLBACK),
-        RuleSettings(match=('severity="warning"',), action=AlertAction.PAUSE),
+        RuleSettings(match=('severity=~"(?i)critical"',), action=AlertAction.ROLLBACK),
+        RuleSettings(match=('severity=~"(?i)warning"',), action=AlertAction.PAUSE),
     )
     """The first rule that matches an alert applies. An alert that matches no rule is logged and has no effect."""
     severity: Severity = Severity.P1

@@ -19,6 +19,7 @@ from daemon.model.errors import ExternalError, Rejected
 from daemon.model.gate import FlaggerWebhook, RejectedWebhook
 from daemon.model.gitops import WeightDrift
 from daemon.model.measurements import MeasurementState, RequestFinding
+from daemon.model.revision import MissedAlert
 from daemon.model.rollback import Rollback, RollbackPhase, Timeline, Trigger
 from daemon.model.route import RouteStatus
 from daemon.model.steps import StepResult
@@ -118,6 +119,10 @@ class Metrics(Observer):
         self._alert_polls = Counter(
             "pullback_alert_polls", "Requests to Alertmanager for firing alerts.", ["outcome"], registry=registry
         )
+        self._missed_alerts = Counter(
+            "pullback_missed_alerts", "Rollback alerts that matched no single canary while one was active.",
+            registry=registry,
+        )  # fmt: skip
         self._leader = Gauge("pullback_leader", "1 if this replica is the leader.", registry=registry)
 
     # Events
@@ -130,6 +135,10 @@ class Metrics(Observer):
         self._count_decision(source, decision.verdict, decision.reason)
         if decision.reason is Reason.ALERT_FIRES:
             self._alert_age.observe(max(0.0, (self._clock.now() - alert.starts_at).total_seconds()))
+
+    def alert_missed(self, missed: MissedAlert) -> None:
+        if not missed.is_resolved:
+            self._missed_alerts.inc()
 
     def alert_malformed(self, alert: MalformedAlert) -> None:
         self._count_decision(AlertSource.ALERTMANAGER, Verdict.IGNORE, Reason.MALFORMED)

@@ -87,7 +87,7 @@ async def test_explain_prints_the_decision_and_changes_nothing(
     code, out, _ = await pullback("explain", str(payload))
     assert (code, [line.strip() for line in out.splitlines()]) == (0, [
         "alerts[0] CanaryHighErrorRate a790beef2dcf050a",
-        'rule         {severity="critical"} -> rollback',
+        'rule         {severity=~"(?i)critical"} -> rollback',
         f'canary       {setup.namespace}/podinfo (canary="podinfo" in namespace {setup.namespace})',
         "verdict      ROLL_BACK / alert-fires: CanaryHighErrorRate fires",
         f"would write  VirtualService {setup.namespace}/podinfo http[0]: 10% -> 0%",

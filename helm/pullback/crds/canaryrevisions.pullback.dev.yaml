@@ -292,6 +292,40 @@ spec:
                         type: string
                         format: date-time
                 dropped: {description: Deprecated name of droppedEntries., type: integer}
+                missedAlerts:
+                  description: Alerts during this analysis that would roll a canary back, but matched none or several.
+                  type: array
+                  items:
+                    type: object
+                    properties:
+                      fingerprint:
+                        description: The fingerprint of the alert.
+                        type: string
+                      startsAt:
+                        description: When the alert began to fire.
+                        type: string
+                        format: date-time
+                      alertname:
+                        description: The name of the alert.
+                        type: string
+                      reason:
+                        description: unmatched or ambiguous.
+                        type: string
+                      detail:
+                        description: Why it matches no single canary.
+                        type: string
+                      candidates:
+                        description: The active canaries that it can mean, as NAMESPACE/NAME.
+                        type: array
+                        items:
+                          type: string
+                      at:
+                        description: When Pullback first received it.
+                        type: string
+                        format: date-time
+                      resolved:
+                        description: The alert has ended.
+                        type: boolean
                 droppedEntries:
                   description: Number of entries that were deleted because there were too many.
                   type: integer

@@ -135,6 +135,9 @@ spec:
                     generatorURL:
                       description: Link to the expression of the alert.
                       type: string
+                    matchedBy:
+                      description: How Pullback found the canary, for example by a label, by the expression, or as the only active one.
+                      type: string
                     externalURL:
                       description: Link to the Alertmanager that sent the alert.
                       type: string

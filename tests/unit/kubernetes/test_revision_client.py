@@ -21,6 +21,7 @@ from daemon.model.revision import (
     EntryKind,
     Finish,
     GateRecord,
+    MissedAlert,
     NewRevision,
     RevisionPhase,
     TimelineEntry,
@@ -49,6 +50,9 @@ FULL = dataclasses.replace(
     weights=(WeightRecord(0, samples.after(1), "100"), WeightRecord(12.5, samples.after(2))),
     checks=(CheckRecord("rollout", "errors", CheckState.UNDECIDED, "not enough traffic: ü", samples.after(3)),),
     digests=(ImageDigest("registry.example:5000/podinfo:v2", "sha256:1"),),
+    missed_alerts=(
+        MissedAlert("f1", samples.after(1), "CanaryErrors", "ambiguous", "why", (samples.REF,), samples.after(2)),
+    ),
     gates=(
         GateRecord("rollout", True, "open", "passed: errors", samples.after(4)),
         GateRecord("confirm-promotion", False, "paused", "paused by ann", samples.after(4), samples.after(5)),

@@ -1,4 +1,4 @@
-"""Which canary the labels of an alert mean. The numbers of the cases are those of ``policy.correlation``."""
+"""Which canary the labels of an alert mean."""
 
 from __future__ import annotations
 
@@ -66,7 +66,7 @@ CASES: dict[str, tuple[dict[str, str], str]] = {
     "1: an empty namespace is skipped": (
         {"namespace": "", "exported_namespace": "bank", "canary": "podinfo"}, "bank/podinfo"),
     "1: an unknown canary": (
-        {"namespace": "shop", "canary": "nobody", "deployment": "podinfo"}, "unmatched"),
+        {"namespace": "shop", "canary": "nobody", "deployment": "podinfo"}, "shop/podinfo"),
     "1: a canary without a namespace": ({"canary": "podinfo", "version": "podinfo-v2"}, "unmatched"),
     "1: an unknown name is skipped": (
         {"namespace": "shop", "name": "nobody", "deployment": "cart"}, "shop/cart"),

@@ -193,7 +193,7 @@ def test_settings_are_immutable() -> None:
 def test_the_default_rules() -> None:
     rules = Settings().rules
     assert [(str(rule.match[0]), rule.action) for rule in rules] == [
-        ('severity="critical"', AlertAction.ROLLBACK), ('severity="warning"', AlertAction.PAUSE),
+        ('severity=~"(?i)critical"', AlertAction.ROLLBACK), ('severity=~"(?i)warning"', AlertAction.PAUSE),
     ]  # fmt: skip
     assert Settings().label_names == LabelNames()
 

@@ -1,0 +1,80 @@
+# Right result: shop/cart keeps its weight. The alert is about staging/cart; shop is only the namespace of the reporting pod.
+# Situation from: https://github.com/fluxcd/flagger/issues/1825
+objects:
+- apiVersion: flagger.app/v1beta1
+  kind: Canary
+  metadata: {name: cart}
+  spec:
+    targetRef: {apiVersion: apps/v1, kind: Deployment, name: cart}
+    service: {port: 80}
+    analysis:
+      interval: 1m
+      threshold: 5
+      stepWeight: 10
+      maxWeight: 50
+      webhooks:
+      - {name: pullback, type: rollback, url: '${daemon}/webhooks/flagger/rollback'}
+    provider: istio
+  status:
+    phase: Progressing
+    canaryWeight: 20
+    lastAppliedSpec: new2
+    lastPromotedSpec: old1
+    conditions:
+    - {type: Promoted, status: Unknown, reason: Progressing, lastTransitionTime: '${now-600}'}
+- apiVersion: apps/v1
+  kind: Deployment
+  metadata: {name: cart}
+  spec:
+    replicas: 2
+    selector:
+      matchLabels: {app: cart}
+    template:
+      metadata:
+        labels: {app: cart}
+      spec:
+        containers:
+        - {name: app, image: 'cart:2.0'}
+  status: {observedGeneration: 1, replicas: 2, updatedReplicas: 2, readyReplicas: 2, availableReplicas: 2}
+- apiVersion: apps/v1
+  kind: Deployment
+  metadata: {name: cart-primary}
+  spec:
+    replicas: 2
+    selector:
+      matchLabels: {app: cart-primary}
+    template:
+      metadata:
+        labels: {app: cart-primary}
+      spec:
+        containers:
+        - {name: app, image: 'cart:1.0'}
+  status: {observedGeneration: 1, replicas: 2, updatedReplicas: 2, readyReplicas: 2, availableReplicas: 2}
+- apiVersion: networking.istio.io/v1
+  kind: VirtualService
+  metadata:
+    name: cart
+    ownerReferences:
+    - {apiVersion: flagger.app/v1beta1, kind: Canary, name: cart, uid: '1', controller: true}
+  spec:
+    hosts: [cart]
+    http:
+    - route:
+      - destination: {host: cart-primary}
+        weight: 80
+      - destination: {host: cart-canary}
+        weight: 20
+alert:
+  version: '4'
+  status: firing
+  receiver: pullback
+  alerts:
+  - status: firing
+    labels: {alertname: CanaryErrors, severity: critical, namespace: shop, reporter: source, destination_workload: cart, destination_workload_namespace: staging}
+    startsAt: ${now}
+    fingerprint: 0870961ea2b36a89
+expect:
+- object: VirtualService/cart
+  path: spec.http.0.route.1.weight
+  in: [20]
+- {answer: reason, in: [unmatched]}
