@@ -160,11 +160,13 @@ def _build_follow_up_tasks(
         )
     ]
     if follow_ups.helm:
+        releases = HelmClient(client, view.cluster_domain)
         tasks.append(
             HelmTask(
                 store=view.store,
                 recorder=recorder,
-                releases=HelmClient(client, view.cluster_domain),
+                releases=releases,
+                find_revision_without=releases.find_revision_without,
                 tracked=follow_ups.helm_values,
                 clock=dependencies.clock,
                 clock_tolerance=settings.correlation.clock_tolerance,

@@ -13,7 +13,7 @@ from daemon.controller import user_actions
 from daemon.controller.query_service import CanaryStatus
 from daemon.model import annotations, errors, text
 from daemon.model.canary import CanaryRef, Controller
-from daemon.policy import messages, stages
+from daemon.policy import helm_follow_up, messages, stages
 from daemon.settings import Settings
 
 _PAUSE = (annotations.PAUSED, annotations.PAUSED_BY, annotations.PAUSED_REASON, annotations.PAUSED_WEIGHT)
@@ -122,6 +122,8 @@ async def _promote(settings: Settings, ref: CanaryRef, weight: float, revision: 
 
         change, canary = await cluster.change_annotations(client, plan)
         assert change.reading is not None  # noqa: S101 - ``plan`` sets it
+        if warning := helm_follow_up.describe_client_side_apply(change.reading.view.store.own_routes(canary)):
+            terminal.print_warning(warning)
         return _describe_promotion(change.reading, change.reading.describe(canary)) | {
             "changed": bool(change.annotations), "resumed": annotations.PAUSED in change.annotations,
         }  # fmt: skip

@@ -201,6 +201,12 @@ class GitOpsTask:
             case gitops_follow_up.IsSuspended():
                 if not was_suspended:
                     await self._update(record, entry, lambda one: gitops_follow_up.after_suspension(one, owner, now))
+            case gitops_follow_up.NotNeeded(detail) if found is not None and not found.corrects_drift:
+                # Without the advice of the entry, because an ignore rule would have no effect.
+                state = FollowUpState.NOT_NEEDED
+                await self._update(
+                    record, entry, lambda one: dataclasses.replace(one, state=state, detail=detail, at=now)
+                )
             case gitops_follow_up.NotNeeded(detail):
                 await self._update(
                     record,

@@ -6,7 +6,7 @@ failure affects nothing else (invariant 2). The record shows its result.
 
 import asyncio
 import datetime
-from collections.abc import Mapping
+from collections.abc import Awaitable, Callable, Mapping, Sequence
 from typing import Protocol, assert_never
 
 from daemon import protocols
@@ -63,11 +63,13 @@ class HelmTask:
         clock_tolerance: float,
         timeout: float,
         give_up_after: float,
+        find_revision_without: Callable[[HelmRelease, Sequence[str]], Awaitable[int | None]] | None = None,
     ) -> None:
         """``timeout``: seconds for one attempt. ``give_up_after``: seconds for all attempts."""
         self._store = store
         self._recorder = recorder
         self._releases = releases
+        self._find_revision_without = find_revision_without
         self._tracked = dict(tracked)
         self._clock = clock
         self._clock_tolerance = clock_tolerance
@@ -181,7 +183,12 @@ class HelmTask:
                 canary = self._store.canary(record.canary)
                 backends = canary.backends if canary is not None else None
                 routes = await self._releases.create_revision(release, revision, backends, now)
-                return helm_follow_up.describe_change(value, revision.number, before, routes)
+                change = helm_follow_up.describe_change(value, revision.number, before, routes)
+                workload = self._store.workload(canary) if canary is not None else None
+                if workload is None or self._find_revision_without is None:
+                    return change
+                earlier = await self._find_revision_without(release, workload.all_images)
+                return change if earlier is None else f"{change}; {helm_follow_up.describe_way_back(value, earlier)}"
         assert_never(step)
 
     def _finish(self, begun: FollowUp, state: FollowUpState, detail: str) -> FollowUp:

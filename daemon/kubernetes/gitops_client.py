@@ -104,6 +104,7 @@ def read_state(owner: GitOpsOwner, document: Mapping[str, Any], route: RouteRef 
     else:
         value = spec.get("suspend")
         is_reconciling, inactive_reason = value is not True, "is suspended already"
+    drift_mode = kind.mapping(spec.get("driftDetection")).get("mode")
     return GitOpsState(
         owner=owner,
         resource_version=fields["resource_version"],
@@ -114,7 +115,16 @@ def read_state(owner: GitOpsOwner, document: Mapping[str, Any], route: RouteRef 
         lists_route=_has_in_inventory(owner, spec, fields["status"], route) if route is not None else None,
         suspension=_read_suspension(owner, stored.read_annotation(fields["annotations"], SUSPENDED)),
         writer=fields["writers"][0] if fields["writers"] else "",
+        corrects_drift=owner.kind is not FollowUpKind.HELM_RELEASE or drift_mode == "enabled",
+        parent=_find_parent(owner, fields["annotations"], fields["labels"]) if is_application else "",
     )
+
+
+def _find_parent(owner: GitOpsOwner, annotations: Mapping[str, str], labels: Mapping[str, str]) -> str:
+    name, _, tracked = annotations.get("argocd.argoproj.io/tracking-id", "").partition(":")
+    if tracked == f"argoproj.io/Application:{owner.path}":
+        return name
+    return labels.get("argocd.argoproj.io/instance", "")
 
 
 def _find_application_set(document: Mapping[str, Any]) -> str:

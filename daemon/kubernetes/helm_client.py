@@ -44,6 +44,8 @@ SYSTEM_LABELS = frozenset({"name", "owner", "status", "version", "createdAt", "m
 _ACTOR = Actor(setting="follow_ups.helm")
 _OPERATION_FIELDS = frozenset({"deleted", "rollback_revision", "resources"})
 """Fields of ``info`` that describe the operation of one revision and do not apply to the next."""
+_MAX_HISTORY = 10
+"""Helm keeps this many revisions by default."""
 _GZIP_HEADER = b"\x1f\x8b"
 _MAX_RELEASE_BYTES = 16 * 1024 * 1024
 """Bytes of JSON after decompression. A Secret has at most 1 MiB."""
@@ -70,6 +72,21 @@ class HelmClient:
         # The release can have megabytes. A thread decodes it, so that it does not delay writes of routes.
         release = await asyncio.to_thread(_read_deployed, deployed[-1]) if deployed else None
         return HelmRelease(namespace, name, revisions, release)
+
+    async def find_revision_without(self, release: HelmRelease, images: Sequence[str]) -> int | None:
+        """The latest earlier revision that was deployed without one of these images. None if it is unknown."""
+        newest = release.deployed.number if release.deployed else 0
+        patterns = [re.compile(re.escape(image) + r"(?![\w.@-])") for image in images]
+        with contextlib.suppress(errors.ExternalError):
+            for number in range(newest, max(0, newest - _MAX_HISTORY), -1):
+                secret = await self._client.get(SECRETS, release.namespace, secret_name(release.name, number))
+                manifest = str((await asyncio.to_thread(decode, secret)).get("manifest"))
+                found = [pattern for pattern in patterns if pattern.search(manifest)]
+                if number == newest:
+                    patterns = found  # an admission webhook can have changed or added the other images
+                elif found != patterns and read_status(secret) == "superseded":
+                    return number
+        return None
 
     async def create_revision(
         self, release: HelmRelease, revision: NextHelmRevision, backends: CanaryBackends | None, at: datetime.datetime

@@ -74,6 +74,10 @@ class GitOpsState:
     lists_route: bool | None
     suspension: Suspension | None
     writer: str = ""
+    corrects_drift: bool = True
+    """False for a ``HelmRelease`` without drift detection. It writes only during an upgrade."""
+    parent: str = ""
+    """The ``Application`` that deploys this ``Application``."""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)

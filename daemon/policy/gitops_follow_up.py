@@ -216,6 +216,10 @@ def plan_suspension(
         return ManualAction(f"{owner} does not list that route: not suspended")
     if state.managed_by:
         return ManualAction(f"{owner} is managed by {state.managed_by}, which would resume it: not suspended")
+    if not state.corrects_drift:
+        return NotNeeded(
+            f"{owner} has no drift detection: an upgrade has raised the canary; set the weight to 0 in Git"
+        )
     if state.is_reconciling:
         others = suspension.holders if suspension is not None else ()
         return Suspend(Suspension(state.field, (*others, holder)))
@@ -227,6 +231,13 @@ def plan_suspension(
 def _describe_resumed(state: GitOpsState) -> str:
     if not state.is_reconciling:
         return _describe_lost_suspension(state.owner)
+    if state.parent:
+        target = f"group: argoproj.io, kind: Application, name: {state.owner.name}"
+        return (
+            f"{state.owner} was resumed, and Application {state.parent:.253} deploys it: not suspended again; "
+            f"add to the spec of {state.parent:.253}: "
+            f"ignoreDifferences: [{{{target}, jsonPointers: [/spec/syncPolicy/automated]}}]"
+        )
     client = f" by {state.writer}" if state.writer and state.writer != "pullback" else ""
     return f"{state.owner} was resumed{client}: not suspended again"
 

@@ -8,13 +8,14 @@ import datetime
 import enum
 import re
 import shlex
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass, replace
 from typing import Any
 
 from daemon.model.gitops import DeployedRelease, HelmRelease, HelmWeightValue, NextHelmRevision
 from daemon.model.rollback import Rollback, RollbackPhase
 from daemon.model.rollback_status import FollowUp, FollowUpKind, FollowUpState
+from daemon.model.route import Route
 from daemon.model.steps import ManualAction
 
 _NUMBER = re.compile(r"\s*[+-]?\d+(\.\d*)?\s*(%?)\s*")
@@ -156,6 +157,21 @@ def describe_change(value: HelmWeightValue, number: int, before: object, routes:
     previous = "" if before is None else f", was {before!s:.20}"
     manifest = f"its manifest sets {', '.join(routes)} to 0" if routes else "its manifest has no route to the canary"
     return f"revision {number} of {value} has {value.weight_value} at 0{previous}; {manifest}"
+
+
+def describe_way_back(value: HelmWeightValue, number: int) -> str:
+    """``number`` is the last revision without the version that was rolled back."""
+    command = f"helm rollback {shlex.quote(value.release)} {number} -n {shlex.quote(value.namespace)}"
+    return f"the previous Helm revision has the failed version; to return to the last one without it: {command}"
+
+
+def describe_client_side_apply(routes: Iterable[Route]) -> str:
+    """A warning about routes whose weights Helm does not compare with the cluster. Empty if there are none."""
+    names = ", ".join(str(route.ref) for route in routes if route.is_patched_by_helm and route.ref.kind != "Ingress")
+    return names and (
+        f"Helm manages {names} without server-side apply, so an upgrade writes the weight only if its value changes: "
+        "a new version can inherit the weight that Pullback has set"
+    )
 
 
 # -- values

@@ -9,6 +9,7 @@ from typing import Any
 from daemon.model.canary import CanaryRef
 from daemon.model.decision import CanarySnapshot
 from daemon.model.formats import describe_duration
+from daemon.model.resources import FIELD_MANAGER
 from daemon.model.route import RoutePatch, RouteRef
 from daemon.rollouts.controllers import controller_of
 from daemon.rollouts.controllers.argo_rollouts import (  # noqa: F401 - also importable from this module
@@ -42,7 +43,9 @@ def zero_commands(snapshot: CanarySnapshot) -> Sequence[str]:
 
 def patch_command(patch: RoutePatch) -> str:
     document = json.dumps([operation.as_json() for operation in patch.operations], separators=(",", ":"))
-    return f"kubectl patch {_kubectl_name(patch.route)} --type=json -p {shlex.quote(document)}"
+    # Pullback gives up the fields of its own manager. Those of another manager would block the next Helm upgrade.
+    manager = f"--field-manager={FIELD_MANAGER}"
+    return f"kubectl patch {_kubectl_name(patch.route)} --type=json {manager} -p {shlex.quote(document)}"
 
 
 def _kubectl_name(route: RouteRef) -> str:

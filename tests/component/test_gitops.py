@@ -353,3 +353,33 @@ async def test_two_replicas_suspend_the_owner_once(fault_setup: FaultSetup) -> N
         assert fault_setup.calls("patch") == 1
         await gitops_setup.deploy_next_version(fault_setup.setup)
         await gitops_setup.wait_for_follow_up(fault_setup.setup, "Done")
+
+
+async def test_a_helm_release_without_drift_detection_is_not_suspended(cluster, setup, tmp_path):
+    release = HELM_RELEASE.owner(setup.namespace)
+    del release["spec"]["driftDetection"]
+    await gitops_setup.create_release(setup, HELM_RELEASE, owner=release)
+    async with running(cluster, tmp_path, follow_ups=suspend(setup)) as daemon:
+        await gitops_setup.roll_back(daemon, setup)
+        await gitops_setup.GitOpsController(setup, HELM_RELEASE, 25).reconcile()
+        entry = await gitops_setup.wait_for_follow_up(setup, "NotNeeded", "has no drift detection")
+        await gitops_setup.wait_for_zero(setup)
+    assert "ignore" not in entry["detail"]
+    assert not is_suspended(HELM_RELEASE, await owner(setup, HELM_RELEASE))
+
+
+async def test_the_parent_that_resumes_an_application_is_named_with_its_ignore_rule(
+    cluster, setup, tmp_path, monkeypatch
+):
+    monkeypatch.setattr(gitops_task, "_CHECK_SECONDS", 0.1)
+    child = APPLICATION.owner(setup.namespace)
+    tracking_id = f"root:argoproj.io/Application:{setup.namespace}/{OWNER}"
+    child["metadata"]["annotations"] = {"argocd.argoproj.io/tracking-id": tracking_id}
+    await gitops_setup.create_release(setup, APPLICATION, owner=child)
+    async with running(cluster, tmp_path, follow_ups=suspend(setup)) as daemon:
+        await gitops_setup.roll_back(daemon, setup)
+        await gitops_setup.GitOpsController(setup, APPLICATION, 25).reconcile()
+        await gitops_setup.wait_for_follow_up(setup, "Suspended")
+        await setup.merge(APPLICATION.collection, OWNER, {"spec": child["spec"]}, manager=APPLICATION.manager)
+        entry = await gitops_setup.wait_for_follow_up(setup, "Failed", "Application root deploys it")
+    assert f"name: {OWNER}, jsonPointers: [/spec/syncPolicy/automated]" in entry["detail"]

@@ -67,7 +67,7 @@ TESTED_ELSEWHERE = {
     'kubectl patch canaries.flagger.app VALUE -n VALUE --type=merge -p \'{"spec":{"skipAnalysis":true}}\'': (
         "component/test_revert.py"
     ),
-    "kubectl patch VALUE --type=json -p VALUE": "component/test_cli.py",
+    "kubectl patch VALUE --type=json VALUE -p VALUE": "component/test_cli.py",
 }
 """Commands that other tests run."""
 

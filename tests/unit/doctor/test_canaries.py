@@ -220,7 +220,9 @@ def test_a_rollout_with_istio() -> None:
     assert canary_problem_ids(examine_cluster(dynamic, route)) == ["canary/dynamic-stable-scale"]
 
 
-@pytest.mark.parametrize("router", sorted(one for one in FLAGGER_PROVIDERS if ":" not in one))
+@pytest.mark.parametrize(
+    "router", sorted(one for kind in ROUTE_KINDS.values() for one in kind.argo_routers if "/" not in one)
+)
 def test_a_rollout_with_the_router_of_a_route_kind(router: str) -> None:
     found = find_one(examine_cluster(rollout({router: {}})), "canary/found")
     assert found.observed == f"canary of Argo Rollouts, with routes of {router}"

@@ -57,6 +57,7 @@ def test_a_shell_reads_one_command_for_any_values(name: str, namespace: str, val
         namespace,
         "--type=json",
     ]
+    assert arguments.pop(7) == "--field-manager=pullback"
     assert (arguments[7], len(arguments)) == ("-p", 9)
     assert json.loads(arguments[8]) == [operation.as_json() for operation in operations]
 
