@@ -8,7 +8,7 @@ from pathlib import Path
 
 from daemon import checks
 from daemon.routing.kinds import ROUTE_KINDS
-from tests import reference
+from tests import chart_files, reference
 
 ROOT = Path(__file__).parents[1]
 
@@ -31,6 +31,8 @@ def check_kinds() -> str:
 FILES: Mapping[str, Callable[[], str]] = {
     "helm/pullback/files/route-kinds.yaml": route_kinds,
     "helm/pullback/files/check-kinds.yaml": check_kinds,
+    "helm/pullback/files/renamed-values.yaml": chart_files.renamed_values,
+    "helm/pullback/files/settings.json": chart_files.settings_rules,
     **reference.PAGES,
 }
 """Functions that return the content, by path in the repository."""

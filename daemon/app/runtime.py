@@ -46,6 +46,7 @@ from daemon.controller.setup_observers import DrillObserver, RejectedWebhookObse
 from daemon.controller.zero_proof import MetricCheck
 from daemon.kubernetes.canary_client import KubernetesCanaryClient
 from daemon.kubernetes.client import KubernetesClient
+from daemon.kubernetes.definitions import DefinitionCheck
 from daemon.kubernetes.event_recorder import EventRecorder
 from daemon.kubernetes.rollback_client import KubernetesRollbackClient
 from daemon.model import errors
@@ -169,6 +170,11 @@ class Daemon:
         self._canaries = KubernetesCanaryClient(client, self._view.store.canary)
         self._background = client.in_background(_BACKGROUND_CONNECTIONS)
         self._informers = build_informers(settings, dependencies, self._view, client, logs, self._handle_sync)
+        self._definitions = DefinitionCheck(
+            self._background,
+            retry_seconds=settings.kubernetes.discovery_interval,
+            report=lambda problem: logs.log.error("definitions.outdated", problem=problem),
+        )
         # Each step uses only the components of earlier steps.
         self._build_observers()
         self._build_elector()
@@ -281,6 +287,7 @@ class Daemon:
     def start_tasks(self) -> None:
         start = self._lifecycle.start
         start("informers", self._informers.run())
+        start("definition check", self._definitions.run())
         start("drill observer", self._drills.run())
         start("rejected webhooks", self._rejected_webhooks.run())
         start("leader election", self._run_after_sync(functools.partial(self._elector.run, self._task_runner.run)))
@@ -318,6 +325,7 @@ class Daemon:
 
     def check_health(self) -> HealthStatus:
         warnings = (
+            self._definitions.warning,
             self._watchdog.warning(),
             self._informers.warning(),
             self._view.unreadable.warning(),

@@ -32,6 +32,14 @@ SETTINGS = Renames({"records": "retention", "pull": "alert_polling"}, below={
     "lifecycle": Renames({"linger": "shutdown_delay", "drain": "drain_timeout"}),
 })
 
+CHART_VALUES = Renames(below={
+    "config": SETTINGS,
+    "secrets": Renames({"console": "dashboard"}),
+    "service": Renames({"hookPort": "webhookPort"}),
+    "people": Renames({"captain": "approver"}),
+    "networkPolicy": Renames(below={"egress": Renames({"notices": "public"})}),
+})
+
 # -- stored state. The custom resource definitions keep the old fields, because the API server drops unknown ones.
 
 TRIGGERS = {"Operator": "Manual", "Flagger": "Controller"}
@@ -105,3 +113,53 @@ ANNOTATIONS = {
 
 SUSPENSION = Renames({"was": "original", "for": "holders"})
 """The JSON in the annotation ``pullback.dev/suspended``."""
+
+# -- commands
+
+FLAGS = {"drill": {"--shadow": "--canary"}, "hooks": {"--counted": "--all"}}
+
+# -- output, which has both names
+
+METRICS = {
+    "pullback_signals_total": "pullback_decisions_total",
+    "pullback_duty_failures_total": "pullback_task_failures_total",
+    "pullback_gate_refusing_seconds": "pullback_gate_closed_seconds",
+    "pullback_holds_total": "pullback_drift_corrections_total",
+    "pullback_pass_failures_total": "pullback_reconcile_errors_total",
+    "pullback_pulls_total": "pullback_alert_polls_total",
+    "pullback_records_pruned_total": "pullback_records_deleted_total",
+}
+METRIC_LABELS = {
+    "duty=": "task=", 'source="pull"': 'source="poll"', 'source="operator"': 'source="request"',
+    **{f'reason="{old}"': f'reason="{new}"' for old, new in REASONS.items()},
+}
+
+_GATES = ("confirm-rollout", "pre-rollout", "rollout", "confirm-traffic-increase", "confirm-promotion", "rollback")
+_ANSWER = Renames({"refusingSince": "closedSince"})
+_ROUTES = Renames(below={"paths": Renames({"share": "fraction"})})
+_ROLLBACK_OUTPUT = Renames({"holds": "driftCorrections"}, below={"notices": _NOTICES})
+_RESULTS = {"evidence": "analysis", "putBack": "restored", "driven": "hasController", "holds": "driftCorrections"}
+OUTPUT = Renames(_RESULTS, below={
+    "canaries": Renames(below={"routes": _ROUTES}),
+    "routes": _ROUTES,
+    "rollbacks": _ROLLBACK_OUTPUT,
+    "notices": _NOTICES,
+    "revisions": Renames({"began": "started", "run": "attempt", "dropped": "droppedEntries"}, below={
+        "answered": Renames(below=dict.fromkeys(_GATES, _ANSWER)),
+    }),
+})
+"""The documents of the HTTP API and of the commands for canaries."""
+
+DOCTOR_OUTPUT = Renames(below={
+    "findings": Renames({"seen": "observed", "mend": "fix"}),
+    "budget": Renames({"legs": "segments", "errors": "errorRate", "change": "improvement"}),
+})
+DRILL_OUTPUT = Renames(
+    {"shadow": "dryRun", "brokenLink": "failedStep", "clocks": "timeline", "left": "remaining"},
+    below={"timeline": Renames({"clock": "event", "sincePosted": "sinceAlert"})},
+)
+WEBHOOK_OUTPUT = Renames({"mood": "state"}, below={
+    "state": Renames(values={
+        "acting": "in-progress", "safe": "at-zero", "needed": "action-required", "over": "completed",
+    }),
+})

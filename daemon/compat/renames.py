@@ -1,5 +1,6 @@
 """Applies a table of renames to a JSON document."""
 
+import copy
 import dataclasses
 from collections.abc import Callable, Mapping
 from typing import Any
@@ -57,6 +58,13 @@ class Renames:
             name: self.below[name].add_old_keys(value, only_if) if name in self.below else value
             for name, value in document.items()
         }
-        return both | {
-            old: both[new] for old, new in self.keys.items() if new in both and old not in both and only_if(both[new])
-        }
+        for old, new in self.keys.items():
+            if new in both and old not in both and only_if(both[new]):
+                value = copy.deepcopy(both[new])  # YAML would print a shared value as an alias
+                both[old] = self.below[new].old_value(value) if new in self.below else value
+        return both
+
+    def old_value(self, value: Any) -> Any:
+        if isinstance(value, list) and self.values:
+            return [self.old_value(one) for one in value]
+        return next((old for old, new in self.values.items() if new == value), value)

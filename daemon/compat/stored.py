@@ -26,6 +26,12 @@ def upgrade_revision(document: Mapping[str, Any]) -> Mapping[str, Any]:
     return upgraded
 
 
+def with_old_trigger(rollback: Mapping[str, Any]) -> dict[str, Any]:
+    """A ``Rollback`` that the first definition accepts. Its nearest trigger to a detection is ``Criteria``."""
+    trigger = next((old for old, new in names.TRIGGERS.items() if new == rollback["spec"]["trigger"]), "Criteria")
+    return {**rollback, "spec": {**rollback["spec"], "trigger": trigger}}
+
+
 def extend_removals(renames: Renames, patch: dict[str, Any]) -> dict[str, Any]:
     """A merge patch that removes a field must remove it under its old name too, or the old value would count again."""
     extended: dict[str, Any] = renames.add_old_keys(patch, only_if=lambda value: value is None)

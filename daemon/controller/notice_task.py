@@ -16,6 +16,7 @@ from daemon.controller.reconcile_state import ReconcileState
 from daemon.controller.record_updater import RecordUpdater, RevisionUpdater
 from daemon.controller.snapshot import SnapshotBuilder
 from daemon.controller.store import Store
+from daemon.controller.unstored_deliveries import UnstoredDeliveries
 from daemon.model import errors
 from daemon.model.canary import Canary, CanaryRef
 from daemon.model.notice import DeliveryState, Notice, NoticeSummary, Severity
@@ -47,6 +48,7 @@ class DeliveryQueue:
         self._slots = asyncio.Semaphore(_CONCURRENCY)
         self._turns = defaultdict[str, asyncio.Lock](asyncio.Lock)
         """By namespace. Each one waits for a slot with one notice, so many notices of one delay no other."""
+        self.unstored = UnstoredDeliveries()
         self._not_before = 0.0
         """Time of the event loop until which the channel accepts no notice."""
 
@@ -68,9 +70,10 @@ class DeliveryQueue:
         async with self._turns[ref.namespace], self._slots:
             await self._wait_for_channel()
             leadership.check()
-            update = _keep_finished(notice, update)
+            update = _keep_finished(notice, self.unstored.include_in(update))
             state, uncertain = await self._mark_begun(notice, plan, update)
             if notice.key in state.finished_keys:
+                self.unstored.require_stored(state)
                 return  # another leader has delivered it, and the informer has not shown that yet
             leadership.check()
             reference = "" if is_separate else state.reference
@@ -177,10 +180,17 @@ class RollbackNoticeTask:
     async def _send_due(self, ref: CanaryRef, name: str, leadership: Leadership) -> None:
         for _ in range(_MAX_NOTICES):
             record = self._store.record(ref, name)
-            due = self._plan_due(record) if record is not None else ()
+            due = self._plan_next(record) if record is not None else ()
             if record is None or not due:
                 return
             await self._send(record, due[0], leadership)
+
+    def _plan_next(self, record: Rollback) -> tuple[Notice, ...]:
+        """New notices come before those whose delivery only remains to be stored."""
+        stored = self._delivery_state(record)
+        known = self._delivery_queue.unstored.add_to(stored)
+        new = self._plan_due(dataclasses.replace(record, notices=(known,))) if known != stored else ()
+        return new or self._plan_due(record)
 
     def _plan_due(self, record: Rollback) -> tuple[Notice, ...]:
         if not record.is_accepted:

@@ -16,6 +16,7 @@ from typing import Any
 import aiohttp
 import yaml
 
+from daemon.compat import names
 from daemon.doctor import (
     alert_rules,
     alertmanager_config,
@@ -25,6 +26,7 @@ from daemon.doctor import (
     documents,
     examination,
     flagger_config,
+    installation,
     live_endpoints,
     route_config,
     runbook_scripts,
@@ -74,6 +76,7 @@ async def examine_cluster(settings: Settings, context: DoctorContext, daemon_url
         state = await cluster_state.read_cluster(settings, client)
         permissions = await cluster_state.examine_permissions(settings, client, state.served, state.documents)
         objects = await cluster_state.examine_objects(settings, client)
+        objects += await installation.examine_definitions(client)
         live, *others = await asyncio.gather(
             live_endpoints.read_documents(settings, session, context),
             live_endpoints.examine_notifiers(settings),
@@ -153,6 +156,7 @@ def run(
         report = examine_files(list(dict.fromkeys(files)), known)
     else:
         report = asyncio.run(examine_cluster(settings, known, daemon_url))
+    report = dataclasses.replace(report, findings=(*installation.examine_settings(settings), *report.findings))
     sys.stdout.write(text.clean(format_report(report, output)))
     return 1 if examination.has_failure(report.findings) else 0
 
@@ -160,9 +164,9 @@ def run(
 def format_report(report: Report, output: str) -> str:
     """``output`` is table, json or yaml."""
     if output == "json":
-        return json.dumps(describe_report(report), indent=2) + "\n"
+        return json.dumps(names.DOCTOR_OUTPUT.add_old_keys(describe_report(report)), indent=2) + "\n"
     if output == "yaml":
-        return yaml.safe_dump(describe_report(report), sort_keys=False)
+        return yaml.safe_dump(names.DOCTOR_OUTPUT.add_old_keys(describe_report(report)), sort_keys=False)
     return _format_text(report) + "\n"
 
 

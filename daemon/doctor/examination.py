@@ -43,6 +43,8 @@ class DoctorContext:
     """Maximum seconds from the first failed request to 0%, at an error rate of 5%."""
     checks: Mapping[str, Mapping[str, Any]]
     """``gates.checks`` of the configuration."""
+    shared_flagger_user: str | None = None
+    """The user name of the deprecated password for all namespaces, if there is one."""
 
     def find_action(self, labels: Mapping[str, str]) -> AlertAction | None:
         """What Pullback does for an alert with these labels. None if no policy rule matches."""
@@ -66,6 +68,7 @@ def build_context(settings: Settings, budget: float = 60.0) -> DoctorContext:
         kubernetes=settings.kubernetes,
         budget=budget,
         checks=settings.gates.checks,
+        shared_flagger_user=settings.web.flagger.username if settings.web.flagger.password_files else None,
     )
 
 

@@ -10,6 +10,7 @@ from typing import Any
 
 import yaml
 
+from daemon.compat import names
 from daemon.kubernetes import event_recorder, object_parser, revision_client, rollback_client
 from daemon.kubernetes.client import KubernetesClient
 from daemon.model import alert, errors, formats
@@ -150,9 +151,9 @@ def result_document(run: DrillRun) -> dict[str, Any]:
 def format_result(run: DrillRun, output: str) -> str:
     """``output`` is table, json or yaml."""
     if output == "json":
-        return json.dumps(result_document(run), indent=2) + "\n"
+        return json.dumps(names.DRILL_OUTPUT.add_old_keys(result_document(run)), indent=2) + "\n"
     if output == "yaml":
-        return str(yaml.safe_dump(result_document(run), sort_keys=False))
+        return str(yaml.safe_dump(names.DRILL_OUTPUT.add_old_keys(result_document(run)), sort_keys=False))
     return "\n".join(_format_lines(run)) + "\n"
 
 

@@ -109,6 +109,10 @@ class KubernetesClient:
         path = _path(resource, namespace, name)
         return _decode(await self._read(path, {}, _MAX_BODY_BYTES), f"GET {path}")
 
+    async def get_path(self, path: str) -> dict[str, Any]:
+        """A JSON document that is not an object of a resource."""
+        return _decode(await self._read(path, {}, _MAX_BODY_BYTES), f"GET {path}")
+
     async def list(
         self,
         resource: Resource,

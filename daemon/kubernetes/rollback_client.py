@@ -55,9 +55,18 @@ class KubernetesRollbackClient:
 
     async def create(self, record: NewRollback) -> Rollback:
         try:
-            return read_rollback(await self._client.create(DAEMON, ROLLBACKS, record.namespace, as_document(record)))
+            return read_rollback(await self._create(record.namespace, as_document(record)))
         except errors.AlreadyExists:
             return read_rollback(await self._client.get(ROLLBACKS, record.namespace, record.name))
+
+    async def _create(self, namespace: str, document: dict[str, Any]) -> dict[str, Any]:
+        try:
+            return await self._client.create(DAEMON, ROLLBACKS, namespace, document)
+        except errors.Rejected as error:
+            if "spec.trigger" not in str(error):
+                raise
+        # An outdated definition must not prevent the rollback.
+        return await self._client.create(DAEMON, ROLLBACKS, namespace, stored.with_old_trigger(document))
 
     async def update_status(self, namespace: str, name: str, patch: StatusPatch, *, resource_version: str) -> Rollback:
         body = {"metadata": {"resourceVersion": resource_version}, "status": as_status(patch)}

@@ -12,6 +12,7 @@ from prometheus_client.core import GaugeMetricFamily
 from prometheus_client.registry import Collector
 
 from daemon import protocols
+from daemon.compat.metrics import add_old_metrics
 from daemon.model.alert import Alert, AlertSource, MalformedAlert
 from daemon.model.canary import Canary, CanaryRef
 from daemon.model.decision import Decision, Reason, RollbackRequest, Verdict
@@ -292,7 +293,7 @@ class PrometheusExporter:
             weights.add(canary.ref.namespace, canary.ref.name, weight)
             phases.add(canary.ref.namespace, canary.ref.name, canary.phase.value or "None", 1)
         gauges = [weights, phases, *_build_gauges(await self._source.read_gauges())]
-        return counters + b"".join(gauge.render() for gauge in gauges)
+        return add_old_metrics(counters + b"".join(gauge.render() for gauge in gauges))
 
 
 class _GaugeWriter(Collector):

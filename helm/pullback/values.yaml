@@ -1,18 +1,15 @@
 # All values of the chart with their defaults. Helm rejects unknown names (values.schema.json).
 #
-# You must set the namespaces in which Pullback may act (rbac), and create the two Secrets that `secrets` names:
+# You must set the namespaces in which Pullback may act (rbac):
 #
-#   kubectl create namespace pullback
-#   kubectl -n pullback create secret generic pullback-alertmanager --from-literal=token=$(openssl rand -hex 32)
-#   kubectl -n pullback create secret generic pullback-flagger --from-literal=secret=$(openssl rand -hex 32)
-#   helm install pullback helm/pullback -n pullback --set 'rbac.namespaces={shop,checkout}' \
+#   helm install pullback helm/pullback -n pullback --create-namespace --set 'rbac.namespaces={shop,checkout}' \
 #     --set image.repository=registry.example.com/team/pullback --set image.tag=dev
 #
 # To read a secret again:
 #   kubectl -n pullback get secret pullback-alertmanager -o jsonpath='{.data.token}' | base64 -d
-#
-# Helm does not update the custom resource definitions in crds/. Before an upgrade:
-#   kubectl apply -f helm/pullback/crds/
+
+# Whether `helm upgrade` updates the custom resource definitions. Set this to false if you may not read or change them.
+upgradeDefinitions: true
 
 # -- Names ------------------------------------------------------------------------------------------------------------
 
@@ -91,6 +88,10 @@ config:
   #     team: {kind: slack, token_file: /etc/pullback/secrets/slack-token, channel: C0123456789}
 
 # -- Secrets ----------------------------------------------------------------------------------------------------------
+
+# Whether to generate the Secrets pullback-alertmanager and pullback-flagger if they do not exist. Set this to false if another
+# tool creates them later. `helm template` and Argo CD cannot see existing Secrets, so they never generate them.
+generateSecrets: true
 
 # Credentials of callers. Each entry names a key of a Secret in the namespace of the release. All entries of a list are valid
 # at the same time. To rotate a secret: add the new entry, change the callers, remove the old entry. Pullback reads a changed
@@ -250,6 +251,9 @@ drill:
 # selectors. Then check that /readyz has no warning about the Watchdog, and that Flagger's webhooks get an answer.
 networkPolicy:
   enabled: true
+  # Allows what Pullback needs as a member of an Istio mesh: istiod (15012) and the tunnel of ambient mode (15008).
+  # auto: if Istio is installed.
+  istio: auto
   # Lists of NetworkPolicy peers. An empty list allows no clients.
   ingress:
     alertmanager:

@@ -32,14 +32,7 @@
 
 {{/* A duration of the configuration (a number, or 250ms, 30s, 5m, 1h, 1d) in seconds, rounded up. */}}
 {{- define "pullback.seconds" -}}
-{{- $text := toString . | nospace -}}
-{{- if not (regexMatch "^[0-9]+([.][0-9]+)?(ms|s|m|h|d)?$" $text) -}}
-{{- fail (printf "expected a duration such as 30s, 5m or 250ms, got %q" $text) -}}
-{{- end -}}
-{{- $unit := regexFind "[a-z]+$" $text -}}
-{{- $number := trimSuffix $unit $text | float64 -}}
-{{- $milliseconds := mulf $number (index (dict "ms" 1.0 "s" 1000.0 "" 1000.0 "m" 60000.0 "h" 3600000.0 "d" 86400000.0) $unit) -}}
-{{- ceil (divf $milliseconds 1000.0) | int64 -}}
+{{- include "pullback.duration" . | float64 | ceil | int64 -}}
 {{- end -}}
 
 {{/* All files below the path of the secrets. */}}

@@ -22,7 +22,7 @@
 {{- end -}}
 {{- end -}}
 {{- with $config.web.flagger -}}
-{{- if not (or .secret_files .allow_anonymous) -}}
+{{- if not (or .secret_files .password_files .bearer_token_files .allow_anonymous) -}}
 {{- fail "secrets.flagger: expected a webhookSecret (secretName and key), or config.web.flagger.allow_anonymous=true if a service mesh authenticates callers" -}}
 {{- end -}}
 {{- end -}}
