@@ -413,6 +413,7 @@ class RecordingOpsgenie(Recorder):
         self.api_key = api_key
         self.alerts: dict[str, Json] = {}
         self.closed: list[Json] = []
+        self._result = {"isSuccess": True, "status": "Created alert"}
 
     @property
     def shown(self) -> Sequence[object]:
@@ -421,13 +422,18 @@ class RecordingOpsgenie(Recorder):
     async def answer(self, request: Request) -> web.Response:
         if request.headers.get("Authorization") != f"GenieKey {self.api_key}":
             return _opsgenie(422, "Key format is not valid!")
+        if request.path.startswith(f"{self.prefix}/v2/alerts/requests/"):
+            return web.json_response({"data": self._result})
         if request.path == f"{self.prefix}/v2/alerts":
+            self._result = {"isSuccess": True, "status": "Created alert"}
             return self._create(request.json)
         found = re.fullmatch(rf"{self.prefix}/v2/alerts/([^/]+)/close", request.path)
         if found is None or request.query.get("identifierType") != "alias":
             return _opsgenie(404, "No such resource")
         alias = unquote(found[1])
+        self._result = {"isSuccess": False, "status": "Alert does not exist"}
         if alias in self.alerts:
+            self._result = {"isSuccess": True, "status": "Closed alert"}
             self.closed.append(self.alerts.pop(alias) | request.json)
         return _accepted()
 

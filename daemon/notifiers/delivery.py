@@ -78,7 +78,7 @@ _MIN_SECRET_LENGTH = 6
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class PostResponse:
-    """A response with status 2xx."""
+    """A response that is no error."""
 
     status: int
     body: bytes
@@ -117,12 +117,21 @@ class HttpClient:
     ) -> PostResponse:  # fmt: skip
         """Raises Unavailable, RateLimited or Rejected. These errors contain none of the ``secrets``, and with
         ``is_url_secret`` only the host and the port of the URL."""
+        secrets = [*secrets, *(_find_secrets(str(url)) if is_url_secret else ())]
+        return await self._send("POST", url, body, {"Content-Type": "application/json", **headers}, secrets)
+
+    async def find(self, url: yarl.URL, headers: Mapping[str, str], *, secrets: Collection[str] = ()) -> PostResponse:
+        """Sends GET. Raises like ``post``, except for the status 404."""
+        return await self._send("GET", url, None, headers, secrets)
+
+    async def _send(
+        self, method: str, url: yarl.URL, body: bytes | None, headers: Mapping[str, str], secrets: Collection[str]
+    ) -> PostResponse:
         service = f"{self._service} at {url.origin()}"
         timeout = http_responses.NO_TIMEOUT
         try:
-            async with asyncio.timeout(self._timeout), self._session.post(
-                url, data=body, headers={"Content-Type": "application/json", **headers}, timeout=timeout,
-                allow_redirects=False,
+            async with asyncio.timeout(self._timeout), self._session.request(
+                method, url, data=body, headers=headers, timeout=timeout, allow_redirects=False,
             ) as response:  # fmt: skip
                 content, _ = await http_responses.read_body(response, _MAX_BODY_BYTES)
                 status, response_headers = response.status, response.headers
@@ -131,9 +140,8 @@ class HttpClient:
         except (aiohttp.ClientError, OSError) as error:
             # Without its cause: the text can contain the URL, and with it the token of a webhook.
             raise errors.Unavailable(f"{service}: {http_responses.describe(error)}") from None
-        if 200 <= status <= 299:
+        if 200 <= status <= 299 or (method, status) == ("GET", 404):
             return PostResponse(status, content)
-        secrets = [*secrets, *(_find_secrets(str(url)) if is_url_secret else ())]
         text = http_responses.hide(content.decode(errors="replace"), secrets)
         problem = f"{service}: HTTP {status}: {text.strip()[:_MAX_QUOTED_CHARACTERS]}"
         is_temporary = self._temporary_error_text and self._temporary_error_text in text.lower()

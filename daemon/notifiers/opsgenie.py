@@ -3,12 +3,14 @@
 Atlassian ends this API on 2027-04-05. Use the kind ``jira-service-management`` instead.
 """
 
+import asyncio
 import urllib.parse
 from typing import Annotated, Any, Literal, Self
 
 import pydantic
 import yarl
 
+from daemon import http_responses
 from daemon.model import errors, text
 from daemon.model.notice import ChannelStyle, Notice, NoticeAction, NoticeSummary
 from daemon.notifiers import NotifierDependencies, NotifierOptions, Timeout, delivery
@@ -19,6 +21,9 @@ KIND = "opsgenie"
 _MAX_ALIAS_LENGTH, _MAX_MESSAGE_LENGTH, _MAX_DESCRIPTION_LENGTH, _MAX_DETAILS_LENGTH = 512, 130, 15_000, 8_000
 _MAX_NOTE_LENGTH, _MAX_ENTITY_LENGTH = 25_000, 512
 _MAX_FACTS, _MAX_COMMANDS, _MAX_LINKS = 40, 20, 20
+_STATUS_PAUSES = (0.0, 0.25, 0.5, 1.0, 2.0)
+"""Seconds before each question whether a request has been processed."""
+_ALREADY_CLOSED = ("does not exist", "already closed")
 
 
 class Responder(NotifierOptions):
@@ -44,7 +49,8 @@ class Options(NotifierOptions):
     """``kind: opsgenie``."""
 
     api_key_file: SecretFile
-    """A file with the key of an API integration that can create and update alerts."""
+    """A file with the key of an API integration that can create and update alerts. With read access, Pullback also
+    verifies that the alert was created."""
     url: HttpUrl = "https://api.opsgenie.com"
     """The URL of the API. For accounts in the EU: ``https://api.eu.opsgenie.com``."""
     timeout: Timeout = 10.0
@@ -94,14 +100,33 @@ class OpsgenieNotifier:
             case NoticeAction.CLOSE:
                 note = text.clean(notice.text) or delivery.format_title(notice.summary)
                 note = text.truncate(note, _MAX_NOTE_LENGTH)
-                await self._post(self._close_url(alias), {"source": "pullback", "note": note})
+                await self._post(self._close_url(alias), {"source": "pullback", "note": note}, harmless=_ALREADY_CLOSED)
             case _:
                 raise errors.Rejected(f"{self._service}: unsupported action {notice.action}")
         return alias
 
-    async def _post(self, url: yarl.URL, body: dict[str, Any]) -> None:
+    async def _post(self, url: yarl.URL, body: dict[str, Any], harmless: tuple[str, ...] = ()) -> None:
+        """The status 202 only means that the request is queued. ``harmless``: results that are as good as a success."""
         key = self._key.read()
-        await self._http.post(url, delivery.to_json(body), {"Authorization": f"GenieKey {key}"}, secrets=[key])
+        headers = {"Authorization": f"GenieKey {key}"}
+        request = (await self._http.post(url, delivery.to_json(body), headers, secrets=[key])).field("requestId")
+        if not isinstance(request, str):
+            return  # another service with this API, which has no queue to ask about
+        status_url = yarl.URL(f"{self._alerts_url}/requests/{urllib.parse.quote(request, safe='')}", encoded=True)
+        for pause in _STATUS_PAUSES:
+            await asyncio.sleep(pause)
+            try:
+                answer = await self._http.find(status_url, headers, secrets=[key])
+            except http_responses.AccessError:
+                return  # the key has no read access, so a repetition could not be verified either
+            if answer.status == 404:
+                continue
+            result = text.truncate_line(http_responses.hide(str(answer.field("data", "status")), [key]), 200)
+            is_success = answer.field("data", "isSuccess") or answer.field("data", "success")
+            if is_success or any(one in result.lower() for one in harmless):
+                return
+            raise errors.Unavailable(f"{self._service} accepted the request, but did not carry it out: {result}")
+        raise errors.Unavailable(f"{self._service} accepted the request, but has not processed it yet")
 
     def _close_url(self, alias: str) -> yarl.URL:
         # An alias contains slashes, which must not separate parts of the path.

@@ -10,6 +10,7 @@ escaping: &, < and > must be escaped in every text object ("Formatting text for 
 
 import dataclasses
 import json
+import re
 from collections.abc import Iterable, Sequence
 from typing import Any
 
@@ -20,6 +21,8 @@ from daemon.notifiers import delivery
 Block = dict[str, Any]
 
 _MAX_HEADER_LENGTH, _MAX_SECTION_LENGTH, _MAX_FIELD_LENGTH = 150, 3000, 2000
+_MAX_TEXT_BYTES = 3999
+"""Of ``text``. Slack rejects the update of a message with a longer one (msg_too_long)."""
 _MAX_DIALOG_TITLE_LENGTH = 24
 _FENCE_LENGTH = len("```\n\n```")
 _MAX_BLOCKS, _MAX_FIELDS_PER_SECTION = 50, 10
@@ -67,6 +70,11 @@ class SlackMessage:
 
     text: str
     blocks: tuple[Block, ...]
+
+    def __post_init__(self) -> None:
+        if len(self.text.encode(errors="replace")) > _MAX_TEXT_BYTES:
+            start = text.utf8_prefix(self.text, _MAX_TEXT_BYTES - len(text.ELLIPSIS.encode()))
+            object.__setattr__(self, "text", re.sub(r"&[a-z]*$", "", start) + text.ELLIPSIS)
 
 
 def build_message(summary: NoticeSummary, *, has_buttons: bool = False) -> SlackMessage:

@@ -98,3 +98,24 @@ async def test_a_wrong_key_is_a_temporary_error(tmp_path: Path) -> None:
         server.api_key = "another"
         with pytest.raises(errors.Unavailable, match="Key format is not valid"):
             await channel.deliver(build_notice(NoticeAction.OPEN), "", uncertain=False)
+
+
+async def test_an_alert_is_delivered_only_when_its_request_was_carried_out(tmp_path, monkeypatch):
+    monkeypatch.setattr("daemon.notifiers.opsgenie._STATUS_PAUSES", (0, 0))
+    notice, queued = build_notice(NoticeAction.OPEN), notifier_servers.status(404, path="/requests/")
+    body = '{"data": {"isSuccess": false, "status": "Integration is disabled"}}'
+    async with opsgenie_channel(tmp_path) as (server, channel):
+        server.fail(queued, notifier_servers.status(200, path="/requests/", body=body))
+        with pytest.raises(errors.Unavailable, match="did not carry it out: Integration is disabled"):
+            await channel.deliver(notice, "", uncertain=False)
+        server.fail(queued, queued)
+        with pytest.raises(errors.Unavailable, match="has not processed it yet"):
+            await channel.deliver(notice, "", uncertain=True)
+        server.fail(queued)
+        assert await channel.deliver(notice, "", uncertain=True) == SUMMARY.dedup_key
+
+
+async def test_a_key_without_read_access_still_delivers(tmp_path):
+    async with opsgenie_channel(tmp_path) as (server, channel):
+        server.fail(notifier_servers.status(403, path="/requests/"))
+        assert await channel.deliver(build_notice(NoticeAction.OPEN), "", uncertain=False) in server.alerts
