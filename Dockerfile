@@ -18,13 +18,13 @@ RUN /opt/build/bin/pip wheel --no-index --no-deps --no-build-isolation --wheel-d
  && /opt/pullback/bin/pip uninstall --yes pip setuptools
 
 # cosign verifies images for checks of kind `signature`. The checksums are those in action.yml of
-# sigstore/cosign-installer v3.10.1.
+# sigstore/cosign-installer, commit 3094a48.
 FROM scratch AS cosign-amd64
-ADD --chmod=0755 --checksum=sha256:064954c5d8c7e3b28188eee5b1727b31c411550bc5fefd41aa672d3c761d103a \
-    https://github.com/sigstore/cosign/releases/download/v2.6.1/cosign-linux-amd64 /cosign
+ADD --chmod=0755 --checksum=sha256:c956e5dfcac53d52bcf058360d579472f0c1d2d9b69f55209e256fe7783f4c74 \
+    https://github.com/sigstore/cosign/releases/download/v3.0.6/cosign-linux-amd64 /cosign
 FROM scratch AS cosign-arm64
-ADD --chmod=0755 --checksum=sha256:56a16480bdd56ec789abaa65924402f6b92c0041f06885995853c05567b76f34 \
-    https://github.com/sigstore/cosign/releases/download/v2.6.1/cosign-linux-arm64 /cosign
+ADD --chmod=0755 --checksum=sha256:bedac92e8c3729864e13d4a17048007cfafa79d5deca993a43a90ffe018ef2b8 \
+    https://github.com/sigstore/cosign/releases/download/v3.0.6/cosign-linux-arm64 /cosign
 FROM cosign-${TARGETARCH} AS cosign
 
 FROM base

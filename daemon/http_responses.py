@@ -100,6 +100,9 @@ def describe(error: Exception) -> str:
         return "its name cannot be resolved"
     if isinstance(error, aiohttp.ClientProxyConnectionError):
         return "the proxy cannot be reached"
+    if isinstance(error, aiohttp.ClientHttpProxyError):
+        problem = "requires valid credentials" if error.status == 407 else "did not connect to it"
+        return f"the proxy {problem} (HTTP {error.status})"
     if isinstance(error, aiohttp.TooManyRedirects):
         return "too many redirects"
     if isinstance(error, OSError) and error.errno:

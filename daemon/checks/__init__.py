@@ -7,6 +7,7 @@ import asyncio
 import contextlib
 import dataclasses
 import enum
+import errno
 import pathlib
 import ssl
 from collections.abc import AsyncIterator, Callable, Iterable, Mapping
@@ -155,6 +156,9 @@ def build_ssl(ca_file: pathlib.Path | None, *, verify: bool = True) -> ssl.SSLCo
 MAX_DETAIL_LENGTH = 300
 """Characters. The answer to Flagger has 1 KiB for the details of several checks."""
 
+_LOCAL_ERRORS = frozenset({
+    errno.EMFILE, errno.ENFILE, errno.ENOMEM, errno.ENOBUFS, errno.EADDRNOTAVAIL, errno.ENETDOWN, errno.ENETUNREACH,
+})  # fmt: skip
 _NO_DATA_STATES = {
     NoDataResult.UNDECIDED: CheckState.UNDECIDED,
     NoDataResult.PASS: CheckState.PASSED,
@@ -175,8 +179,12 @@ def undecided(detail: str) -> CheckResult:
 
 
 def canary_unreachable(detail: str, error: Exception) -> CheckResult:
-    """The canary does not answer, so the check fails. It is undecided if DNS does not answer."""
-    return undecided(f"cannot decide: {detail}") if http_responses.is_dns_unavailable(error) else failed(detail)
+    """The canary does not answer, so the check fails. It is undecided if DNS, a proxy or this process is the cause."""
+    is_local = isinstance(error, OSError) and error.errno in _LOCAL_ERRORS
+    is_proxy = isinstance(error, aiohttp.ClientProxyConnectionError | aiohttp.ClientHttpProxyError)
+    if is_local or is_proxy or http_responses.is_dns_unavailable(error):
+        return undecided(f"cannot decide: {detail}")
+    return failed(detail)
 
 
 def without_data(configured: NoDataResult, detail: str) -> CheckResult:

@@ -12,6 +12,7 @@ import asyncio
 import dataclasses
 import json
 import re
+import urllib.request
 from collections.abc import Mapping
 from typing import Annotated, Any, Literal, Self
 
@@ -48,6 +49,8 @@ MAX_BODY_BYTES = 256 * 1024
 MAX_MATCHED_CHARACTERS = 16 * 1024
 """Only this part of the body is compared with ``matches``."""
 _MAX_REDIRECTS = 5
+_PROXY_STATUSES = frozenset({403, 407, 502, 503, 504})
+"""A proxy answers these itself if it does not forward a request."""
 _MAX_QUOTED_CHARACTERS = 80
 
 StatusRange = tuple[int, int]
@@ -182,13 +185,35 @@ class HttpCheck:
             detail = f"{expected}, got no answer: {http_responses.describe(error)}"
             return self._decide_without_answer(url, target, detail, error)
         problem = self._expectation.find_problem(response)
+        if problem and (cause := self._find_other_cause(url, target, response.status)):
+            return undecided(f"cannot decide: {request}: {self._redact(problem)}; {cause}")
         if problem:
             return failed(f"{request}: {self._redact(problem)}")
         return passed(f"{request}: {response.status} in {response.seconds * 1000:.0f} ms")
 
+    def _find_other_cause(self, url: yarl.URL, target: CheckTarget, status: int) -> str:
+        """Why an unexpected status need not be a fault of the canary. Empty if it is one."""
+        if any(low <= status <= high for low, high in self._options.status):
+            return ""
+        if status == 401 and self._token is not None:
+            return "the token in bearer_token_file may have expired"
+        if status == 429 and not _is_canary(url, target):
+            return "the server limits the requests of Pullback"
+        if status in _PROXY_STATUSES and url.scheme == "http" and self._uses_proxy(url, target):
+            return "the answer may come from the proxy in HTTP_PROXY"
+        return ""
+
+    def _uses_proxy(self, url: yarl.URL, target: CheckTarget) -> bool:
+        """A proxy cannot reach the Services of the cluster, and NO_PROXY rarely names their short forms."""
+        host = str(url.host).rstrip(".")
+        domain = host.partition(".")[2]
+        is_service = domain in {"", target.canary.ref.namespace, target.canary.workload_namespace}
+        if not self._session.trust_env or is_service or host.split(".")[2:3] == ["svc"]:
+            return False
+        return url.scheme in urllib.request.getproxies() and not urllib.request.proxy_bypass(host)
+
     def _decide_without_answer(self, url: yarl.URL, target: CheckTarget, detail: str, error: Exception) -> CheckResult:
-        is_canary = f"{url.host}.".startswith(f"{target.canary.canary_service}.")
-        result = self._options.no_answer or ("fail" if is_canary else "undecided")
+        result = self._options.no_answer or ("fail" if _is_canary(url, target) else "undecided")
         return canary_unreachable(detail, error) if result == "fail" else undecided(f"cannot decide: {detail}")
 
     async def _send_request(self, url: yarl.URL, target: CheckTarget) -> Response:
@@ -204,7 +229,7 @@ class HttpCheck:
         # No cookies: the cookie of one response must not influence the next request.
         async with aiohttp.ClientSession(
             connector=self._session.connector, connector_owner=False, cookie_jar=aiohttp.DummyCookieJar(),
-            trust_env=self._session.trust_env, trace_configs=[_forbid_other_hosts()],
+            trust_env=self._uses_proxy(url, target), trace_configs=[_forbid_other_hosts()],
         ) as session:  # fmt: skip
             loop = asyncio.get_running_loop()
             started = loop.time()
@@ -229,6 +254,10 @@ class HttpCheck:
     def _redact(self, text: str) -> str:
         token = () if self._token is None else (self._token.read(),)
         return http_responses.hide(self._redactor.redact(shorten_detail(text, 2_000)), token)
+
+
+def _is_canary(url: yarl.URL, target: CheckTarget) -> bool:
+    return f"{url.host}.".startswith(f"{target.canary.canary_service}.")
 
 
 class _OtherHostError(aiohttp.ClientError):

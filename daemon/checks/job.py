@@ -10,6 +10,7 @@ import datetime
 import hashlib
 import json
 import re
+from collections import deque
 from collections.abc import Mapping
 from typing import Annotated, Any
 
@@ -23,6 +24,7 @@ from daemon.checks import (
     failed,
     passed,
     shorten_to_end,
+    undecided,
 )
 from daemon.checks.templates import fill_known, read_variables
 from daemon.compat import stored
@@ -195,7 +197,12 @@ _MAX_QUOTED_LOG_LENGTH = 200
 _MAX_LOG_BYTES = 8 * 1024
 _MAX_LOG_LINES = 20
 _MAX_PODS = 50
+_MAX_STARTED_JOBS = 1000
 _REDACTION_SECONDS = 1.0
+_OBSTACLES = frozenset({
+    "ErrImagePull", "ImagePullBackOff", "InvalidImageName", "ContainerCreating", "CreateContainerConfigError",
+    "CreateContainerError", "StartError", "ContainerCannotRun", "ContainerStatusUnknown", "OOMKilled",
+})  # fmt: skip
 
 
 class Options(CheckOptions):
@@ -229,6 +236,8 @@ class JobCheck:
         self._client = dependencies.client
         self._clock = dependencies.clock
         self._redactor = Redactor(dependencies.secret_patterns)
+        self._started: deque[str] = deque(maxlen=_MAX_STARTED_JOBS)
+        """UIDs of Jobs that had a running pod. Kubernetes deletes the pods of a Job at its deadline."""
         self.timeout = options.timeout + 2 * TIMEOUT_MARGIN_SECONDS
         self.once = options.once
 
@@ -238,7 +247,11 @@ class JobCheck:
         loop = asyncio.get_running_loop()
         deadline = loop.time() + self._options.timeout - self._age(job)
         interval = _MIN_INTERVAL_SECONDS
-        while (completion := _read_completion(job)) is None and loop.time() < deadline:
+        while (completion := _read_completion(job)) is None:
+            if (job.get("status") or {}).get("ready") and job["metadata"]["uid"] not in self._started:
+                self._started.append(job["metadata"]["uid"])
+            if loop.time() >= deadline:
+                break
             await asyncio.sleep(min(interval, max(0.0, deadline - loop.time())))
             interval = min(interval * _INTERVAL_GROWTH, _MAX_INTERVAL_SECONDS)
             job = await self._client.get(JOBS, target.canary.ref.namespace, name)
@@ -285,6 +298,8 @@ class JobCheck:
         name, namespace = job["metadata"]["name"], job["metadata"]["namespace"]
         log = await read_log_end(self._client, namespace, name, self._redactor)
         retry = f"run again: kubectl delete job {name} -n {namespace}"
+        if cause := await self._find_other_cause(job, completion):
+            return undecided(_join_detail(f"cannot decide: Job {name} {cause}", retry, log))
         if completion is None:
             problem = f"expected Job {name} to complete within {self._options.timeout:g} s, and it still runs"
             return failed(_join_detail(problem, retry, log))
@@ -292,6 +307,39 @@ class JobCheck:
         if has_succeeded:
             return passed(_join_detail(f"Job {name} completed", "", log))
         return failed(_join_detail(f"expected Job {name} to complete, got {reason}", retry, log))
+
+    async def _find_other_cause(self, job: Mapping[str, Any], completion: tuple[bool, str] | None) -> str:
+        """Why a Job that has not succeeded could not test the canary. Empty if it could."""
+        if completion is not None and completion[0]:
+            return ""
+        metadata = job["metadata"]
+        selector = f"batch.kubernetes.io/job-name={metadata['name']}"
+        pods, _ = await self._client.list(PODS, metadata["namespace"], labels=selector, limit=_MAX_PODS)
+        obstacles = [_find_obstacle(pod.get("status") or {}) for pod in pods]
+        if pods:
+            return f"could not run: {obstacles[0]}" if all(obstacles) else ""
+        is_late = completion is None or completion[1].startswith("DeadlineExceeded")
+        return (
+            "reached its timeout, and no pod was seen to run"
+            if is_late and metadata["uid"] not in self._started
+            else ""
+        )
+
+
+def _find_obstacle(status: Mapping[str, Any]) -> str:
+    """What the cluster reports about a pod that it has not started, or has stopped. Empty for other pods."""
+    for condition in status.get("conditions") or ():
+        if (condition.get("type"), condition.get("status")) in {
+            ("DisruptionTarget", "True"),
+            ("PodScheduled", "False"),
+        }:
+            return str(condition.get("reason") or condition["type"])
+    for container in (*(status.get("initContainerStatuses") or ()), *(status.get("containerStatuses") or ())):
+        for state in (container.get("state") or {}).values():
+            if state.get("reason") in _OBSTACLES:
+                return str(state["reason"])
+    reason = str(status.get("reason") or "")  # such as Evicted or OutOfcpu
+    return "" if reason == "DeadlineExceeded" else reason
 
 
 def _require_revision(job: Mapping[str, Any], target: CheckTarget) -> Mapping[str, Any]:

@@ -4,6 +4,7 @@ import asyncio
 import base64
 import binascii
 import dataclasses
+import fnmatch
 import hashlib
 import json
 import pathlib
@@ -97,6 +98,8 @@ _MAX_MANIFEST_BYTES = 4 * 1024 * 1024
 """The specification requires that registries accept manifests of this size."""
 _MAX_BLOB_BYTES = 1024 * 1024
 _MAX_TOKEN_BYTES = 64 * 1024
+_MAX_REFERRERS = 20
+_SIGSTORE_BUNDLE = "application/vnd.dev.sigstore.bundle"
 
 # The registry writes this header. Without \b, the time for a long word would grow with the square of its length.
 _CHALLENGE_PARAMETER = re.compile(r'\b(\w+)\s*=\s*(?:"((?:[^"\\]|\\.)*)"|([^\s,"]+))')
@@ -118,7 +121,7 @@ class AccessDeniedError(Exception):
 
 def read_docker_config(path: pathlib.Path) -> dict[str, Login]:
     """Logins by registry, or by registry and path. Raises OSError, or ValueError without secrets in its message."""
-    document = json.loads(path.read_text(encoding="utf-8"))
+    document = json.loads(path.read_bytes())
     auths = document.get("auths") if isinstance(document, dict) else None
     if not isinstance(auths, dict):
         raise ValueError("it has no auths")  # noqa: TRY004 - about the content of the file
@@ -156,9 +159,18 @@ def _normalize_registry(key: str) -> str:
 
 def find_login(logins: Mapping[str, Login], reference: ImageReference) -> Login | None:
     """The login with the longest matching path, as a kubelet chooses it."""
-    name = f"{reference.registry}/{reference.repository}"
-    matching = [key for key in logins if name == key or name.startswith(key + "/")]
-    return logins[max(matching, key=len)] if matching else None
+    matching = [key for key in logins if _is_login_for(key, reference)]
+    return logins[max(matching, key=lambda key: ("*" not in key, len(key)))] if matching else None
+
+
+def _is_login_for(key: str, reference: ImageReference) -> bool:
+    """In a host such as ``*.dkr.ecr.*.amazonaws.com``, a wildcard stays within one part. The ports must be equal."""
+    host, _, path = key.partition("/")
+    if path and not f"{reference.repository}/".startswith(f"{path}/"):
+        return False
+    (pattern, _, wanted_port), (name, _, port) = host.lower().partition(":"), reference.registry.lower().partition(":")
+    patterns, parts = pattern.split("."), name.split(".")
+    return port == wanted_port and len(parts) == len(patterns) and all(map(fnmatch.fnmatchcase, parts, patterns))
 
 
 # -- options
@@ -339,6 +351,34 @@ class RegistryClient:
         document = await _parse_verified(reference, answer, digest)
         labels = _object(_object(document, "config"), "Labels")
         return {str(key): str(value) for key, value in labels.items()}
+
+    async def has_sigstore_bundle(self, reference: ImageReference, digest: str) -> bool:
+        """Whether a signature in the format of cosign 3 refers to this digest. Raises an ExternalError."""
+        access = self._access(reference)
+        # A registry without the referrers API has the same list under a tag.
+        referrers = await self._read_optional(access, reference, f"referrers/{digest}")
+        referrers = referrers or await self._read_optional(access, reference, f"manifests/{digest.replace(':', '-')}")
+        entries = referrers.get("manifests")
+        for entry in entries[:_MAX_REFERRERS] if isinstance(entries, list) else ():
+            if isinstance(entry, dict) and is_digest(str(entry.get("digest"))):
+                # The list does not always have the type of the manifest.
+                manifest = await self._read_optional(access, reference, f"manifests/{entry['digest']}")
+                if str(manifest.get("artifactType")).startswith(_SIGSTORE_BUNDLE):
+                    return True
+        return False
+
+    async def _read_optional(self, access: RepositoryAccess, reference: ImageReference, path: str) -> Mapping[str, Any]:
+        """Empty if the registry does not have this path."""
+        try:
+            answer = await access.request("GET", path, _MAX_MANIFEST_BYTES)
+        except AccessDeniedError as error:
+            raise errors.Unavailable(str(error)) from error
+        if answer.status in {400, 404, 405, 406}:
+            return {}
+        if answer.status != 200:
+            raise errors.Unavailable(str(self._problem(reference, answer, access)))
+        document = answer.json(f"registry {reference.registry}")
+        return document if isinstance(document, dict) else {}
 
     def _access(self, reference: ImageReference) -> RepositoryAccess:
         return RepositoryAccess(self._session, self._clock, self._options, reference)

@@ -7,7 +7,7 @@ from typing import Annotated
 
 import pydantic
 
-from daemon.checks import CompiledRegex, failed
+from daemon.checks import CompiledRegex, failed, undecided
 from daemon.checks.registry import AccessDeniedError, ImageNotFoundError, RegistryClient, RegistryOptions, parse_image
 from daemon.checks.templates import SAMPLE, check_template, fill
 from daemon.model import errors
@@ -48,11 +48,15 @@ class ResolvedImages:
     digests: list[ImageDigest] = dataclasses.field(default_factory=list)
     problems: list[str] = dataclasses.field(default_factory=list)
     error: errors.ExternalError | None = None
+    denials: list[str] = dataclasses.field(default_factory=list)
+    """Pullback has other credentials than the kubelet, so a denial says nothing about an image."""
 
     def find_failure(self) -> CheckResult | None:
-        """The failed result if an image has a problem. Otherwise raises the error of a registry, if there is one."""
+        """The result if an image has a problem or access is denied. Otherwise raises any error of a registry."""
         if self.problems:
             return failed("; ".join(self.problems), self.digests)
+        if self.denials:
+            return undecided(f"cannot decide: {'; '.join(self.denials)}")
         if self.error is not None:
             raise self.error
         return None
@@ -78,7 +82,7 @@ async def resolve_images(registry: RegistryClient, images: list[str]) -> Resolve
             except ImageNotFoundError as error:
                 resolved.problems.append(f"expected {image} in its registry, but {error}")
             except AccessDeniedError as error:
-                resolved.problems.append(f"expected access to {image}, but {error}")
+                resolved.denials.append(f"expected access to {image}, but {error}")
             except errors.ExternalError as error:
                 resolved.error = error
 

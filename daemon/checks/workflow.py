@@ -3,8 +3,10 @@
 See "List check runs for a Git reference" at docs.github.com.
 """
 
+import asyncio
 import datetime
 import re
+import ssl
 from typing import Annotated, Any, Literal, Self
 
 import aiohttp
@@ -39,6 +41,9 @@ _RUNS_PER_PAGE, _MAX_PAGES = 100, 10
 _MAX_PAGE_BYTES = 8 * 1024 * 1024
 """Each check run contains its output."""
 _MAX_NAMED_CHECKS = 10
+_MAX_REDIRECTS = 3
+_NOT_RUN = ("cancelled", "stale", "action_required", "startup_failure")
+"""Conclusions that say nothing about the commit."""
 _API_VERSION = "2022-11-28"
 
 Conclusion = Literal["success", "neutral", "skipped"]
@@ -144,7 +149,9 @@ class WorkflowCheck:
             raise _FailedError("expected an image with the label of its commit, got no image")
         try:
             labels = await self._registry.read_labels(parse_image(images[0]))
-        except (ValueError, ImageNotFoundError, AccessDeniedError) as error:
+        except AccessDeniedError as error:
+            raise _UndecidedError(f"cannot decide: {images[0]}: {error}") from error
+        except (ValueError, ImageNotFoundError) as error:
             raise _FailedError(f"{images[0]}: {error}") from error
         return labels.get(label, ""), f"label {label} of {images[0]}"
 
@@ -180,13 +187,33 @@ class GitHubClient:
             "Accept": "application/vnd.github+json", "X-GitHub-Api-Version": _API_VERSION, "User-Agent": "pullback",
         }  # fmt: skip
         headers |= {"Authorization": f"Bearer {token}"} if token else {}
-        answer = await send(
-            self._session, "GET", base.with_query(query), service=self._name, headers=headers, max_bytes=_MAX_PAGE_BYTES
-        )
+        answer = await self._get(base.with_query(query), headers)
         if answer.status != 200:
             raise self._problem(commit, answer)
         document = answer.json(self._name)
         return document if isinstance(document, dict) else {}
+
+    async def _get(self, url: yarl.URL, headers: dict[str, str]) -> HttpResponse:
+        """GitHub redirects if a repository was renamed or transferred. The token goes to no other host."""
+        tls = True if self._options.ca_file is None else await asyncio.to_thread(self._build_tls)
+        for _ in range(_MAX_REDIRECTS + 1):
+            answer = await send(
+                self._session, "GET", url, service=self._name, headers=headers, max_bytes=_MAX_PAGE_BYTES, tls=tls
+            )
+            location = answer.headers.get("Location", "")
+            if answer.status not in {301, 302, 307, 308} or not location.startswith(("/", f"{url.origin()}/")):
+                return answer
+            url = url.with_path(yarl.URL(location).path, keep_query=True)
+        raise errors.Rejected(f"{self._name}: more than {_MAX_REDIRECTS} redirects")
+
+    def _build_tls(self) -> ssl.SSLContext:
+        """``ca_file`` can be meant for the registry only, so the certificates of the system stay."""
+        context = ssl.create_default_context()
+        try:
+            context.load_verify_locations(self._options.ca_file)
+        except OSError as error:
+            raise errors.Unavailable(f"{self._options.ca_file}: {error}") from error
+        return context
 
     def _problem(self, commit: str, answer: HttpResponse) -> Exception:
         problem = f"{self._name}: HTTP {answer.status}"
@@ -217,10 +244,19 @@ def _seconds_until_reset(answer: HttpResponse, now: datetime.datetime) -> float:
     return http_responses.retry_after(answer.headers, now)
 
 
+def _is_replaced(run: dict[str, Any], runs: list[dict[str, Any]]) -> bool:
+    """Whether a run has no result, and a newer one has its name. A concurrency group cancels runs in this way."""
+    if run.get("conclusion") not in _NOT_RUN or not isinstance(run.get("id"), int):
+        return False
+    same = (one for one in runs if (one.get("name"), one.get("app")) == (run.get("name"), run.get("app")))
+    return any(isinstance(one.get("id"), int) and one["id"] > run["id"] for one in same)
+
+
 def _evaluate(runs: list[dict[str, Any]], names: tuple[str, ...], accept: tuple[str, ...], commit: str) -> CheckResult:
     """All check runs with these names must have passed. Several workflows can have jobs with the same name."""
-    required = [run for run in runs if run.get("name") in names]
-    bad = [run for run in required if run.get("status") == "completed" and run.get("conclusion") not in accept]
+    required = [run for run in runs if run.get("name") in names and not _is_replaced(run, runs)]
+    ended = [run for run in required if run.get("status") == "completed"]
+    bad = [run for run in ended if run.get("conclusion") not in (*accept, *_NOT_RUN)]
     if bad:
         first = bad[0]
         more = f" and {len(bad) - 1} more" if len(bad) > 1 else ""
@@ -237,4 +273,7 @@ def _evaluate(runs: list[dict[str, Any]], names: tuple[str, ...], accept: tuple[
     if pending:
         first = pending[0]
         return undecided(f"check {first.get('name')} of {commit} is {first.get('status')} ({first.get('html_url')})")
+    if stopped := next((run for run in ended if run.get("conclusion") in _NOT_RUN), None):
+        state = f"{stopped.get('conclusion')} ({stopped.get('html_url')})"
+        return undecided(f"check {stopped.get('name')} of {commit} has no result: {state}; run it again")
     return passed(f"{', '.join(names)} passed for {commit}")

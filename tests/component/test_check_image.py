@@ -81,9 +81,9 @@ async def test_a_private_image_needs_credentials(registry: Registry, host: str, 
     registry.push("podinfo", "v2")
     registry.private.add("podinfo")
     target = build_target(f"{host}/podinfo:v2")
-    assert "it requires credentials, and none are configured" in await run_failing(entry(host), target)
+    assert "it requires credentials, and none are configured" in await run_undecided(entry(host), target)
     await run_passing(entry(host, docker_config=docker_config(tmp_path, host)), target)
-    detail = await run_failing(entry(host, docker_config=docker_config(tmp_path, host, password="wrong-one")), target)
+    detail = await run_undecided(entry(host, docker_config=docker_config(tmp_path, host, password="wrong-one")), target)
     assert "the credentials were not accepted" in detail
     assert "wrong-one" not in detail
 
@@ -92,9 +92,9 @@ async def test_basic_authentication(registry: Registry, host: str, tmp_path: Pat
     registry.push("podinfo", "v2")
     registry.authenticate = "basic"
     target = build_target(f"{host}/podinfo:v2")
-    assert "requires credentials, and none are configured for it" in await run_failing(entry(host), target)
+    assert "requires credentials, and none are configured for it" in await run_undecided(entry(host), target)
     await run_passing(entry(host, docker_config=docker_config(tmp_path, host)), target)
-    detail = await run_failing(entry(host, docker_config=docker_config(tmp_path, host, password="wrong")), target)
+    detail = await run_undecided(entry(host, docker_config=docker_config(tmp_path, host, password="wrong")), target)
     assert "HTTP 401 for podinfo: the credentials do not allow it" in detail
 
 

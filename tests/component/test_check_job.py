@@ -234,7 +234,12 @@ async def _run_new(check: protocols.Check, target: CheckTarget, setup: CanarySet
 async def test_a_job_that_exceeds_its_timeout_fails(cluster: Cluster, setup: CanarySetup) -> None:
     target = await create_release(setup)
     async with build_check(cluster, timeout="1s") as check:
+        without_pod = await check.run(target)
+        name = (await wait_for_job(setup))["metadata"]["name"]
+        await setup.merge(JOBS, f"{name}/status", {"status": {"active": 1, "ready": 1}})
         result = await check.run(target)
+    assert without_pod.state is CheckState.UNDECIDED
+    assert "no pod was seen to run" in without_pod.detail
     assert result.state is CheckState.FAILED
     assert "to complete within 1 s, and it still runs; run again: kubectl delete job podinfo-smoke-" in result.detail
 
@@ -335,3 +340,24 @@ class TestWithLogs:
         }  # fmt: skip
         api.create(pod)
         api.logs[namespace, "smoke-x7", "smoke"] = text
+
+
+@pytest.mark.parametrize(
+    ("status", "cause"),
+    [
+        ({"phase": "Failed", "reason": "Evicted"}, "Evicted"),
+        ({"conditions": [{"type": "DisruptionTarget", "status": "True", "reason": "Preempted"}]}, "Preempted"),
+        ({"containerStatuses": [{"name": "a", "state": {"waiting": {"reason": "ErrImagePull"}}}]}, "ErrImagePull"),
+    ],
+)
+async def test_a_job_whose_pod_could_not_run_is_undecided(status, cause, cluster, setup):
+    target, pods = await create_release(setup), "/api/v1/namespaces/{}/pods"
+    async with build_check(cluster) as check, asyncio.TaskGroup() as group:
+        running = group.create_task(check.run(target))
+        job = await wait_for_job(setup)
+        metadata = {"name": "smoke-x7", "labels": job["spec"]["template"]["metadata"]["labels"]}
+        await setup.create(pods, {"metadata": metadata, "spec": {"containers": [{"name": "a", "image": "i"}]}})
+        await setup.merge(pods, "smoke-x7/status", {"status": status})
+        await finish_job(setup, job, succeeded=False)
+    assert running.result().state is CheckState.UNDECIDED
+    assert f"could not run: {cause}; run again" in running.result().detail

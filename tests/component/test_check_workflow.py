@@ -3,13 +3,14 @@
 from __future__ import annotations
 
 import itertools
+import ssl
 import time
 from collections.abc import AsyncIterator
 from pathlib import Path
 from typing import Any
 
 import pytest
-from aiohttp import web
+from aiohttp import test_utils, web
 
 from daemon.kubernetes.workload_client import read_deployment
 from daemon.model import errors
@@ -17,9 +18,12 @@ from daemon.model.canary import CanaryRef
 from daemon.model.gate import CheckTarget
 from tests import builders
 from tests.canary_setup import DEPLOYMENTS, CanarySetup
+from tests.certificates import certificate
 from tests.check_setup import build_target, run, run_failing, run_passing, run_undecided, serving
 from tests.cluster import Cluster
 from tests.image_registry import Registry, running
+
+__all__ = ["certificate"]
 
 COMMIT = "ce587453ced02b1526dfb4cb910479d431683101"
 TOKEN = "ghs_0123456789abcdefghij"
@@ -111,7 +115,7 @@ async def test_the_commit_in_an_annotation(github: GitHub, api: str, cluster: Cl
     await run_passing(entry(api, commit={"annotation": LABEL}), target, kubeconfig=cluster.kubeconfig)
 
 
-@pytest.mark.parametrize("conclusion", ["failure", "cancelled", "timed_out", "action_required", "stale", "skipped"])
+@pytest.mark.parametrize("conclusion", ["failure", "timed_out", "skipped"])
 async def test_a_failed_check_run(
     conclusion: str, github: GitHub, api: str, cluster: Cluster, setup: CanarySetup
 ) -> None:
@@ -241,3 +245,35 @@ async def test_an_unknown_commit_fails(github: GitHub, api: str, cluster: Cluste
     target = await create_deployment(setup, commit="b" * 40)
     detail = await run_failing(entry(api), target, kubeconfig=cluster.kubeconfig)
     assert detail == f"expected commit {'b' * 40} in acme/podinfo, but it has no such commit"
+
+
+@pytest.mark.parametrize("conclusion", ["cancelled", "action_required", "stale"])
+async def test_a_run_without_a_result_is_undecided_until_a_newer_one_replaces_it(
+    conclusion, github, api, cluster, setup
+):
+    target = await create_deployment(setup)
+    github.add("gate", conclusion)
+    assert f"has no result: {conclusion}" in await run_undecided(entry(api), target, kubeconfig=cluster.kubeconfig)
+    github.add("gate")
+    await run_passing(entry(api), target, kubeconfig=cluster.kubeconfig)
+
+
+async def test_a_renamed_repository_on_a_server_with_its_own_certificate(github, api, cluster, setup, certificate):
+    async def answer(request):
+        if "/old/" in request.path:
+            raise web.HTTPMovedPermanently(str(request.url).replace("/old/", "/podinfo/"))
+        if "/elsewhere/" in request.path:
+            raise web.HTTPMovedPermanently(f"{api}repos/acme/podinfo/commits/{COMMIT}/check-runs")
+        return await github.answer(request)
+
+    target, server = await create_deployment(setup), test_utils.RawTestServer(answer)
+    github.add("gate")
+    tls = ssl.create_default_context(ssl.Purpose.CLIENT_AUTH)
+    tls.load_cert_chain(certificate, certificate.with_name("key.pem"))
+    await server.start_server(ssl=tls)
+    async with server:
+        options = entry(str(server.make_url("/api/v3")), ca_file=str(certificate))
+        await run_passing(options | {"repo": "acme/old"}, target, kubeconfig=cluster.kubeconfig)
+        with pytest.raises(errors.Rejected, match="HTTP 301"):
+            await run(options | {"repo": "acme/elsewhere"}, target, kubeconfig=cluster.kubeconfig)
+    assert len(github.requests) == 1

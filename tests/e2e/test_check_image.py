@@ -22,7 +22,7 @@ from aiohttp import web
 from daemon.model.gate import CheckState, ImageDigest
 from daemon.sandbox.programs.packages import PackagesUnavailableError, default_cache, find_program
 from daemon.sandbox.programs.processes import Children, free_port, wait_until_ready
-from tests.check_setup import build_target, run, run_failing, serving
+from tests.check_setup import build_target, run, run_failing, run_undecided, serving
 from tests.external_services import CHECKOUT
 from tests.image_registry import CONFIG, INDEX, MANIFEST, digest_of
 
@@ -128,8 +128,8 @@ async def test_registry_with_a_password(registries: Started, tmp_path: Path) -> 
     digest = await registries.push(entrance, "podinfo", "v2")
     host = await registries.start(htpasswd={"realm": "test", "path": str(passwords)})
     entry, of = {"kind": "image", "insecure": [host]}, build_target(f"{host}/podinfo:v2")
-    assert "requires credentials" in await run_failing(entry, of)
-    assert "credentials" in await run_failing({**entry, "docker_config": docker_config(tmp_path, host, "wrong")}, of)
+    assert "requires credentials" in await run_undecided(entry, of)
+    assert "credentials" in await run_undecided({**entry, "docker_config": docker_config(tmp_path, host, "wrong")}, of)
     finding = await run({**entry, "docker_config": docker_config(tmp_path, host)}, of)
     assert finding.images == (ImageDigest(f"{host}/podinfo:v2", digest),)
 
@@ -195,9 +195,9 @@ async def test_registry_with_tokens(registries: Started, tmp_path: Path) -> None
         finding = await run(entry, build_target(f"{host}/podinfo:v2"))
         assert finding.images == (ImageDigest(f"{host}/podinfo:v2", digest),)
         private = build_target(f"{host}/private:v2")
-        said = await run_failing(entry, private)
+        said = await run_undecided(entry, private)
         assert "answered HTTP 401 for private: the credentials do not allow it" in said
         finding = await run({**entry, "docker_config": docker_config(tmp_path, host)}, private)
         assert finding.state is CheckState.PASSED
-        said = await run_failing({**entry, "docker_config": docker_config(tmp_path, host, "wrong")}, private)
+        said = await run_undecided({**entry, "docker_config": docker_config(tmp_path, host, "wrong")}, private)
         assert "the credentials were not accepted" in said
