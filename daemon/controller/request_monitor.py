@@ -16,8 +16,9 @@ from daemon.controller.store import Store
 from daemon.model import errors
 from daemon.model.canary import Canary, CanaryRef
 from daemon.model.gate import CheckResult, CheckState
-from daemon.model.measurements import DetectionLimits, MeasurementState, RequestFinding
+from daemon.model.measurements import HOLD_PREFIX, DetectionLimits, MeasurementState, RequestFinding, TrafficSplit
 from daemon.policy import detection
+from daemon.policy.availability import Crashes, compare_crashes
 from daemon.policy.detection import Candidate, Comparison, CpuBudget, NoDifference
 from daemon.time_slices import iterate_in_slices
 
@@ -27,7 +28,7 @@ _MANY_CANARIES = 1_000
 measurements."""
 _FIND_GATEWAYS_SECONDS = 60.0
 _IDLE_INTERVAL_SECONDS = 5.0
-"""For canaries without traffic."""
+"""For canaries without traffic or pods."""
 _REPORT_SECONDS = 60.0
 _CHANGE_REPORT_SECONDS = 5.0
 """The same if the reason why nothing can be measured has changed, for example because the first pods run now."""
@@ -56,7 +57,12 @@ class _Measured:
     finding: RequestFinding | None = None
     margins: dict[tuple[float, float], NoDifference] = dataclasses.field(default_factory=dict)
     """Evidence of no difference, by weight and margin."""
+    weight: float | None = None
     has_traffic: bool = False
+    """Some route sends requests to the canary. Otherwise, its requests are not those of users."""
+    crashes: tuple[Crashes, Crashes] = (Crashes(), Crashes())
+    suspicion: str = ""
+    suspected_at: float = float("-inf")
     measured_at: float = float("-inf")
     reported_at: float = float("-inf")
     reported_problem: str = ""
@@ -80,9 +86,11 @@ class RequestMonitor:
         limits: DetectionLimits,
         timing: MonitorTiming,
         gateways: GatewayReader | None = None,
+        holds_weight: bool = False,
     ) -> None:
         """``pods`` is None if only gateways are read. ``cpu_time`` returns the CPU seconds that the event loop's thread
-        has used."""
+        has used. With ``holds_weight``, a suspicion closes the gates of the canary."""
+        self._holds_weight = holds_weight
         self._store = store
         self._states = states
         self._snapshots = snapshots
@@ -121,13 +129,15 @@ class RequestMonitor:
             return CheckResult(CheckState.UNDECIDED, "the measurement of requests begins")
         if measured.finding is not None:
             return CheckResult(CheckState.FAILED, measured.finding.text)
-        if problem := measured.reader.problem():
+        if problem := measured.suspicion or measured.reader.problem() or measured.reader.canary_problem():
             return CheckResult(CheckState.UNDECIDED, problem)
         known = measured.margins.get((weight, margin))
         if known is None:
             if len(measured.margins) >= _MAX_MARGINS:
                 del measured.margins[next(iter(measured.margins))]
             known = measured.margins[weight, margin] = NoDifference()
+        if doubt := detection.find_doubt(measured.comparison, self._limits):
+            return CheckResult(CheckState.UNDECIDED, doubt)
         return detection.evaluate_no_difference(known, margin, certainty)
 
     # -- measurements
@@ -200,12 +210,26 @@ class RequestMonitor:
                     await self._forget(canary.ref)
                     reader = PodReader(self._pods, self._metrics, self._gateways)
                     measured = self._measured[canary.ref] = _Measured(canary.revision, reader)
-                measured.has_traffic = self._snapshots.weight(canary) != 0
+                self._observe_traffic(canary, measured)
                 if self._gateways is not None:
                     measured.reader.trusts_gateways = not has_foreign_routes(self._store, canary)
             for ref in set(self._measured) - found:
                 await self._forget(ref)
             await asyncio.sleep(_FIND_CANARIES_SECONDS * self._slowdown)
+
+    def _observe_traffic(self, canary: Canary, measured: _Measured) -> None:
+        had_traffic, had_weight = measured.has_traffic, measured.weight != 0
+        measured.weight = self._snapshots.weight(canary)
+        measured.has_traffic = measured.weight != 0 or not all(
+            status.at_zero for status in self._snapshots.route_statuses(canary)
+        )
+        if measured.has_traffic != had_traffic or (measured.weight != 0) != had_weight:
+            measured.comparison, measured.crashes, measured.suspicion = Comparison(), (Crashes(), Crashes()), ""
+            measured.reader.begin_traffic()
+
+    def _interval(self, measured: _Measured) -> float:
+        has_source = self._gateways is not None or measured.reader.knows_pods
+        return self._timing.interval if measured.weight != 0 and has_source else _IDLE_INTERVAL_SECONDS
 
     @property
     def _slowdown(self) -> float:
@@ -228,13 +252,9 @@ class RequestMonitor:
     def _start_measurements(self, now: float) -> None:
         max_pods = self._budget.max_pods(len(self._measured))
         candidates = (
-            Candidate(
-                ref,
-                (now - one.measured_at) / (self._timing.interval if one.has_traffic else _IDLE_INTERVAL_SECONDS),
-                max(1, one.reader.count(max_pods)),
-                one.comparison.is_suspicious,
-            )
-            for ref, one in self._measured.items() if one.task is None
+            Candidate(ref, waited, max(1, one.reader.count(max_pods)), one.comparison.is_suspicious)
+            for ref, one in self._measured.items()
+            if one.task is None and (waited := (now - one.measured_at) / self._interval(one)) >= 1
         )  # fmt: skip
         chosen, self._budget = detection.choose_canaries(candidates, self._budget)
         for ref in chosen:
@@ -251,7 +271,9 @@ class RequestMonitor:
             measurement = await measured.reader.measure(canary, workloads, max_pods)
             self._reads += max(1, measured.reader.count(max_pods))  # a list of pods takes CPU time, too
             if measurement is not None:
-                self._evaluate(canary, measured, measurement)
+                self._add(measured, measurement)
+            if measured.has_traffic and measured.finding is None:
+                self._evaluate(canary, measured)
             self._report(canary, measured)
         except errors.ExternalError as error:
             self._observer.task_failed(ref, "requests", error)
@@ -263,26 +285,44 @@ class RequestMonitor:
         finally:
             measured.task = None
 
-    def _evaluate(self, canary: Canary, measured: _Measured, found: Measurement) -> None:
+    def _add(self, measured: _Measured, found: Measurement) -> None:
+        ready = [sum(pod.is_ready for pod in pods) for pods in measured.reader.pods]
+        is_known = all(ready) or found.gateway is not None
+        split = TrafficSplit(measured.weight, *ready) if measured.weight and is_known else None
         measured.comparison = detection.add_interval(
-            measured.comparison, found.canary, found.stable, found.seconds, self._limits, found.gateway
+            measured.comparison, found.canary, found.stable, found.seconds, self._limits, found.gateway, split=split
         )
         for key, known in measured.margins.items():
             measured.margins[key] = detection.add_to_no_difference(
                 known, found.canary, found.stable, found.seconds, key[1], found.gateway
             )
-        if measured.finding is not None:
-            return
-        measured.finding = detection.find_fault(measured.comparison, self._limits)
+
+    def _evaluate(self, canary: Canary, measured: _Measured) -> None:
+        now, reader = asyncio.get_running_loop().time(), measured.reader
+        new, old = (known.observe(pods, now) for known, pods in zip(measured.crashes, reader.pods, strict=True))
+        measured.crashes = new, old
+        crashes, is_loop = compare_crashes(new, old, now)
+        if problem := reader.problem():
+            suspicion = crashes or (problem if reader.has_lost_canary else "")
+        else:
+            suspicion = crashes or detection.find_suspicion(measured.comparison, self._limits)
+        if suspicion and not measured.suspicion and now - measured.suspected_at >= _CHANGE_REPORT_SECONDS:
+            measured.suspected_at, measured.reported_at = now, float("-inf")
+        measured.suspicion = suspicion
+        measured.finding = (
+            RequestFinding(crashes) if is_loop else detection.find_fault(measured.comparison, self._limits)
+        )
         if measured.finding is not None:
             measured.reported_at = float("-inf")
             self._observer.canary_found_worse(canary.ref, measured.finding)
             self._store.notify(canary.ref)  # starts the leader task that rolls back
 
     def _report(self, canary: Canary, measured: _Measured) -> None:
-        """For ``pullback status``, which reads the record of the revision."""
+        """For ``pullback status``, and for the gates of all replicas, which read the record of the revision."""
         now = asyncio.get_running_loop().time()
         problem = measured.reader.problem()
+        if measured.suspicion:
+            problem = HOLD_PREFIX if self._holds_weight else "no finding yet: "
         interval = _REPORT_SECONDS if problem == measured.reported_problem else _CHANGE_REPORT_SECONDS
         if now - measured.reported_at < interval or not self._leader.is_leading:
             return
@@ -292,5 +332,5 @@ class RequestMonitor:
         if measured.finding is not None:
             self._observer.requests_compared(canary.ref, CheckResult(CheckState.FAILED, measured.finding.text))
             return
-        text = problem or detection.summarize(measured.comparison, self._limits)
+        text = problem + measured.suspicion or detection.summarize(measured.comparison, self._limits)
         self._observer.requests_compared(canary.ref, CheckResult(CheckState.UNDECIDED, text))

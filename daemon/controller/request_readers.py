@@ -6,10 +6,18 @@ from collections import Counter
 from collections.abc import Awaitable, Callable, Iterable, Mapping, Sequence
 
 from daemon import protocols
+from daemon.controller.pod_counter import PodCounter
 from daemon.controller.store import Store
 from daemon.model import errors
 from daemon.model.canary import Canary, Controller, Workload
-from daemon.model.measurements import GatewayInterval, MeasuredPod, PodInterval, RequestCounters
+from daemon.model.measurements import (
+    SOURCE_SEPARATOR,
+    GatewayInterval,
+    MeasuredPod,
+    PodInterval,
+    RequestCounters,
+    add_up,
+)
 from daemon.model.route import Service
 
 # -- gateways
@@ -102,11 +110,11 @@ class GatewayIntervals:
         }
         for pod, new in self._latest.items():
             old = self._before.get(pod)
-            if old is None or new[0].requests < old[0].requests or new[1].requests < old[1].requests:
+            if old is None or new[0].is_below(old[0]) or new[1].is_below(old[1]):
                 # A new or restarted gateway is in the interval from now on.
                 self._before[pod] = new
         sent = [
-            _add_up(new[side].since(self._before[pod][side]) for pod, new in self._latest.items()) for side in (0, 1)
+            add_up(new[side].since(self._before[pod][side]) for pod, new in self._latest.items()) for side in (0, 1)
         ]
         if sent[0].requests and self._serving_since is None:
             self._serving_since = now
@@ -126,14 +134,9 @@ class GatewayIntervals:
 
 
 def _add(counters: _ByService, services: Iterable[Service]) -> RequestCounters:
-    return _add_up(counters[service] for service in services if service in counters)
-
-
-def _add_up(counters: Iterable[RequestCounters]) -> RequestCounters:
-    requests = failed = 0.0
-    for one in counters:
-        requests, failed = requests + one.requests, failed + one.failed
-    return RequestCounters(requests, failed)
+    # Traefik joins namespace and name.
+    keys = [key for namespace, name in services for key in ((namespace, name), ("", f"{namespace}-{name}"))]
+    return add_up(counters[key] for key in keys if key in counters)
 
 
 def has_foreign_routes(store: Store, canary: Canary) -> bool:
@@ -155,12 +158,17 @@ def separate_services(canary: Canary) -> tuple[frozenset[Service], frozenset[Ser
 
 # -- the pods of one canary
 #
-# If most of the canary's requests come through gateways, gateway counters replace the pod counters of both versions.
+# If most of the canary's requests come through gateways, the counters of the gateways are compared, too.
 
 _LIST_AGAIN_SECONDS = 60.0
 _LIST_AFTER_CHANGE_SECONDS = 1.0
 _LIST_MISSING_SECONDS = 5.0
-"""While a version has no pods. A Deployment also changes when its pods become ready."""
+"""While a version has no pods, and no workload tells when this changes. The pause grows up to the next value."""
+_LIST_IDLE_SECONDS = 900.0
+_LIST_UNSETTLED_SECONDS, _UNSETTLED_SECONDS = 2.0, 30.0
+"""The pause after a canary pod has failed, and for how long. A restart does not always change the workload."""
+_MIN_STABLE_REQUESTS, _MIN_EMPTY_SECONDS = 20, 0.9
+"""With these, an interval ends even if the canary has completed no request."""
 _LIST_AFTER_ERROR_SECONDS = 5.0
 """Until then, the known pods are measured. The API server can be overloaded, and routes are more important."""
 _MAX_INTERVAL_SECONDS = 10.0
@@ -198,6 +206,14 @@ class _Version:
     serving_since: dict[str, float] = dataclasses.field(default_factory=dict)
     unreadable: dict[str, str] = dataclasses.field(default_factory=dict)
     paused_until: dict[str, float] = dataclasses.field(default_factory=dict)
+    readers: dict[str, PodCounter] = dataclasses.field(default_factory=dict)
+    failed_at: float = float("-inf")
+    """When a pod that could be read last restarted, or became unreadable or not ready."""
+
+    @property
+    def ready(self) -> list[MeasuredPod]:
+        """Other pods get only probes."""
+        return [pod for pod in self.pods if pod.is_ready]
 
 
 class PodReader:
@@ -217,6 +233,7 @@ class PodReader:
         self._began = 0.0
         self._listed_at = float("-inf")
         self._listed_for: object = None
+        self._changed_at = 0.0
         self._list_failed = False
         self._listing: asyncio.Task[None] | None = None
 
@@ -224,6 +241,26 @@ class PodReader:
     def unreadable(self) -> dict[str, str]:
         """Pods whose counters could not be read the last time, and why."""
         return self._canary.unreadable | self._stable.unreadable
+
+    @property
+    def pods(self) -> tuple[tuple[MeasuredPod, ...], tuple[MeasuredPod, ...]]:
+        """Of canary and stable, including those that are not ready."""
+        return self._canary.pods, self._stable.pods
+
+    def canary_problem(self) -> str:
+        """Why the requests of some canary pod are unknown. Empty if all are known."""
+        return "" if self._uses_gateways else next(iter(self._canary.unreadable.values()), "")
+
+    @property
+    def has_lost_canary(self) -> bool:
+        """Whether stable can be read, and the canary could be read only earlier."""
+        is_lost = not self._canary.counters and self._canary.failed_at > 0
+        return is_lost and bool(self._stable.counters) and not self._uses_gateways
+
+    def begin_traffic(self) -> None:
+        """Users reach the canary from now on. Its warm-up begins, and earlier requests do not count."""
+        self._canary.serving_since, self._canary.counters, self._stable.counters = {}, {}, {}
+        self._listed_for, self._began = None, 0.0
 
     def problem(self) -> str:
         """Why one version cannot be measured at all. Empty if both can."""
@@ -237,6 +274,8 @@ class PodReader:
         for version, name in ((self._canary, "canary"), (self._stable, "stable")):
             if not version.pods:
                 return f"not compared, because no pod of {name} runs"
+            if not version.ready:
+                return f"not compared, because no pod of {name} is ready"
             if not version.counters and version.unreadable:
                 return f"no pod of {name} can be read: {next(iter(version.unreadable.values()))}"
         canary, stable = (sorted(_sources(version.counters.values())) for version in (self._canary, self._stable))
@@ -268,7 +307,7 @@ class PodReader:
         await self._find_pods(canary, workloads)
         now = asyncio.get_running_loop().time()
         versions = (self._canary, self._stable)
-        read = await asyncio.gather(*(self._read(version, version.pods[:max_pods]) for version in versions))
+        read = await asyncio.gather(*(self._read(version, version.ready[:max_pods]) for version in versions))
         pods = _comparable(
             *(self._intervals(version, found, now) for version, found in zip(versions, read, strict=True))
         )
@@ -277,7 +316,8 @@ class PodReader:
         gateway = self._measure_gateways(canary, now, pods, len(read[0]))
         found = Measurement(tuple(pods[0]), tuple(pods[1]), now - self._began, gateway)
         is_known = gateway is not None or all(pods)
-        if is_known and not all(found.requests) and found.seconds < _MAX_INTERVAL_SECONDS:
+        is_enough = found.requests[1] >= _MIN_STABLE_REQUESTS and found.seconds >= _MIN_EMPTY_SECONDS
+        if is_known and not all(found.requests) and not is_enough and found.seconds < _MAX_INTERVAL_SECONDS:
             # Without requests to both versions there is nothing to compare, so the interval goes on.
             for version, counters in zip(versions, read, strict=True):
                 version.counters = counters | version.counters
@@ -308,13 +348,11 @@ class PodReader:
         if self._pods is None:
             return
         now = asyncio.get_running_loop().time()
-        versions = tuple(one.resource_version if one is not None else "" for one in workloads)
-        pause = _LIST_AGAIN_SECONDS if versions == self._listed_for else _LIST_AFTER_CHANGE_SECONDS
-        if not self.knows_pods:
-            pause = min(pause, _LIST_MISSING_SECONDS)
-        if self._list_failed:
-            pause = _LIST_AFTER_ERROR_SECONDS
-        if self._listing is None and now - self._listed_at >= pause:
+        # A Rollout has no workload. Its own status changes with its pods.
+        versions = tuple(one.resource_version if one is not None else canary.resource_version for one in workloads)
+        if versions != self._listed_for:
+            self._changed_at = now
+        if self._listing is None and now - self._listed_at >= self._list_pause(now, is_watched=all(workloads)):
             self._listed_at, self._listed_for = now, versions
             self._listing = asyncio.create_task(self._list(self._pods, canary, workloads), name=f"pods of {canary.ref}")
         if self._listing is not None and (self._listing.done() or not self._canary.pods):
@@ -326,12 +364,28 @@ class PodReader:
                 if listing.done():
                     self._listing = None
 
+    def _list_pause(self, now: float, *, is_watched: bool) -> float:
+        if self._list_failed:
+            return _LIST_AFTER_ERROR_SECONDS
+        if self._changed_at == now:
+            return _LIST_AFTER_CHANGE_SECONDS
+        if not self.knows_pods:
+            growing = max(_LIST_MISSING_SECONDS, 4 * (self._listed_at - self._changed_at))
+            return _LIST_IDLE_SECONDS if is_watched else min(growing, _LIST_IDLE_SECONDS)
+        is_unsettled = now - self._canary.failed_at < _UNSETTLED_SECONDS
+        return min(_LIST_AGAIN_SECONDS, _LIST_UNSETTLED_SECONDS) if is_unsettled else _LIST_AGAIN_SECONDS
+
     async def _list(
         self, pods: protocols.PodClient, canary: Canary, workloads: tuple[Workload | None, Workload | None]
     ) -> None:
-        for version, workload in zip((self._canary, self._stable), workloads, strict=True):
-            version.pods = await pods.find_pods(canary, workload, stable=version.is_stable)
-            names = {pod.name for pod in version.pods}
+        new = await pods.find_pods(canary, workloads[0], stable=False)
+        old = await pods.find_pods(canary, workloads[1], stable=True) if new else ()
+        for version, found in ((self._canary, new), (self._stable, old)):
+            version.pods = found
+            if any(not pod.is_ready and pod.name in version.counters for pod in found):
+                version.failed_at = asyncio.get_running_loop().time()
+            names = {pod.name for pod in version.ready}
+            version.readers = {name: reader for name, reader in version.readers.items() if name in names}
             version.unreadable = {name: why for name, why in version.unreadable.items() if name in names}
             version.paused_until = {name: at for name, at in version.paused_until.items() if name in names}
             version.serving_since = {name: at for name, at in version.serving_since.items() if name in names}
@@ -345,30 +399,35 @@ class PodReader:
         began = now()
         if began < version.paused_until.get(pod.name, 0.0):
             return None
+        if (reader := version.readers.get(pod.name)) is None:
+            reader = version.readers[pod.name] = PodCounter(self._metrics)
         try:
-            counters = await self._metrics.read(pod)
+            counters = await reader.read(pod, began)
         except errors.ExternalError as error:
+            if pod.name in version.counters:
+                version.failed_at = began
             version.unreadable[pod.name] = str(error)
             if now() - began > _SLOW_SECONDS:
                 version.paused_until[pod.name] = now() + _SLOW_PAUSE_SECONDS
             return None
         version.unreadable.pop(pod.name, None)
+        version.failed_at = max(version.failed_at, reader.decreased_at)
         return counters
 
     @staticmethod
     def _intervals(version: _Version, read: dict[str, RequestCounters], now: float) -> list[PodInterval]:
-        found = []
+        found, nodes = [], {pod.name: pod.node for pod in version.pods}
         for name, counters in read.items():
             before = version.counters.get(name)
             if before is not None and before.source != counters.source:
                 # For example the first request of a sidecar: until then, only the application has metrics.
                 version.counters[name] = before = counters
                 version.serving_since.pop(name, None)
-            if counters.requests:
+            if before is not None and counters.requests > before.requests:
                 version.serving_since.setdefault(name, now)
             if before is not None:
                 since = version.serving_since.get(name, now)
-                found.append(PodInterval(name, counters.since(before), now - since))
+                found.append(PodInterval(name, counters.since(before), now - since, nodes.get(name, "")))
         return found
 
 
@@ -377,16 +436,16 @@ def _count(pods: Iterable[PodInterval]) -> float:
 
 
 def _sources(counters: Iterable[RequestCounters]) -> set[str]:
-    return {one.source for one in counters}
+    return {name for one in counters for name in one.source.split(SOURCE_SEPARATOR)}
 
 
 def _comparable(canary: list[PodInterval], stable: list[PodInterval]) -> tuple[list[PodInterval], list[PodInterval]]:
     """The pods with the metric that most of stable's pods have and the canary has, too."""
     offered = _sources(pod.counters for pod in canary)
-    common = Counter(pod.counters.source for pod in stable if pod.counters.source in offered)
+    common = Counter(name for pod in stable for name in sorted(_sources([pod.counters]) & offered))
     source = common.most_common(1)[0][0] if common else None
-    return ([pod for pod in canary if pod.counters.source == source],
-            [pod for pod in stable if pod.counters.source == source])  # fmt: skip
+    return ([pod for pod in canary if source in _sources([pod.counters])],
+            [pod for pod in stable if source in _sources([pod.counters])])  # fmt: skip
 
 
 def _lost(version: _Version) -> bool:

@@ -1,6 +1,6 @@
 """Finds the pods of a canary and of its stable version, and where each of them has metrics of its requests.
 
-A pod with an Istio sidecar is read there. Others are read as their ``prometheus.io`` annotations say.
+A pod with a sidecar of Istio or Linkerd is read there. Others are read as their ``prometheus.io`` annotations say.
 """
 
 import functools
@@ -22,6 +22,10 @@ _MAX_PORT = 65_535
 _SIDECAR, _SIDECAR_PORT, _SIDECAR_PATH = "istio-proxy", 15090, "/stats/prometheus"
 _SIDECAR_FILTER = "istio_request(s_total|_duration_milliseconds)"
 """Envoy returns only metrics that match."""
+_LINKERD, _LINKERD_PORT = "linkerd-proxy", 4191
+_PROBE_SECONDS = 10
+"""The default of ``periodSeconds``."""
+_MAX_CONTAINERS = 50
 _Address = ipaddress.IPv4Address | ipaddress.IPv6Address
 _PORT, _PATH, _SCRAPE = "prometheus.io/port", "prometheus.io/path", "prometheus.io/scrape"
 
@@ -79,19 +83,59 @@ def read_pod(document: Mapping[str, Any], port: int = 0, path: str = "/metrics")
     address = _find_address(document)
     if address is None or spec.get("hostNetwork"):
         return None
-    endpoints = []
+    endpoints, sidecar = [], ""
+    containers = [*(spec.get("containers") or ()), *(spec.get("initContainers") or ())][:_MAX_CONTAINERS]
     if port:
         endpoints.append(_url(address, port, path))
     else:
-        containers = [*(spec.get("containers") or ()), *(spec.get("initContainers") or ())]
-        if any(container.get("name") == _SIDECAR for container in containers):
-            endpoints.append(_url(address, _SIDECAR_PORT, _SIDECAR_PATH, _SIDECAR_FILTER))
+        names = [container.get("name") for container in containers]
+        if _SIDECAR in names:
+            sidecar = _url(address, _SIDECAR_PORT, _SIDECAR_PATH, _SIDECAR_FILTER)
+        elif _LINKERD in names:
+            sidecar = _url(address, _LINKERD_PORT, "/metrics")
+        endpoints.append(sidecar)
         annotations = metadata.get("annotations") or {}
         annotated = str(annotations.get(_PORT) or "")
         if annotated.isascii() and annotated.isdigit() and annotations.get(_SCRAPE) != "false":
             endpoints.append(_url(address, int(annotated), str(annotations.get(_PATH) or path)))
     name, namespace = (str(metadata.get(field) or "") for field in ("name", "namespace"))
-    return MeasuredPod(name, tuple(filter(None, endpoints)), namespace)
+    status = document["status"]
+    states, conditions = (status.get(field) or () for field in ("containerStatuses", "conditions"))
+    down = sum(map(_is_down, states))
+    paths, periods = _read_probes(containers)
+    return MeasuredPod(
+        name, tuple(filter(None, endpoints)), namespace, node=str(spec.get("nodeName") or ""),
+        is_ready=all(one.get("status") == "True" for one in conditions if one.get("type") == "Ready"),
+        crashes=sum(int(one.get("restartCount") or 0) for one in states) + down, is_down=bool(down),
+        probe_paths=paths, probe_periods=periods, has_sidecar=bool(sidecar),
+    )  # fmt: skip
+
+
+def _is_down(container: Mapping[str, Any]) -> bool:
+    """``restartCount`` rises only when the container starts again."""
+    state = container.get("state") or {}
+    return "terminated" in state or (state.get("waiting") or {}).get("reason") == "CrashLoopBackOff"
+
+
+def _read_probes(containers: Sequence[Mapping[str, Any]]) -> tuple[tuple[str, ...], tuple[float, ...]]:
+    """The paths of all probes of the application, and the periods of those that go on after its start."""
+    paths, periods = [], []
+    for container in containers:
+        if container.get("name") in (_SIDECAR, _LINKERD):
+            continue
+        for kind in ("startupProbe", "readinessProbe", "livenessProbe"):
+            probe = container.get(kind) or {}
+            urls = [word for part in (probe.get("exec") or {}).get("command") or () for word in str(part).split()
+                    if "://" in word]  # fmt: skip
+            if "httpGet" in probe:
+                paths.append(str(probe["httpGet"].get("path") or "/"))
+            elif urls:  # curl or wget
+                paths.append("/" + urls[0].strip("'\"").partition("://")[2].partition("/")[2])
+            elif "grpc" not in probe:
+                continue
+            if kind != "startupProbe":
+                periods.append(float(max(1, probe.get("periodSeconds") or _PROBE_SECONDS)))
+    return tuple(dict.fromkeys(path.partition("?")[0] for path in paths)), tuple(periods)
 
 
 def _find_address(document: Mapping[str, Any]) -> _Address | None:

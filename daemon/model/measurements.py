@@ -3,7 +3,7 @@
 import dataclasses
 import enum
 import math
-from collections.abc import Mapping
+from collections.abc import Iterable, Mapping
 
 from daemon.model.canary import Canary, CanaryRef
 
@@ -22,14 +22,30 @@ class RequestCounters:
     failed: float = 0.0
     buckets: tuple[tuple[float, float], ...] = ()
     source: str = ""
+    rejected: float = 0.0
+    """Requests with a client error, such as 401 or 404."""
+    duration: float = 0.0
+    """Seconds that the requests of the histogram took together. 0 if it is unknown."""
+    is_from_application: bool = False
+    """Not from a proxy. An application can count the reads of its metrics, and can have several processes."""
+    includes_probes: bool = False
+    """No label tells probes from the requests of users."""
+
+    def is_below(self, before: "RequestCounters") -> bool:
+        """Whether a counter has decreased."""
+        return self.requests < before.requests or self.failed < before.failed or self.rejected < before.rejected
 
     def since(self, before: "RequestCounters") -> "RequestCounters":
         """The difference. A counter that has decreased was reset, so all that it has now is new."""
-        if self.requests < before.requests or self.failed < before.failed:
+        if self.is_below(before):
             return self
         earlier = dict(before.buckets)
         buckets = tuple((limit, max(0.0, count - earlier.get(limit, 0.0))) for limit, count in self.buckets)
-        return RequestCounters(self.requests - before.requests, self.failed - before.failed, buckets, self.source)
+        return RequestCounters(
+            self.requests - before.requests, self.failed - before.failed, buckets, self.source,
+            self.rejected - before.rejected, max(0.0, self.duration - before.duration), self.is_from_application,
+            self.includes_probes,
+        )  # fmt: skip
 
     def slower_than(self, limit: float) -> tuple[int, int] | None:
         """How many requests took longer, and how many the histogram has. Envoy adds requests to histograms every 5
@@ -41,6 +57,22 @@ class RequestCounters:
 
 
 NO_COUNTERS = RequestCounters()
+SOURCE_SEPARATOR = " + "
+"""Between the names in the ``source`` of a sum of metrics."""
+
+
+def add_up(counters: Iterable[RequestCounters]) -> RequestCounters:
+    """The sums of all numbers. The histogram has the limits that all histograms share."""
+    requests = failed = rejected = duration = 0.0
+    buckets: dict[float, float] | None = None
+    for one in counters:
+        requests, failed = requests + one.requests, failed + one.failed
+        rejected, duration = rejected + one.rejected, duration + one.duration
+        if one.buckets and buckets is not None:
+            buckets = {limit: buckets[limit] + count for limit, count in one.buckets if limit in buckets}
+        elif one.buckets:
+            buckets = dict(one.buckets)
+    return RequestCounters(requests, failed, tuple((buckets or {}).items()), "", rejected, duration)
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
@@ -50,6 +82,16 @@ class PodInterval:
     pod: str
     counters: RequestCounters
     seconds_serving: float = math.inf
+    node: str = ""
+
+
+@dataclasses.dataclass(frozen=True, slots=True)
+class TrafficSplit:
+    """The canary's weight in percent, and the numbers of ready pods, including those that are not read."""
+
+    weight: float
+    canary_pods: int
+    stable_pods: int
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
@@ -67,10 +109,14 @@ class GatewayInterval:
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class RequestFinding:
-    """The canary is worse than stable. ``text`` gives the numbers and the probability of a false alarm."""
+    """The canary is worse than stable. ``text`` gives the numbers."""
 
     text: str
     is_latency: bool = False
+
+
+HOLD_PREFIX = "detection holds the weight: "
+"""Begins the recorded result of the detection while the weight must not rise. All replicas read this record."""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
@@ -80,6 +126,17 @@ class MeasuredPod:
     name: str
     endpoints: tuple[str, ...]
     namespace: str = ""
+    node: str = ""
+    is_ready: bool = True
+    crashes: int = 0
+    """How often its containers have ended."""
+    is_down: bool = False
+    """A container has ended, and has not started again."""
+    probe_paths: tuple[str, ...] = ()
+    probe_periods: tuple[float, ...] = ()
+    """Seconds between two requests, for each probe that calls a ready pod."""
+    has_sidecar: bool = False
+    """The first endpoint is that of a proxy."""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
@@ -116,6 +173,13 @@ class DetectionLimits:
     warm_up: float = 5.0
     warm_up_tolerance: float = 0.02
     latency_warm_up: float = 60.0
+    min_share: float = 0.6
+    """Of the requests of its weight, which the canary must complete to pass a check. 0: the share is not compared."""
+
+    @property
+    def longest_warm_up(self) -> float:
+        """Seconds for which a difference that can be a warm-up only holds the weight."""
+        return 4 * self.latency_warm_up
 
 
 # -- charts of the dashboard

@@ -1,11 +1,12 @@
 """Chooses the canaries to measure, compares their requests with those of stable, and finds a canary that is worse.
 
-Two tests run side by side: one on failed requests, one on slow requests. They share the probability of a false alarm.
+Tests of failed, rejected and slow requests run side by side, and share the probability of a false alarm. First evidence
+is a suspicion, which holds the weight. Evidence that persists is a finding.
 """
 
 import dataclasses
 import math
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from typing import Generic, TypeVar
 
 from daemon.model.formats import describe_duration
@@ -17,78 +18,75 @@ from daemon.model.measurements import (
     PodInterval,
     RequestCounters,
     RequestFinding,
+    TrafficSplit,
+    add_up,
 )
-from daemon.policy import sequential_test
+from daemon.policy import latency, outcome_test, persistence, sequential_test
+from daemon.policy.availability import Completions
+from daemon.policy.latency import LatencyTest
+from daemon.policy.outcome_test import OutcomeTest
+from daemon.policy.persistence import Allowance, Tallies
 from daemon.policy.sequential_test import NO_REQUESTS, Counts, SequentialTest
 
-_FAILURES_PART, _LATENCY_PART = 0.9, 0.1
-"""How the two tests share the probability of a false alarm."""
-_MAX_PART, _MAX_PART_PER_SECOND = 0.28, 0.68
-"""The highest growth of the logarithm of the evidence in one interval and per second, as a part of the growth that
-leads to a finding. Failures in one second are often dependent, so a burst of one second does not decide."""
-_MAX_GROWTH_PER_SECOND_OF_ONE_POD = 0.75
-"""The same while one pod out of several has most failures or slow requests: its node can be the cause."""
-_MIN_SECONDS = 2.0
-"""The median time to a finding that these limits allow."""
+_FAILURES_PART, _GATEWAY_PART, _OTHER_PART = 0.85, 0.09, 0.02
+"""How the tests share the probability of a false alarm. There are three other tests."""
+_BURST_SECONDS, _LONG_BURST_SECONDS, _DRIFT_SECONDS = 5.0, 10.0, 45.0
+"""How long a healthy pod can fail; be lost or reject requests; be a little slower."""
+_RELATIVE_TOLERANCE = 0.5
+_REJECTED = Allowance(0.1, _LONG_BURST_SECONDS, is_burst_shared=True)
+"""Clients cause most rejections, so only a large difference counts."""
+_OVERLOAD = 1.3
+"""A canary pod with this many times the requests of a stable pod can be slow only because of them."""
+_SAME_MEAN = 0.1
+_MIN_SECONDS, _MIN_SECONDS_OF_ONE_POD = 2.0, 8.0
+"""The median times to a finding with very many requests."""
 _MAX_GROWTH_OF_NO_DIFFERENCE = 7.0
 """Per second, so that a check does not pass after one interval."""
+_MAX_NO_DIFFERENCE = 1e18
 _MOST, _BY_CHANCE = 0.6, 0.01
 _POD_MEMORY_SECONDS = 10.0
 _HISTOGRAM_MEMORY_SECONDS = 300.0
-_SLOW_SHARE = 0.05
-"""A request is slow above the histogram limit that at most this part of stable's requests exceeds."""
-_MIN_HISTOGRAM_REQUESTS = 200
 _MAX_TIMED_SECONDS = 10.0
 _RATE_MEMORY_SECONDS = 30.0
+_LONGEST_REQUEST_SECONDS = 120.0
 _DAY_SECONDS = 86_400.0
 _SUSPICIOUS_RISE = 1.0
-
-
-@dataclasses.dataclass(frozen=True, slots=True)
-class _Test:
-    """One sequential test, with the requests since its evidence began to rise."""
-
-    evidence: SequentialTest = dataclasses.field(default_factory=sequential_test.for_a_fault)
-    rise: float = 0.0
-    recent: Counts = NO_REQUESTS
-
-    def add(self, counts: Counts, *, tolerance: float, seconds: float, threshold: float, is_one_pod: bool) -> "_Test":
-        """``threshold``: the evidence that leads to a finding."""
-        known = sum(self.evidence.bets)
-        needed = max(0.0, math.log(threshold / known) + self.rise)
-        limit = needed * min(_MAX_PART, seconds * _MAX_PART_PER_SECOND)
-        if is_one_pod:
-            limit = min(limit, seconds * _MAX_GROWTH_PER_SECOND_OF_ONE_POD)
-        evidence = sequential_test.update(self.evidence, counts, tolerance=tolerance, seconds=seconds, max_growth=limit)
-        added = self.evidence.reserve - evidence.reserve
-        growth = (sum(evidence.bets) - added) / known
-        rise = max(0.0, self.rise + math.log(growth)) if growth > 0 else 0.0
-        return _Test(evidence, rise, self.recent + counts if rise > 0 else NO_REQUESTS)
-
 
 _ByPod = tuple[tuple[str, float], ...]
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class _Timed:
-    """Slow requests that are not compared yet. Envoy updates the histograms of each pod at another time, so the
+    """Histograms that are not compared yet. Envoy updates the histograms of each pod at another time, so the
     comparison waits until both versions have requests."""
 
-    counts: Counts = NO_REQUESTS
+    canary: tuple[PodInterval, ...] = ()
+    stable: tuple[PodInterval, ...] = ()
     seconds: float = 0.0
 
-    def add(self, counts: Counts | None, seconds: float) -> "_Timed":
-        if counts is None or self.seconds > _MAX_TIMED_SECONDS:
-            return _Timed()
-        return _Timed(self.counts + counts, self.seconds + seconds)
+
+@dataclasses.dataclass(frozen=True, slots=True)
+class _Load:
+    """Sums of one version over the last seconds."""
+
+    per_pod: float = 0.0
+    timed: float = 0.0
+    duration: float = 0.0
+
+    def add(self, counters: RequestCounters, pods: int, kept: float) -> "_Load":
+        return _Load(
+            self.per_pod * kept + counters.requests / max(pods, 1),
+            self.timed * kept + _timed_requests(counters),
+            self.duration * kept + counters.duration,
+        )
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Comparison:
     """All that is known of the requests of one revision. ``histogram`` is stable's, of the last minutes."""
 
-    failures: _Test = _Test()
-    latency: _Test = _Test()
+    failures: OutcomeTest = dataclasses.field(default_factory=OutcomeTest)
+    latency: LatencyTest = dataclasses.field(default_factory=lambda: LatencyTest(_BURST_SECONDS))
     timed: _Timed = _Timed()
     total: Counts = NO_REQUESTS
     seconds: float = 0.0
@@ -99,16 +97,32 @@ class Comparison:
     slow_limit: float | None = None
     rates: tuple[float, float] = (0.0, 0.0)
     """Requests per second of canary and stable in the last seconds."""
+    typical_latency: LatencyTest = dataclasses.field(default_factory=lambda: LatencyTest(_DRIFT_SECONDS))
+    gateway_failures: OutcomeTest = dataclasses.field(default_factory=OutcomeTest)
+    rejections: OutcomeTest = dataclasses.field(default_factory=OutcomeTest)
+    completions: Completions = dataclasses.field(default_factory=Completions)
+    loads: tuple[_Load, _Load] = (_Load(), _Load())
+    interval: float = 0.0
+    """The usual seconds between two measurements."""
+    independent_pods: int = 0
+    read_ratio: float = 1.0
+    """The fraction of the canary's pods that is read, divided by that of stable's."""
 
     @property
     def is_suspicious(self) -> bool:
         """Whether evidence rises now."""
-        return max(self.failures.rise, self.latency.rise) > _SUSPICIOUS_RISE
+        return self.completions.is_suspected or any(test.rise > _SUSPICIOUS_RISE for test, _ in self._tests())
 
     @property
     def evidence(self) -> float:
-        """The stronger evidence of the two tests. 1000 means that the probability of a false alarm is 1 in 1000."""
-        return max(self.failures.evidence.value * _FAILURES_PART, self.latency.evidence.value * _LATENCY_PART)
+        """The strongest evidence of all tests. Independent requests reach 1000 in 1 of 1000 healthy revisions."""
+        return max(test.evidence.value * part for test, part in self._tests())
+
+    def _tests(self) -> tuple[tuple[OutcomeTest, float], ...]:
+        return (
+            (self.failures, _FAILURES_PART), (self.gateway_failures, _GATEWAY_PART), (self.rejections, _OTHER_PART),
+            (self.latency.test, _OTHER_PART), (self.typical_latency.test, _OTHER_PART),
+        )  # fmt: skip
 
 
 def add_interval(
@@ -118,52 +132,184 @@ def add_interval(
     seconds: float,
     limits: DetectionLimits,
     gateway: GatewayInterval | None = None,
+    *,
+    split: TrafficSplit | None = None,
 ) -> Comparison:
-    """Adds what the pods of both versions served in the same ``seconds``. With ``gateway``, its numbers of requests and
-    failures count, and the pods only add how long requests took and which pod has failures."""
-    counts, baseline = _count(canary, stable, gateway), _total(stable)
-    failed_by_pod = _by_pod(before.failed_by_pod, {pod.pod: pod.counters.failed for pod in canary}, seconds)
-    is_one_pod = _is_one_pod(failed_by_pod) or (gateway is not None and gateway.has_lost_pod)
+    """Adds what the pods of both versions served in the same ``seconds``, and what ``gateway`` sent to them. Without
+    ``split``, the number of completed requests is not compared with the weight."""
+    of_pods = _total(canary), _total(stable)
+    served, baseline = of_pods if gateway is None else (gateway.canary, gateway.stable)
+    failed = failures_by_location(canary, stable)
     failures = before.failures.add(
-        counts, tolerance=_tolerance(canary, limits, gateway), seconds=seconds,
-        threshold=_threshold(limits, _FAILURES_PART), is_one_pod=is_one_pod,
+        failed, _failures(stable), seconds, _failure_allowance(canary, limits), _threshold(limits, _FAILURES_PART)
+    )
+    completions, scales = Completions(), (1.0, 1.0)
+    if split is not None and 0 < split.weight < 100 and limits.min_share and (gateway or (canary and stable)):
+        scales = scales if gateway else (split.canary_pods / len(canary), split.stable_pods / len(stable))
+        completions = before.completions.add(
+            served.requests * scales[0], baseline.requests * scales[1], seconds, split.weight
+        )
+    rejections = before.rejections
+    if served.rejected or baseline.rejected or rejections.evidence.seconds:
+        tallies = [{"": (one.requests, min(one.rejected, one.requests))} for one in (served, baseline)]
+        rejections = rejections.add(tallies[0], tallies[1], seconds, _REJECTED, _threshold(limits, _OTHER_PART))
+    kept = min(math.exp(-seconds / _RATE_MEMORY_SECONDS), before.seconds / (before.seconds + seconds))
+    recent = math.exp(-seconds / _POD_MEMORY_SECONDS)
+    return dataclasses.replace(
+        _add_durations(before, canary, stable, seconds, limits) if of_pods[1].buckets else before,
+        failures=failures,
+        gateway_failures=_add_gateway(before.gateway_failures, gateway, seconds, limits),
+        rejections=rejections,
+        completions=completions,
+        total=before.total + _to_counts(served, baseline),
+        seconds=before.seconds + seconds,
+        failed_by_pod=_by_pod(before.failed_by_pod, {pod.pod: pod.counters.failed for pod in canary}, seconds),
+        histogram=_decayed(before.histogram, of_pods[1], math.exp(-seconds / _HISTOGRAM_MEMORY_SECONDS)),
+        rates=(
+            before.rates[0] * kept + served.requests / seconds * (1 - kept),
+            before.rates[1] * kept + baseline.requests / seconds * (1 - kept),
+        ),
+        loads=(
+            before.loads[0].add(of_pods[0], len(canary), recent),
+            before.loads[1].add(of_pods[1], len(stable), recent),
+        ),
+        interval=before.interval * kept + seconds * (1 - kept),
+        independent_pods=len(failed),
+        read_ratio=scales[1] / scales[0],
+    )
+
+
+def failures_by_location(canary: Sequence[PodInterval], stable: Sequence[PodInterval]) -> Tallies:
+    """Canary pods that share a node without a stable pod count as one, because the node can make all of them fail."""
+    compared = {"", *(pod.node for pod in stable)}
+    return persistence.merge(
+        {pod.pod if pod.node in compared else f"node {pod.node}": (pod.counters.requests, _failed(pod.counters))}
+        for pod in canary
+    )
+
+
+def _failures(pods: Sequence[PodInterval]) -> Tallies:
+    return {pod.pod: (pod.counters.requests, _failed(pod.counters)) for pod in pods}
+
+
+def _add_gateway(
+    test: OutcomeTest, gateway: GatewayInterval | None, seconds: float, limits: DetectionLimits
+) -> OutcomeTest:
+    """Gateways do not tell which pod has failed, so each version counts as one pod."""
+    if gateway is None:
+        return dataclasses.replace(test, difference=None) if test.difference else test
+    canary, stable = [PodInterval("", gateway.canary, gateway.seconds_serving)], [PodInterval("", gateway.stable)]
+    allowance = _failure_allowance(canary, limits, _LONG_BURST_SECONDS if gateway.has_lost_pod else _BURST_SECONDS)
+    return test.add(_failures(canary), _failures(stable), seconds, allowance, _threshold(limits, _GATEWAY_PART))
+
+
+def _add_durations(
+    before: Comparison, canary: Sequence[PodInterval], stable: Sequence[PodInterval], seconds: float,
+    limits: DetectionLimits,
+) -> Comparison:  # fmt: skip
+    waiting = before.timed if before.timed.seconds <= _MAX_TIMED_SECONDS else _Timed()
+    canary, stable, seconds = (*waiting.canary, *canary), (*waiting.stable, *stable), waiting.seconds + seconds
+    if not all(any(_timed_requests(pod.counters) for pod in pods) for pods in (canary, stable)):
+        timed = [tuple(pod for pod in pods if _timed_requests(pod.counters)) for pods in (canary, stable)]
+        return dataclasses.replace(before, timed=_Timed(timed[0], timed[1], seconds))
+    shares, threshold = latency.find_shares(before.histogram), _threshold(limits, _OTHER_PART)
+    tail, typical = (
+        test.add(canary, stable, seconds, shares=shares, limits=limits, threshold=threshold)
+        .with_limit(choose(shares, test.limit))
+        for test, choose in ((before.latency, latency.tail_limit), (before.typical_latency, latency.typical_limit))
     )  # fmt: skip
-    slow, slow_now = _slow_counts(canary, baseline, before.slow_limit, limits)
-    slow_by_pod = _by_pod(before.slow_by_pod, slow_now, seconds)
-    latency, timed = before.latency, before.timed.add(slow, seconds)
-    if timed.counts.canary and timed.counts.stable:
-        latency = latency.add(
-            timed.counts, tolerance=limits.latency_tolerance, seconds=timed.seconds,
-            threshold=_threshold(limits, _LATENCY_PART), is_one_pod=_is_one_pod(slow_by_pod),
-        )  # fmt: skip
-        timed = _Timed()
-    histogram = _decayed(before.histogram, baseline, math.exp(-seconds / _HISTOGRAM_MEMORY_SECONDS))
-    # The limit stays while evidence rises, so that one finding has one limit.
-    limit = before.slow_limit if latency.rise > 0 or timed.seconds else _slow_limit(histogram)
-    kept = math.exp(-seconds / _RATE_MEMORY_SECONDS) if before.seconds else 0.0
-    rates = (
-        before.rates[0] * kept + counts.canary / seconds * (1 - kept),
-        before.rates[1] * kept + counts.stable / seconds * (1 - kept),
-    )
-    total = before.total + counts
-    return Comparison(
-        failures, latency, timed, total, before.seconds + seconds, failed_by_pod, slow_by_pod, histogram, limit, rates
-    )
+    slow = {pod: tally[1] for pod, tally in latency.count_slow(canary, tail.limit).items()}
+    return dataclasses.replace(
+        before, latency=tail, typical_latency=typical, timed=_Timed(), slow_limit=tail.limit,
+        slow_by_pod=_by_pod(before.slow_by_pod, slow, seconds),
+    )  # fmt: skip
+
+
+def _timed_requests(counters: RequestCounters) -> float:
+    return counters.buckets[-1][1] if counters.buckets else 0.0
 
 
 def find_fault(comparison: Comparison, limits: DetectionLimits) -> RequestFinding | None:
-    """The finding, if the evidence suffices."""
-    for test, part, is_latency in (
-        (comparison.failures, _FAILURES_PART, False), (comparison.latency, _LATENCY_PART, True),
-    ):  # fmt: skip
-        if test.evidence.value >= _threshold(limits, part):
-            revisions = _rounded(test.evidence.value * part)
-            outcome = "failed" if not is_latency else f"took longer than {_milliseconds(comparison.slow_limit)}"
-            numbers = describe_counts(test.recent, outcome)
-            return RequestFinding(
-                f"{numbers}; a false alarm this strong happens once in {revisions} revisions", is_latency
-            )
-    return None
+    """The finding, if the evidence suffices and persists."""
+    return next((found for found, is_confirmed in _find_differences(comparison, limits) if is_confirmed), None)
+
+
+def find_suspicion(comparison: Comparison, limits: DetectionLimits) -> str:
+    """Why the weight should not rise now. Empty if there is no reason."""
+    return next((found.text for found, _ in _find_differences(comparison, limits)), "")
+
+
+def find_doubt(comparison: Comparison, limits: DetectionLimits) -> str:
+    """Why few failures do not show that the canary is healthy, even without a suspicion. Empty if they do."""
+    if comparison.completions.is_below(limits.min_share):
+        return f"{comparison.completions.describe()}; if stable has other clients, lower detection.min_share"
+    if comparison.rejections.rise > _SUSPICIOUS_RISE:
+        return describe_counts(comparison.rejections.lifetime, "got a client error")
+    return ""
+
+
+def _find_differences(comparison: Comparison, limits: DetectionLimits) -> Iterator[tuple[RequestFinding, bool]]:
+    """Each difference, and whether it is confirmed."""
+    for test in (comparison.failures, comparison.gateway_failures):
+        if (found := test.difference) is not None:
+            notes = _describe_pod(comparison.failed_by_pod) + _describe_overload(comparison)
+            if found.is_confirmed and not notes and not found.is_clustered:
+                notes = (
+                    "; if requests fail independently, a false alarm this strong happens once in "
+                    f"{1 / limits.false_alarm:,.0f} revisions at most"
+                )
+            yield RequestFinding(describe_counts(found.counts) + notes), found.is_confirmed
+    if (found := comparison.rejections.difference) is not None:
+        text = describe_counts(found.counts, "got a client error")
+        yield RequestFinding(text), found.is_confirmed and not _are_additional(found.counts, comparison)
+    if comparison.completions.is_suspected:
+        is_confirmed = comparison.completions.is_confirmed(_request_seconds(comparison.histogram))
+        yield RequestFinding(comparison.completions.describe()), is_confirmed
+    for slow in (comparison.latency, comparison.typical_latency):
+        if (found := slow.test.difference) is not None and not _has_same_mean(*comparison.loads):
+            overload = _describe_overload(comparison)
+            text = describe_counts(found.counts, f"took longer than {_milliseconds(slow.limit)}")
+            text += _describe_pod(comparison.slow_by_pod) + overload
+            if slow.is_warming_up and not overload and not found.is_confirmed:
+                text += "; its pods may still warm up"
+            yield RequestFinding(text, is_latency=True), found.is_confirmed and not overload
+
+
+def _describe_pod(by_pod: _ByPod) -> str:
+    return f"; mostly on pod {max(by_pod, key=lambda one: one[1])[0]}" if _is_one_pod(by_pod) else ""
+
+
+def _describe_overload(comparison: Comparison) -> str:
+    canary, stable = comparison.loads
+    if not 0 < _OVERLOAD * stable.per_pod < canary.per_pod:
+        return ""
+    return (
+        f"; the canary may be overloaded and need more pods: each serves {canary.per_pod / stable.per_pod:.1f} times "
+        "as many requests as a stable pod"
+    )
+
+
+def _has_same_mean(canary: _Load, stable: _Load) -> bool:
+    """If most requests end just below a limit of the histogram, a tiny delay makes all of them slow."""
+    means = [one.duration / one.timed for one in (canary, stable) if one.duration and one.timed]
+    return len(means) == 2 and math.isclose(*means, rel_tol=_SAME_MEAN)
+
+
+def _are_additional(rejected: Counts, comparison: Comparison) -> bool:
+    """Whether the canary accepts the requests of its weight, and rejects others, such as those of a scanner."""
+    weight = comparison.completions.weight
+    if not weight:
+        return False
+    expected = rejected.stable * weight / (100 - weight) * comparison.read_ratio
+    if_healthy = expected * (1 - rejected.stable_failed / rejected.stable)
+    if_broken = expected * (1 - rejected.canary_failed / rejected.canary)
+    return rejected.canary - rejected.canary_failed > (if_healthy + if_broken) / 2
+
+
+def _request_seconds(histogram: RequestCounters) -> float:
+    """The time in which stable completes half of its requests. 0 without a histogram."""
+    half = _timed_requests(histogram) / 2
+    return min(next((limit for limit, count in histogram.buckets if count >= half), 0.0), _LONGEST_REQUEST_SECONDS)
 
 
 def describe_counts(counts: Counts, outcome: str = "failed") -> str:
@@ -175,9 +321,13 @@ def describe_counts(counts: Counts, outcome: str = "failed") -> str:
 
 
 def seconds_to_detection(
-    canary_rate: float, stable_rate: float, limits: DetectionLimits, failure_probability: float = 0.05
-) -> float:
-    """Expected time until a canary that fails this part of its requests is found, at these requests per second."""
+    canary_rate: float, stable_rate: float, limits: DetectionLimits, failure_probability: float = 0.05,
+    *, interval: float = 0.0, canary_pods: int = 2,
+) -> float:  # fmt: skip
+    """Expected time until a canary that fails this part of its requests is found, at these requests per second.
+
+    ``interval``: the seconds between two measurements.
+    """
     seconds = sequential_test.seconds_to_decision(
         canary_rate=canary_rate,
         stable_rate=stable_rate,
@@ -185,7 +335,8 @@ def seconds_to_detection(
         tolerance=limits.tolerance,
         threshold=_threshold(limits, _FAILURES_PART),
     )
-    return max(seconds, _MIN_SECONDS)
+    shortest = _MIN_SECONDS if canary_pods > 1 else _MIN_SECONDS_OF_ONE_POD
+    return max(seconds, shortest, interval * math.ceil(1 / outcome_test.MAX_PART)) + interval / 2
 
 
 def _threshold(limits: DetectionLimits, part: float) -> float:
@@ -193,17 +344,15 @@ def _threshold(limits: DetectionLimits, part: float) -> float:
 
 
 def _total(pods: Sequence[PodInterval]) -> RequestCounters:
-    buckets: dict[float, float] = {}
-    for pod in pods:
-        for limit, count in pod.counters.buckets:
-            buckets[limit] = buckets.get(limit, 0.0) + count
-    return RequestCounters(
-        sum(pod.counters.requests for pod in pods), sum(pod.counters.failed for pod in pods), tuple(buckets.items())
-    )
+    return add_up(pod.counters for pod in pods)
 
 
 def _count(canary: Sequence[PodInterval], stable: Sequence[PodInterval], gateway: GatewayInterval | None) -> Counts:
     served, baseline = (_total(canary), _total(stable)) if gateway is None else (gateway.canary, gateway.stable)
+    return _to_counts(served, baseline)
+
+
+def _to_counts(served: RequestCounters, baseline: RequestCounters) -> Counts:
     return Counts(round(served.requests), _failed(served), round(baseline.requests), _failed(baseline))
 
 
@@ -211,13 +360,16 @@ def _failed(counters: RequestCounters) -> int:
     return min(round(counters.failed), round(counters.requests))
 
 
-def _tolerance(canary: Sequence[PodInterval], limits: DetectionLimits, gateway: GatewayInterval | None) -> float:
-    """The average over the requests: the test is valid for requests with different probabilities."""
+def _failure_allowance(
+    canary: Sequence[PodInterval], limits: DetectionLimits, burst_seconds: float = _BURST_SECONDS
+) -> Allowance:
+    """The tolerance is the average over the requests: the test is valid for requests with different probabilities."""
     requests = sum(pod.counters.requests for pod in canary)
-    if gateway is not None and not requests:
-        canary, requests = [PodInterval("", gateway.canary, gateway.seconds_serving)], gateway.canary.requests
     cold = sum(pod.counters.requests * max(0.0, 1 - pod.seconds_serving / limits.warm_up) for pod in canary)
-    return limits.tolerance + (limits.warm_up_tolerance * cold / requests if requests else 0.0)
+    tolerance = limits.tolerance + (limits.warm_up_tolerance * cold / requests if requests else 0.0)
+    is_young = any(pod.seconds_serving < limits.longest_warm_up for pod in canary)
+    warm_up = limits.tolerance + limits.warm_up_tolerance - tolerance if is_young else 0.0
+    return Allowance(tolerance, burst_seconds, relative=_RELATIVE_TOLERANCE, warm_up=warm_up)
 
 
 def _by_pod(before: _ByPod, new: Mapping[str, float], seconds: float) -> _ByPod:
@@ -240,49 +392,14 @@ def _is_one_pod(by_pod: _ByPod) -> bool:
     return len(by_pod) * math.exp(-total * distance) < _BY_CHANCE
 
 
-def _slow_counts(
-    canary: Sequence[PodInterval], stable: RequestCounters, limit: float | None, limits: DetectionLimits
-) -> tuple[Counts | None, dict[str, float]]:
-    """The slow requests of both versions, and those of each canary pod. None if they cannot be compared."""
-    of_stable = stable.slower_than(limit) if limit is not None else None
-    if limit is None or of_stable is None:
-        return None, {}
-    by_pod = {
-        pod.pod: found for pod in canary
-        if pod.seconds_serving >= limits.latency_warm_up and (found := pod.counters.slower_than(limit)) is not None
-    }  # fmt: skip
-    if not by_pod:
-        return None, {}
-    slow, requests = (sum(numbers) for numbers in zip(*by_pod.values(), strict=True))
-    return Counts(requests, slow, of_stable[1], of_stable[0]), {pod: found[0] for pod, found in by_pod.items()}
-
-
 def _decayed(before: RequestCounters, new: RequestCounters, kept: float) -> RequestCounters:
     earlier = dict(before.buckets)
     buckets = tuple((limit, earlier.get(limit, 0.0) * kept + count) for limit, count in new.buckets)
     return RequestCounters(before.requests * kept + new.requests, 0.0, buckets or before.buckets)
 
 
-def _slow_limit(histogram: RequestCounters) -> float | None:
-    """Chosen from earlier intervals only, as the test requires."""
-    total = dict(histogram.buckets).get(math.inf, 0.0)
-    if total < _MIN_HISTOGRAM_REQUESTS:
-        return None
-    fitting = (limit for limit, count in histogram.buckets if total - count <= _SLOW_SHARE * total)
-    lowest = min(fitting, default=math.inf)
-    return lowest if lowest < math.inf else None
-
-
 def _milliseconds(limit: float | None) -> str:
     return "usual" if limit is None else f"{limit * 1000:g} ms"
-
-
-def _rounded(number: float) -> str:
-    """Two significant digits, rounded down."""
-    if number >= 1e9:
-        return "more than 1,000,000,000"
-    unit = 10 ** max(0, math.floor(math.log10(number)) - 1)
-    return f"{math.floor(number / unit) * unit:,}"
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
@@ -306,7 +423,9 @@ def add_to_no_difference(
     evidence = sequential_test.update(
         before.evidence, counts, tolerance=margin, seconds=seconds, max_growth=seconds * _MAX_GROWTH_OF_NO_DIFFERENCE
     )
-    return NoDifference(evidence, before.total + counts)
+    # Without a limit, the evidence of a healthy hour would outweigh all later failures.
+    bets = tuple(min(bet, _MAX_NO_DIFFERENCE) for bet in evidence.bets)
+    return NoDifference(dataclasses.replace(evidence, bets=bets), before.total + counts)
 
 
 def evaluate_no_difference(known: NoDifference, margin: float, certainty: float) -> CheckResult:
@@ -314,12 +433,15 @@ def evaluate_no_difference(known: NoDifference, margin: float, certainty: float)
     wanted = f"at most {margin:.2%} more than stable, with a certainty of {certainty:.2%}"
     if known.evidence.value >= 1 / (1 - certainty):
         return CheckResult(CheckState.PASSED, f"{describe_counts(known.total)}: {wanted}")
-    return CheckResult(CheckState.UNDECIDED, f"{describe_counts(known.total)}: not enough requests yet for {wanted}")
+    detail = f"{describe_counts(known.total)}: not enough requests yet for {wanted}"
+    return CheckResult(CheckState.UNDECIDED, detail, no_data=not known.total.canary_failed)
 
 
 def summarize(comparison: Comparison, limits: DetectionLimits) -> str:
     """What is known while nothing is found, and how fast a fault would be found."""
-    expected = seconds_to_detection(*comparison.rates, limits)
+    expected = seconds_to_detection(
+        *comparison.rates, limits, interval=comparison.interval, canary_pods=comparison.independent_pods
+    )
     speed = "there are too few requests to find a fault"
     if expected < _DAY_SECONDS:
         speed = f"a canary that fails 5% of its requests is found in about {describe_duration(expected)}"

@@ -47,7 +47,15 @@ def test_an_istio_sidecar_counts_what_its_pod_receives() -> None:
         (['http_requests_total{path="a\\"} 7",status="500"} 3'], 3, 3),
         (['grpc_server_handled_total{grpc_code="OK"} 5', 'grpc_server_handled_total{grpc_code="Internal"} 1'], 6, 1),
         (['http_requests_total{status="200"} NaN', 'http_requests_total{status="200"} 2 # {trace_id="a"} 1'], 2, 0),
-        (['http_requests_total{status="200" 9', 'http_requests_total{status="200"}', "http_requests_total{} 4"], 4, 0),
+        (
+            [
+                'http_requests_total{status="200" 9',
+                'http_requests_total{status="200"}',
+                'http_requests_total{code="200"} 4',
+            ],
+            4,
+            0,
+        ),
     ],
 )
 def test_metrics_of_applications(lines: list[str], requests: int, failed: int) -> None:

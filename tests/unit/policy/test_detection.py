@@ -76,7 +76,7 @@ def test_a_broken_pod_among_healthy_ones_takes_longer() -> None:
 
 
 @pytest.mark.parametrize(
-    ("histogram_seconds", "pods", "longest"), [(0.0, 1, 6.0), (0.0, 4, 6.0), (5.0, 1, 26.0), (5.0, 4, 26.0)]
+    ("histogram_seconds", "pods", "longest"), [(0.0, 1, 7.0), (0.0, 4, 6.0), (5.0, 1, 26.0), (5.0, 4, 26.0)]
 )
 def test_slow_requests_are_found_in_histograms_that_envoy_updates_every_5_seconds(
     histogram_seconds: float, pods: int, longest: float
@@ -86,7 +86,7 @@ def test_slow_requests_are_found_in_histograms_that_envoy_updates_every_5_second
     assert 70 < seconds_to_finding(release, 110.0)[0] <= 70 + longest
 
 
-@pytest.mark.parametrize(("has_lost_pod", "shortest", "longest"), [(False, 1, 3), (True, 9, 20)])
+@pytest.mark.parametrize(("has_lost_pod", "shortest", "longest"), [(False, 5, 8), (True, 9, 20)])
 def test_requests_that_reach_no_pod_are_found_at_the_gateway(
     has_lost_pod: bool, shortest: int, longest: int
 ) -> None:  # fmt: skip
