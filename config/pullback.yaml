@@ -80,12 +80,14 @@ detection:
   interval: 330ms                   # shortest time between two measurements of a canary
   cpu_share: 0.15                   # of a CPU core, for all measurements together
   timeout: 1s                       # for the metrics of one pod
-  port: 0                           # 0: that of an Istio sidecar, or the annotation prometheus.io/port
+  port: 0                           # 0: that of an Istio or Linkerd sidecar, or the annotation prometheus.io/port
   path: /metrics                    # unless a pod has the annotation prometheus.io/path
   # Gateways also count requests that reach no pod, for example because it has crashed. For ingress-nginx, add port: 10254
   # and path: /metrics.
   gateways: []                      # [{namespace: istio-system, labels: {istio: ingressgateway}}]
   source: auto                      # auto, pods or gateways
+  metrics: []                       # your own: [{name: shop_requests_total, status_label: result}]
+  min_share: 0.6                    # of the requests of its weight, which the canary must complete to pass a requests check
 
 correlation:
   # For an alert without labels that identify a canary:

@@ -10,6 +10,7 @@ from daemon.app.dependencies import Dependencies, cpu_time
 from daemon.clients import alertmanager
 from daemon.clients.pod_metrics import PodMetricsClient
 from daemon.clients.prometheus import PrometheusTrafficMetrics
+from daemon.clients.request_families import build_family
 from daemon.controller.alert_intake import AlertIntake, WatchdogMonitor
 from daemon.controller.alert_poller import AlertPoller, StalePauseRemover
 from daemon.controller.executor import Executor
@@ -114,7 +115,8 @@ def build_sources(
 ) -> tuple[KubernetesPodClient | None, PodMetricsClient, GatewayReader | None]:
     """What reads the pods of canaries, and the gateways. None for a source that is not used."""
     configured = settings.detection
-    metrics = PodMetricsClient(session, timeout=configured.timeout)
+    families = [build_family(one.name, one.status_label, one.histogram) for one in configured.metrics]
+    metrics = PodMetricsClient(session, timeout=configured.timeout, families=families, cpu_time=cpu_time)
     pods = KubernetesPodClient(client, port=configured.port, path=configured.path)
     gateways = configured.used_gateways
     reader = GatewayReader(lambda: find_gateways(client, gateways), metrics.read_gateway) if gateways else None
@@ -146,6 +148,7 @@ def build_monitor(
         cpu_time=cpu_time,
         limits=configured.limits,
         timing=MonitorTiming(configured.interval, configured.cpu_share),
+        holds_weight=configured.mode is DetectionMode.ACT and not settings.rollback.dry_run,
     )
 
 

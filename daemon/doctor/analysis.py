@@ -7,7 +7,7 @@ from typing import Any
 import aiohttp
 
 from daemon.app.cluster_view import ClusterView, build_cluster_view, load_objects
-from daemon.app.dependencies import Dependencies
+from daemon.app.dependencies import Dependencies, cpu_time
 from daemon.app.rollbacks import build_sources
 from daemon.checks.templates import VARIABLES
 from daemon.controller.request_readers import GatewayReader, Measurement, PodReader, has_foreign_routes
@@ -80,7 +80,7 @@ def _examine_query(name: str, where: str, query: object, context: DoctorContext)
 # -- whether pods can be read, and how fast Pullback would find a fault
 
 _MEASURED_SECONDS = 3.0
-_MAX_PODS = 10
+_MAX_PODS = 25
 _MAX_CANARIES = 50
 _CONCURRENCY = 10
 _SLOW_SECONDS = 600.0
@@ -102,7 +102,9 @@ async def examine_detection(settings: Settings, client: KubernetesClient) -> lis
             async with bound:
                 reader = PodReader(pods, metrics, gateways)
                 reader.trusts_gateways = not has_foreign_routes(view.store, canary)
-                return await _examine_canary(canary, reader, gateways, view, settings)
+                return await _examine_canary(
+                    canary, reader, gateways, view, settings, batches=max(1.0, len(canaries) / _CONCURRENCY)
+                )
 
         found += await asyncio.gather(*map(measure, canaries[:_MAX_CANARIES]))
     if len(canaries) > _MAX_CANARIES:
@@ -130,38 +132,56 @@ async def _examine_gateways(gateways: GatewayReader) -> list[Finding]:
 
 
 async def _examine_canary(
-    canary: Canary, reader: PodReader, gateways: GatewayReader | None, view: ClusterView, settings: Settings
+    canary: Canary,
+    reader: PodReader,
+    gateways: GatewayReader | None,
+    view: ClusterView,
+    settings: Settings,
+    *,
+    batches: float,
 ) -> Finding:
+    """``batches``: how many times as many canaries the daemon measures as this command does at once."""
     where = f"cluster {canary.object_kind.kind} {canary.ref}"
     workloads = view.store.workload(canary), view.store.stable_workload(canary)
-    measurement = None
+
+    async def measure() -> Measurement | None:
+        if gateways is not None:
+            await gateways.read()
+        return await reader.measure(canary, workloads, _MAX_PODS)
+
+    now, rounds = asyncio.get_running_loop().time, list[Measurement | None]()
+    pause = min(settings.detection.interval, _MEASURED_SECONDS)
     try:
-        for pause in (_MEASURED_SECONDS, 0.0):
-            if gateways is not None:
-                await gateways.read()
-            measurement = await reader.measure(canary, workloads, _MAX_PODS)
-            await asyncio.sleep(pause)
+        await measure()
+        began, cpu = now(), cpu_time()
+        while now() - began < _MEASURED_SECONDS or len(rounds) < 2:
+            rounds.append((await asyncio.gather(measure(), asyncio.sleep(pause)))[0])
     except errors.ExternalError as error:
         return warn("detection/pods", where, str(error), "a list of its pods", "see the findings about permissions")
     finally:
         await reader.stop()
-    if problem := reader.problem():
+    if problem := reader.problem() or reader.canary_problem():
         return warn(
             "detection/pods", where, problem, "metrics of requests of canary and stable pods",
             "set the annotation prometheus.io/port on the pods, or detection.port; from outside the cluster run "
             f"{RUN_IN_POD}",
         )  # fmt: skip
-    return _describe_speed(where, measurement, settings)
+    seconds = max(now() - began, (cpu_time() - cpu) * batches / settings.detection.cpu_share)
+    interval = max(settings.detection.interval, seconds / len(rounds))
+    return _describe_speed(where, [one for one in rounds if one is not None], interval, settings)
 
 
-def _describe_speed(where: str, measurement: Measurement | None, settings: Settings) -> Finding:
-    canary = stable = 0.0
-    if measurement is not None:
-        canary, stable = (requests / measurement.seconds for requests in measurement.requests)
-    seconds = detection.seconds_to_detection(canary, stable, settings.detection.limits)
-    source = "the gateways" if measurement is not None and measurement.gateway is not None else "its pods"
+def _describe_speed(where: str, measured: list[Measurement], interval: float, settings: Settings) -> Finding:
+    """``interval``: the seconds between two measurements that the pods and the CPU share allow."""
+    duration = sum(one.seconds for one in measured) or 1.0
+    canary, stable = (sum(one.requests[side] for one in measured) / duration for side in (0, 1))
+    pods = max((len(detection.failures_by_location(one.canary, one.stable)) for one in measured), default=0)
+    seconds = detection.seconds_to_detection(
+        canary, stable, settings.detection.limits, interval=interval, canary_pods=pods
+    )
+    source = "the gateways" if measured and measured[-1].gateway is not None else "its pods"
     rates = f"{source} can be read; {canary:.1f} requests/s on the canary, {stable:.1f} on stable"
     if seconds > _SLOW_SECONDS:
         return ok("detection/speed", where, f"{rates}: too few to find 5% errors in 10 minutes")
-    text = f"{rates}: 5% errors are found in about {describe_duration(seconds)}"
+    text = f"{rates}: 5% errors are found in about {describe_duration(seconds)}, with a read every {interval:.1f} s"
     return ok("detection/speed", where, text)

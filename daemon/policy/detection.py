@@ -38,6 +38,7 @@ _REJECTED = Allowance(0.1, _LONG_BURST_SECONDS, is_burst_shared=True)
 _OVERLOAD = 1.3
 """A canary pod with this many times the requests of a stable pod can be slow only because of them."""
 _SAME_MEAN = 0.1
+_CHANCE_DEVIATIONS = 4.0
 _MIN_SECONDS, _MIN_SECONDS_OF_ONE_POD = 2.0, 8.0
 """The median times to a finding with very many requests."""
 _MAX_GROWTH_OF_NO_DIFFERENCE = 7.0
@@ -303,7 +304,8 @@ def _are_additional(rejected: Counts, comparison: Comparison) -> bool:
     expected = rejected.stable * weight / (100 - weight) * comparison.read_ratio
     if_healthy = expected * (1 - rejected.stable_failed / rejected.stable)
     if_broken = expected * (1 - rejected.canary_failed / rejected.canary)
-    return rejected.canary - rejected.canary_failed > (if_healthy + if_broken) / 2
+    by_chance = if_healthy - _CHANCE_DEVIATIONS * math.sqrt(if_healthy * (1 + expected / rejected.stable))
+    return rejected.canary - rejected.canary_failed > min(by_chance, (if_healthy + if_broken) / 2)
 
 
 def _request_seconds(histogram: RequestCounters) -> float:

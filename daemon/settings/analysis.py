@@ -279,12 +279,24 @@ class GatewaySettings(Group):
     """The path of its metrics. ingress-nginx uses ``/metrics``."""
 
 
+class RequestMetricSettings(Group):
+    """A metric of an application that counts its requests."""
+
+    name: Annotated[str, pydantic.Field(pattern=r"^[a-zA-Z_:][a-zA-Z0-9_:]*$")]
+    """The name of its series, such as ``shop_requests_total`` or ``shop_request_seconds_count``."""
+    status_label: Annotated[str, pydantic.Field(pattern=r"^[a-zA-Z0-9_]*$")] = ""
+    """The label with the HTTP status or the gRPC code. Default: one of the usual names."""
+    histogram: Annotated[str, pydantic.Field(pattern=r"^[a-zA-Z0-9_:]*$")] = ""
+    """The histogram of durations. Default: the one that a ``name`` with ``_count`` belongs to. Its unit is seconds,
+    unless its name ends with ``_milliseconds`` or ``_ms``."""
+
+
 class DetectionSettings(Group):
     """Pullback reads the requests of canary and stable pods directly, and finds a canary that is worse in seconds."""
 
     mode: Annotated[DetectionMode, pydantic.BeforeValidator(_mode)] = DetectionMode.REPORT
-    """``report`` shows a finding in the timeline, status, logs and metrics. ``act`` also sets the canary to 0%. ``off``
-    reads no pods."""
+    """``report`` shows a finding in the timeline, status, logs and metrics. ``act`` also holds the weight at first
+    evidence, and sets the canary to 0% at a finding. ``off`` reads no pods."""
     false_alarm: Annotated[float, pydantic.Field(gt=0, le=0.1)] = 0.001
     """The highest probability that a revision which is not worse is found to be worse, over its whole analysis."""
     tolerance: Annotated[float, pydantic.Field(gt=0, le=0.5)] = 0.003
@@ -296,7 +308,8 @@ class DetectionSettings(Group):
     warm_up_tolerance: _Fraction = 0.02
     """The additional tolerance at the first request. It decreases to 0 during ``warm_up``."""
     latency_warm_up: Seconds = 60.0
-    """How long after its first request slow requests of a canary pod do not count."""
+    """How long after its first request slow requests of a canary pod do not count. For four times as long, a
+    difference that can be a warm-up only holds the weight."""
     interval: Annotated[Seconds, pydantic.Field(ge=0.2, le=60)] = 0.33
     """The shortest time between two measurements of a canary."""
     cpu_share: Annotated[float, pydantic.Field(gt=0, le=1)] = 0.15
@@ -304,15 +317,20 @@ class DetectionSettings(Group):
     timeout: Annotated[Seconds, pydantic.Field(gt=0, le=10)] = 1.0
     """How long Pullback waits for the metrics of a pod."""
     port: Annotated[int, pydantic.Field(ge=0, le=65535)] = 0
-    """The port of the metrics in every pod. Default: that of an Istio sidecar, or the annotation
+    """The port of the metrics in every pod. Default: that of an Istio or Linkerd sidecar, or the annotation
     ``prometheus.io/port``."""
     path: Annotated[str, pydantic.Field(pattern="^/")] = "/metrics"
     """The path of the metrics, unless the pod has the annotation ``prometheus.io/path``."""
     gateways: tuple[GatewaySettings, ...] = ()
-    """Istio gateways and ingress-nginx controllers. They also count requests that reach no pod."""
+    """Pods of Istio gateways, ingress-nginx and Traefik. They also count requests that reach no pod."""
     source: CounterSource = CounterSource.AUTO
-    """``auto`` uses the gateways if at least half of the canary's requests come through them, and its pods otherwise.
+    """``auto`` uses the pods, and also the gateways if at least half of the canary's requests come through them.
     ``pods`` and ``gateways`` use only one source."""
+    metrics: tuple[RequestMetricSettings, ...] = ()
+    """Your own metrics of requests. They have priority over the known ones."""
+    min_share: _Fraction = 0.6
+    """A ``requests`` check passes only if the canary completes this part of the requests of its weight. Lower it if
+    stable also gets requests that bypass the route. With 0, Pullback does not look for requests that hang."""
 
     @pydantic.model_validator(mode="after")
     def _check_source(self) -> "DetectionSettings":
@@ -336,4 +354,5 @@ class DetectionSettings(Group):
             warm_up=self.warm_up,
             warm_up_tolerance=self.warm_up_tolerance,
             latency_warm_up=self.latency_warm_up,
+            min_share=self.min_share,
         )
