@@ -7,7 +7,7 @@ PYTEST := $(BIN)/python -m pytest
 # The tests start many Python processes. Without the bytecode, each of them compiles all modules.
 export PYTHONDONTWRITEBYTECODE :=
 
-.PHONY: help demo test test-quick coverage test-slow test-real test-apiserver fuzz lint types bench image generate ui docs lock clean
+.PHONY: help demo test test-quick coverage test-slow test-real test-apiserver test-controllers fuzz lint types bench image generate ui docs lock clean
 
 help:                   ## this list
 	@grep -hE '^[a-z-]+: .*##' $(MAKEFILE_LIST) | sed -E 's/: .*## /\t/' | expand -t 18
@@ -43,6 +43,10 @@ TESTS ?= tests/component tests/chart
 
 test-apiserver: $(VENV)/installed  ## component and chart tests with a real kube-apiserver; TESTS selects some
 	$(WITH_API_SERVER) $(PYTEST) $(TESTS) $(ARGS)
+
+test-controllers: $(VENV)/installed  ## releases with real Flagger and Argo Rollouts; needs CONTROLLER_ASSETS
+	@test -n "$$CONTROLLER_ASSETS" || { echo "CONTROLLER_ASSETS must be a directory with flagger, rollouts-controller and crds/; see CONTRIBUTING.md"; exit 2; }
+	$(PYTEST) tests/controllers -n 2 --dist worksteal $(ARGS)
 
 fuzz: $(VENV)/installed  ## random input for every parser; FUZZ_SECONDS sets the duration (default 120)
 	$(BIN)/python -m tests.fuzz --seconds $(or $(FUZZ_SECONDS),120) $(ARGS)

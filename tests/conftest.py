@@ -11,6 +11,8 @@ import hypothesis
 import pytest
 
 pytest_plugins = ["tests.cluster", "tests.cli_runner", "tests.canary_setup"]
+# These need programs that no test installs. `make test-controllers` names the directory.
+collect_ignore = ["controllers"]
 
 # Every client of the Kubernetes API loads the CA certificates of the machine, which takes longer than many tests. The
 # tests need none of them.

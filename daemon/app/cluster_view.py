@@ -7,12 +7,16 @@ from collections.abc import Callable, Mapping, Sequence
 from typing import TYPE_CHECKING, Any
 
 from daemon import protocols
+from daemon.app.controller_objects import (  # noqa: F401 - also importable from this module
+    ControllerObjects,
+    RolloutHandler,
+)
 from daemon.app.dependencies import Dependencies
 from daemon.controller.reconcile_state import ReconcileStates
 from daemon.controller.snapshot import SnapshotBuilder
 from daemon.controller.store import Store
 from daemon.controller.unreadable_objects import LargeObjects, UnreadableObjects
-from daemon.kubernetes import argo_rollouts, flagger, informer, revision_client, rollback_client, workload_client
+from daemon.kubernetes import informer, revision_client, rollback_client, workload_client
 from daemon.kubernetes.client import KubernetesClient
 from daemon.kubernetes.informer import Informers
 from daemon.kubernetes.object_parser import describe_error
@@ -20,10 +24,8 @@ from daemon.kubernetes.responses import ReceivedObject
 from daemon.kubernetes.route_client import KubernetesRouteClient
 from daemon.model import errors
 from daemon.model.alert import DefaultMode, LabelNames
-from daemon.model.canary import Canary, CanaryRef, Controller
 from daemon.model.decision import RollbackLimits
 from daemon.model.resources import (
-    CANARIES,
     CANARY_REVISIONS,
     DEPLOYMENTS,
     DESTINATION_RULES_V1,
@@ -31,7 +33,6 @@ from daemon.model.resources import (
     REFERENCE_GRANTS_V1,
     REFERENCE_GRANTS_V1BETA1,
     ROLLBACKS,
-    ROLLOUTS,
     Resource,
 )
 from daemon.model.route import RouteRef
@@ -94,81 +95,8 @@ def build_empty_store(
     )
 
 
-# -- Argo Rollouts, which are canaries and can also be workloads
-
 Key = tuple[str, str]
 """Namespace and name."""
-
-
-class RolloutHandler:
-    """Accepts Rollouts and changes of DestinationRules in any order."""
-
-    def __init__(self, store: Store) -> None:
-        self._store = store
-        self._rollouts_by_rule: dict[Key, dict[Key, Mapping[str, Any]]] = {}
-        """Rollouts whose canary is a subset of a DestinationRule."""
-        self._rule_by_rollout: dict[Key, Key] = {}
-        self._canaries: dict[Key, Canary] = {}
-
-    def put(self, document: Mapping[str, Any]) -> None:
-        canary = argo_rollouts.read_rollout(document, self._store.discovery.rule)
-        key = _key(document)
-        self._unlink(key)
-        if canary is None:
-            self.drop(*key)
-            return
-        rule = argo_rollouts.find_destination_rule(document)
-        if rule is not None:
-            self._rollouts_by_rule.setdefault(rule, {})[key] = document
-            self._rule_by_rollout[key] = rule
-        workload = argo_rollouts.read_workload(document)
-        if workload is not None:
-            self._store.put_workload(workload)
-        self._canaries[key] = canary
-        self._put_canary(canary)
-
-    def drop(self, namespace: str, name: str) -> None:
-        self._unlink((namespace, name))
-        self._canaries.pop((namespace, name), None)
-        known = self._store.canary(CanaryRef(namespace, name))
-        if known is not None and known.object_kind.kind == argo_rollouts.KIND:
-            self._store.drop_canary(known.ref)
-            if known.workload == name:
-                self._store.drop_workload(namespace, name)
-
-    def handle_deleted_canary(self, namespace: str, name: str) -> None:
-        """Called when a Flagger Canary is deleted. A Rollout with the same name takes its place."""
-        canary = self._canaries.get((namespace, name))
-        if canary is not None:
-            self._put_canary(canary)
-
-    def handle_rule_change(self, namespace: str, name: str) -> None:
-        """Called when a DestinationRule is created, changed or deleted."""
-        with self._store.updates.change(namespace):
-            self._store.updates.add(self._read_again, self._rollouts_by_rule.get((namespace, name), ()))
-
-    def _read_again(self, key: Key) -> None:
-        if key in self._rule_by_rollout:
-            self.put(self._rollouts_by_rule[self._rule_by_rollout[key]][key])
-
-    def _put_canary(self, canary: Canary) -> None:
-        # During a migration to Argo Rollouts, a Flagger Canary can have the same name. It counts while it exists.
-        known = self._store.canary(canary.ref)
-        if known is None or known.controller is not Controller.FLAGGER:
-            self._store.put_canary(canary)
-
-    def _unlink(self, key: Key) -> None:
-        rule = self._rule_by_rollout.pop(key, None)
-        if rule is None:
-            return
-        del self._rollouts_by_rule[rule][key]
-        if not self._rollouts_by_rule[rule]:
-            del self._rollouts_by_rule[rule]
-
-
-def _key(document: Mapping[str, Any]) -> Key:
-    metadata = document["metadata"]
-    return metadata.get("namespace", ""), metadata["name"]
 
 
 # -- informers
@@ -269,7 +197,7 @@ async def load_objects(
 
 def build_event_handlers(view: ClusterView) -> list[tuple[Sequence[Resource], informer.EventHandler]]:
     """Returns the versions of each watched resource, and the handler of its objects."""
-    store, rollouts = view.store, RolloutHandler(view.store)
+    store, controllers = view.store, ControllerObjects(view.store)
 
     def put_rule(document: Mapping[str, Any]) -> None:
         rule = istio.read_subsets(document, view.cluster_domain)
@@ -277,15 +205,11 @@ def build_event_handlers(view: ClusterView) -> list[tuple[Sequence[Resource], in
             drop_rule(document["metadata"].get("namespace", ""), document["metadata"]["name"])
             return
         store.put_rule(rule)
-        rollouts.handle_rule_change(rule.namespace, rule.name)
+        controllers.handle_rule_change(rule.namespace, rule.name)
 
     def drop_rule(namespace: str, name: str) -> None:
         store.discovery.set_rule(namespace, name, None)
-        rollouts.handle_rule_change(namespace, name)
-
-    def drop_canary(namespace: str, name: str) -> None:
-        store.drop_canary(CanaryRef(namespace, name))
-        rollouts.handle_deleted_canary(namespace, name)
+        controllers.handle_rule_change(namespace, name)
 
     handlers: list[tuple[Sequence[Resource], Put, Drop]] = [
         (
@@ -306,8 +230,10 @@ def build_event_handlers(view: ClusterView) -> list[tuple[Sequence[Resource], in
             lambda document: store.put_workload(workload_client.read_deployment(document)),
             store.drop_workload,
         ),
-        ((ROLLOUTS,), rollouts.put, rollouts.drop),
-        ((CANARIES,), lambda document: store.put_canary(flagger.read_canary(document)), drop_canary),
+        *(
+            ((one,), functools.partial(controllers.put_object, one), functools.partial(controllers.drop_object, one))
+            for one in controllers.resources
+        ),
     ]
     route_sizes, record_sizes, other_sizes = map(LargeObjects, (_LARGE_ROUTE_BYTES, _LARGE_BYTES, _LARGE_BYTES))
     records = dict.fromkeys((ROLLBACKS.kind, CANARY_REVISIONS.kind), record_sizes)

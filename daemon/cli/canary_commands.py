@@ -14,15 +14,10 @@ from daemon.controller.query_service import CanaryStatus
 from daemon.model import annotations, errors, text
 from daemon.model.canary import CanaryRef, Controller
 from daemon.policy import helm_follow_up, messages, stages
+from daemon.rollouts.controllers import CONTROLLERS, NO_CONTROLLER
 from daemon.settings import Settings
 
 _PAUSE = (annotations.PAUSED, annotations.PAUSED_BY, annotations.PAUSED_REASON, annotations.PAUSED_WEIGHT)
-
-_PAUSE_EFFECTS = {
-    Controller.FLAGGER: "Flagger does not raise the weight",
-    Controller.ARGO: "Argo Rollouts stays at the current step",
-    Controller.NONE: "Pullback undoes every increase of the weight, also by Helm, until `pullback promote` or `resume`",
-}
 
 
 # -- pause and resume
@@ -35,7 +30,7 @@ def run_pause(options: argparse.Namespace) -> int:
     state = "paused" if document["changed"] else "already paused"
     table = (
         f"{ref} {state} {messages.describe_pause(document)}\n"
-        f"  {_PAUSE_EFFECTS[controller]}; alerts still roll the canary back\n"
+        f"  {CONTROLLERS[controller].texts.pause_effect}; alerts still roll the canary back\n"
         f"  to resume: pullback resume {ref.name} -n {ref.namespace}"
     )
     terminal.print_document(document, options.output, table=table)
@@ -100,7 +95,7 @@ def run_promote(options: argparse.Namespace) -> int:
     settings = cluster.load_daemon_settings(options)
     ref = arguments.read_canary_ref(options, settings)
     document = asyncio.run(_promote(settings, ref, options.weight, options.revision))
-    is_manual = document["controller"] == Controller.NONE
+    is_manual = document["controller"] == NO_CONTROLLER.traits.name
     table = _format_weight_request(document) if is_manual else _format_advance(document)
     terminal.print_document(document, options.output, table=table)
     return 0
@@ -146,7 +141,7 @@ def _plan_advance(status: CanaryStatus, weight: float, revision: str, user: str)
         )
     advance = canary.advance_request
     is_requested = advance is not None and (advance.weight, advance.by, advance.revision) == (weight, user, revision)
-    ends_pause = canary.controller is Controller.NONE and canary.paused
+    ends_pause = not canary.has_controller and canary.paused
     if is_requested and not ends_pause:
         return {}
     # Without a controller, a pause would undo the requested weight.

@@ -14,8 +14,9 @@ import yarl
 from daemon import http_responses
 from daemon.clients.http_client import HttpResponse, send
 from daemon.model import errors, json_reader, promql
-from daemon.model.canary import Canary, Controller
+from daemon.model.canary import Canary
 from daemon.model.measurements import ChartMetric, ChartRange, ChartSource, Points, Readings, SourceLabel
+from daemon.rollouts.controllers import controller_of
 
 _CANARY_FIELDS = frozenset({"canary_service", "revision"})
 """Placeholders that distinguish the canary of a Rollout from its stable version."""
@@ -48,7 +49,9 @@ class PrometheusTrafficMetrics:
     def has_canary_metrics(self, canary: Canary) -> bool:
         # A Rollout runs both versions under one name. Only its Service or the pod hash identifies the canary.
         fields = set(self._query.get_identifiers())
-        return canary.controller is not Controller.ARGO or "workload" not in fields or bool(fields & _CANARY_FIELDS)
+        return (
+            not controller_of(canary).traits.revision_label or "workload" not in fields or bool(fields & _CANARY_FIELDS)
+        )
 
     async def read_canary_rate(self, canary: Canary) -> float | None:
         query = self._fill_query(canary)

@@ -8,7 +8,8 @@ from collections.abc import Iterable, Iterator, Mapping
 from daemon import ownership
 from daemon.controller.indexes import MAX_CANARY_BACKENDS, MAX_SERVICE_BACKENDS, RecordIndex, RouteIndex
 from daemon.model.alert import LabelNames
-from daemon.model.canary import Canary, CanaryRef, Controller, Workload
+from daemon.model.canary import Canary, CanaryRef, Workload
+from daemon.model.resources import DEPLOYMENT
 from daemon.model.revision import CanaryRevision
 from daemon.model.rollback import Rollback
 from daemon.model.route import (
@@ -22,7 +23,7 @@ from daemon.model.route import (
 )
 from daemon.ownership import Grants
 from daemon.policy.versions import display_version
-from daemon.routing.kinds import FLAGGER_PROVIDERS
+from daemon.rollouts.controllers import controller_of
 
 
 class ClusterCache(abc.ABC):
@@ -52,19 +53,25 @@ class ClusterCache(abc.ABC):
 
     def workload(self, canary: Canary) -> Workload | None:
         """The workload of the canary pods."""
-        found = self.workloads(canary.workload_namespace).get(canary.workload)
+        found = canary.own_workload or self._find_deployment(canary, canary.workload)
         if found is None or canary.pod_count is None:
             return found
+        ready = canary.pod_count if canary.ready_pod_count is None else canary.ready_pod_count
         return dataclasses.replace(
             found,
             replicas=canary.pod_count,
-            ready_replicas=canary.pod_count,
+            ready_replicas=ready,
             has_status=bool(canary.revision),
-            pending_rollout="",
+            pending_rollout="" if 0 < canary.pod_count <= ready else "not all of its pods are ready",
         )
 
     def stable_workload(self, canary: Canary) -> Workload | None:
-        return self.workloads(canary.workload_namespace).get(canary.stable_workload)
+        return canary.own_stable_workload or self._find_deployment(canary, canary.stable_workload)
+
+    def _find_deployment(self, canary: Canary, name: str) -> Workload | None:
+        """A Deployment with the name of a DaemonSet, for example, says nothing about the canary."""
+        is_other_kind = canary.workload_kind not in {"", DEPLOYMENT, canary.object_kind.kind}
+        return None if is_other_kind else self.workloads(canary.workload_namespace).get(name)
 
     def workloads(self, namespace: str) -> Mapping[str, Workload]:
         """By name."""
@@ -120,12 +127,12 @@ class ClusterCache(abc.ABC):
         return await self._routes.refuse_patch(patch, backends, self.grants)
 
     def routes_known(self, canary: Canary) -> bool:
-        """Whether Pullback can read and write the routes of this canary.
+        """Whether Pullback has found a route object for every path that the canary's controller uses."""
+        return not self.unread_paths(canary)
 
-        It cannot if Flagger uses another provider, or if the backends are unknown, as for a Rollout whose
-        DestinationRule does not exist.
-        """
-        return bool(canary.services) and (not canary.provider or canary.provider in FLAGGER_PROVIDERS)
+    def unread_paths(self, canary: Canary) -> str:
+        """The paths to the canary that Pullback can neither read nor write. Empty if there are none."""
+        return controller_of(canary).describe_unread_paths(canary, self.routes(canary) if canary.has_controller else ())
 
     def original_values(self, route: RouteRef) -> list[OriginalValue]:
         """What rollbacks have replaced in this route object and not restored yet."""
@@ -134,7 +141,7 @@ class ClusterCache(abc.ABC):
     def is_managed(self, service: Service) -> bool:
         """Whether a canary with a controller uses this Service."""
         refs = self._canaries_by_service.get(service, ())
-        return any(self._canaries[ref].controller is not Controller.NONE for ref in refs)
+        return any(self._canaries[ref].has_controller for ref in refs)
 
     def records(self, ref: CanaryRef) -> tuple[Rollback, ...]:
         """Rollbacks of a canary, oldest first."""

@@ -1,4 +1,4 @@
-"""Executes the steps of a plan in parallel. No step waits for the result of another one (invariant 2).
+"""Executes the steps of a plan in parallel. Only an abort comes before the route writes (invariant 2).
 
 Each step is sent once. If it fails, the next pass makes a new plan from the new cluster state.
 """
@@ -34,6 +34,8 @@ _MAX_UPDATE_ATTEMPTS = 5
 _MAX_ROUTE_WRITES = 32
 """Simultaneous writes to the routes of one canary. The other connections stay free for other rollbacks."""
 
+_ABORT_WAIT_SECONDS = 0.3
+"""The longest wait of the routes for the answer to an abort. Before it, the controller would undo their write."""
 _SEND_ITERATIONS = 3
 """Iterations of the event loop that an HTTP request needs for its connection, headers and body."""
 
@@ -66,7 +68,12 @@ class Executor:
             handle_result(result)
             return result
 
+        async def wait_for_abort() -> None:
+            if aborts:
+                await asyncio.wait(aborts, timeout=_ABORT_WAIT_SECONDS)
+
         async def execute_with_limit(step: Step) -> StepResult:
+            await wait_for_abort()
             async with slots:
                 return await execute_step(step)
 
@@ -77,13 +84,15 @@ class Executor:
             return await execute_step(step)
 
         routes = [step for step in plan.steps if isinstance(step, SetRouteToZero)]
-        others = [step for step in plan.steps if not isinstance(step, SetRouteToZero)]
-        if not routes:
-            return PlanResult(tuple(await asyncio.gather(*(execute_step(step) for step in others))))
+        others = [step for step in plan.steps if not isinstance(step, SetRouteToZero | AbortRollout)]
         loop, slots = asyncio.get_running_loop(), asyncio.Semaphore(_MAX_ROUTE_WRITES - 1)
-        tasks = [loop.create_task(execute_with_limit(step)) for step in routes[1:]]
+        aborts = [loop.create_task(execute_step(step)) for step in plan.steps if isinstance(step, AbortRollout)]
+        if not routes:
+            return PlanResult(tuple(await asyncio.gather(*aborts, *(execute_step(step) for step in others))))
+        tasks = [*aborts, *(loop.create_task(execute_with_limit(step)) for step in routes[1:])]
         tasks += [loop.create_task(execute_after_routes(step)) for step in others]
         try:
+            await wait_for_abort()
             # A task would start one iteration of the event loop later.
             first = await execute_step(routes[0])
             return PlanResult((first, *[await task for task in tasks]))

@@ -10,10 +10,11 @@ from daemon.controller.reconcile_state import ReconcileStates
 from daemon.controller.snapshot import SnapshotBuilder
 from daemon.controller.store import Store
 from daemon.model.canary import Canary, Workload
-from daemon.model.decision import GateSnapshot
+from daemon.model.decision import Decision, GateSnapshot
 from daemon.model.gate import CheckResult, CheckState, CheckStatus, CheckTarget, GateProfile, WebhookType
 from daemon.model.revision import CanaryRevision
-from daemon.policy import gate_rules, revert_plan, revision_updates, stages
+from daemon.policy import gate_rules, preconditions, revert_plan, revision_updates, stages
+from daemon.rollouts.controllers import controller_of
 
 INCREASES = frozenset({WebhookType.CONFIRM_TRAFFIC_INCREASE, WebhookType.CONFIRM_PROMOTION})
 
@@ -119,7 +120,8 @@ class GateContext:
     def stage(self, canary: Canary) -> dict[str, Any] | None:
         """Returns the stage and its soak time for the API. ``None`` if the revision is in no stage."""
         profile, record, weight = self.profile(canary), self.record(canary), self._snapshots.weight(canary)
-        if not canary.has_gates or profile is None or record is None or weight is None or record.is_ended:
+        uses_gates = controller_of(canary).traits.uses_gates
+        if not uses_gates or profile is None or record is None or weight is None or record.is_ended:
             return None
         soak = stages.find_soak(profile.stages, record.weights, weight, self._clock.now())
         if soak is None:
@@ -172,6 +174,10 @@ class GateContext:
     def active_rollback(self, canary: Canary) -> str | None:
         """Returns the name of the record of the active rollback."""
         return self._snapshots.active_rollback(canary, self._states.get(canary.ref))
+
+    def check_stable_ready(self, canary: Canary) -> Decision | None:
+        """Returns why the canary's traffic must not move to the stable version now."""
+        return preconditions.check_stable_ready(self._snapshots.observe(canary.ref))
 
 
 def check_names(webhook_type: WebhookType, profile: GateProfile | None) -> tuple[str, ...]:

@@ -217,6 +217,10 @@ class GateService:
             return closed_as_unknown(
                 f"checksum {hook.checksum or '(none)'} is not that of revision {canary.revision} ({canary.checksum})"
             )
+        refusal = self.context.check_stable_ready(canary)
+        if refusal is not None:
+            # Flagger would send all requests to the primary. It treats one with 0 replicas as ready.
+            return closed_gate(refusal.verdict, refusal.reason, refusal.detail)
         request = self._states.get_or_create(canary.ref).request
         return GateAnswer(
             opened=True,

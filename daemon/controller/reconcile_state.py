@@ -76,6 +76,11 @@ class ReconcileState:
     """Until then, another replica can still write the pause of an alert in ``resolved``."""
     hooks: list[WebhookRecord] = dataclasses.field(default_factory=list)
     writes_fail_since: datetime.datetime | None = None
+    aborts_fail_since: datetime.datetime | None = None
+    abort_refused: str = ""
+    ended_pause: bool = False
+    corrections_full_at: datetime.datetime | None = None
+    """The state of ``policy.correction_rate``."""
 
     def begin_rollback(self, request: RollbackRequest, *, durable: bool, accepted: bool) -> None:
         self.request, self.durable, self.accepted, self.reported = request, durable, accepted, False
@@ -84,6 +89,7 @@ class ReconcileState:
         self.uncounted_corrections, self.last_drift_at, self.write_refused, self.escalated = 0, None, "", False
         self.released_since = self.canary_missing_since = None
         self.failures = self.conflicts = self.rewrites = 0
+        self.aborts_fail_since, self.abort_refused, self.ended_pause, self.corrections_full_at = None, "", False, None
 
     def end_rollback(self) -> None:
         self.request, self.durable, self.accepted, self.proof = None, False, False, None
@@ -98,6 +104,15 @@ class ReconcileState:
             self.write_refused = str(error)
         elif now - self.writes_fail_since >= _WRITE_PATIENCE and not self.write_refused:
             self.write_refused = f"{error}; the API server or one of its admission webhooks does not work"
+
+    def record_failed_abort(
+        self, error: errors.ExternalError, sent_at: datetime.datetime, now: datetime.datetime
+    ) -> None:
+        """An abort that cannot succeed soon counts as refused, which escalates."""
+        self.aborts_fail_since = self.aborts_fail_since or sent_at
+        is_lasting = isinstance(error, errors.Rejected | errors.AdmissionFailed)
+        if is_lasting or now - self.aborts_fail_since >= _WRITE_PATIENCE:
+            self.abort_refused = str(error)
 
     def remember_alert_pause(self, pause: AlertPause) -> None:
         self.pending_alert_pauses[pause.fingerprint] = pause

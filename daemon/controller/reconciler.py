@@ -7,6 +7,7 @@ from daemon import backoff, protocols
 from daemon.controller.executor import Executor
 from daemon.controller.pending_alerts import AlertEvaluator, PendingAlert
 from daemon.controller.reconcile_state import ReconcileState, ReconcileStates
+from daemon.controller.rollback_tracking import track_rollback
 from daemon.controller.snapshot import SnapshotBuilder
 from daemon.controller.store import Store
 from daemon.model import errors
@@ -15,6 +16,7 @@ from daemon.model.decision import ENDING_REASONS, NO_TRAFFIC_CHANGE_REASONS, Can
 from daemon.model.gitops import WeightDrift
 from daemon.model.route import RouteRef, RouteStatus
 from daemon.model.steps import (
+    AbortRollout,
     AddAlertPause,
     CreateRollback,
     Fallback,
@@ -29,7 +31,15 @@ from daemon.model.steps import (
     StepResult,
     UpdateRollback,
 )
-from daemon.policy import evaluation, gitops_follow_up, messages, preconditions, rollback_plan
+from daemon.policy import (
+    correction_rate,
+    evaluation,
+    gitops_follow_up,
+    messages,
+    preconditions,
+    rollback_plan,
+    rollback_progress,
+)
 from daemon.routing import routes
 
 _RELEASE_POLL_SECONDS = 0.25
@@ -141,12 +151,17 @@ class Reconciler:
             return step
         return dataclasses.replace(step, patch=routes.add_tests(route, step.patch))
 
+    def _track(self, ref: CanaryRef, state: ReconcileState) -> CanarySnapshot:
+        observed = self._snapshots.observe(ref)
+        track_rollback(state, observed)
+        return self._snapshots.add_state(observed, state)
+
     def _build_snapshot(self, ref: CanaryRef, state: ReconcileState) -> CanarySnapshot:
-        snapshot = self._snapshots.build(ref, state)
+        snapshot = self._track(ref, state)
         if state.request is not None and self._snapshots.is_superseded(state.request, snapshot.canary):
             # The rollback ends in memory first, so that work for the new revision waits for no write about the old one.
             state.end_rollback()
-            snapshot = self._snapshots.build(ref, state)
+            snapshot = self._track(ref, state)
         record = snapshot.record
         if state.request is None or record is None:
             return snapshot
@@ -155,14 +170,14 @@ class Reconciler:
         elif record.is_finished and (state.durable or rollback_plan.is_covered(record, state.request)):
             # Another replica or a person has finished this rollback, or one that includes the alert of this request.
             state.end_rollback()
-            return self._snapshots.build(ref, state)
+            return self._track(ref, state)
         else:
             # The name belongs to a record of an earlier analysis that the store did not have yet, or one of the two
             # rollbacks is a dry run. Neither may write into the record of the other.
             canary, request = snapshot.canary, state.request
             name = self._snapshots.next_record_name(canary, dry_run=request.dry_run) if canary else request.record_name
             state.request, state.durable = dataclasses.replace(request, record_name=name), False
-            return self._snapshots.build(ref, state)
+            return self._track(ref, state)
         return snapshot
 
     def _decide(self, state: ReconcileState, snapshot: CanarySnapshot) -> Decision | None:
@@ -195,6 +210,11 @@ class Reconciler:
             self._update_state(state, snapshot, statuses, step_result)
             self._report_phase(state.ref, snapshot, step_result)
         has_lowered = any(isinstance(one.step, SetRouteToZero) and one.error is None for one in result.steps)
+        aborts = [one for one in result.steps if isinstance(one.step, AbortRollout)]
+        for abort in aborts:
+            self._record_abort(state, snapshot, abort)
+        if has_lowered or any(one.error is None for one in aborts):
+            state.corrections_full_at = correction_rate.add_correction(state.corrections_full_at, snapshot.now)
         if state.request is not None and has_lowered:
             state.request = rollback_plan.add_route_changes(state.request, snapshot)
         if state.request is not None and decision is not None:
@@ -205,6 +225,14 @@ class Reconciler:
                 if nothing_written or (after is not None and after.is_finished):
                     state.end_rollback()
         return self._requeue_after(state, snapshot, result)
+
+    @staticmethod
+    def _record_abort(state: ReconcileState, snapshot: CanarySnapshot, result: StepResult) -> None:
+        if result.error is not None:
+            state.record_failed_abort(result.error, snapshot.now, result.at)
+            return
+        state.aborts_fail_since, state.abort_refused = None, ""
+        state.ended_pause |= snapshot.canary is not None and snapshot.canary.paused_in_controller
 
     def _update_state(
         self,
@@ -301,9 +329,10 @@ class Reconciler:
         delay = (
             rollback_plan.zero_delay(snapshot)
             or preconditions.remaining_hold_seconds(snapshot)
-            or rollback_plan.drift_update_delay(snapshot)
+            or rollback_progress.drift_update_delay(snapshot)
+            or rollback_progress.calm_delay(snapshot)
         )
-        if delay is not None:
+        if delay:
             return delay
         if state.request is None or state.escalated or state.proof is not None:
             return None

@@ -22,6 +22,7 @@ from daemon.model.rollback import Rollback, Trigger
 from daemon.policy import revert_plan
 from daemon.policy.revert_plan import ChosenVersion
 from daemon.rollouts import revert_steps
+from daemon.rollouts.controllers import controller_of
 
 REQUESTED_BY = "pullback (promotion.on_alert)"
 
@@ -184,7 +185,9 @@ class RevertTask:
             canary, workload
         ):
             return False
-        return revert_plan.is_known_good(workload, self._store.revisions(canary.ref))
+        is_observed = controller_of(canary).traits.revision_label and canary.revision != workload.revert.revision
+        revision = canary.revision if is_observed else ""
+        return revert_plan.is_known_good(workload, self._store.revisions(canary.ref), revision)
 
     def _is_requested(self, canary: Canary) -> bool:
         """Whether an alert about the promoted revision requests a revert.
@@ -205,7 +208,9 @@ class RevertTask:
         if state.workload.revert is not None or state.canary.revision != canary.revision:
             return  # the store is not up to date
         history, _ = await self._reverts.read_history(canary)
-        choice = revert_plan.choose_version(history, state.workload, self._store.revisions(canary.ref))
+        choice = revert_plan.choose_version(
+            history, state.workload, self._store.revisions(canary.ref), revision=canary.revision
+        )
         if isinstance(choice, revert_plan.UnknownVersion):
             raise errors.Rejected(f"{canary.ref} is not reverted: {choice.problem}")
         await self._reverter.begin(canary, state, choice, REQUESTED_BY)

@@ -1,32 +1,35 @@
-"""Builds the snapshot of one canary from the store, the reconcile state and the clock. It does no I/O."""
+"""Builds the snapshot of one canary from the store, the reconcile state and the clock. It changes none of them."""
 
+import copy
 import dataclasses
 import datetime
 from collections.abc import Mapping, Sequence
 
 from daemon import ownership, protocols
+from daemon.controller import rollback_tracking
 from daemon.controller.reconcile_state import ReconcileState
 from daemon.controller.store import Store
 from daemon.controller.unreadable_objects import UnreadableObjects
 from daemon.model import formats
 from daemon.model.alert import Alert
-from daemon.model.canary import PRIMARY_CHANGING, Canary, CanaryPhase, CanaryRef, Controller
-from daemon.model.decision import CanarySnapshot, Reason, RollbackLimits, RollbackRequest, has_no_pods
-from daemon.model.gate import GateProfile, PromotionPolicy, WebhookType
+from daemon.model.canary import PRIMARY_CHANGING, Canary, CanaryPhase, CanaryRef
+from daemon.model.decision import CanarySnapshot, Reason, RollbackLimits, RollbackRequest
+from daemon.model.gate import GateProfile, PromotionPolicy
 from daemon.model.resources import FLAGGER_CANARY
-from daemon.model.revision import RevisionPhase
-from daemon.model.rollback import Rollback, Trigger
+from daemon.model.rollback import Rollback
 from daemon.model.route import OriginalValue, RoutePatch, RouteStatus, percent
 from daemon.ownership import Grants
-from daemon.policy import messages, preconditions, revision_updates, rollback_plan, stage_plan
+from daemon.policy import correction_rate, messages, preconditions, revision_updates, rollback_plan, stage_plan
 from daemon.policy.correlation import CorrelationResult
+from daemon.rollouts.controller import Promotion
+from daemon.rollouts.controllers import controller_of
 from daemon.routing import routes
 from daemon.routing.route_plan import BACKEND
 
 RELEASE_PROPAGATION_SECONDS = 1.0
 """Within this time, every replica has observed that a rollback was released."""
 _POD_START_SECONDS = 60.0
-"""A released canary whose pods were removed gets requests when it has pods again, or after this time."""
+"""A released rollback waits for this time for the canary's pods. Later, a leader task restores the routes."""
 
 
 class SnapshotBuilder:
@@ -52,28 +55,44 @@ class SnapshotBuilder:
         self._latest_statuses: tuple[RouteStatus, ...] = ()
 
     def build(self, ref: CanaryRef, state: ReconcileState) -> CanarySnapshot:
-        """Also updates the state: which rollback is active, and since when the routes are at zero."""
-        now = self._clock.now()
-        canary = self._with_recorded_start(self._store.canary(ref))
-        statuses = self.route_statuses(canary)
-        known = canary is not None and self._store.routes_known(canary)
-        workload = self._store.workload(canary) if canary else None
-        at_zero = all(status.at_zero for status in statuses) if known else canary is not None and has_no_pods(workload)
-        records = self._store.records(ref)
-        record = self._find_record(state, canary, records)
-        self._update_zero(state, now, at_zero=at_zero)
-        state.canary_missing_since = (
-            None if canary is not None or state.request is None else state.canary_missing_since or now
-        )
-        restore_patches = self._plan_release(state, canary, record) if canary else ()
+        """The snapshot that the next pass would have. ``state`` does not change."""
+        observed, tracked = self.observe(ref), copy.copy(state)
+        rollback_tracking.track_rollback(tracked, observed)
+        return self.add_state(observed, tracked)
+
+    def observe(self, ref: CanaryRef) -> CanarySnapshot:
+        """The part of the snapshot that comes from the cluster."""
+        now, canary, records = self._clock.now(), self._store.canary(ref), self._store.records(ref)
+        if canary is None:
+            return CanarySnapshot(
+                now, None, None, (), routes_known=False, records=records, dry_run=self._dry_run, limits=self._limits
+            )
+        unread, promotion = self._store.unread_paths(canary), self._find_promotion(canary)
         return CanarySnapshot(
             now=now,
             canary=canary,
-            workload=workload,
-            stable_workload=self._store.stable_workload(canary) if canary else None,
-            routes=statuses,
-            routes_known=known,
+            workload=self._store.workload(canary),
+            stable_workload=self._store.stable_workload(canary),
+            routes=self.route_statuses(canary),
+            routes_known=not unread,
+            unread_paths=unread,
+            controller_reports_zero=controller_of(canary).reports_zero(canary),
             records=records,
+            version=self._store.version(canary),
+            dry_run=self._dry_run,
+            bake_ends_at=self.bake_ends_at(canary) if promotion else None,
+            promoted_at=promotion.at if promotion else None,
+            bake_started_at=promotion.alerts_since if promotion else None,
+            is_finishing=self.is_finishing(canary),
+            revert_command=messages.pullback_command("revert", canary.ref),
+            limits=self._limits,
+        )
+
+    def add_state(self, observed: CanarySnapshot, state: ReconcileState) -> CanarySnapshot:
+        """Adds what this replica remembers. ``track_rollback`` has updated ``state`` with the observation."""
+        record = rollback_tracking.find_record(state, observed)
+        return dataclasses.replace(
+            observed,
             request=state.request,
             record=record,
             zero_since=state.zero_since,
@@ -81,40 +100,23 @@ class SnapshotBuilder:
             proof_blocked_by=state.proof_blocked_by,
             drift_corrections=state.uncounted_corrections + (record.drift_corrections if record is not None else 0),
             last_drift_at=state.last_drift_at,
-            checksum=_checksum(state.request, canary),
-            version=self._store.version(canary) if canary else "",
+            correction_delay=correction_rate.find_delay(state.corrections_full_at, observed.now),
+            checksum=_checksum(state.request, observed.canary),
             resolved_alerts=frozenset(state.resolved),
             pending_alert_pauses=tuple(state.pending_alert_pauses.values()),
             write_refused=state.write_refused,
+            abort_refused=state.abort_refused,
+            ended_pause=state.ended_pause,
             redirect_refused=state.redirect_refused,
             applied_fallback=state.fallback,
-            dry_run=self._dry_run,
-            bake_ends_at=self.bake_ends_at(canary) if canary else None,
-            promoted_at=self._promoted_at(canary) if canary else None,
-            bake_started_at=self._promotion_opened_at(canary) if canary else None,
-            is_finishing=self.is_finishing(canary) if canary else False,
             canary_missing_since=state.canary_missing_since,
-            read_error=self._find_read_problem(ref, record) if canary is None else "",
-            restore_patches=restore_patches,
-            revert_command=messages.pullback_command("revert", canary.ref) if canary else "",
-            limits=self._limits,
+            read_error=self._find_read_problem(state.ref, record) if observed.canary is None else "",
+            restore_patches=self._plan_release(observed, state) if record is not None and record.released_by else (),
         )
 
     def _find_read_problem(self, ref: CanaryRef, record: Rollback | None) -> str:
         kind = (record.canary_kind if record is not None else FLAGGER_CANARY).kind
         return self._unreadable.problem(kind, ref.namespace, ref.name)
-
-    def _with_recorded_start(self, canary: Canary | None) -> Canary | None:
-        """Corrects the start of the analysis of a canary without a controller.
-
-        Its Deployment shows only the last write, which can be later than the start of the revision. The
-        ``CanaryRevision`` contains when Pullback first observed the revision.
-        """
-        if canary is None or canary.controller is not Controller.NONE or canary.analysis_started_at is None:
-            return canary
-        records = self._store.revisions(canary.ref)
-        starts = [one.started_at for one in records if one.started_at is not None and one.revision == canary.revision]
-        return dataclasses.replace(canary, analysis_started_at=min([canary.analysis_started_at, *starts]))
 
     def route_statuses(self, canary: Canary | None) -> tuple[RouteStatus, ...]:
         """All route objects by which requests can reach the canary. The latest result is cached for repeated calls."""
@@ -127,25 +129,21 @@ class SnapshotBuilder:
             self._latest_key = key
         return self._latest_statuses
 
-    def _plan_release(
-        self, state: ReconcileState, canary: Canary, record: Rollback | None
-    ) -> tuple[RoutePatch, ...] | None:
+    def _plan_release(self, observed: CanarySnapshot, state: ReconcileState) -> tuple[RoutePatch, ...] | None:
         """Returns the patches that restore the routes of a released rollback. ``None`` if it is too early for them.
 
-        A replica that has not observed the release yet would treat the restored route as drift. Removed pods need time
-        to start again.
+        A replica that has not observed the release yet would treat the restored route as drift. Pods that Pullback has
+        removed need time to start again. Those that a controller has removed return only with the next analysis.
         """
-        if state.request is None or record is None or not record.released_by:
+        canary = observed.canary
+        if canary is None or state.request is None or state.released_since is None:
             return ()
-        if state.released_since is None:
-            state.released_since = self._clock.now()
-            state.write_refused = ""  # a refused write to zero does not mean that the restoration is refused
-        elapsed = (self._clock.now() - state.released_since).total_seconds()
-        workload = self._store.workload(canary)
-        has_no_ready_pods = workload is not None and workload.has_status and not workload.ready_replicas
-        if elapsed < RELEASE_PROPAGATION_SECONDS or (has_no_ready_pods and elapsed < _POD_START_SECONDS):
+        elapsed = (observed.now - state.released_since).total_seconds()
+        if elapsed < RELEASE_PROPAGATION_SECONDS:
             return None
-        return self.plan_restorations(canary, state.request.originals)
+        patches = self.plan_restorations(canary, state.request.originals)
+        expects_pods = not canary.has_controller and elapsed < _POD_START_SECONDS
+        return None if patches and expects_pods and not preconditions.can_restore_routes(observed) else patches
 
     def plan_restorations(self, canary: Canary, originals: Sequence[OriginalValue]) -> tuple[RoutePatch, ...]:
         """Returns the patches that restore what a rollback has replaced.
@@ -181,19 +179,21 @@ class SnapshotBuilder:
     def weight(self, canary: Canary) -> float | None:
         """Returns the canary's weight in percent. ``None`` if it is unknown.
 
-        If Pullback cannot read the routes, the weight in Flagger's status counts. It is correct during an analysis.
+        For paths that Pullback cannot read, the controller's weight counts.
         """
+        own = self._store.own_routes(canary)
+        # A controller reads and raises only the weight in the object that it has created.
+        refs = {route.ref for route in own if route.controller_owner} or {route.ref for route in own}
+        statuses = [status for status in self.route_statuses(canary) if status.ref in refs]
         if self._store.routes_known(canary):
-            own = self._store.own_routes(canary)
-            # Flagger reads and raises only the weight in the object that it has created.
-            own = [route for route in own if route.controller_owner] or own
-            refs = {route.ref for route in own}
-            return percent(status for status in self.route_statuses(canary) if status.ref in refs)
-        return float(canary.status_weight) if canary.phase is CanaryPhase.PROGRESSING else None
+            return percent(statuses)
+        reported = controller_of(canary).reported_weight(canary)
+        read = percent(status for status in statuses if any(path.weighted for path in status.paths))
+        return (read or None) if reported is None else max(read, reported)
 
     def is_finishing(self, canary: Canary) -> bool:
         """Whether the stable Deployment takes over the version of a canary without a controller."""
-        if canary.controller is not Controller.NONE:
+        if canary.has_controller:
             return False
         record = revision_updates.find_current(self._store.revisions(canary.ref), canary)
         return stage_plan.is_finishing(
@@ -206,27 +206,14 @@ class SnapshotBuilder:
 
     def bake_ends_at(self, canary: Canary) -> datetime.datetime | None:
         """Until when an alert counts as an alert about the promoted revision. ``None`` if this time is over."""
-        promoted_at = self._promoted_at(canary)
-        if promoted_at is None:
+        promotion = self._find_promotion(canary)
+        if promotion is None:
             return None
-        until = formats.add_seconds(promoted_at, self.promotion_policy(canary).bake)
+        until = formats.add_seconds(promotion.at, self.promotion_policy(canary).bake)
         return until if until > self._clock.now() else None
 
-    def _promoted_at(self, canary: Canary) -> datetime.datetime | None:
-        if canary.controller is Controller.NONE:
-            # Only the revision record shows that the stable Deployment has taken over the canary's version.
-            promoted = (canary.revision, RevisionPhase.PROMOTED)
-            records = self._store.revisions(canary.ref) if canary.phase is CanaryPhase.AT_ZERO else ()
-            return next((one.promoted_at for one in records if (one.revision, one.phase) == promoted), None)
-        # In phase Succeeded, Flagger's last transition is the promotion.
-        return canary.analysis_started_at if canary.phase is CanaryPhase.SUCCEEDED else None
-
-    def _promotion_opened_at(self, canary: Canary) -> datetime.datetime | None:
-        """When the promotion gate opened for the current revision."""
-        records = self._store.revisions(canary.ref)
-        current = [one for one in records if canary.revision and one.revision == canary.revision]
-        gates = [one.gate(WebhookType.CONFIRM_PROMOTION) for one in current]
-        return max((gate.at for gate in gates if gate is not None and gate.opened), default=None)
+    def _find_promotion(self, canary: Canary) -> Promotion | None:
+        return controller_of(canary).find_promotion(canary, self._store.revisions(canary.ref))
 
     def has_updates(self, namespace: str) -> bool:
         """Whether the store can still find further canaries of this namespace in the objects that it has."""
@@ -252,68 +239,9 @@ class SnapshotBuilder:
             return match
         return CorrelationResult(canary.ref, None, f"{match.detail}, which was just promoted")
 
-    def _find_record(
-        self, state: ReconcileState, canary: Canary | None, records: tuple[Rollback, ...]
-    ) -> Rollback | None:
-        """Returns the record of the active rollback.
-
-        Also starts rollbacks whose record a person, another replica or an earlier process has created.
-        """
-        open_records = [one for one in records if not one.is_finished and not self._is_over(one, canary)]
-        if state.request is not None and state.request.dry_run and not all(one.dry_run for one in open_records):
-            state.end_rollback()  # a dry run does not prevent a real rollback
-        if state.request is None:
-            # A real rollback comes before a dry run, even if its record is newer.
-            record = min(open_records, key=lambda one: one.dry_run, default=None)
-            if record is None:
-                return None
-            # Alerts and failures were evaluated before their record was written. The record of a person was not.
-            evaluated = record.trigger in {Trigger.ALERT, Trigger.CONTROLLER}
-            accepted = evaluated or record.timeline.started_at is not None
-            state.begin_rollback(self._request_of(record, canary), durable=True, accepted=accepted)
-            state.was_zero = record.timeline.zeroed_at is not None
-            state.escalated = record.timeline.escalated_at is not None
-            return record
-        return next((record for record in records if record.name == state.request.record_name), None)
-
     def is_superseded(self, request: RollbackRequest, canary: Canary | None) -> bool:
         """Whether the canary has another revision, or another analysis of the same one."""
         return preconditions.is_superseded(request.revision, request.received_at, canary, self._limits.clock_tolerance)
-
-    def _is_over(self, record: Rollback, canary: Canary | None) -> bool:
-        return preconditions.is_superseded(record.revision, record.started_at, canary, self._limits.clock_tolerance)
-
-    @staticmethod
-    def _request_of(record: Rollback, canary: Canary | None) -> RollbackRequest:
-        revision = record.revision or (canary.revision if canary else "")
-        return RollbackRequest(
-            canary=record.canary,
-            revision=revision,
-            trigger=record.trigger,
-            reason=record.reason,
-            requested_by=record.requested_by,
-            alert=record.alert,
-            dry_run=record.dry_run,
-            received_at=record.started_at,
-            decided_at=record.timeline.decided_at or record.started_at,
-            record_name=record.name,
-            checksum=record.checksum,
-            weights=record.weights,
-            originals=record.originals,
-            severity=record.severity,
-            is_drill=record.is_drill,
-        )
-
-    @staticmethod
-    def _update_zero(state: ReconcileState, now: datetime.datetime, *, at_zero: bool) -> None:
-        if state.request is None:
-            return
-        if not at_zero:
-            state.zero_since = None
-            return
-        if state.zero_since is None:
-            state.zero_since = now
-        state.was_zero = True
 
     def next_record_name(self, canary: Canary, *, dry_run: bool) -> str:
         return rollback_plan.next_record_name(canary, self._store.records(canary.ref), dry_run=dry_run)

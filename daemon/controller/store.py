@@ -16,7 +16,7 @@ from daemon.controller.cache import ClusterCache
 from daemon.controller.canary_discovery import CanaryDiscovery
 from daemon.controller.indexes import discard
 from daemon.model.alert import LabelNames
-from daemon.model.canary import Canary, CanaryRef, Controller, Workload
+from daemon.model.canary import Canary, CanaryRef, Workload
 from daemon.model.resources import is_not_newer
 from daemon.model.revision import CanaryRevision
 from daemon.model.rollback import Rollback
@@ -30,7 +30,8 @@ from daemon.model.route import (
 from daemon.ownership import Grants
 from daemon.policy.canary_identity import identify
 from daemon.policy.correlation import CanaryIndex, CorrelationResult
-from daemon.rollouts.start_times import correct_analysis_start, use_recorded_start
+from daemon.rollouts.controllers import controller_of
+from daemon.rollouts.start_times import use_recorded_start
 from daemon.routing.kinds import ROUTE_KINDS
 from daemon.routing.kinds.istio import is_trusted_rule
 from daemon.time_slices import TimeSlices, UpdatePriority, UpdateQueue
@@ -90,17 +91,13 @@ class Store(ClusterCache):
 
     def put_canary(self, canary: Canary) -> None:
         known = self._canaries.get(canary.ref)
-        if canary.controller is Controller.NONE:
-            # Several objects describe this canary, so it has no version to compare.
-            if canary == known:
+        if known is not None and known.uid == canary.uid:
+            if _is_outdated_canary(canary, known):
                 return
-        elif known is not None and known.uid == canary.uid:
-            # A Rollout also changes, in the same version, when its DestinationRule becomes known.
-            derived = canary.controller is Controller.ARGO and canary.resource_version == known.resource_version
-            if canary == known or (is_not_newer(canary.resource_version, known.resource_version) and not derived):
-                return
-            canary = correct_analysis_start(canary, known, self._clock.now())
+            canary = controller_of(canary).follow_start(canary, known, self._clock.now())
         canary = use_recorded_start(canary, self.revisions(canary.ref))
+        if canary == known:
+            return
         if known is not None:
             self._unlink(known)
         self._canaries[canary.ref] = canary
@@ -110,7 +107,7 @@ class Store(ClusterCache):
             self._canaries_by_service[service].add(canary.ref)
         self._update_index(canary)
         with self.updates.change(canary.ref.namespace):
-            if canary.controller is not Controller.NONE and (known is None or _claim(known) != _claim(canary)):
+            if canary.has_controller and (known is None or _claim(known) != _claim(canary)):
                 self.discovery.controller_changed(canary.ref, canary.services | (known or canary).services)
             self.notify(canary.ref)
 
@@ -120,7 +117,7 @@ class Store(ClusterCache):
             self._unlink(known)
             self.alerts.drop(ref)
             with self.updates.change(ref.namespace):
-                if known.controller is not Controller.NONE:
+                if known.has_controller:
                     self.discovery.controller_changed(ref, known.services)
                 self.notify(ref)
 
@@ -229,8 +226,8 @@ class Store(ClusterCache):
             slices = TimeSlices()
             for _ in self.statuses(canary.backends):  # otherwise the caller would plan all routes in one callback
                 await slices.yield_if_due()
-            if canary.controller is Controller.FLAGGER:
-                return  # one object describes it
+            if controller_of(canary).traits.has_one_object:
+                return
         namespaces = {ref.namespace, canary.workload_namespace if canary else ref.namespace}
 
         def is_done() -> bool:
@@ -308,9 +305,17 @@ def _is_outdated(record: Rollback | CanaryRevision, known: Rollback | CanaryRevi
     return known.uid == record.uid and is_not_newer(record.resource_version, known.resource_version)
 
 
+def _is_outdated_canary(canary: Canary, known: Canary) -> bool:
+    if not canary.has_controller:
+        return False  # several route objects describe it, so it has no version to compare
+    if canary.resource_version == known.resource_version and not controller_of(canary).traits.has_one_object:
+        return False
+    return is_not_newer(canary.resource_version, known.resource_version)
+
+
 def _claim(canary: Canary) -> tuple[bool, frozenset[Service]]:
     """The Services that discovery must leave to this canary."""
-    return canary.controller is Controller.NONE, canary.services
+    return not canary.has_controller, canary.services
 
 
 def _workload_names(canary: Canary) -> list[tuple[str, str]]:

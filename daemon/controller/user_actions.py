@@ -12,11 +12,12 @@ from typing import TypeVar
 from daemon import protocols
 from daemon.controller.query_service import CanaryStatus
 from daemon.model import annotations, errors, formats, text
-from daemon.model.canary import PRIMARY_CHANGING, Approval, Canary, CanaryPhase, Controller
+from daemon.model.canary import PRIMARY_CHANGING, Approval, Canary, CanaryPhase
 from daemon.model.gate import PromotionPolicy
 from daemon.model.revision import CanaryRevision, RevertState
 from daemon.policy import approvals, messages, revert_plan
 from daemon.policy.revert_plan import ChosenVersion, UnknownVersion
+from daemon.rollouts.controllers import controller_of
 
 # -- preconditions
 
@@ -27,14 +28,15 @@ def require_gates(canary: Canary, *, allow_manual: bool) -> None:
     ``allow_manual``: canaries without a controller and without the stage driver are accepted as well.
     """
     name, namespace = canary.ref.name, canary.ref.namespace
-    if canary.controller is Controller.ARGO:
+    controller = controller_of(canary)
+    if not controller.traits.uses_gates:
         raise errors.PullbackError(
-            f"{canary.ref}: Argo Rollouts controls this canary and does not use Pullback's gates; use: "
-            f"kubectl argo rollouts promote {name} -n {namespace}"
+            f"{canary.ref}: {canary.controller} controls this canary and does not use Pullback's gates; use: "
+            + controller.commands(canary).promote
         )
     if canary.is_removed:
         raise errors.PullbackError(f"{canary.ref}: the last release has removed the canary; deploy the next one first")
-    if canary.controller is Controller.NONE and not (canary.stage_driven or allow_manual):
+    if not canary.has_controller and not (canary.stage_driven or allow_manual):
         raise errors.PullbackError(
             f"{canary.ref}: this canary has no controller and needs no approval; to set its weight: "
             f"pullback promote {name} -n {namespace} --weight 100"
@@ -199,12 +201,15 @@ async def plan_revert(
         return None
     history, served = await reverts.read_history(canary)
     if number is None and canary.phase is CanaryPhase.FAILED and not canary.promotion_failed:
-        versions = text.to_single_line(revert_plan.describe_history(history, state.workload))
+        others = revert_plan.without_revision(history, canary.revision)
+        versions = text.to_single_line(revert_plan.describe_history(others, state.workload))
         raise errors.PullbackError(
             f"{canary.ref}: revision {canary.revision} failed and was not promoted, so the previous version still "
             f"serves; to replace that version too, {versions}"
         )
-    choice = revert_plan.choose_version(history, state.workload, revisions, served=served, number=number)
+    choice = revert_plan.choose_version(
+        history, state.workload, revisions, served=served, number=number, revision=canary.revision
+    )
     if isinstance(choice, UnknownVersion):
         raise errors.PullbackError(f"{canary.ref}: {text.to_single_line(choice.problem)}")
     return PlannedRevert(canary, state, choice)
@@ -216,6 +221,6 @@ def _can_roll_back(canary: Canary, weight: float | None) -> bool:
     Without a controller, a weight of 0 means that the stable Deployment has the new version, even if opt-in rules still
     reach the canary.
     """
-    if canary.controller is Controller.NONE:
+    if not canary.has_controller:
         return bool(weight)
     return canary.is_under_analysis

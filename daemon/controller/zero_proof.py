@@ -18,6 +18,7 @@ from daemon.model import errors
 from daemon.model.canary import Canary, CanaryRef
 from daemon.model.decision import UNKNOWN_PREFIX, ZeroProof, has_no_pods
 from daemon.model.route import Route, describe_shared_paths
+from daemon.rollouts.controllers import controller_of
 from daemon.routing import routes
 
 _LAST_REQUEST_RANGE = datetime.timedelta(minutes=5)
@@ -159,16 +160,21 @@ class ZeroProver:
 
     async def _prove(self, ref: CanaryRef, canary: Canary, state: ReconcileState) -> None:
         await self._update_zero_since(state)
+        canary = self._store.canary(ref) or canary
         since, seconds = state.zero_since, self._seconds_at_zero(state)
         if seconds is None or seconds < self._timing.window:
             return
         shared = describe_shared_paths(self._snapshots.route_statuses(canary))
-        has_pods = not has_no_pods(self._store.workload(canary))
+        has_pods = not (has_no_pods(self._store.workload(canary)) or controller_of(canary).reports_no_pods(canary))
         if shared and has_pods:
             state.proof_blocked_by = f"{shared}: the Service also selects the canary's pods, until they are gone"
             return
         pending = self._describe_pending_routes(canary)
         traffic = await self._observe_traffic(canary, state)
+        if has_pods and not traffic.has_stopped and not self._store.routes_known(canary):
+            unread = self._store.unread_paths(canary)
+            state.proof_blocked_by = f"Pullback cannot read the routes of {unread}, and the canary still has pods"
+            return
         # If the requests have stopped, the proxies have applied the routes, whatever the gateway reports.
         unapplied = "" if traffic.has_stopped else pending or await self._describe_propagation(seconds)
         state.proof_blocked_by = "; ".join(filter(None, (pending or unapplied, traffic.problem)))
@@ -180,14 +186,17 @@ class ZeroProver:
         statements += [f"the canary has no pods, so {shared} reaches stable pods only"] if shared else []
         statements += [f"not confirmed as active: {pending}"] if pending else []
         statements += traffic.statements
-        if has_pods and not traffic.has_stopped:
+        if not traffic.has_stopped:
             statements += self._describe_unknown_routes(canary)
         state.proof = ZeroProof(self._clock.now(), tuple(statements))
         self._enqueue(ref)
 
     async def _update_zero_since(self, state: ReconcileState) -> None:
+        """A raised route ends the time at zero, also while the canary's pass waits for a write."""
         await self._store.wait_for_updates(state.ref)
-        self._snapshots.build(state.ref, state)
+        canary = self._store.canary(state.ref)
+        if canary is None or not all(status.at_zero for status in self._snapshots.route_statuses(canary)):
+            state.zero_since = None
 
     # -- Prometheus
 
@@ -246,11 +255,19 @@ class ZeroProver:
         return "; ".join(f"{ref}: {reason}" for ref, reason in reasons if reason)
 
     def _describe_routes(self, canary: Canary, state: ReconcileState, seconds: float) -> str:
-        if not self._store.routes_known(canary):
-            return f"the canary has had no pods for {seconds:.1f} s; routes of {canary.provider} cannot be read here"
         found = self._find_routes(canary, state)
         names = ", ".join(f"{route.ref} at resourceVersion {route.resource_version}" for route in found)
-        return f"routes read back at 0 for {seconds:.1f} s: {names or 'no route reaches the canary'}"
+        read = f"routes read back at 0 for {seconds:.1f} s: {names or 'no route reaches the canary'}"
+        if self._store.routes_known(canary):
+            return read
+        unread = self._store.unread_paths(canary)
+        if has_no_pods(self._store.workload(canary)):
+            evidence = "the canary has no pods"
+        elif controller_of(canary).reports_no_pods(canary):
+            evidence = f"{canary.controller} reports 0%, and that it has removed the pods of the {canary.workload_kind}"
+        else:
+            evidence = f"{canary.controller} reports 0%"
+        return "; ".join((*([read] if found else []), evidence, f"routes of {unread} cannot be read here"))
 
     def _describe_unknown_routes(self, canary: Canary) -> list[str]:
         """Returns statements about routes that Pullback cannot observe or may not change."""

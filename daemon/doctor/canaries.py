@@ -4,14 +4,16 @@ import dataclasses
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Any
 
-from daemon.app.cluster_view import RolloutHandler, build_empty_store
+from daemon.app.cluster_view import build_empty_store
+from daemon.app.controller_objects import ControllerObjects
 from daemon.app.dependencies import SystemClock
 from daemon.doctor.documents import Document, Path
 from daemon.doctor.examination import DoctorContext, Finding, fail, ok, warn
-from daemon.kubernetes import flagger, workload_client
+from daemon.kubernetes import workload_client
 from daemon.model import errors
-from daemon.model.canary import Canary, CanaryRef, Controller
+from daemon.model.canary import Canary, CanaryRef
 from daemon.model.formats import duration_or_default
+from daemon.model.resources import ObjectKind
 from daemon.model.route import CanaryBackends, Route, RouteRef, ServiceSubsets
 from daemon.policy import discovery
 from daemon.routing import routes
@@ -110,8 +112,6 @@ def _filter_mappings(values: Any) -> list[Mapping[str, Any]]:
 
 # -- a store, so that the examinations find canaries as the daemon does
 
-_FLAGGER_GROUP = "flagger.app/"
-
 
 class DocumentStore:
     """``is_complete``: the documents are all objects of a cluster. Otherwise, further objects can exist."""
@@ -127,7 +127,7 @@ class DocumentStore:
         """Objects that the API server would reject, with the reason."""
         self.foreign_rules: list[tuple[Document, ServiceSubsets]] = []
         """DestinationRules in another namespace than their Service. Pullback ignores them."""
-        self._rollouts = RolloutHandler(self.store)
+        self._controllers = ControllerObjects(self.store)
         self._namespaces_with_deployments: set[str] = set()
         for document in documents:
             self._add(document)
@@ -156,13 +156,14 @@ class DocumentStore:
                 if rule is not None:
                     if not self.store.put_rule(rule):
                         self.foreign_rules.append((document, rule))
-                    self._rollouts.handle_rule_change(rule.namespace, rule.name)
+                    self._controllers.handle_rule_change(rule.namespace, rule.name)
             case "ReferenceGrant":
                 self.store.put_grant(gateway_api.read_reference_grant(data))
-            case "Rollout":
-                self._rollouts.put(data)
-            case "Canary" if str(data.get("apiVersion", "")).startswith(_FLAGGER_GROUP):
-                self.store.put_canary(flagger.read_canary(data))
+            case kind:
+                for resource in filter(
+                    ObjectKind(str(data.get("apiVersion")), kind).is_of, self._controllers.resources
+                ):
+                    self._controllers.put_object(resource, data)
 
     def find_shared_paths(self) -> dict[RouteRef, frozenset[str]]:
         """Paths that a rollback sends to a Service of both versions, because no stable Service is known."""
@@ -187,7 +188,7 @@ def examine_discovered(store: DocumentStore, context: DoctorContext) -> Iterator
     yield from _find_foreign_rules(store)
     canaries = {
         RouteRef(one.object_kind.kind, one.ref.namespace, one.ref.name): one
-        for one in store.store.canaries() if one.controller is Controller.NONE
+        for one in store.store.canaries() if not one.has_controller
     }  # fmt: skip
     canary_routes = {route.ref for canary in store.store.canaries() for route in store.store.routes(canary)}
     for ref, document in store.routes.items():
@@ -316,7 +317,7 @@ def _explain_unaccepted_backends(
     route: Route, backends: CanaryBackends, document: Document, store: DocumentStore
 ) -> Iterator[Finding]:
     same_name = store.store.canary(CanaryRef(route.ref.namespace, route.ref.name))
-    if same_name is not None and same_name.controller is Controller.NONE:
+    if same_name is not None and not same_name.has_controller:
         yield fail(
             "canary/duplicate-name",
             document.locate("metadata", "name"),

@@ -70,6 +70,7 @@ _PERMISSIONS = (
     Permission("gateway.networking.k8s.io", "referencegrants", _READ, "consent of other namespaces"),
     Permission("argoproj.io", "rollouts", (*_READ, "patch"), "canaries, and pauses by alerts"),
     Permission("argoproj.io", "rollouts/status", ("patch",), "aborts"),
+    Permission("apps", "replicasets", ("list", "watch"), "ready pods of each version of a Rollout"),
     Permission("apps", "deployments", _READ, "versions and ready pods"),
     Permission("apps", "deployments/scale", ("patch",), "cleanup"),
     Permission("pullback.dev", "rollbacks", (*_READ, "create", "delete"), "rollbacks"),
@@ -87,10 +88,7 @@ _REQUIRED_GROUPS = frozenset({"", "apps", "autoscaling", "batch", "pullback.dev"
 """The permissions of other groups are necessary only if their resources are installed."""
 _JOB_PERMISSION = Permission("batch", "jobs", ("get", "create"), "checks of kind job")
 _FALLBACK_PERMISSION = Permission("", "services", ("get", "patch"), "rollback.fallback")
-_REVERT_PERMISSIONS = (
-    Permission("apps", "deployments", (*_READ, "patch"), "promotion.on_alert: revert"),
-    Permission("apps", "replicasets", ("list",), "promotion.on_alert: revert"),
-)
+_REVERT_PERMISSIONS = (Permission("apps", "deployments", (*_READ, "patch"), "promotion.on_alert: revert"),)
 _GATEWAY_PERMISSION = Permission("", "pods", ("list",), "detection.gateways: request metrics")
 _HELM_PERMISSION = Permission("", "secrets", ("get", "list", "create", "patch"), "follow_ups.helm: Helm releases")
 _FLUX_RESOURCES = {"kustomize.toolkit.fluxcd.io": "kustomizations", "helm.toolkit.fluxcd.io": "helmreleases"}

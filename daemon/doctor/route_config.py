@@ -4,18 +4,21 @@ from collections import defaultdict
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Any
 
+from daemon.app.cluster_view import build_cluster_view, load_objects
+from daemon.app.dependencies import Dependencies
 from daemon.doctor.canaries import DocumentStore
 from daemon.doctor.cluster_state import RUN_AS_ADMINISTRATOR
 from daemon.doctor.documents import Document, Path, format_path
 from daemon.doctor.examination import DoctorContext, Finding, fail, not_checked, ok, warn
 from daemon.kubernetes.client import KubernetesClient
 from daemon.model import errors
-from daemon.model.canary import Canary, Controller
+from daemon.model.canary import Canary
 from daemon.model.route import Backend, CanaryBackends, Route, RouteRef, RouteStatus
+from daemon.rollouts.controllers import controller_of
 from daemon.routing import routes
 from daemon.routing.backends import STABLE_ANNOTATION, base_name, infer_backends, is_canary_name, is_stable_name
 from daemon.routing.kind import mapping
-from daemon.routing.kinds import ROUTE_KINDS, describe_kinds
+from daemon.routing.kinds import FLAGGER_PROVIDERS, ROUTE_KINDS, describe_kinds
 from daemon.settings import Settings
 
 _GATEWAY_KINDS = frozenset({"HTTPRoute", "GRPCRoute"})
@@ -303,26 +306,28 @@ def examine_canaries(store: DocumentStore) -> Iterator[Finding]:
     for canary in store.store.canaries():
         yield from _find_open_paths(canary, store)
         canary_object = store.objects.get((canary.object_kind.kind, canary.ref.namespace, canary.ref.name))
-        if canary_object is not None and canary.controller is not Controller.NONE:
+        if canary_object is not None and canary.has_controller:
             yield from _examine_provider(canary, canary_object, store)
 
 
 def _examine_provider(canary: Canary, document: Document, store: DocumentStore) -> Iterator[Finding]:
-    is_argo = canary.controller is Controller.ARGO
-    if not store.store.routes_known(canary):
-        controller = "Argo Rollouts, after Pullback aborts it," if is_argo else "Flagger, after its next interval,"
+    controller = controller_of(canary)
+    # Before the first release, and in files, the route objects that the controller creates can be missing.
+    is_supported = canary.provider in {"", *FLAGGER_PROVIDERS} and not (canary.traffic and canary.traffic.unread)
+    can_be_missing = is_supported and bool(canary.services) and not (store.is_complete and canary.revision)
+    if not can_be_missing and (unread := store.store.unread_paths(canary)):
         yield warn(
-            "canary/unsupported-provider", document.locate("spec"), f"Pullback does not write the routes of "
-            f"{canary.provider}. {controller} sets the canary to 0%, which takes longer",
-            describe_kinds(), "use a supported kind of route, or accept the delay",
+            "canary/unsupported-provider", document.locate("spec"), f"Pullback does not write the routes of {unread}. "
+            f"{controller.texts.stopper} sets the canary to 0%, which takes longer",
+            describe_kinds(), "use a supported kind of route in a watched namespace, or accept the delay",
         )  # fmt: skip
-    elif is_argo:
-        yield ok("canary/found", document.locate(), f"canary of Argo Rollouts, with routes of {canary.provider}")
+    elif not controller.traits.uses_gates:
+        yield ok("canary/found", document.locate(), f"canary of {canary.controller}, with routes of {canary.provider}")
     if canary.dynamic_stable_scale:
         yield warn(
             "canary/dynamic-stable-scale", document.locate("spec", "strategy", "canary", "dynamicStableScale"),
-            "Argo Rollouts scales the stable pods down while the canary's weight rises: a rollback gives them 15s to "
-            "start before it sets the route to 0", "enough stable pods for all traffic until the release ends",
+            "Argo Rollouts scales the stable pods down while the canary's weight rises: in a rollback, the traffic "
+            "moves only as they start again", "enough stable pods for all traffic until the release ends",
             "remove dynamicStableScale, or accept the delay",
         )  # fmt: skip
 
@@ -353,7 +358,11 @@ async def examine_unwatched(
     if not watched:
         return []
     unwatched, refused = await _list_unwatched(settings, client, watched)
-    canaries = tuple(DocumentStore(documents, context, is_complete=True).store.canaries())
+    # During a rollback, only its record can show that the routes belong to a canary.
+    view = build_cluster_view(settings, client, Dependencies())
+    await load_objects(view, settings, client, permitted=False)
+    described = DocumentStore(documents, context, is_complete=True).store.canaries()
+    canaries = {one.ref: one for one in (*described, *view.store.canaries())}.values()
     findings = [
         warn(
             "routes/not-watched", str(route.ref),

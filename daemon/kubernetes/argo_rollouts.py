@@ -1,80 +1,147 @@
-"""Parses ``Rollout`` objects of Argo Rollouts with a canary strategy.
+"""Parses ``Rollout`` objects of Argo Rollouts, and their ReplicaSets.
 
-A Rollout can split its traffic by the number of pods, or by a router that Pullback does not support. It then has no
-routes here, and Pullback can only abort it.
+The status of a Rollout counts the ready pods of all versions together, and stops changing when Argo Rollouts does not
+run. So the pods of each version come from its ReplicaSet. Without it, they are estimated from the status.
 """
 
 import dataclasses
-from collections.abc import Callable, Mapping
-from typing import Any
+import datetime
+from collections.abc import Mapping
+from typing import TypedDict
 
-from daemon.kubernetes import workload_client
+from daemon.kubernetes import argo_traffic, deployments
+from daemon.kubernetes.adapter import Json, SubsetLookup
+from daemon.kubernetes.argo_traffic import read_count
 from daemon.kubernetes.object_parser import object_parser
-from daemon.model import annotations
+from daemon.model import annotations, formats
 from daemon.model.canary import Canary, CanaryPhase, CanaryRef, Controller, Workload
-from daemon.model.resources import ObjectKind
-from daemon.model.route import Backend, CanaryBackends, ServiceSubsets
-from daemon.routing.kind import mapping, text
-from daemon.routing.kinds import ROUTE_KINDS
+from daemon.model.resources import DEPLOYMENT, FIELD_MANAGER, ROLLOUT_REVISION_LABEL, ROLLOUTS, ObjectKind
+from daemon.routing.kind import mapping, sequence, text
 
-KIND = "Rollout"
-POD_HASH = "rollouts-pod-template-hash"
+KIND = ROLLOUTS.kind
+POD_HASH = ROLLOUT_REVISION_LABEL
 """Pod label that holds the revision (``status.currentPodHash``)."""
+_OTHER_DEGRADATIONS = ("ProgressDeadlineExceeded", "InvalidSpec")
+"""With these messages, a Rollout is ``Degraded`` and its canary keeps its traffic."""
 
-_ROUTING_OPTIONS = frozenset({"plugins", "managedRoutes", "maxTrafficWeight"})
-"""Fields of ``trafficRouting`` that are not routers."""
-_BY_REPLICAS = "Argo Rollouts by replicas"
 
-SubsetLookup = Callable[[str, str], ServiceSubsets | None]
-"""Finds the subsets of a DestinationRule by namespace and name."""
+@dataclasses.dataclass(frozen=True, slots=True)
+class Rollout:
+    """The parts of a Rollout that stay in memory. ``build_canary`` adds what depends on other objects."""
+
+    canary: Canary
+    strategy: Json | None
+    """``spec.strategy.canary``. None for ``blueGreen``."""
+    status: Json
+    replicas: int
+    has_deployment: bool
+    """A Deployment holds the pod template."""
+
+
+@dataclasses.dataclass(frozen=True, slots=True)
+class ReplicaSet:
+    """The pods of one revision of a Rollout. ``pods.replicas`` includes pods that are not deleted yet."""
+
+    rollout: CanaryRef
+    revision: str
+    pods: Workload
+    created_at: datetime.datetime | None
+
+
+class ControlFields(TypedDict):
+    """The fields of ``Canary`` that an abort or a pause changes."""
+
+    abort_requested: bool
+    paused_in_controller: bool
+    paused_by_other_client: bool
 
 
 @object_parser("Rollout")
-def read_rollout(document: Mapping[str, Any], find_subsets: SubsetLookup) -> Canary | None:
-    """None if the strategy is not ``canary``."""
+def read_rollout(document: Json, find_subsets: SubsetLookup) -> Canary | None:
+    """The canary without the knowledge of its ReplicaSets. None if the Rollout releases nothing."""
+    rollout = parse_rollout(document)
+    return None if rollout is None else build_canary(rollout, find_subsets, {})
+
+
+@object_parser("Rollout")
+def parse_rollout(document: Json) -> Rollout | None:
+    """None if it has neither routes nor pods: no ``canary`` strategy, and no ``blueGreen`` with a pod template."""
     metadata, spec, status = document["metadata"], mapping(document.get("spec")), mapping(document.get("status"))
-    strategy = mapping(mapping(spec.get("strategy")).get("canary"))
-    if not strategy:
+    strategies, reference = mapping(spec.get("strategy")), mapping(spec.get("workloadRef"))
+    strategy, blue_green = mapping(strategies.get("canary")), mapping(strategies.get("blueGreen"))
+    is_canary = strategies.get("canary") is not None
+    if not is_canary and not (blue_green and (reference or spec.get("template"))):
         return None
-    namespace, name = metadata.get("namespace", ""), metadata["name"]
-    revision, stable_revision = text(status.get("currentPodHash")), text(status.get("stableRS"))
-    referenced_workload = text(mapping(spec.get("workloadRef")).get("name"))
-    return Canary(
-        ref=CanaryRef(namespace, name),
+    name, revision, stable = metadata["name"], text(status.get("currentPodHash")), text(status.get("stableRS"))
+    deployment = text(reference.get("name")) if reference.get("kind", DEPLOYMENT) == DEPLOYMENT else ""
+    changed_at = _read_completion_change(status, is_completed=revision == stable)
+    canary = Canary(
+        ref=CanaryRef(metadata.get("namespace", ""), name),
         uid=str(metadata.get("uid", "")),
-        phase=_read_phase(status, revision, stable_revision),
+        phase=_read_phase(status, revision, stable),
         revision=revision,
-        promoted_revision=stable_revision,
-        analysis_started_at=workload_client.template_changed_at(metadata),
+        promoted_revision=stable,
+        analysis_started_at=changed_at or deployments.template_changed_at(metadata),
+        is_start_estimated=changed_at is None,
         status_weight=0,
-        workload=referenced_workload or name,
+        workload=deployment or name,
         workload_kind=KIND,
-        service=text(strategy.get("stableService")) or name,
-        provider=_read_provider(strategy),
+        service=text(strategy.get("stableService")) or text(blue_green.get("activeService")) or name,
+        provider=argo_traffic.read_provider(strategy) if is_canary else argo_traffic.BLUE_GREEN,
         suspended=False,
         deleting=bool(metadata.get("deletionTimestamp")),
         resource_version=str(metadata.get("resourceVersion", "")),
         controller=Controller.ARGO,
-        object_kind=ObjectKind("argoproj.io/v1alpha1", KIND),
-        explicit_backends=_read_backends(namespace, strategy, find_subsets),
+        object_kind=ObjectKind(ROLLOUTS.api_version, KIND),
         version_labels=frozenset({revision} - {""}),
-        weight_steps=_read_weight_steps(strategy.get("steps")),
-        abort_requested=bool(status.get("abort")),
-        pod_count=_read_updated_replicas(status) if referenced_workload else None,
+        weight_steps=_read_weight_steps(strategy),
         dynamic_stable_scale=bool(strategy.get("dynamicStableScale")),
+        own_workload=read_workload(document),
+        **read_control_fields(document),
         **annotations.read(mapping(metadata.get("annotations"))),
+    )
+    replicas = read_count(spec.get("replicas", 1))
+    return Rollout(canary, strategy if is_canary else None, status, replicas, bool(deployment))
+
+
+def build_canary(rollout: Rollout, find_subsets: SubsetLookup, replica_sets: Mapping[str, ReplicaSet]) -> Canary:
+    """``replica_sets`` are those of the Rollout, by revision."""
+    canary, status, strategy = rollout.canary, rollout.status, rollout.strategy
+    current, stable = replica_sets.get(canary.revision), replica_sets.get(canary.promoted_revision)
+    pods = current.pods.replicas if current else read_count(status.get("updatedReplicas"))
+    ready = current.pods.ready_replicas if current else min(pods, read_count(status.get("readyReplicas")))
+    stable_pods = stable.pods if stable else _estimate_stable(rollout)
+    is_released = canary.phase in {CanaryPhase.PROGRESSING, CanaryPhase.FAILED}
+    share = round(100 * ready / (ready + stable_pods.ready_replicas), 1) if ready and is_released else 0.0
+    started_at = canary.analysis_started_at
+    if is_released and current and current.created_at and started_at and not canary.is_start_estimated:
+        started_at = max(started_at, current.created_at)
+    if strategy is None:
+        traffic = argo_traffic.read_blue_green_traffic(status)
+    else:
+        traffic = argo_traffic.read_canary_traffic(canary.ref.namespace, strategy, status, share)
+    return dataclasses.replace(
+        canary,
+        analysis_started_at=started_at,
+        explicit_backends=argo_traffic.read_backends(canary.ref.namespace, strategy or {}, status, find_subsets),
+        traffic=traffic,
+        pod_count=pods,
+        ready_pod_count=ready,
+        own_workload=canary.own_workload or (current.pods if current and not rollout.has_deployment else None),
+        own_stable_workload=dataclasses.replace(stable_pods, replicas=rollout.replicas)
+        if canary.promoted_revision
+        else None,
     )
 
 
 @object_parser("Rollout")
-def read_workload(document: Mapping[str, Any]) -> Workload | None:
-    """The pods of the canary's revision. None if the pod template belongs to a Deployment (``workloadRef``)."""
-    if not mapping(document.get("spec")).get("template"):
+def read_workload(document: Json) -> Workload | None:
+    """The pods of the canary's revision. None if another object holds the pod template (``workloadRef``)."""
+    spec, status = mapping(document.get("spec")), mapping(document.get("status"))
+    if spec.get("workloadRef") or not spec.get("template"):
         return None
-    workload, status = workload_client.read_deployment(document), mapping(document.get("status"))
-    updated = _read_updated_replicas(status)
-    # The status counts the ready pods of both versions together.
-    all_ready = bool(updated) and workload.ready_replicas >= int(status.get("replicas") or 0)
+    workload, updated = deployments.read_deployment(document), read_count(status.get("updatedReplicas"))
+    all_ready = bool(updated) and workload.ready_replicas >= read_count(status.get("replicas"))
     return dataclasses.replace(
         workload,
         replicas=updated,
@@ -83,65 +150,76 @@ def read_workload(document: Mapping[str, Any]) -> Workload | None:
     )
 
 
-def find_destination_rule(document: Mapping[str, Any]) -> tuple[str, str] | None:
+@object_parser("ReplicaSet")
+def read_replica_set(document: Json) -> ReplicaSet | None:
+    """None if no Rollout owns it."""
+    metadata, status = document["metadata"], mapping(document.get("status"))
+    revision = text(mapping(metadata.get("labels")).get(POD_HASH))
+    for owner in map(mapping, sequence(metadata.get("ownerReferences"))):
+        if revision and ObjectKind(text(owner.get("apiVersion")), text(owner.get("kind"))).is_of(ROLLOUTS):
+            pods = deployments.read_deployment(document)
+            replicas = max(pods.replicas, read_count(status.get("replicas")))
+            return ReplicaSet(
+                rollout=CanaryRef(pods.namespace, text(owner.get("name"))),
+                revision=revision,
+                pods=dataclasses.replace(pods, replicas=replicas, has_status=True, pending_rollout="", revert=None),
+                created_at=formats.parse_time(metadata.get("creationTimestamp")),
+            )
+    return None
+
+
+def read_control_fields(document: Json) -> ControlFields:
+    """``managedFields`` shows whose pause it is: the client that changes ``spec.paused`` owns the field."""
+    is_paused = bool(mapping(document.get("spec")).get("paused"))
+    entries = map(mapping, sequence(document["metadata"].get("managedFields")))
+    owners = (
+        one.get("manager") for one in entries if "f:paused" in mapping(mapping(one.get("fieldsV1")).get("f:spec"))
+    )
+    return {
+        "abort_requested": bool(mapping(document.get("status")).get("abort")),
+        "paused_in_controller": is_paused,
+        "paused_by_other_client": is_paused and any(owner != FIELD_MANAGER for owner in owners),
+    }
+
+
+def find_destination_rule(document: Json) -> tuple[str, str] | None:
     """Namespace and name of the DestinationRule with the subsets of the canary."""
     strategy = mapping(mapping(mapping(document.get("spec")).get("strategy")).get("canary"))
-    name = text(_read_destination_rule(strategy).get("name"))
+    name = text(argo_traffic.read_destination_rule(strategy).get("name"))
     return (document["metadata"].get("namespace", ""), name) if name else None
 
 
-def _read_phase(status: Mapping[str, Any], revision: str, stable_revision: str) -> CanaryPhase:
-    # Degraded: the revision was aborted, or has exceeded its deadline.
-    if status.get("phase") == "Degraded":
-        return CanaryPhase.FAILED
-    if not revision:
+def _read_phase(status: Json, revision: str, stable_revision: str) -> CanaryPhase:
+    if not revision or not stable_revision:
         return CanaryPhase.INITIALIZING
     if revision == stable_revision:
         return CanaryPhase.SUCCEEDED
-    return CanaryPhase.PROGRESSING if stable_revision else CanaryPhase.INITIALIZING
+    # A client writes ``abort``. Argo Rollouts accepts it with the phase, and replaces an earlier message.
+    is_accepted = status.get("phase") == "Degraded" and not text(status.get("message")).startswith(_OTHER_DEGRADATIONS)
+    return CanaryPhase.FAILED if status.get("abort") and is_accepted else CanaryPhase.PROGRESSING
 
 
-def _read_updated_replicas(status: Mapping[str, Any]) -> int:
-    """Pods of the current revision. The field is absent if there are none."""
-    replicas = status.get("updatedReplicas")
-    return replicas if isinstance(replicas, int) else 0
+def _read_completion_change(status: Json, *, is_completed: bool) -> datetime.datetime | None:
+    """The condition ``Completed`` becomes false when a release starts, and true with the promotion."""
+    for condition in map(mapping, sequence(status.get("conditions"))):
+        if (condition.get("type"), condition.get("status")) == ("Completed", str(is_completed)):
+            return formats.parse_time(condition.get("lastTransitionTime"))
+    return None
 
 
-def _read_provider(strategy: Mapping[str, Any]) -> str:
-    """Flagger's name for the first supported router or plugin. Without one, a description for messages."""
-    routing = mapping(strategy.get("trafficRouting"))
-    plugins = mapping(routing.get("plugins"))
-    configured = [router for router, options in routing.items() if options is not None]
-    for router in (*configured, *plugins):
-        for kind in ROUTE_KINDS.values():
-            if router in kind.argo_routers:
-                return kind.argo_routers[router]
-    routers = sorted({*routing, *plugins} - _ROUTING_OPTIONS)
-    return f"Argo Rollouts with {', '.join(routers)}" if routers else _BY_REPLICAS
+def _estimate_stable(rollout: Rollout) -> Workload:
+    """Pods that are not ready count as pods of the canary, unless Argo Rollouts starts stable pods after an abort."""
+    canary, status = rollout.canary, rollout.status
+    total, updated, ready = (read_count(status.get(name)) for name in ("replicas", "updatedReplicas", "readyReplicas"))
+    if canary.revision != canary.promoted_revision:
+        if rollout.strategy is None:
+            ready = total  # with blueGreen, only the ready pods of the active version are counted
+        ready = max(0, min(total - updated, ready - updated if canary.dynamic_stable_scale else ready))
+    name = f"{canary.ref.name}-{canary.promoted_revision}"
+    return Workload(canary.ref.namespace, name, {}, (), rollout.replicas, ready, has_status="replicas" in status)
 
 
-def _read_destination_rule(strategy: Mapping[str, Any]) -> Mapping[str, Any]:
-    return mapping(mapping(mapping(strategy.get("trafficRouting")).get("istio")).get("destinationRule"))
-
-
-def _read_backends(namespace: str, strategy: Mapping[str, Any], find_subsets: SubsetLookup) -> CanaryBackends:
-    """The Services of the strategy, and the subsets of its DestinationRule."""
-    services = {role: text(strategy.get(f"{role}Service")) for role in ("canary", "stable")}
-    backends = {role: [Backend(namespace, name)] if name else [] for role, name in services.items()}
-    rule = _read_destination_rule(strategy)
-    subsets = find_subsets(namespace, text(rule.get("name"))) if rule else None
-    for role in ("canary", "stable") if subsets is not None else ():
-        subset = text(rule.get(f"{role}SubsetName"))
-        if subset and subsets is not None:
-            backends[role].append(Backend(*subsets.service, subset))
-    return CanaryBackends(
-        namespace=namespace,
-        canary=frozenset(backends["canary"]),
-        stable=frozenset(backends["stable"]),
-        shared=frozenset({subsets.service} if subsets is not None else ()),
-    )
-
-
-def _read_weight_steps(steps: object) -> tuple[float, ...]:
-    weights = [mapping(step).get("setWeight") for step in steps] if isinstance(steps, list) else []
-    return tuple(sorted({float(one) for one in weights if isinstance(one, int) and not isinstance(one, bool)}))
+def _read_weight_steps(strategy: Json) -> tuple[float, ...]:
+    maximum = argo_traffic.read_max_weight(strategy)
+    steps = map(mapping, sequence(strategy.get("steps")))
+    return tuple(sorted({100 * read_count(step["setWeight"]) / maximum for step in steps if "setWeight" in step}))

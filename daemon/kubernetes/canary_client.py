@@ -3,21 +3,21 @@
 A VirtualService of a Flagger canary is never annotated: Flagger removes unknown annotations and resets the weights.
 """
 
-import dataclasses
 import datetime
 import re
 from collections.abc import Callable, Mapping, Sequence
 from typing import Any
 
 from daemon.compat import stored
+from daemon.kubernetes.adapter import ControllerAdapter
+from daemon.kubernetes.adapters import ADAPTERS
 from daemon.kubernetes.client import KubernetesClient
 from daemon.kubernetes.flagger import ABSENT, SAVED_DEADLINE, read_canary
 from daemon.model import annotations as model_annotations
-from daemon.model import errors, formats, steps
-from daemon.model.canary import AlertPause, Approval, Canary, CanaryRef, Controller
-from daemon.model.resources import CANARIES, ROLLOUTS, Resource, is_not_newer
+from daemon.model import errors, formats
+from daemon.model.canary import AlertPause, Approval, Canary, CanaryRef
+from daemon.model.resources import CANARIES
 from daemon.ownership import Actor
-from daemon.routing.kinds import ROUTE_KINDS
 
 _MAX_ALERTNAME_LENGTH = 256
 _FINGERPRINT = re.compile(r"[A-Za-z0-9]([A-Za-z0-9_.-]{0,61}[A-Za-z0-9])?")
@@ -89,81 +89,36 @@ class KubernetesCanaryClient:
         return read_canary(await self._client.merge(actor, CANARIES, canary.namespace, canary.name, body))
 
     async def abort(self, canary: CanaryRef) -> Canary:
-        known, actor = self._find_canary(canary), Actor(canary.namespace)
-        resource, patch = _find_resource(known), steps.ABORT_ROLLOUT_PATCH
-        try:
-            document = await self._client.merge(
-                actor, resource, canary.namespace, canary.name, patch, subresource="status"
-            )
-        except errors.NotFound:
-            # Argo Rollouts can be installed without the status subresource.
-            document = await self._client.merge(actor, resource, canary.namespace, canary.name, patch)
-        return self._to_canary(canary, known, document)
+        known = await self._find_known(canary)
+        return self._to_canary(known, await self._adapter(known).abort(known))
 
     async def _read(self, ref: CanaryRef) -> Canary:
-        known = self._find_canary(ref)
-        document = await self._client.get(_find_resource(known), ref.namespace, ref.name)
-        return self._to_canary(ref, known, document)
+        known = await self._find_known(ref)
+        document = await self._client.get(self._adapter(known).find_resource(known), ref.namespace, ref.name)
+        return self._to_canary(known, document)
 
     async def _annotate(
         self, ref: CanaryRef, annotations: Mapping[str, str | None], *, resource_version: str = ""
     ) -> Canary:
-        body: dict[str, Any] = {"metadata": {"annotations": dict(annotations)}}
+        metadata: dict[str, Any] = {"annotations": dict(annotations)}
         if resource_version:
-            body["metadata"]["resourceVersion"] = resource_version
-        known = self._find_canary(ref)
-        if known is not None and known.controller is Controller.ARGO:
-            body |= _pause_rollout(known, annotations)
-        document = await self._client.merge(Actor(ref.namespace), _find_resource(known), ref.namespace, ref.name, body)
-        return self._to_canary(ref, known, document)
+            metadata["resourceVersion"] = resource_version
+        known = await self._find_known(ref)
+        return self._to_canary(known, await self._adapter(known).annotate(known, metadata))
 
-    def _to_canary(self, ref: CanaryRef, known: Canary | None, document: Mapping[str, Any]) -> Canary:
-        """The canary after a request. ``known`` is the canary before it.
+    async def _find_known(self, ref: CanaryRef) -> Canary:
+        """A canary that the cache does not have counts as a Flagger ``Canary``."""
+        return self._find_canary(ref) or read_canary(await self._client.get(CANARIES, ref.namespace, ref.name))
 
-        Without Flagger only the annotations come from the response. All other fields come from the cache, which can
-        have received newer objects during the request. Raises NotFound if the canary was removed from the cache.
-        """
-        if known is None or known.controller is Controller.FLAGGER:
-            return read_canary(document)
-        current, metadata = self._find_canary(ref), document["metadata"]
-        version = str(metadata.get("resourceVersion", ""))
-        if current is None:
-            raise errors.NotFound(f"{known.object_kind.kind} {ref} no longer describes a canary")
-        is_outdated = version != current.resource_version and is_not_newer(version, current.resource_version)
-        if current.object_kind != known.object_kind or is_outdated:
+    def _adapter(self, canary: Canary) -> ControllerAdapter:
+        return ADAPTERS[canary.controller](self._client, Actor(canary.ref.namespace))
+
+    def _to_canary(self, known: Canary, document: Mapping[str, Any]) -> Canary:
+        """The canary after a request. ``known`` is the canary before it."""
+        current = self._find_canary(known.ref)
+        if current is not None and current.object_kind != known.object_kind:
             return current
-        return dataclasses.replace(
-            current,
-            resource_version=version,
-            abort_requested=current.abort_requested or bool((document.get("status") or {}).get("abort")),
-            **model_annotations.read(metadata.get("annotations") or {}),
-        )
-
-
-def _find_resource(canary: Canary | None) -> Resource:
-    """The resource of the canary's object. An unknown canary counts as a Flagger ``Canary``."""
-    if canary is None or canary.controller is Controller.FLAGGER:
-        return CANARIES
-    if canary.controller is Controller.ARGO:
-        return ROLLOUTS
-    versions = ROUTE_KINDS[canary.object_kind.kind].resources
-    return next((one for one in versions if one.api_version == canary.object_kind.api_version), versions[0])
-
-
-def _pause_rollout(rollout: Canary, annotations: Mapping[str, str | None]) -> dict[str, Any]:
-    """The change of ``spec.paused`` that belongs to a change of pauses. Empty if no pause changes.
-
-    Argo Rollouts has no gates, so Pullback pauses the Rollout itself while there is at least one pause.
-    """
-    fingerprints = {pause.fingerprint for pause in rollout.active_alert_pauses}
-    paused, has_change = rollout.paused, False
-    for name, value in annotations.items():
-        if name == model_annotations.PAUSED:
-            paused, has_change = value is not None, True
-        elif name.startswith(model_annotations.ALERT_PAUSE_PREFIX):
-            fingerprint, has_change = name.removeprefix(model_annotations.ALERT_PAUSE_PREFIX), True
-            fingerprints = fingerprints | {fingerprint} if value is not None else fingerprints - {fingerprint}
-    return {"spec": {"paused": paused or bool(fingerprints)}} if has_change else {}
+        return self._adapter(known).read_response(document, current)
 
 
 def _pause_annotation(fingerprint: str) -> str:

@@ -84,6 +84,8 @@ class ConditionType(enum.StrEnum):
     COMPLETED = "Completed"
     ROUTES_RESTORED = "RoutesRestored"
     """The next revision has started, and the replaced fields of the routes have their original values."""
+    RESTORE_PENDING = "RestorePending"
+    """A person has released the rollback, but the canary had no ready pods. Its routes are restored when it has."""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
@@ -156,8 +158,9 @@ class Rollback:
 
         They return to the owner's values when the next revision starts, or when a person releases the rollback.
         """
-        restored = any(condition.type is ConditionType.ROUTES_RESTORED for condition in self.conditions)
-        return bool(self.originals) and not (self.dry_run or restored or (self.is_finished and self.released_by))
+        reached = {condition.type for condition in self.conditions}
+        is_released = self.is_finished and self.released_by and ConditionType.RESTORE_PENDING not in reached
+        return bool(self.originals) and not (self.dry_run or is_released or ConditionType.ROUTES_RESTORED in reached)
 
     @property
     def is_accepted(self) -> bool:

@@ -130,8 +130,8 @@ def find_restorable(
 
 def _has_new_revision(canary: Canary, record: Rollback) -> bool:
     if not canary.has_controller:
-        return bool(canary.revision) and canary.revision != record.revision
-    return canary.is_under_analysis
+        return bool(canary.revision) and (canary.revision != record.revision or bool(record.released_by))
+    return canary.is_under_analysis and not canary.abort_requested
 
 
 def _has_new_pods(workload: Workload | None) -> bool:

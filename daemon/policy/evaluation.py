@@ -4,11 +4,12 @@ import datetime
 from collections.abc import Iterable
 
 from daemon.model.alert import Alert, AlertAction, LabelNames, PolicyRule
-from daemon.model.canary import ANY_REVISION, AlertPause, Canary, CanaryPhase, Controller
+from daemon.model.canary import ANY_REVISION, AlertPause, Canary
 from daemon.model.decision import CanarySnapshot, Decision, Reason, RollbackRequest, Verdict
 from daemon.model.revision import CanaryRevision, EntryKind, RevisionPhase
 from daemon.model.rollback import Rollback, Trigger
 from daemon.policy import preconditions, versions
+from daemon.rollouts.controllers import controller_of
 
 
 def evaluate_alert(snapshot: CanarySnapshot, alert: Alert, rule: PolicyRule, labels: LabelNames) -> Decision:
@@ -50,11 +51,13 @@ def build_pause(canary: Canary, alert: Alert, decision: Decision) -> AlertPause:
     """The entry on the canary object that keeps the traffic-increase gate closed while the alert fires.
 
     The pause of a critical alert (every reason except ALERT_PAUSES) also applies to later revisions, unless the alert
-    names a version. For Argo Rollouts a pause always applies to one revision: it pauses the Rollout itself, which could
+    names a version. Without gates a pause always applies to one revision: it pauses the controller itself, which could
     not start the next revision.
     """
     is_for_one_revision = (
-        decision.reason is Reason.ALERT_PAUSES or canary.controller is Controller.ARGO or versions.names_version(alert)
+        decision.reason is Reason.ALERT_PAUSES
+        or not controller_of(canary).traits.uses_gates
+        or versions.names_version(alert)
     )
     revision = canary.revision if is_for_one_revision else ANY_REVISION
     return AlertPause(alert.fingerprint, alert.starts_at, revision, alert.name)
@@ -109,7 +112,8 @@ def _evaluate_after_promotion(snapshot: CanarySnapshot, alert: Alert, labels: La
 
 def _evaluate_rollback(snapshot: CanarySnapshot, alert: Alert) -> Decision:
     """The only place in which an alert starts a rollback."""
-    detail = "; ".join(filter(None, (f"{alert.name} fires", preconditions.describe_unwritable_routes(snapshot))))
+    remarks = preconditions.describe_unwritable_routes(snapshot), preconditions.describe_ended_pause(snapshot)
+    detail = "; ".join(filter(None, (f"{alert.name} fires", *remarks)))
     return (
         preconditions.check_no_promotion(snapshot)
         or preconditions.check_stable_ready(snapshot)
@@ -189,10 +193,8 @@ def has_unrecorded_failure(
     canary: Canary, revisions: Iterable[CanaryRevision], rollbacks: Iterable[Rollback], now: datetime.datetime
 ) -> bool:
     """Whether the controller has failed the present revision, and no rollback of this analysis exists."""
-    if canary.controller is Controller.NONE or canary.phase is not CanaryPhase.FAILED or canary.deleting:
+    if canary.deleting or not controller_of(canary).has_failed(canary):
         return False
-    if canary.controller is Controller.ARGO and not canary.abort_requested:
-        return False  # a Rollout that exceeds its progress deadline continues; only an aborted one has failed
     revision = next((one for one in revisions if one.revision == canary.revision and one.attempt), None)
     if not canary.revision or canary.revision == canary.promoted_revision or revision is None:
         return False

@@ -14,7 +14,7 @@ fallback is ``redirect-or-scale``                        scale the canary to 0
 The daemon also escalates, because a person must repair the rejected write.
 """
 
-from daemon.model.canary import Canary, Controller
+from daemon.model.canary import Canary
 from daemon.model.decision import CanarySnapshot
 from daemon.model.route import percent
 from daemon.model.steps import Fallback, RedirectService, ScaleCanaryToZero
@@ -32,7 +32,7 @@ def plan_fallback(snapshot: CanarySnapshot, fallback: Fallback) -> RedirectServi
     has_both = canary_service and stable_service and canary_service != stable_service
     if _has_own_service(canary) and has_both and not snapshot.redirect_refused:
         return RedirectService(canary.ref, canary.workload_namespace, canary_service, stable_service)
-    if fallback is not Fallback.REDIRECT_OR_SCALE or canary.controller is not Controller.NONE:
+    if fallback is not Fallback.REDIRECT_OR_SCALE or canary.has_controller:
         return None
     if percent(snapshot.routes) >= MAX_SCALABLE_PERCENT or workload is None or workload.replicas == 0:
         return None

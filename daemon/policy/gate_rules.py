@@ -8,7 +8,7 @@ instead. The ``rollback`` gate is not decided here. It opens only for a known ro
 import datetime
 from collections.abc import Iterable, Sequence
 
-from daemon.model.canary import AlertPause, Canary, Controller
+from daemon.model.canary import AlertPause, Canary
 from daemon.model.decision import (
     MAX_ANSWER_BYTES,
     GateAnswer,
@@ -27,6 +27,7 @@ from daemon.model.revision import CanaryRevision
 from daemon.model.text import utf8_prefix
 from daemon.policy import approvals, stages
 from daemon.policy.messages import pullback_command
+from daemon.rollouts.controllers import controller_of
 
 _MIN_WINDOW_SECONDS = 60.0
 _MAX_SOAK_TOLERANCE_SECONDS = 2.0
@@ -237,7 +238,7 @@ def _check_soak(snapshot: GateSnapshot) -> GateAnswer | None:
         return closed_as_unknown("the weight on the routes is unknown, so the soak time is unknown")
     if stages.find_stage(profile_stages, snapshot.weight) is None:
         return None
-    if snapshot.canary.controller is Controller.NONE and _is_soak_skipped(snapshot):
+    if not snapshot.canary.has_controller and _is_soak_skipped(snapshot):
         return None  # without a controller, the record starts with the first requests
     if snapshot.record is None:
         return closed_as_unknown(_describe_missing_record(snapshot.canary))
@@ -259,12 +260,12 @@ def _soak_tolerance(canary: Canary, soak: float) -> float:
     Flagger asks at a fixed interval, and changes the weight a moment after it has asked. Without the tolerance, a soak
     time of one interval would take two.
     """
-    return min(_MAX_SOAK_TOLERANCE_SECONDS, soak / 10) if canary.controller is Controller.FLAGGER else 0.0
+    return min(_MAX_SOAK_TOLERANCE_SECONDS, soak / 10) if controller_of(canary).traits.polls_gates else 0.0
 
 
 def _describe_missing_record(canary: Canary) -> str:
     kind = canary.workload_kind
-    if canary.controller is Controller.FLAGGER and kind not in {"", DEPLOYMENT}:
+    if kind not in {"", DEPLOYMENT, canary.object_kind.kind}:
         return f"Pullback records revisions of Deployments only, not of a {kind}, so the soak time is unknown"
     return f"revision {canary.revision or '(none)'} has no record yet, so the soak time is unknown"
 

@@ -6,11 +6,11 @@
 import datetime
 
 from daemon.model.alert import Alert, LabelNames
-from daemon.model.canary import PRIMARY_CHANGING, Canary, CanaryPhase, Controller
-from daemon.model.decision import UNKNOWN_PREFIX, CanarySnapshot, Decision, Reason, Verdict
-from daemon.model.resources import CONTROLLER_KINDS
+from daemon.model.canary import PRIMARY_CHANGING, Canary, CanaryPhase
+from daemon.model.decision import UNKNOWN_PREFIX, CanarySnapshot, Decision, Reason, Verdict, has_no_pods
 from daemon.model.rollback import RollbackPhase
 from daemon.policy import revert_plan, versions
+from daemon.rollouts.controllers import controller_of, is_controller_kind
 
 DELETED_CANARY_HOLD_SECONDS = 300.0
 """A rollback stays active for this time after its route object is deleted.
@@ -113,7 +113,9 @@ def check_canary_active(snapshot: CanarySnapshot) -> Decision | None:
         return Decision(Verdict.IGNORE, Reason.NO_ACTIVE_CANARY, "the canary object does not exist")
     if canary.is_under_analysis or canary.phase in PRIMARY_CHANGING:
         return None
-    if canary.phase is CanaryPhase.FAILED and snapshot.routes_known and not snapshot.routes_at_zero:
+    is_raised = not all(route.at_zero for route in snapshot.routes)
+    is_unread = not snapshot.receives_no_traffic and not controller_of(canary).reports_zero(canary)
+    if canary.phase is CanaryPhase.FAILED and (is_raised or is_unread):
         return None
     return Decision(Verdict.IGNORE, Reason.NO_ACTIVE_CANARY, f"phase {canary.phase or 'not set'}")
 
@@ -157,17 +159,26 @@ def check_no_promotion(snapshot: CanarySnapshot) -> Decision | None:
 
 
 def check_stable_ready(snapshot: CanarySnapshot) -> Decision | None:
-    """Without a controller, the stable version must have ready pods before it gets all requests (invariant 9)."""
+    """The stable version must have ready pods before it gets all requests (invariant 9)."""
     canary, stable = snapshot.canary, snapshot.stable_workload
-    if canary is None or canary.controller is not Controller.NONE or stable is None or snapshot.routes_at_zero:
+    if canary is None or stable is None or stable.can_serve or snapshot.receives_no_traffic:
         return None
-    if stable.replicas > 0 and (stable.ready_replicas > 0 or not stable.has_status):
-        return None
+    if canary.revision and canary.revision == canary.promoted_revision:
+        return None  # no other version has traffic that could be moved
+    kind = "Deployment" if canary.own_stable_workload is None else "ReplicaSet"
     return Decision(
         Verdict.ESCALATE, Reason.STABLE_NOT_READY,
-        f"{stable.ready_replicas} of {stable.replicas} pods of the stable Deployment {stable.name} are ready, so no "
-        f"traffic is moved there; to repair it: kubectl rollout status deployment/{stable.name} -n {stable.namespace}",
+        f"{stable.ready_replicas} of {stable.replicas} pods of the stable {kind} {stable.name} are ready, so no "
+        f"traffic is moved there; to repair it: {controller_of(canary).commands(canary).inspect_stable}",
     )  # fmt: skip
+
+
+def can_restore_routes(snapshot: CanarySnapshot) -> bool:
+    """Whether opt-in rules that lead to the canary again would find pods (invariant 9)."""
+    canary, workload = snapshot.canary, snapshot.workload
+    if canary is not None and (canary.phase is CanaryPhase.FAILED or canary.abort_requested):
+        return False
+    return workload is None or not workload.has_status or workload.can_serve
 
 
 def check_not_promoted(snapshot: CanarySnapshot) -> Decision | None:
@@ -207,8 +218,8 @@ def is_superseded(revision: str, received_at: datetime.datetime, canary: Canary 
         return False
     if canary.revision != revision:
         return True
-    if canary.controller is Controller.NONE:
-        return False  # no controller reports a new analysis, so only a person ends the rollback
+    if not controller_of(canary).traits.repeats_analysis:
+        return False
     started_at = canary.analysis_started_at
     tolerance = datetime.timedelta(seconds=clock_tolerance)
     return canary.is_under_analysis and started_at is not None and started_at - received_at > tolerance
@@ -220,12 +231,12 @@ def check_same_revision(snapshot: CanarySnapshot) -> Decision | None:
     if canary is None:
         name = str(request.canary) if request else ""
         kind = snapshot.record.canary_kind.kind if snapshot.record is not None else "canary"
-        is_described = snapshot.record is not None and kind not in CONTROLLER_KINDS
+        is_described = snapshot.record is not None and not is_controller_kind(snapshot.record.canary_kind)
         detail = f"{kind} {name} is deleted, or names no canary" if is_described else f"no {kind} {name} exists"
         return Decision(Verdict.IGNORE, Reason.CANARY_GONE, detail)
     if request is None or canary.revision == request.revision:
         return None
-    if not canary.revision and canary.controller is Controller.NONE:
+    if not canary.revision and not canary.has_controller:
         return None  # the workload is unknown, which does not mean that it is new (invariant 8)
     return Decision(
         Verdict.IGNORE, Reason.NEW_REVISION_BEGAN,
@@ -256,7 +267,10 @@ def check_failure_not_accepted(snapshot: CanarySnapshot) -> Decision | None:
         return None
     if snapshot.proof is None and not (snapshot.record and snapshot.record.timeline.proved_at):
         return None
-    state = "routes at 0" if snapshot.routes_known else "no pods left"
+    if controller_of(canary).needs_abort(canary, is_stable_ready=True):
+        return None
+    other_paths = "no pods left" if has_no_pods(snapshot.workload) else f"{canary.controller} reports 0%"
+    state = "routes at 0" if snapshot.routes_known else other_paths
     statements = snapshot.proof.statements if snapshot.proof else snapshot.record.proof if snapshot.record else ()
     unknown = [statement for statement in statements if statement.startswith(UNKNOWN_PREFIX)]
     proved = f"proved except for {'; '.join(unknown)}" if unknown else "proved"
@@ -264,7 +278,19 @@ def check_failure_not_accepted(snapshot: CanarySnapshot) -> Decision | None:
 
 
 def check_write_accepted(snapshot: CanarySnapshot) -> Decision | None:
-    """The API server must accept the writes. A rejected write needs a person before the deadline."""
+    """The writes must take effect. One that is rejected or always undone needs a person before the deadline."""
+    canary = snapshot.canary
+    needs_abort = canary is not None and controller_of(canary).needs_abort(canary, is_stable_ready=True)
+    if snapshot.abort_refused and needs_abort:
+        return Decision(Verdict.ESCALATE, Reason.WRITE_REJECTED, f"the abort fails: {snapshot.abort_refused}")
+    raised = [route for route in snapshot.routes if not route.at_zero]
+    if snapshot.correction_delay and (raised or needs_abort):
+        changes = (f"{next(iter(route.writers), 'another client')} raises {route.ref}" for route in raised)
+        return Decision(
+            Verdict.ESCALATE, Reason.WRITE_REJECTED,
+            f"{'; '.join(changes) or 'another client undoes the abort'} again after each write of Pullback, so the "
+            "canary gets requests; Pullback now writes once per second; stop that client",
+        )  # fmt: skip
     if not snapshot.write_refused or snapshot.routes_at_zero:
         return None
     fallback = f"; fallback: {snapshot.applied_fallback}" if snapshot.applied_fallback else ""
@@ -288,16 +314,16 @@ def check_deadline(snapshot: CanarySnapshot) -> Decision | None:
 
 def _describe_missing_proof(snapshot: CanarySnapshot) -> str:
     canary = snapshot.canary
-    if not snapshot.routes_known:
-        provider = canary.provider if canary else ""
-        return (
-            f"Pullback cannot write routes of provider {provider or 'unknown'}; only the rollback webhook has an effect"
-        )
-    raised = [route for route in snapshot.routes if not route.at_zero]
+    raised = ", ".join(f"{route.ref} at {route.weight:g}%" for route in snapshot.routes if not route.at_zero)
     if raised:
-        return "still above 0: " + ", ".join(f"{route.ref} at {route.weight:g}%" for route in raised)
+        wait = controller_of(canary).wait_before_zero(snapshot, canary) if canary else None
+        return f"still above 0: {raised}" + (f"; {wait.detail}" if wait else "")
+    if canary is not None and not snapshot.receives_no_traffic:
+        paths = snapshot.unread_paths or f"provider {canary.provider}"
+        return f"Pullback cannot write routes of {paths}; {controller_of(canary).texts.not_stopped}"
+    state = "routes are at 0" if snapshot.routes_known else "the controller reports 0%"
     reason = f": {snapshot.proof_blocked_by}" if snapshot.proof_blocked_by else ""
-    return f"routes are at 0, but no proof that traffic has stopped{reason}"
+    return f"{state}, but no proof that traffic has stopped{reason}"
 
 
 def describe_unwritable_routes(snapshot: CanarySnapshot) -> str:
@@ -306,11 +332,16 @@ def describe_unwritable_routes(snapshot: CanarySnapshot) -> str:
     if canary is None or snapshot.routes_known:
         return ""
     interval = f" (every {canary.analysis_interval})" if canary.analysis_interval else ""
-    action = "aborts it" if canary.controller is Controller.ARGO else "rolls it back"
-    return (
-        f"Pullback cannot write routes of {canary.provider}, so {canary.controller} {action} "
-        f"at its next reconcile{interval}"
-    )
+    paths = snapshot.unread_paths or canary.provider
+    return f"Pullback cannot write routes of {paths}, so {controller_of(canary).texts.stop}{interval}"
+
+
+def describe_ended_pause(snapshot: CanarySnapshot) -> str:
+    """Says that the rollback overrides a pause of the controller. Empty if there is none."""
+    canary = snapshot.canary
+    if canary is None or not (canary.paused_in_controller or snapshot.ended_pause):
+        return ""
+    return f"the rollback ends the pause of the {canary.object_kind.kind}"
 
 
 # -- deleted canary objects
@@ -340,7 +371,7 @@ def remaining_hold_seconds(snapshot: CanarySnapshot) -> float | None:
         return DELETED_CANARY_HOLD_SECONDS  # the object exists, so the rollback is not over
     if snapshot.canary is not None or snapshot.canary_missing_since is None or record is None or not record.is_active:
         return None
-    if record.canary_kind.kind in CONTROLLER_KINDS:
+    if is_controller_kind(record.canary_kind):
         return None
     left = DELETED_CANARY_HOLD_SECONDS - (snapshot.now - snapshot.canary_missing_since).total_seconds()
     return left if left > 0 else None

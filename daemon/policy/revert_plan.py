@@ -57,12 +57,15 @@ def choose_version(
     *,
     served: Sequence[PodTemplate] = (),
     number: int | None = None,
+    revision: str = "",
 ) -> ChosenVersion | UnknownVersion:
     """Chooses the version of ``number`` if given, else the last promoted one, else the previous stable one.
 
     ``history`` has the pod templates of the workload that the revert changes. ``served`` has those of the stable
-    Deployment, which were all stable once.
+    Deployment, which were all stable once. ``revision`` is the controller's name for the present version.
     """
+    records = tuple(records)
+    history = without_revision(history, revision)
     earlier = [template for template in history if template.template_hash != present.template_hash]
     if number is not None:
         requested = next((template for template in earlier if template.number == number), None)
@@ -71,9 +74,10 @@ def choose_version(
             return UnknownVersion(f"{problem}; {describe_history(history, present)}")
         return ChosenVersion(requested, "chosen with --to-revision")
     records_by_template = {record.template_hash: record for record in records}
+    records_by_revision = {record.revision: record for record in records if record.revision}
     promoted = [
         (record.promoted_at, template) for template in earlier
-        if (record := records_by_template.get(template.template_hash)) is not None
+        if (record := records_by_revision.get(template.revision) or records_by_template.get(template.template_hash))
         and record.phase is RevisionPhase.PROMOTED and record.promoted_at is not None
     ]  # fmt: skip
     if promoted:
@@ -84,7 +88,10 @@ def choose_version(
         template for template in earlier
         if template.template_hash not in records_by_template and template.template_hash != replaced
     ]  # fmt: skip
-    previous = _previous_stable(served, present, replaced)
+    stable_before = records_by_revision[revision].stable_template if revision in records_by_revision else None
+    named = (one for one in unrecorded if one.revision and one.revision not in records_by_revision)
+    previous = next((one for one in named if one.revision == stable_before), None)
+    previous = previous or _previous_stable(served, present, replaced)
     if previous is not None:
         same = [template for template in unrecorded if template.images == previous.images]
         if previous in unrecorded:
@@ -94,6 +101,15 @@ def choose_version(
     return UnknownVersion(
         f"no record shows which earlier version of {present.name} was good; {describe_history(history, present)}"
     )
+
+
+def without_revision(history: Iterable[PodTemplate], revision: str) -> list[PodTemplate]:
+    """The templates of other revisions.
+
+    A ReplicaSet has the defaults of the API in its pod template, and a Rollout has none. So their hashes differ, and
+    only the name of the revision shows that they are the same version.
+    """
+    return [template for template in history if not revision or template.revision != revision]
 
 
 def _previous_stable(served: Sequence[PodTemplate], present: Workload, replaced: str) -> PodTemplate | None:
@@ -166,14 +182,22 @@ def is_restore_due(canary: Canary, workload: Workload | None, now: datetime.date
     return is_slow or has_ended(canary, workload)
 
 
-def is_known_good(workload: Workload, records: Iterable[CanaryRevision]) -> bool:
-    """Whether a record shows that this pod template was promoted before. Only Pullback can write these records.
+def is_known_good(workload: Workload, records: Iterable[CanaryRevision], revision: str = "") -> bool:
+    """Whether a record shows that this pod template was stable before. Only Pullback can write these records.
 
-    While the version is analysed again, ``promoted_at`` is empty, and only the timeline shows the promotion.
+    ``revision`` is the controller's name for the template, if its pods have that name in a label.
     """
-    promoted = (EntryKind.PHASE, RevisionPhase.PROMOTED.value)
     return any(
-        record.template_hash == workload.template_hash
-        and (record.promoted_at is not None or any((entry.kind, entry.key) == promoted for entry in record.timeline))
+        record.stable_template == revision != ""
+        or (
+            _was_promoted(record)
+            and (record.template_hash == workload.template_hash or record.revision == revision != "")
+        )
         for record in records
     )
+
+
+def _was_promoted(record: CanaryRevision) -> bool:
+    """While the version is analysed again, ``promoted_at`` is empty, and only the timeline shows the promotion."""
+    promoted = (EntryKind.PHASE, RevisionPhase.PROMOTED.value)
+    return record.promoted_at is not None or any((entry.kind, entry.key) == promoted for entry in record.timeline)

@@ -8,7 +8,7 @@ import dataclasses
 import datetime
 from collections.abc import Iterable
 
-from daemon.model.canary import Canary, CanaryPhase, Controller, Workload
+from daemon.model.canary import Canary, CanaryPhase, Workload
 from daemon.model.decision import Reason
 from daemon.model.revision import (
     AnnotationRecord,
@@ -23,6 +23,7 @@ from daemon.model.revision import (
 from daemon.model.rollback_status import shorten_name
 from daemon.policy import approvals, discovery, missed_alerts, stages, timeline
 from daemon.policy.timeline import PendingEntries
+from daemon.rollouts.controllers import controller_of
 
 _ANALYSED_PHASES = frozenset({CanaryPhase.PROGRESSING, CanaryPhase.WAITING_PROMOTION})
 """Phases in which Flagger's status names the revision under analysis. In ``Waiting`` it names the previous one."""
@@ -126,10 +127,14 @@ def _start_analysis(
     if canary.phase not in _ANALYSED_PHASES or not canary.revision or workload is None:
         return record
     bound = next((one for one in records if one.revision == canary.revision), None)
-    if workload.template_hash != record.template_hash or (bound is not None and bound.name != record.name):
+    # If the pods have the revision in a label, it also identifies a template that returns in another spelling.
+    has_label = bool(controller_of(canary).traits.revision_label)
+    is_same = workload.template_hash == record.template_hash or (has_label and record.revision == canary.revision)
+    stable_revision = canary.promoted_revision if has_label else ""
+    if not is_same or (bound is not None and bound.name != record.name):
         return record
     route_annotations = {**record.route_annotations, **discovery.build_route_annotations(canary)}
-    stable_template = observed.stable.template_hash if observed.stable is not None else ""
+    stable_template = observed.stable.template_hash if observed.stable is not None else stable_revision
     if record.revision == canary.revision and not _is_new_run(record, canary):
         return dataclasses.replace(
             record,
@@ -214,7 +219,7 @@ def _end_revision(record: CanaryRevision, observed: RevisionObservation) -> Cana
 def _end_release_by_deployment(record: CanaryRevision, observed: RevisionObservation) -> CanaryRevision:
     """A person or a pipeline ends a release without a controller, usually with one ``helm upgrade``."""
     canary, stable = observed.canary, observed.stable
-    if canary.controller is not Controller.NONE or canary.phase is not CanaryPhase.AT_ZERO or stable is None:
+    if canary.has_controller or canary.phase is not CanaryPhase.AT_ZERO or stable is None:
         return record
     if stable.all_images == record.images and stable.template_hash != record.stable_template:
         return _promote(record, observed, observed.now, f"promoted: {stable.name} runs it now")
@@ -225,14 +230,16 @@ def _end_release_by_deployment(record: CanaryRevision, observed: RevisionObserva
 
 
 def _record_revert(record: CanaryRevision, observed: RevisionObservation) -> CanaryRevision:
-    is_discovered = observed.canary.controller is Controller.NONE
+    is_discovered = not observed.canary.has_controller
     workload = observed.stable if is_discovered else observed.workload
     revert = workload.revert if workload is not None else None
     if revert is None or record.phase is not RevisionPhase.PROMOTED:
         return record
     # The stable Deployment has other labels in its pod template than the canary's.
     is_replaced = (
-        record.revision == revert.revision if is_discovered else record.template_hash == revert.replaced_template_hash
+        record.revision == revert.revision
+        if is_discovered or controller_of(observed.canary).traits.revision_label
+        else record.template_hash == revert.replaced_template_hash
     )
     if not is_replaced or (record.promoted_at is not None and record.promoted_at > revert.at):
         return record

@@ -54,6 +54,10 @@ class ControllerTexts:
     """What a pause does."""
     stop: str
     """How the canary gets to 0% on paths that Pullback cannot write."""
+    stopper: str
+    """The subject of the sentence "... sets the canary to 0%"."""
+    not_stopped: str
+    """What to check if that does not happen."""
     cleanup_wait: str
     """What the cleanup waits for. It follows the word "waiting"."""
 

@@ -18,7 +18,7 @@ import json
 from collections.abc import Iterable, Mapping, Sequence
 from typing import Any, ClassVar, Protocol
 
-from daemon.model.resources import CONTROLLER_KINDS, FIELD_MANAGER, Resource
+from daemon.model.resources import CONTROLLER_RESOURCES, FIELD_MANAGER, ObjectKind, Resource
 from daemon.model.route import (
     Backend,
     OriginalValue,
@@ -82,8 +82,14 @@ def string_map(value: object) -> dict[str, str]:
 
 
 def _controller_owner(references: object) -> str:
-    controllers = (text(one.get("kind")) for one in map(mapping, sequence(references)) if one.get("controller"))
-    return next((kind for kind in controllers if kind in CONTROLLER_KINDS), "")
+    owners = (one for one in map(mapping, sequence(references)) if one.get("controller"))
+    return next(
+        (
+            resource.kind for owner in owners for resource in CONTROLLER_RESOURCES
+            if ObjectKind(text(owner.get("apiVersion", resource.api_version)), text(owner.get("kind"))).is_of(resource)
+        ),
+        "",
+    )  # fmt: skip
 
 
 def _has_own_fields(managed: object) -> bool:

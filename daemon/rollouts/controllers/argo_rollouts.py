@@ -47,6 +47,8 @@ class ArgoRollouts:
     texts = ControllerTexts(
         pause_effect="Argo Rollouts stays at the current step",
         stop="Argo Rollouts aborts it at its next reconcile",
+        stopper="Argo Rollouts, after Pullback aborts it,",
+        not_stopped="Argo Rollouts has not removed the canary's traffic: check that it runs",
         cleanup_wait="for Argo Rollouts to abort the revision",
     )
 

@@ -59,6 +59,8 @@ class Flagger:
     texts = ControllerTexts(
         pause_effect="Flagger does not raise the weight",
         stop="Flagger rolls it back at its next reconcile",
+        stopper="Flagger, after its next interval,",
+        not_stopped="only the rollback webhook has an effect",
         cleanup_wait="for Flagger to accept the failure and scale the canary down",
     )
 
@@ -101,7 +103,7 @@ class Flagger:
 
     def reports_zero(self, canary: Canary) -> bool:
         """Flagger writes the routes and removes the pods before it writes the phase."""
-        return canary.phase is CanaryPhase.FAILED and not canary.status_weight
+        return canary.phase is CanaryPhase.FAILED and not canary.promotion_failed
 
     def reports_no_pods(self, canary: Canary) -> bool:
         return canary.workload_kind != DEPLOYMENT and self.reports_zero(canary)

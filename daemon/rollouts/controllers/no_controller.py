@@ -46,6 +46,8 @@ class NoController:
     texts = ControllerTexts(
         pause_effect="Pullback undoes every increase of the weight, also by Helm, until `pullback promote` or `resume`",
         stop="a person must set it to 0%",
+        stopper="A person",
+        not_stopped="no controller removes the traffic",
         cleanup_wait="for the proof of 0%",
     )
 

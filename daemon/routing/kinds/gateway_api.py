@@ -83,6 +83,10 @@ class GatewayRoutes:
         prove that its traffic is 0.
         """
         parents = [one for one in sequence(route.status.get("parents")) if isinstance(one, Mapping)]
+        if "parentRefs" in route.spec:
+            # A controller that no longer runs does not remove the entry of a former parent.
+            current = {_parent_key(one, route) for one in sequence(route.spec["parentRefs"])}
+            parents = [one for one in parents if _is_current_parent(_parent_key(one.get("parentRef"), route), current)]
         if not parents:
             return f"no gateway has accepted it (generation {route.generation})"
         return "; ".join(reason for parent in parents if (reason := _describe_pending(parent, route)))
@@ -263,6 +267,19 @@ def _describe_pending(parent: Mapping[str, Any], route: Route) -> str:
     if partly is not None and partly.get("status") == "True":
         return f"{name} has applied only a part of generation {generation}: {describe_reason(partly)}"
     return ""
+
+
+def _parent_key(reference: object, route: Route) -> tuple[str, ...]:
+    """Kind, namespace, name and listener."""
+    kind, namespace, name, section = (
+        text(mapping(reference).get(one)) for one in ("kind", "namespace", "name", "sectionName")
+    )
+    return kind or "Gateway", namespace or route.ref.namespace, name, section
+
+
+def _is_current_parent(key: tuple[str, ...], current: set[tuple[str, ...]]) -> bool:
+    """A reference without a listener means all listeners."""
+    return any(key[:3] == one[:3] and (key[3] == one[3] or "" in {key[3], one[3]}) for one in current)
 
 
 def _parent_name(parent: Mapping[str, Any], namespace: str) -> str:

@@ -35,6 +35,10 @@ There are no wildcards. A new kind of route, check or cleanup that sends a new r
 - apiGroups: [apps]
   resources: [deployments]
   verbs: [get, list, watch]
+# The ready pods of each version of a Rollout, and the earlier pod templates for a revert.
+- apiGroups: [apps]
+  resources: [replicasets]
+  verbs: [list, watch]
 # Cleanup: only the number of replicas, not the pod template.
 - apiGroups: [apps]
   resources: [deployments/scale]
@@ -78,9 +82,6 @@ There are no wildcards. A new kind of route, check or cleanup that sends a new r
 - apiGroups: [apps]
   resources: [deployments]
   verbs: [patch]
-- apiGroups: [apps]
-  resources: [replicasets]
-  verbs: [list]
 {{- end }}
 {{- if include "pullback.runsJobs" . }}
 # For checks of kind `job`. This permission allows to run any program in the namespace, with its Secrets.

@@ -53,9 +53,9 @@ rules:
     verbs: [get, list, watch]
   - apiGroups: [argoproj.io]
     resources: [rollouts]
-    verbs: [get, list, watch]
+    verbs: [get, list, watch, patch]
   - apiGroups: [apps]
-    resources: [deployments]
+    resources: [deployments, replicasets]
     verbs: [get, list, watch]
   # Events about rejected webhooks, which `pullback status` shows.
   - apiGroups: [""]
@@ -104,7 +104,7 @@ rules:
     resources: [rollouts]
     verbs: [get, list, watch, patch]
   - apiGroups: [apps]
-    resources: [deployments]
+    resources: [deployments, replicasets]
     verbs: [get, list, watch]
   # Events about rejected webhooks, which `pullback status` shows.
   - apiGroups: [""]

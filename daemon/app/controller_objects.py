@@ -1,0 +1,63 @@
+"""Puts the canaries of all rollout controllers into the store."""
+
+from collections.abc import Mapping
+from typing import Any
+
+from daemon.controller.store import Store
+from daemon.kubernetes.adapters import ADAPTERS
+from daemon.model.canary import CanaryRef
+from daemon.model.resources import CANARIES, ROLLOUTS, Resource
+from daemon.rollouts.controllers import CONTROLLERS
+
+
+class ControllerObjects:
+    """Accepts the objects of ``resources``, and changes of DestinationRules, in any order."""
+
+    def __init__(self, store: Store) -> None:
+        self._store = store
+        readers = {name: ADAPTERS[name].create_reader(store.discovery.rule) for name in CONTROLLERS}
+        self._readers = {name: reader for name, reader in readers.items() if reader is not None}
+        self._by_resource = {resource: reader for reader in self._readers.values() for resource in reader.resources}
+        self.resources = tuple(self._by_resource)
+
+    def put_object(self, resource: Resource, document: Mapping[str, Any]) -> None:
+        for ref in self._by_resource[resource].put(resource, document):
+            self._update(ref)
+
+    def drop_object(self, resource: Resource, namespace: str, name: str) -> None:
+        for ref in self._by_resource[resource].drop(resource, namespace, name):
+            self._update(ref)
+
+    def handle_rule_change(self, namespace: str, name: str) -> None:
+        """Called when a DestinationRule is created, changed or deleted."""
+        with self._store.updates.change(namespace):
+            for reader in self._readers.values():
+                self._store.updates.add(self._update, reader.find_by_rule(namespace, name))
+
+    def _update(self, ref: CanaryRef) -> None:
+        """During a migration, the objects of two controllers can have the same name. The first one counts."""
+        canary = next(filter(None, (reader.read(ref) for reader in self._readers.values())), None)
+        known = self._store.canary(ref)
+        if canary is not None:
+            self._store.put_canary(canary)
+        elif known is not None and known.has_controller:
+            self._store.drop_canary(ref)
+
+
+class RolloutHandler(ControllerObjects):
+    """The same for a caller that has only Rollouts, and puts the canaries of Flagger into the store itself."""
+
+    def put(self, document: Mapping[str, Any]) -> None:
+        self.put_object(ROLLOUTS, document)
+
+    def drop(self, namespace: str, name: str) -> None:
+        self.drop_object(ROLLOUTS, namespace, name)
+
+    def handle_deleted_canary(self, namespace: str, name: str) -> None:
+        """Called when a Flagger Canary is deleted. A Rollout with the same name takes its place."""
+        self._update(CanaryRef(namespace, name))
+
+    def _update(self, ref: CanaryRef) -> None:
+        known = self._store.canary(ref)
+        if known is None or not known.object_kind.is_of(CANARIES):
+            super()._update(ref)

@@ -1,0 +1,191 @@
+"""Reads and writes the objects of Argo Rollouts."""
+
+import dataclasses
+import datetime
+from collections.abc import Mapping, Sequence
+from typing import Any
+
+from daemon.kubernetes import argo_rollouts, deployments
+from daemon.kubernetes.adapter import CanaryReader, History, Json, SubsetLookup, release_own_fields, update_known
+from daemon.kubernetes.client import KubernetesClient
+from daemon.kubernetes.pod_templates import list_templates
+from daemon.model import annotations as model_annotations
+from daemon.model import errors
+from daemon.model.canary import Canary, CanaryRef
+from daemon.model.resources import DEPLOYMENT, DEPLOYMENTS, ROLLOUT_REPLICA_SETS, ROLLOUTS, Resource
+from daemon.model.revision import PodTemplate, RevertState
+from daemon.ownership import Actor
+from daemon.routing.kind import mapping
+
+_PAUSE_ANNOTATIONS = (model_annotations.PAUSED, model_annotations.PAUSED_BY, model_annotations.PAUSED_REASON)
+_END_PAUSE: Json = {"metadata": {"annotations": dict.fromkeys(_PAUSE_ANNOTATIONS)}, "spec": {"paused": None}}
+_Key = tuple[str, str]
+"""Namespace and name."""
+
+
+class RolloutReader:
+    """Implements ``CanaryReader``. A canary consists of a Rollout, its ReplicaSets and its DestinationRule."""
+
+    resources = (ROLLOUT_REPLICA_SETS, ROLLOUTS)
+
+    def __init__(self, find_subsets: SubsetLookup) -> None:
+        self._find_subsets = find_subsets
+        self._rollouts: dict[CanaryRef, argo_rollouts.Rollout] = {}
+        self._rules: dict[CanaryRef, _Key] = {}
+        self._by_rule: dict[_Key, dict[CanaryRef, None]] = {}
+        self._replica_sets: dict[_Key, argo_rollouts.ReplicaSet] = {}
+        self._by_rollout: dict[CanaryRef, dict[str, argo_rollouts.ReplicaSet]] = {}
+        """By revision."""
+
+    def put(self, resource: Resource, document: Json) -> Sequence[CanaryRef]:
+        key = document["metadata"].get("namespace", ""), document["metadata"]["name"]
+        parsed = (argo_rollouts.parse_rollout if resource == ROLLOUTS else argo_rollouts.read_replica_set)(document)
+        changed = self.drop(resource, *key)
+        if isinstance(parsed, argo_rollouts.ReplicaSet):
+            self._replica_sets[key] = self._by_rollout.setdefault(parsed.rollout, {})[parsed.revision] = parsed
+            return tuple({*changed, parsed.rollout})
+        if parsed is not None:
+            ref, rule = parsed.canary.ref, argo_rollouts.find_destination_rule(document)
+            self._rollouts[ref] = parsed
+            if rule is not None:
+                self._rules[ref] = rule
+                self._by_rule.setdefault(rule, {})[ref] = None
+        return changed
+
+    def drop(self, resource: Resource, namespace: str, name: str) -> Sequence[CanaryRef]:
+        if resource == ROLLOUTS:
+            ref = CanaryRef(namespace, name)
+            self._rollouts.pop(ref, None)
+            _discard(self._by_rule, self._rules.pop(ref, None), ref)
+            return (ref,)
+        known = self._replica_sets.pop((namespace, name), None)
+        if known is None:
+            return ()
+        _discard(self._by_rollout, known.rollout, known.revision)
+        return (known.rollout,)
+
+    def find_by_rule(self, namespace: str, name: str) -> Sequence[CanaryRef]:
+        return tuple(self._by_rule.get((namespace, name), ()))
+
+    def read(self, ref: CanaryRef) -> Canary | None:
+        if ref not in self._rollouts:
+            return None
+        return argo_rollouts.build_canary(self._rollouts[ref], self._find_subsets, self._by_rollout.get(ref, {}))
+
+
+class ArgoRolloutsAdapter:
+    """Implements ``ControllerAdapter``."""
+
+    def __init__(self, client: KubernetesClient, actor: Actor) -> None:
+        self._client = client
+        self._actor = actor
+
+    @staticmethod
+    def create_reader(find_subsets: SubsetLookup) -> CanaryReader:
+        return RolloutReader(find_subsets)
+
+    def find_resource(self, _canary: Canary) -> Resource:
+        return ROLLOUTS
+
+    def read_response(self, document: Json, current: Canary | None) -> Canary:
+        return update_known(document, current, **argo_rollouts.read_control_fields(document))
+
+    async def annotate(self, canary: Canary, metadata: Json) -> Json:
+        pause = _plan_pause(canary, metadata["annotations"])
+        document = await self._merge(canary, {"metadata": metadata, **pause})
+        if pause and document["spec"].get("paused"):
+            await release_own_fields(self._client, self._actor, ROLLOUTS, canary.ref, document)
+        return document
+
+    async def abort(self, canary: Canary) -> Json:
+        """Argo Rollouts removes an abort while ``promoteFull`` is set."""
+        return await self._instruct(canary, {"abort": True, "promoteFull": None})
+
+    async def read_workload(self, canary: Canary) -> tuple[Resource, Json]:
+        return await self._resolve(canary, await self._client.get(ROLLOUTS, canary.ref.namespace, canary.ref.name))
+
+    async def read_revert_state(self, canary: Canary) -> RevertState:
+        document = await self._client.get(ROLLOUTS, canary.ref.namespace, canary.ref.name)
+        rollout = argo_rollouts.parse_rollout(document)
+        if rollout is None:
+            raise errors.NotFound(f"Rollout {canary.ref} no longer has a strategy")
+        read, status = rollout.canary, rollout.status
+        _, workload = await self._resolve(canary, document)
+        return RevertState(
+            canary=dataclasses.replace(
+                canary, phase=read.phase, revision=read.revision, promoted_revision=read.promoted_revision
+            ),
+            workload=deployments.read_deployment(workload),
+            pending_rollout="" if status.get("phase") == "Healthy" else str(status.get("message") or ""),
+            skips_analysis=bool(status.get("promoteFull")) and not read.paused_in_controller,
+        )
+
+    async def read_history(self, canary: Canary) -> History:
+        """The Rollout owns the ReplicaSets, also with a ``workloadRef``."""
+        resource, _ = await self.read_workload(canary)
+        history = await list_templates(self._client, canary.ref.namespace, canary.uid)
+        return tuple(map(_as_stored_in_rollout, history)) if resource == ROLLOUTS else history, ()
+
+    async def skip_analysis(self, canary: Canary, _template_hash: str, _now: datetime.datetime) -> Canary:
+        """The same as ``kubectl argo rollouts promote --full``."""
+        await self._instruct(canary, {"promoteFull": True})
+        return canary
+
+    async def restore_analysis(self, canary: Canary) -> Canary:
+        """Argo Rollouts clears ``promoteFull`` itself."""
+        return canary
+
+    async def _resolve(self, canary: Canary, rollout: Json) -> tuple[Resource, Json]:
+        reference = mapping(rollout["spec"].get("workloadRef"))
+        if not reference:
+            return ROLLOUTS, rollout
+        if reference.get("kind", DEPLOYMENT) != DEPLOYMENT:
+            raise errors.Rejected(
+                f"a {reference['kind']} holds the pod template of {canary.ref}, and Pullback cannot write it; use: "
+                f"kubectl argo rollouts undo {canary.ref.name} -n {canary.ref.namespace}"
+            )
+        return DEPLOYMENTS, await self._client.get(DEPLOYMENTS, canary.ref.namespace, canary.workload)
+
+    async def _instruct(self, canary: Canary, status: Json) -> Json:
+        """Writes the status, and then ends any pause: a paused Rollout scales no pods and switches no Service."""
+        try:
+            document = await self._merge(canary, {"status": status}, "status")
+        except errors.NotFound:
+            # Argo Rollouts can be installed without the status subresource.
+            document = await self._merge(canary, {"status": status})
+        return await self._merge(canary, _END_PAUSE) if document["spec"].get("paused") else document
+
+    async def _merge(self, canary: Canary, body: Json, subresource: str = "") -> dict[str, Any]:
+        ref = canary.ref
+        return await self._client.merge(self._actor, ROLLOUTS, ref.namespace, ref.name, body, subresource=subresource)
+
+
+def _plan_pause(rollout: Canary, annotations: Mapping[str, str | None]) -> Json:
+    """The change of ``spec.paused`` that belongs to a change of annotations. Empty if the field stays as it is.
+
+    The Rollout is paused while Pullback has at least one pause. The end of an alert does not end the pause of another
+    client, and no alert pauses an aborted Rollout.
+    """
+    prefix, by_person = model_annotations.ALERT_PAUSE_PREFIX, model_annotations.PAUSED
+    changes = {
+        name: one is not None for name, one in annotations.items() if name == by_person or name.startswith(prefix)
+    }
+    if any(changes.values()):
+        return {} if rollout.abort_requested and by_person not in changes else {"spec": {"paused": True}}
+    before = {by_person: rollout.paused} | {prefix + pause.fingerprint: True for pause in rollout.active_alert_pauses}
+    is_kept = any((before | changes).values()) or (rollout.paused_by_other_client and by_person not in changes)
+    return {"spec": {"paused": None}} if changes and not is_kept else {}
+
+
+def _as_stored_in_rollout(template: PodTemplate) -> PodTemplate:
+    """The API server keeps only labels and annotations in the metadata of a Rollout's pod template."""
+    metadata = mapping(template.document.get("metadata"))
+    kept = {field: metadata[field] for field in ("labels", "annotations") if field in metadata}
+    document = {**template.document, "metadata": kept}
+    return dataclasses.replace(template, document=document, template_hash=deployments.template_hash(document))
+
+
+def _discard(index: dict[Any, dict[Any, Any]], key: object, member: object) -> None:
+    index.get(key, {}).pop(member, None)
+    if not index.get(key):
+        index.pop(key, None)

@@ -1,0 +1,62 @@
+"""Reads and writes the objects of a canary without a controller: a route object, and the stable Deployment."""
+
+import datetime
+
+from daemon.kubernetes import deployments
+from daemon.kubernetes.adapter import History, Json, SubsetLookup, update_known
+from daemon.kubernetes.client import KubernetesClient
+from daemon.kubernetes.pod_templates import list_templates
+from daemon.model import errors
+from daemon.model.canary import Canary
+from daemon.model.resources import DEPLOYMENTS, Resource
+from daemon.model.revision import RevertState
+from daemon.ownership import Actor
+from daemon.routing.kinds import ROUTE_KINDS
+
+
+class NoControllerAdapter:
+    """Implements ``ControllerAdapter``."""
+
+    def __init__(self, client: KubernetesClient, actor: Actor) -> None:
+        self._client = client
+        self._actor = actor
+
+    @staticmethod
+    def create_reader(_find_subsets: SubsetLookup) -> None:
+        return None
+
+    def find_resource(self, canary: Canary) -> Resource:
+        versions = ROUTE_KINDS[canary.object_kind.kind].resources
+        return next((one for one in versions if one.api_version == canary.object_kind.api_version), versions[0])
+
+    def read_response(self, document: Json, current: Canary | None) -> Canary:
+        return update_known(document, current)
+
+    async def annotate(self, canary: Canary, metadata: Json) -> Json:
+        resource, ref = self.find_resource(canary), canary.ref
+        return await self._client.merge(self._actor, resource, ref.namespace, ref.name, {"metadata": metadata})
+
+    async def abort(self, canary: Canary) -> Json:
+        raise errors.Rejected(f"{canary.ref} has no controller that could abort it")
+
+    async def read_workload(self, canary: Canary) -> tuple[Resource, Json]:
+        if not canary.stable_workload:
+            raise errors.NotFound(f"the stable Deployment of {canary.ref} is unknown")
+        return DEPLOYMENTS, await self._client.get(DEPLOYMENTS, canary.workload_namespace, canary.stable_workload)
+
+    async def read_revert_state(self, canary: Canary) -> RevertState:
+        _, document = await self.read_workload(canary)
+        stable = deployments.read_deployment(document)
+        return RevertState(canary, stable, stable.pending_rollout)
+
+    async def read_history(self, canary: Canary) -> History:
+        _, document = await self.read_workload(canary)
+        history = await list_templates(self._client, canary.workload_namespace, document["metadata"]["uid"])
+        return history, history
+
+    async def skip_analysis(self, canary: Canary, _template_hash: str, _now: datetime.datetime) -> Canary:
+        """The stable Deployment has no analysis."""
+        return canary
+
+    async def restore_analysis(self, canary: Canary) -> Canary:
+        return canary

@@ -1,0 +1,163 @@
+"""Behaviour that only Argo Rollouts has."""
+
+import datetime
+
+import pytest
+
+from tests.controllers.drivers import ROLLOUT, Argo
+from tests.controllers.real_release import now
+
+
+def is_paused(release):
+    return release.objects[ROLLOUT]["spec"].get("paused", False)
+
+
+def has_alert_pause(release):
+    return "paused-by.pullback.dev" in str(release.objects[ROLLOUT]["metadata"]["annotations"])
+
+
+async def test_the_pause_of_a_person_outlasts_a_warning_but_not_a_rollback(start):
+    release = await start(Argo("replicas"))
+    await release.deploy("v2")
+    await release.patch(ROLLOUT, "kubectl-argo-rollouts", spec={"paused": True})
+    await release.alert("warning")
+    await release.until(lambda: has_alert_pause(release))
+    assert await release.alert("warning", status="resolved") == "alert-resolved"
+    await release.until(lambda: not has_alert_pause(release))
+    assert is_paused(release)
+
+    await release.alert()
+
+    await release.until(lambda: release.condition("Completed"))
+    assert release.percent("v1") == 100
+    assert "ends the pause" in release.condition("Zeroed")
+
+
+async def test_a_new_version_starts_while_a_warning_pauses_the_previous_one(start):
+    release = await start(Argo())
+    await release.deploy("v2")
+    await release.alert("warning")
+    await release.until(lambda: is_paused(release))
+
+    await release.deploy("v3")
+
+    assert not is_paused(release)
+
+
+async def test_the_route_reaches_zero_while_argo_rollouts_is_down(start):
+    release = await start(Argo())
+    await release.deploy("v2")
+    release.controller.kill()
+
+    await release.alert()
+
+    await release.until(lambda: release.condition("Proved"))
+    assert (release.percent("v1"), release.status(ROLLOUT)["abort"]) == (100, True)
+
+
+async def test_a_rollout_that_is_degraded_by_its_deadline_is_aborted(start):
+    steps = [{"setWeight": 25}, {"pause": {}}, {"setWeight": 50}, {"pause": {}}]
+    release = await start(Argo("smi", steps=steps))
+    await release.deploy("v2")
+    release.starts_pods = False
+    await release.patch(ROLLOUT, spec={"progressDeadlineSeconds": 3})
+    await release.patch(ROLLOUT, status={"pauseConditions": None})
+    await release.until(lambda: release.status(ROLLOUT)["phase"] == "Degraded")
+    release.mark("released")
+    assert "25%" in await release.command("status")
+
+    assert await release.alert() == "alert-fires"
+
+    await release.until(lambda: release.condition("Completed"))
+    assert not release.pods("v2")
+    release.mark("rolled back")
+    release.save("rollback-argo-degraded")
+
+
+async def test_with_dynamic_stable_scale_the_traffic_follows_the_stable_pods(start):
+    release = await start(Argo(weight=100, dynamicStableScale=True))
+    await release.deploy("v2")
+    await release.until(lambda: not release.pods("v1") and not release.ready("v1"))
+    release.broken.add("v1")
+    release.mark("stable is down")
+    alerted_at = now()
+
+    assert await release.alert() == "stable-not-ready"
+    await release.until(lambda: release.pods("v1") and now() - alerted_at > datetime.timedelta(seconds=18))
+    assert release.percent("v2") == 100
+    release.mark("stable starts")
+
+    release.broken.clear()
+    await release.until(lambda: release.condition("Completed") and release.percent("v1") == 100)
+    assert not release.of_kind("Rollback")[0]["status"].get("driftCorrections")
+    release.save("empty-stable-argo-dynamic-scale")
+
+
+async def test_a_full_promotion_that_waits_for_pods_is_aborted(start):
+    release = await start(Argo())
+    await release.deploy("v2")
+    release.starts_pods = False
+    await release.driver.promote(release)
+    await release.until(lambda: len(release.pods("v2")) == 4)
+
+    await release.alert()
+
+    await release.until(lambda: release.condition("Completed"))
+    assert release.percent("v1") == 100
+
+
+async def test_a_header_route_of_argo_rollouts_is_closed(start):
+    header = {"name": "testers", "match": [{"headerName": "x-canary", "headerValue": {"exact": "yes"}}]}
+    steps = [{"setCanaryScale": {"replicas": 1}}, {"setHeaderRoute": header}, {"pause": {}}]
+    release = await start(Argo(weight=100, steps=steps, trafficRouting={"managedRoutes": [{"name": "testers"}]}))
+    await release.deploy("v2")
+
+    await release.alert()
+
+    await release.until(lambda: release.condition("Completed"))
+    assert release.percent("v2") == 0
+
+
+async def test_a_retry_is_a_new_attempt_that_an_alert_rolls_back_again(start):
+    release = await start(Argo())
+    await release.deploy("v2")
+    await release.alert()
+    await release.until(lambda: release.condition("Completed") and not release.pods("v2"))
+
+    await release.patch(ROLLOUT, status={"abort": False})
+    await release.until(lambda: release.percent("v2") == 25 and release.revision("v2")["attempt"] == 2)
+
+    assert await release.alert() == "alert-fires"
+    await release.until(lambda: len(release.of_kind("Rollback")) == 2 and release.condition("Completed"))
+
+
+async def test_the_return_to_the_stable_template_is_no_promotion(start):
+    release = await start(Argo())
+    await release.deploy("v2")
+    await release.alert()
+    await release.until(lambda: release.condition("Completed"))
+
+    await release.driver.deploy(release, "v1")
+    await release.until(lambda: release.driver.is_settled(release))
+
+    assert await release.alert() == "no-active-canary"
+
+
+@pytest.mark.parametrize("versions", [["v1", "v2"], ["v1", "v2", "v3"]], ids=["first", "recorded"])
+async def test_on_alert_revert_restores_the_template_without_the_additions_of_argo_rollouts(start, versions):
+    driver = Argo(
+        stableMetadata={"labels": {"role": "stable"}},
+        canaryMetadata={"labels": {"role": "canary"}},
+        antiAffinity={"preferredDuringSchedulingIgnoredDuringExecution": {"weight": 1}},
+    )
+    release = await start(driver, policy={"promotion": {"approval": "none", "on_alert": "revert"}})
+    for version in versions[1:]:
+        await release.deploy(version)
+        await release.promote(version)
+
+    assert await release.alert() == "alert-after-promotion"
+
+    await release.until(lambda: release.percent(versions[-2]) == 100 and driver.is_settled(release))
+    template = release.objects[ROLLOUT]["spec"]["template"]
+    assert (template["metadata"]["labels"], template["spec"].get("affinity")) == ({"app": "cart"}, None)
+    await release.until(lambda: release.revision(versions[-2]).get("phase") == "Promoted")
