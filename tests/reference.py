@@ -279,6 +279,12 @@ def _fields(schema: Mapping[str, Any], prefix: str) -> Iterator[tuple[str, str, 
 # -- metrics and log events
 
 _LABELS: Mapping[str, str] = {
+    "workload": "the workload of the canary pods",
+    "stable_workload": "the workload of the stable pods",
+    "canary_version": "the version label of the canary pods, else their image tag",
+    "stable_version": "the version label of the stable pods, else their image tag",
+    "canary_hash": "for a `Rollout`: `rollouts-pod-template-hash` of the canary pods",
+    "stable_hash": "for a `Rollout`: `rollouts-pod-template-hash` of the stable pods",
     "verdict": _code(Verdict), "source": _code(AlertSource), "trigger": _code(Trigger),
     "phase": _code(one.value or "None" for one in CanaryPhase),
     "reason": "a `Reason`, see [Decisions](decisions.md)", "hook": _code(WebhookType),

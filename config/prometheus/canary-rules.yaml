@@ -1,10 +1,13 @@
 # Alerts about canaries in an Istio mesh. If 5% of the canary's requests fail and Prometheus scrapes every 15 s, Pullback gets the
 # alert within 60 s after the first error.
 #
-# The rules find a canary by the names of its workloads: NAME and NAME-primary (Flagger), or NAME-canary and NAME-stable. A
-# workload without such a counterpart in its namespace causes no alert. For other names, copy this file and change the two
-# patterns. With Argo Rollouts, both versions are one workload: distinguish them by the label rollouts_pod_template_hash, and keep
-# it as pod_template_hash.
+# The rules compare each workload with its stable version. They find it in the first of these ways that applies:
+#
+# - By the names of the workloads: NAME and NAME-primary (Flagger), or NAME-canary and NAME-stable.
+# - By the label rollouts_pod_template_hash (Argo Rollouts): the best revision of the workload counts as stable.
+# - By the metric pullback_canary_active, for all other names. Prometheus must scrape Pullback with `honor_labels: true`.
+#
+# The two versions of a Rollout must differ in rollouts_pod_template_hash or destination_version. A waypoint reports only the version.
 #
 # The time until CanaryHighErrorRate fires at 5% errors, in the worst case:
 #   18 s until 1.5% of the requests in a one-minute window are errors + 15 s until the next scrape + 15 s until the next evaluation
@@ -17,8 +20,8 @@
 # A counter starts to exist with its first error, and rate() ignores the first sample of a series. So a new series counts with its
 # whole value if its target existed one window ago. For a new target, and after an outage, only increase() counts.
 #
-# These metrics come from the sidecar of the canary (reporter="destination"). Requests that reach no pod are missing in them. If a
-# canary has no ready pods, you need another alert.
+# These metrics come from the sidecar of the canary (reporter="destination"), or from its waypoint in ambient mode. Requests that
+# reach no pod are missing in them. If a canary has no ready pods, you need another alert.
 groups:
   - name: pullback-canary
     interval: 15s
@@ -27,47 +30,47 @@ groups:
       # codes for errors of the server (their HTTP status is 200).
       - record: pullback:requests:slow
         expr: >-
-          sum by (destination_workload_namespace, destination_workload, destination_version) (
+          sum by (destination_workload_namespace, destination_workload, destination_version, rollouts_pod_template_hash) (
             (
-              istio_requests_total{reporter="destination"}
-                unless istio_requests_total{reporter="destination"} offset 1m
+              istio_requests_total{reporter=~"destination|waypoint"}
+                unless istio_requests_total{reporter=~"destination|waypoint"} offset 1m
               and on (job, instance, destination_workload_namespace, destination_workload)
-                istio_requests_total{reporter="destination"} offset 1m
+                istio_requests_total{reporter=~"destination|waypoint"} offset 1m
             )
-            or increase(istio_requests_total{reporter="destination"}[1m])
+            or increase(istio_requests_total{reporter=~"destination|waypoint"}[1m])
           )
       - record: pullback:successes:slow
         expr: >-
-          sum by (destination_workload_namespace, destination_workload, destination_version) (
+          sum by (destination_workload_namespace, destination_workload, destination_version, rollouts_pod_template_hash) (
             (
-              istio_requests_total{reporter="destination", response_code!~"5..", grpc_response_status!~"2|4|12|13|14|15"}
-                unless istio_requests_total{reporter="destination"} offset 1m
+              istio_requests_total{reporter=~"destination|waypoint", response_code!~"5..", grpc_response_status!~"2|4|12|13|14|15"}
+                unless istio_requests_total{reporter=~"destination|waypoint"} offset 1m
               and on (job, instance, destination_workload_namespace, destination_workload)
-                istio_requests_total{reporter="destination"} offset 1m
+                istio_requests_total{reporter=~"destination|waypoint"} offset 1m
             )
-            or increase(istio_requests_total{reporter="destination", response_code!~"5..", grpc_response_status!~"2|4|12|13|14|15"}[1m])
+            or increase(istio_requests_total{reporter=~"destination|waypoint", response_code!~"5..", grpc_response_status!~"2|4|12|13|14|15"}[1m])
           )
       - record: pullback:requests:fast
         expr: >-
-          sum by (destination_workload_namespace, destination_workload, destination_version) (
+          sum by (destination_workload_namespace, destination_workload, destination_version, rollouts_pod_template_hash) (
             (
-              istio_requests_total{reporter="destination"}
-                unless istio_requests_total{reporter="destination"} offset 40s
+              istio_requests_total{reporter=~"destination|waypoint"}
+                unless istio_requests_total{reporter=~"destination|waypoint"} offset 40s
               and on (job, instance, destination_workload_namespace, destination_workload)
-                istio_requests_total{reporter="destination"} offset 40s
+                istio_requests_total{reporter=~"destination|waypoint"} offset 40s
             )
-            or increase(istio_requests_total{reporter="destination"}[40s])
+            or increase(istio_requests_total{reporter=~"destination|waypoint"}[40s])
           )
       - record: pullback:successes:fast
         expr: >-
-          sum by (destination_workload_namespace, destination_workload, destination_version) (
+          sum by (destination_workload_namespace, destination_workload, destination_version, rollouts_pod_template_hash) (
             (
-              istio_requests_total{reporter="destination", response_code!~"5..", grpc_response_status!~"2|4|12|13|14|15"}
-                unless istio_requests_total{reporter="destination"} offset 40s
+              istio_requests_total{reporter=~"destination|waypoint", response_code!~"5..", grpc_response_status!~"2|4|12|13|14|15"}
+                unless istio_requests_total{reporter=~"destination|waypoint"} offset 40s
               and on (job, instance, destination_workload_namespace, destination_workload)
-                istio_requests_total{reporter="destination"} offset 40s
+                istio_requests_total{reporter=~"destination|waypoint"} offset 40s
             )
-            or increase(istio_requests_total{reporter="destination", response_code!~"5..", grpc_response_status!~"2|4|12|13|14|15"}[40s])
+            or increase(istio_requests_total{reporter=~"destination|waypoint", response_code!~"5..", grpc_response_status!~"2|4|12|13|14|15"}[40s])
           )
       # A workload without any success has no series for successes, which means 0.
       - record: pullback:errors:slow
@@ -75,8 +78,27 @@ groups:
       - record: pullback:errors:fast
         expr: pullback:requests:fast - (pullback:successes:fast or pullback:requests:fast * 0)
 
-      # The error ratio of the stable workload, or 0 without requests, then the same value with the name of the canary. If a name
-      # matches both patterns, the first one applies.
+      # The releases that Pullback knows, by the name of the stable workload.
+      - record: pullback:releases
+        expr: >-
+          group by (destination_workload_namespace, destination_workload, canary_workload, canary_version, stable_version, stable_hash) (
+            label_join(label_join(label_join(
+              pullback_canary_active{workload!="", stable_workload!=""} == 1,
+              "canary_workload", "", "workload"),
+              "destination_workload", "", "stable_workload"),
+              "destination_workload_namespace", "", "namespace")
+          )
+      # The stable pods of a Rollout have the same workload as its canary. They cause no alert.
+      - record: pullback:stable_pods
+        expr: >-
+          pullback:requests:slow
+            and on (destination_workload_namespace, destination_workload, rollouts_pod_template_hash)
+              label_join(pullback:releases{stable_hash!=""}, "rollouts_pod_template_hash", "", "stable_hash")
+          or pullback:requests:slow{rollouts_pod_template_hash=""}
+            and on (destination_workload_namespace, destination_workload, destination_version)
+              label_join(pullback:releases{stable_hash!=""}, "destination_version", "", "stable_version")
+
+      # The error ratio of the stable workload, or 0 without requests, then the same value with the name of the canary.
       - record: pullback:twin_error_ratio:slow
         expr: >-
           (
@@ -84,12 +106,20 @@ groups:
               / sum by (destination_workload_namespace, destination_workload) (pullback:requests:slow > 0)
           )
           or group by (destination_workload_namespace, destination_workload) (
-            istio_requests_total{reporter="destination", destination_workload=~".+-(primary|stable)"}
+            istio_requests_total{reporter=~"destination|waypoint", destination_workload=~".+-(primary|stable)"}
           ) * 0
       - record: pullback:stable_error_ratio:slow
         expr: >-
           label_replace(pullback:twin_error_ratio:slow{destination_workload=~".+-primary"}, "destination_workload", "$1", "destination_workload", "(.+)-primary")
             or label_replace(pullback:twin_error_ratio:slow{destination_workload=~".+-stable"}, "destination_workload", "$1-canary", "destination_workload", "(.+)-stable")
+            or min by (destination_workload_namespace, destination_workload) (pullback:errors:slow{rollouts_pod_template_hash!=""} / (pullback:requests:slow >= 10))
+            or min by (destination_workload_namespace, destination_workload) (
+              label_join(
+                min by (destination_workload_namespace, destination_workload) (pullback:errors:slow / (pullback:requests:slow >= 10))
+                  * on (destination_workload_namespace, destination_workload) group_right () pullback:releases,
+                "destination_workload", "", "canary_workload"
+              )
+            )
       - record: pullback:twin_error_ratio:fast
         expr: >-
           (
@@ -97,17 +127,26 @@ groups:
               / sum by (destination_workload_namespace, destination_workload) (pullback:requests:fast > 0)
           )
           or group by (destination_workload_namespace, destination_workload) (
-            istio_requests_total{reporter="destination", destination_workload=~".+-(primary|stable)"}
+            istio_requests_total{reporter=~"destination|waypoint", destination_workload=~".+-(primary|stable)"}
           ) * 0
       - record: pullback:stable_error_ratio:fast
         expr: >-
           label_replace(pullback:twin_error_ratio:fast{destination_workload=~".+-primary"}, "destination_workload", "$1", "destination_workload", "(.+)-primary")
             or label_replace(pullback:twin_error_ratio:fast{destination_workload=~".+-stable"}, "destination_workload", "$1-canary", "destination_workload", "(.+)-stable")
+            or min by (destination_workload_namespace, destination_workload) (pullback:errors:fast{rollouts_pod_template_hash!=""} / (pullback:requests:fast >= 10))
+            or min by (destination_workload_namespace, destination_workload) (
+              label_join(
+                min by (destination_workload_namespace, destination_workload) (pullback:errors:fast / (pullback:requests:fast >= 10))
+                  * on (destination_workload_namespace, destination_workload) group_right () pullback:releases,
+                "destination_workload", "", "canary_workload"
+              )
+            )
 
       # A small difference to the stable version needs at least 20 requests and 5 errors in one minute.
       - alert: CanaryHighErrorRate
         expr: >-
           pullback:errors:slow / pullback:requests:slow
+            unless pullback:stable_pods
             and pullback:requests:slow >= 20
             and pullback:errors:slow >= 5
             and (pullback:errors:slow / pullback:requests:slow)
@@ -130,6 +169,7 @@ groups:
       - alert: CanaryHighErrorRateFastBurn
         expr: >-
           pullback:errors:fast / pullback:requests:fast
+            unless pullback:stable_pods
             and pullback:requests:fast >= 10
             and pullback:errors:fast >= 3
             and (pullback:errors:fast / pullback:requests:fast)
@@ -146,33 +186,44 @@ groups:
       # Only successful requests. Errors are often fast and would hide slow responses.
       - record: pullback:latency_samples
         expr: >-
-          sum by (destination_workload_namespace, destination_workload, destination_version) (
-            increase(istio_request_duration_milliseconds_bucket{reporter="destination", response_code!~"5..", le="+Inf"}[2m])
+          sum by (destination_workload_namespace, destination_workload, destination_version, rollouts_pod_template_hash) (
+            increase(istio_request_duration_milliseconds_bucket{reporter=~"destination|waypoint", response_code!~"5..", le="+Inf"}[2m])
           )
       - record: pullback:latency_p95_milliseconds
         expr: >-
           histogram_quantile(0.95,
-            sum by (destination_workload_namespace, destination_workload, destination_version, le) (
-              rate(istio_request_duration_milliseconds_bucket{reporter="destination", response_code!~"5.."}[2m])
+            sum by (destination_workload_namespace, destination_workload, destination_version, rollouts_pod_template_hash, le) (
+              rate(istio_request_duration_milliseconds_bucket{reporter=~"destination|waypoint", response_code!~"5.."}[2m])
             )
           )
           and pullback:latency_samples >= 100
-      # Percentiles of a histogram are estimates, so a difference of less than 5 ms does not count.
-      - record: pullback:twin_latency_ceiling_milliseconds
+      - record: pullback:stable_latency_p95_milliseconds
         expr: >-
           max by (destination_workload_namespace, destination_workload) (
-            pullback:latency_p95_milliseconds{destination_workload=~".+-(primary|stable)"} * 1.2
-              > pullback:latency_p95_milliseconds{destination_workload=~".+-(primary|stable)"} + 5
-            or pullback:latency_p95_milliseconds{destination_workload=~".+-(primary|stable)"} + 5
-          )
+              label_replace(pullback:latency_p95_milliseconds{destination_workload=~".+-primary"}, "destination_workload", "$1", "destination_workload", "(.+)-primary")
+            )
+            or max by (destination_workload_namespace, destination_workload) (
+              label_replace(pullback:latency_p95_milliseconds{destination_workload=~".+-stable"}, "destination_workload", "$1-canary", "destination_workload", "(.+)-stable")
+            )
+            or min by (destination_workload_namespace, destination_workload) (pullback:latency_p95_milliseconds{rollouts_pod_template_hash!=""})
+            or min by (destination_workload_namespace, destination_workload) (
+              label_join(
+                min by (destination_workload_namespace, destination_workload) (pullback:latency_p95_milliseconds)
+                  * on (destination_workload_namespace, destination_workload) group_right () pullback:releases,
+                "destination_workload", "", "canary_workload"
+              )
+            )
+      # 20% above the stable version. Percentiles of a histogram are estimates, so a difference of less than 5 ms does not count.
+      - record: pullback:twin_latency_ceiling_milliseconds
+        expr: >-
+          pullback:stable_latency_p95_milliseconds{destination_workload!=""} * 1.2
+            > pullback:stable_latency_p95_milliseconds + 5
+          or pullback:stable_latency_p95_milliseconds + 5
       - alert: CanaryLatencyDegradation
         expr: >-
           pullback:latency_p95_milliseconds
-            > on (destination_workload_namespace, destination_workload) group_left ()
-              (
-                label_replace(pullback:twin_latency_ceiling_milliseconds{destination_workload=~".+-primary"}, "destination_workload", "$1", "destination_workload", "(.+)-primary")
-                or label_replace(pullback:twin_latency_ceiling_milliseconds{destination_workload=~".+-stable"}, "destination_workload", "$1-canary", "destination_workload", "(.+)-stable")
-              )
+            > on (destination_workload_namespace, destination_workload) group_left () pullback:twin_latency_ceiling_milliseconds
+            unless pullback:stable_pods
         for: 30s
         labels:
           <<: *identity

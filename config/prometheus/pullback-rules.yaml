@@ -109,6 +109,15 @@ groups:
           description: "The channel {{ $labels.channel }} has not accepted all notifications for ten minutes. Pullback repeats them, except those that the channel has rejected. Rejected ones count for one day."
           runbook: "docs/runbook.md#pullbacknoticesundelivered"
 
+      - alert: PullbackAlertUnmatched
+        expr: sum by (job) (increase(pullback_missed_alerts_total[5m])) > 0
+        labels:
+          severity: page
+        annotations:
+          summary: "An alert for a rollback matches no single canary"
+          description: "A canary is under analysis, and Pullback has received an alert that it cannot assign to one canary. It has changed no traffic. `pullback status -A` shows the alert and the candidates."
+          runbook: "docs/runbook.md#pullbackalertunmatched"
+
       # Each webhook reaches only one replica, so the lowest age counts.
       - alert: PullbackWatchdogMissing
         expr: min by (job) (pullback_watchdog_age_seconds) > 300

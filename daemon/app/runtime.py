@@ -274,7 +274,7 @@ class Daemon:
             gates=self._gates,
             queries=self._dashboard.queries,
             health=self,
-            metrics=PrometheusExporter(self._metrics, self),
+            metrics=PrometheusExporter(self._metrics, self, self._read_versions),
             authenticators=authenticators,
             observer=self._observer,
             clock=self._dependencies.clock,
@@ -337,6 +337,9 @@ class Daemon:
             readiness=self._informers.describe_problem(),
             warning="; ".join(filter(None, warnings)),
         )
+
+    def _read_versions(self, canary: Canary) -> tuple[str, str]:
+        return self._view.store.version(canary), self._view.store.stable_version(canary)
 
     def weights(self) -> AsyncIterator[tuple[Canary, float]]:
         return self._queries.weights()

@@ -135,3 +135,10 @@ def identify(
 
 def _whole_services(backends: Iterable[Backend]) -> frozenset[str]:
     return frozenset(one.service for one in backends if not one.subset)
+
+
+def describe_pods(canary: Canary, version: str, stable_version: str) -> tuple[str, ...]:
+    """The workload, version and pod hash with which metrics name the canary pods, then those of the stable pods."""
+    if canary.workload_kind == "Rollout":
+        return canary.ref.name, version, canary.revision, canary.ref.name, stable_version, canary.promoted_revision
+    return canary.workload, version, "", canary.stable_workload, stable_version, ""

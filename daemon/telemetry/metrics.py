@@ -4,7 +4,7 @@ Label values come from enums, the configuration and the cluster, never from requ
 """
 
 import dataclasses
-from collections.abc import AsyncIterator, Iterable, Mapping, Sequence
+from collections.abc import AsyncIterator, Callable, Iterable, Mapping, Sequence
 from typing import Protocol
 
 from prometheus_client import CollectorRegistry, Counter, Gauge, Histogram, disable_created_metrics, generate_latest
@@ -24,6 +24,7 @@ from daemon.model.revision import MissedAlert
 from daemon.model.rollback import Rollback, RollbackPhase, Timeline, Trigger
 from daemon.model.route import RouteStatus
 from daemon.model.steps import StepResult
+from daemon.policy.canary_identity import describe_pods
 from daemon.protocols import Observer
 
 _ROLLBACK_BUCKETS = (0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10, 20, 30, 60, 90, 120)
@@ -229,6 +230,10 @@ _CANARY = ("namespace", "canary")
 GAUGES: Mapping[str, tuple[Sequence[str], str]] = {
     "pullback_canary_weight": (_CANARY, "Percent of traffic that the routes send to the canary."),
     "pullback_canary_phase": ((*_CANARY, "phase"), "1 for the current phase of the canary."),
+    "pullback_canary_active": (
+        (*_CANARY, "workload", "canary_version", "canary_hash", "stable_workload", "stable_version", "stable_hash"),
+        "1 while a revision is under analysis, else 0. The labels identify the pods of both versions, for joins.",
+    ),
     "pullback_watch_age_seconds": (["kind"], "Seconds since a watch last received data."),
     "pullback_rollbacks_in_progress": ([], "Active rollbacks."),
     "pullback_notices_undelivered": (["channel"], "Rollbacks with messages that the channel has not accepted."),
@@ -282,17 +287,25 @@ class GaugeSource(Protocol):
 class PrometheusExporter:
     """Renders all metrics in the Prometheus text format 0.0.4."""
 
-    def __init__(self, metrics: Metrics, source: GaugeSource) -> None:
+    def __init__(
+        self, metrics: Metrics, source: GaugeSource, versions: Callable[[Canary], tuple[str, str]] | None = None
+    ) -> None:
+        """``versions`` returns the versions of the canary pods and of the stable pods."""
+        self._versions = versions
         self._metrics = metrics
         self._source = source
 
     async def render(self) -> bytes:
         counters = generate_latest(self._metrics.registry)
         weights, phases = _GaugeWriter("pullback_canary_weight"), _GaugeWriter("pullback_canary_phase")
+        active = _GaugeWriter("pullback_canary_active")
         async for canary, weight in self._source.weights():
             weights.add(canary.ref.namespace, canary.ref.name, weight)
             phases.add(canary.ref.namespace, canary.ref.name, canary.phase.value or "None", 1)
-        gauges = [weights, phases, *_build_gauges(await self._source.read_gauges())]
+            if self._versions is not None:
+                pods = describe_pods(canary, *self._versions(canary))
+                active.add(canary.workload_namespace, canary.ref.name, *pods, canary.is_under_analysis)
+        gauges = [weights, phases, active, *_build_gauges(await self._source.read_gauges())]
         return add_old_metrics(counters + b"".join(gauge.render() for gauge in gauges))
 
 

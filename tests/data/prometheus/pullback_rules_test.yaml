@@ -304,3 +304,20 @@ tests:
     alert_rule_test:
       - {eval_time: 20m, alertname: PullbackDrillFailed, exp_alerts: []}
       - {eval_time: 20m, alertname: PullbackDrillOverdue, exp_alerts: []}
+
+  - name: the first alert without a match notifies a person
+    interval: 15s
+    input_series:
+      - series: pullback_missed_alerts_total{job="pullback", instance="a"}
+        values: 0x4 1x40
+    alert_rule_test:
+      - {eval_time: 1m, alertname: PullbackAlertUnmatched, exp_alerts: []}
+      - eval_time: 90s
+        alertname: PullbackAlertUnmatched
+        exp_alerts:
+          - exp_labels: {job: pullback, severity: page}
+            exp_annotations:
+              summary: "An alert for a rollback matches no single canary"
+              description: "A canary is under analysis, and Pullback has received an alert that it cannot assign to one canary. It has changed no traffic. `pullback status -A` shows the alert and the candidates."
+              runbook: "docs/runbook.md#pullbackalertunmatched"
+      - {eval_time: 8m, alertname: PullbackAlertUnmatched, exp_alerts: []}

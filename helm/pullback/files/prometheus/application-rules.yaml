@@ -5,8 +5,8 @@
 #
 # See canary-rules.yaml for windows and thresholds. Differences:
 #
-# - The name of the workload is the name of the pod without the suffixes of Kubernetes. Canaries have the same names: NAME and
-#   NAME-primary, or NAME-canary and NAME-stable. Your scrape configuration must add the labels `namespace` and `pod` to targets. A
+# - The name of the workload is the name of the pod without the suffixes of Kubernetes. The rules find the stable version in
+#   the same ways. Your scrape configuration must add the labels `namespace` and `pod` to targets. A
 #   ServiceMonitor or PodMonitor does this; otherwise relabel __meta_kubernetes_namespace and __meta_kubernetes_pod_name.
 # - `status` is the HTTP status. If your metrics call it `code`, change it here and in the tests of your copy.
 # - A process that has crashed counts no requests. Only metrics of a mesh or a load balancer include them.
@@ -30,7 +30,7 @@ groups:
       # All requests and successful requests of each version, with new series as in canary-rules.yaml.
       - record: pullback:application_requests:slow
         expr: >-
-          sum by (namespace, workload, version) (
+          sum by (namespace, workload, version, rollouts_pod_template_hash) (
             label_replace(
               (
                 http_requests_total{version!=""}
@@ -44,7 +44,7 @@ groups:
           )
       - record: pullback:application_successes:slow
         expr: >-
-          sum by (namespace, workload, version) (
+          sum by (namespace, workload, version, rollouts_pod_template_hash) (
             label_replace(
               (
                 http_requests_total{version!="", status!~"5.."}
@@ -58,7 +58,7 @@ groups:
           )
       - record: pullback:application_requests:fast
         expr: >-
-          sum by (namespace, workload, version) (
+          sum by (namespace, workload, version, rollouts_pod_template_hash) (
             label_replace(
               (
                 http_requests_total{version!=""}
@@ -72,7 +72,7 @@ groups:
           )
       - record: pullback:application_successes:fast
         expr: >-
-          sum by (namespace, workload, version) (
+          sum by (namespace, workload, version, rollouts_pod_template_hash) (
             label_replace(
               (
                 http_requests_total{version!="", status!~"5.."}
@@ -92,6 +92,25 @@ groups:
         expr: >-
           pullback:application_requests:fast
             - (pullback:application_successes:fast or pullback:application_requests:fast * 0)
+      # The releases that Pullback knows, by the name of the stable workload.
+      - record: pullback:application_releases
+        expr: >-
+          group by (namespace, workload, canary_workload, canary_version, stable_version, stable_hash) (
+            label_join(label_join(
+              pullback_canary_active{workload!="", stable_workload!=""} == 1,
+              "canary_workload", "", "workload"),
+              "workload", "", "stable_workload")
+          )
+      # The stable pods of a Rollout have the same workload as its canary. They cause no alert.
+      - record: pullback:application_stable_pods
+        expr: >-
+          pullback:application_requests:slow
+            and on (namespace, workload, rollouts_pod_template_hash)
+              label_join(pullback:application_releases{stable_hash!=""}, "rollouts_pod_template_hash", "", "stable_hash")
+          or pullback:application_requests:slow{rollouts_pod_template_hash=""}
+            and on (namespace, workload, version)
+              label_join(pullback:application_releases{stable_hash!=""}, "version", "", "stable_version")
+
       - record: pullback:application_twin_error_ratio:slow
         expr: >-
           (
@@ -105,6 +124,14 @@ groups:
         expr: >-
           label_replace(pullback:application_twin_error_ratio:slow{workload=~".+-primary"}, "workload", "$1", "workload", "(.+)-primary")
             or label_replace(pullback:application_twin_error_ratio:slow{workload=~".+-stable"}, "workload", "$1-canary", "workload", "(.+)-stable")
+            or min by (namespace, workload) (pullback:application_errors:slow{rollouts_pod_template_hash!=""} / (pullback:application_requests:slow >= 10))
+            or min by (namespace, workload) (
+              label_join(
+                min by (namespace, workload) (pullback:application_errors:slow / (pullback:application_requests:slow >= 10))
+                  * on (namespace, workload) group_right () pullback:application_releases,
+                "workload", "", "canary_workload"
+              )
+            )
       - record: pullback:application_twin_error_ratio:fast
         expr: >-
           (
@@ -118,10 +145,19 @@ groups:
         expr: >-
           label_replace(pullback:application_twin_error_ratio:fast{workload=~".+-primary"}, "workload", "$1", "workload", "(.+)-primary")
             or label_replace(pullback:application_twin_error_ratio:fast{workload=~".+-stable"}, "workload", "$1-canary", "workload", "(.+)-stable")
+            or min by (namespace, workload) (pullback:application_errors:fast{rollouts_pod_template_hash!=""} / (pullback:application_requests:fast >= 10))
+            or min by (namespace, workload) (
+              label_join(
+                min by (namespace, workload) (pullback:application_errors:fast / (pullback:application_requests:fast >= 10))
+                  * on (namespace, workload) group_right () pullback:application_releases,
+                "workload", "", "canary_workload"
+              )
+            )
 
       - alert: CanaryHighErrorRate
         expr: >-
           pullback:application_errors:slow / pullback:application_requests:slow
+            unless pullback:application_stable_pods
             and pullback:application_requests:slow >= 20
             and pullback:application_errors:slow >= 5
             and (pullback:application_errors:slow / pullback:application_requests:slow)
@@ -139,6 +175,7 @@ groups:
       - alert: CanaryHighErrorRateFastBurn
         expr: >-
           pullback:application_errors:fast / pullback:application_requests:fast
+            unless pullback:application_stable_pods
             and pullback:application_requests:fast >= 10
             and pullback:application_errors:fast >= 3
             and (pullback:application_errors:fast / pullback:application_requests:fast)
@@ -155,7 +192,7 @@ groups:
 
       - record: pullback:application_latency_samples
         expr: >-
-          sum by (namespace, workload, version) (
+          sum by (namespace, workload, version, rollouts_pod_template_hash) (
             label_replace(
               increase(http_request_duration_seconds_bucket{version!="", le="+Inf"}[2m]),
               "workload", "$1", "pod", "(.+)-[bcdfghjklmnpqrstvwxz2456789]{1,10}-[bcdfghjklmnpqrstvwxz2456789]{5}"
@@ -164,7 +201,7 @@ groups:
       - record: pullback:application_latency_p95_seconds
         expr: >-
           histogram_quantile(0.95,
-            sum by (namespace, workload, version, le) (
+            sum by (namespace, workload, version, rollouts_pod_template_hash, le) (
               label_replace(
                 rate(http_request_duration_seconds_bucket{version!=""}[2m]),
                 "workload", "$1", "pod", "(.+)-[bcdfghjklmnpqrstvwxz2456789]{1,10}-[bcdfghjklmnpqrstvwxz2456789]{5}"
@@ -172,22 +209,33 @@ groups:
             )
           )
           and pullback:application_latency_samples >= 100
-      # 20% above the stable version, and at least 5 ms.
-      - record: pullback:application_twin_latency_ceiling_seconds
+      - record: pullback:application_stable_latency_p95_seconds
         expr: >-
           max by (namespace, workload) (
-            pullback:application_latency_p95_seconds{workload=~".+-(primary|stable)"} * 1.2
-              > pullback:application_latency_p95_seconds{workload=~".+-(primary|stable)"} + 0.005
-            or pullback:application_latency_p95_seconds{workload=~".+-(primary|stable)"} + 0.005
-          )
+              label_replace(pullback:application_latency_p95_seconds{workload=~".+-primary"}, "workload", "$1", "workload", "(.+)-primary")
+            )
+            or max by (namespace, workload) (
+              label_replace(pullback:application_latency_p95_seconds{workload=~".+-stable"}, "workload", "$1-canary", "workload", "(.+)-stable")
+            )
+            or min by (namespace, workload) (pullback:application_latency_p95_seconds{rollouts_pod_template_hash!=""})
+            or min by (namespace, workload) (
+              label_join(
+                min by (namespace, workload) (pullback:application_latency_p95_seconds)
+                  * on (namespace, workload) group_right () pullback:application_releases,
+                "workload", "", "canary_workload"
+              )
+            )
+      # 20% above the stable version. Percentiles of a histogram are estimates, so a difference of less than 5 ms does not count.
+      - record: pullback:application_twin_latency_ceiling_seconds
+        expr: >-
+          pullback:application_stable_latency_p95_seconds{workload!=""} * 1.2
+            > pullback:application_stable_latency_p95_seconds + 0.005
+          or pullback:application_stable_latency_p95_seconds + 0.005
       - alert: CanaryLatencyDegradation
         expr: >-
           pullback:application_latency_p95_seconds
-            > on (namespace, workload) group_left ()
-              (
-                label_replace(pullback:application_twin_latency_ceiling_seconds{workload=~".+-primary"}, "workload", "$1", "workload", "(.+)-primary")
-                or label_replace(pullback:application_twin_latency_ceiling_seconds{workload=~".+-stable"}, "workload", "$1-canary", "workload", "(.+)-stable")
-              )
+            > on (namespace, workload) group_left () pullback:application_twin_latency_ceiling_seconds
+            unless pullback:application_stable_pods
         for: 30s
         labels:
           severity: warning
