@@ -1,0 +1,7 @@
+// Behaves like the applications in applications.py. By default, this exporter has no label for the path.
+const application = require("express")();
+application.use(require("express-prom-bundle")());
+application.get(["/cart", "/up"], (request, response) => {
+  if (request.query.answer !== "hang") response.sendStatus(Number(request.query.answer));
+});
+application.listen(Number(process.argv[2]), "127.0.0.1");
