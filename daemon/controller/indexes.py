@@ -186,7 +186,8 @@ class RouteIndex:
         served = next((name for name in (host, *wildcards) if name in self._by_host), host)
         for by_name in self._by_host.get(served, {}).values():
             route = next(iter(by_name.values()))
-            services = wanted & set[Service]().union(*(one.services for one in by_name.values()))
+            delegates = filter(None, map(self.get, {ref for one in by_name.values() for ref in one.delegates}))
+            services = wanted & set[Service]().union(*(one.services for one in (*by_name.values(), *delegates)))
             yield from (one for one in services if not ownership.refuse_declaration(route, one, grants))
 
     def statuses(self, backends: CanaryBackends, grants: Grants, limit: int) -> Iterator[RouteStatus]:
@@ -256,7 +257,7 @@ class RouteIndex:
         """
         self._remove(route.ref)
         self._routes[route.ref] = route
-        for host in route.hostnames:
+        for host in route.hostnames | route.wildcard_hosts:
             _add_route(self._by_host, host, route)
         linked = self._services.get(route.ref, frozenset())
         is_linked = route.problem and len(linked) <= _MAX_LINKED_SERVICES
@@ -276,7 +277,7 @@ class RouteIndex:
         route = self._routes.pop(ref, None)
         self._statuses.pop(ref, None)
         del self._cached_items[ref]
-        for host in route.hostnames if route else ():
+        for host in route.hostnames | route.wildcard_hosts if route else ():
             _remove_route(self._by_host, host, ref)
         return route
 

@@ -190,6 +190,10 @@ class Route:
     """The data plane can drop a whole rule if one of its Services has no ready pods, also at weight 0."""
     is_patched_by_helm: bool = False
     """Helm manages the object without server-side apply. It then writes only what differs between two manifests."""
+    wildcard_hosts: frozenset[str] = frozenset()
+    """Hosts such as ``*.example.com``."""
+    delegates: frozenset[RouteRef] = frozenset()
+    """The route objects to which it passes requests for its hosts."""
     _rules_by_service: Mapping[Service, tuple[int, ...]] = dataclasses.field(init=False, repr=False, compare=False)
 
     def __post_init__(self) -> None:

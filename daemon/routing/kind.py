@@ -191,6 +191,13 @@ def read_hostnames(names: Iterable[str]) -> frozenset[str]:
     return frozenset(itertools.islice(names, MAX_BACKENDS))
 
 
+def host_fields(names: Iterable[str]) -> dict[str, Any]:
+    """``hostnames`` and ``wildcard_hosts`` of a ``Route``."""
+    hosts = read_hostnames(names)
+    wildcards = frozenset(host for host in hosts if "*" in host)
+    return {"hostnames": hosts - wildcards, **({"wildcard_hosts": wildcards} if wildcards else {})}
+
+
 def limit_entries(entries: Sequence[Any]) -> Sequence[Any]:
     """The entries of one rule, as far as ``rule_fields`` needs them to omit a rule that is too large."""
     return entries[: MAX_BACKENDS + 1]

@@ -29,9 +29,9 @@ from daemon.routing.kind import (
     BackendPatcher,
     describe_pending,
     describe_reason,
+    host_fields,
     limit_entries,
     mapping,
-    read_hostnames,
     read_metadata,
     rule_fields,
     select_fields,
@@ -70,7 +70,7 @@ class GatewayRoutes:
             **common,
             cluster_domain=cluster_domain,
             **rule_fields(rules),
-            hostnames=read_hostnames(_hostnames(spec, namespace, cluster_domain)),
+            **host_fields(_hostnames(spec, namespace, cluster_domain)),
         )
 
     def patch(self, route: Route, plan: RoutePlan) -> RoutePatch | None:
@@ -212,7 +212,7 @@ def _part(value: Any, whole: Any) -> float:
 
 def _hostnames(spec: Mapping[str, Any], namespace: str, cluster_domain: str) -> Iterator[str]:
     """Host names of a gateway's route. For a mesh's route, the Services that it is attached to."""
-    yield from (one for one in sequence(spec.get("hostnames")) if isinstance(one, str) and one and "*" not in one)
+    yield from (one for one in sequence(spec.get("hostnames")) if isinstance(one, str) and one)
     for parent in map(mapping, sequence(spec.get("parentRefs"))):
         service = _backend(_reference(parent), namespace) if parent.get("kind") == "Service" else None
         if service is not None:

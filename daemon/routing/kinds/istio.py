@@ -14,6 +14,7 @@ from daemon.model.route import (
     OriginalValue,
     Route,
     RoutePatch,
+    RouteRef,
     Rule,
     Service,
     ServiceSubsets,
@@ -23,9 +24,9 @@ from daemon.model.weights import AllZero, WeightSemantics
 from daemon.routing.backends import host_names, resolve_host
 from daemon.routing.kind import (
     BackendPatcher,
+    host_fields,
     limit_entries,
     mapping,
-    read_hostnames,
     read_metadata,
     rule_fields,
     sequence,
@@ -57,7 +58,8 @@ class VirtualServices:
             **common,
             cluster_domain=cluster_domain,
             **rule_fields(_rules(spec, namespace, cluster_domain)),
-            hostnames=read_hostnames(_hostnames(spec, namespace, cluster_domain)),
+            delegates=_delegates(spec, namespace),
+            **host_fields(_hostnames(spec, namespace, cluster_domain)),
             names_subsets=True,
         )
 
@@ -165,9 +167,18 @@ def _fraction(percentage: Any) -> float:
     return value / 100
 
 
+def _delegates(spec: Mapping[str, Any], namespace: str) -> frozenset[RouteRef]:
+    found = filter(None, (mapping(mapping(rule).get("delegate")) for rule in limit_entries(sequence(spec.get("http")))))
+    return frozenset(
+        RouteRef("VirtualService", text(one.get("namespace")) or namespace, text(one.get("name"))) for one in found
+    )
+
+
 def _hostnames(spec: Mapping[str, Any], namespace: str, cluster_domain: str) -> Iterator[str]:
     for host in sequence(spec.get("hosts")):
-        if isinstance(host, str) and host and "*" not in host:
+        if isinstance(host, str) and host.startswith("*."):
+            yield host
+        elif isinstance(host, str) and host and "*" not in host:
             yield host
             service = resolve_host(host, namespace, cluster_domain)
             if service is not None:

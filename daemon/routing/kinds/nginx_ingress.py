@@ -43,8 +43,8 @@ from daemon.routing.kind import (
     MAX_BACKENDS,
     TOO_LARGE,
     PatchBuilder,
+    host_fields,
     mapping,
-    read_hostnames,
     read_metadata,
     rule_fields,
     sequence,
@@ -95,7 +95,7 @@ class Ingresses:
             **common,
             **fields,
             cluster_domain=cluster_domain,
-            hostnames=read_hostnames(_hostnames(spec)),
+            **host_fields(_hostnames(spec)),
             local_backends=True,
         )
 
@@ -275,7 +275,7 @@ def _ordinary_rules(
 
 def _hostnames(spec: Mapping[str, Any]) -> Iterator[str]:
     hosts = (text(mapping(rule).get("host")) for rule in sequence(spec.get("rules")))
-    return (host for host in hosts if host and "*" not in host)
+    return (host for host in hosts if host)
 
 
 def _pointer(annotation: str) -> str:
