@@ -6,9 +6,11 @@ The daemon does the work. RBAC on ``Rollback`` objects decides who may request i
 import argparse
 import asyncio
 import datetime
+from collections import defaultdict
 from collections.abc import Callable
 from typing import Any
 
+from daemon.app.cluster_view import ClusterView
 from daemon.app.dependencies import Dependencies
 from daemon.cli import arguments, cluster, terminal
 from daemon.cli.terminal import ProgressLine
@@ -16,10 +18,11 @@ from daemon.controller import query_service, user_actions
 from daemon.kubernetes import rollback_client, user_client
 from daemon.kubernetes.client import KubernetesClient
 from daemon.model import errors, text
-from daemon.model.canary import Canary, CanaryPhase, CanaryRef, Controller
+from daemon.model.canary import Canary, CanaryPhase, CanaryRef
 from daemon.model.decision import without_reason
 from daemon.model.rollback import NewRollback, Rollback, RollbackPhase, Trigger
-from daemon.policy import rollback_plan
+from daemon.policy import preconditions, rollback_plan
+from daemon.rollouts.controllers import controller_of
 from daemon.settings import Settings
 
 _POLL_SECONDS = 0.2
@@ -116,6 +119,8 @@ def _format_rollback(
     if rollback.timeline.zeroed_at is not None:
         seconds = (rollback.timeline.zeroed_at - rollback.started_at).total_seconds()
         lines.append(f"  at 0% after {seconds:.3f} s")
+    elif rollback.is_accepted and rollback.phase is RollbackPhase.PENDING:
+        lines.append(f"  not at 0% yet; to follow: pullback status {rollback.canary.name} -n {rollback.namespace}")
     elif wait > 0 and rollback.phase is RollbackPhase.PENDING:
         seconds = (now() - rollback.started_at).total_seconds()
         lines.append(
@@ -139,55 +144,66 @@ def run_release(options: argparse.Namespace) -> int:
 
 
 async def _release(settings: Settings, ref: CanaryRef, reason: str, wait: float) -> tuple[Rollback, dict[str, Any]]:
+    """The document describes the cluster as it is after the release."""
     async with cluster.connect(settings) as client:
         user = await cluster.read_user(client)
-        rollback, has_controller = await _request_release(settings, client, ref, user, reason)
+        rollback, before = await _request_release(settings, client, ref, user, reason)
         if wait > 0:
             rollback = await _wait_until(client, rollback, wait, lambda one: one.is_finished)
+        after = await cluster.read_cluster(settings, client) if wait > 0 else before
+    snapshot, left = after.snapshots.observe(ref), _list_replaced(after, rollback)
+    canary = snapshot.canary
     return rollback, {
         "namespace": rollback.namespace, "name": rollback.canary.name, "record": rollback.name,
         "revision": rollback.revision, "releasedBy": rollback.released_by, "reason": rollback.released_reason or None,
         "phase": rollback.phase.value,
-        "restored": [f"{one.route} {one.section}[{one.rule}] {one.field}" for one in rollback.originals],
-        "hasController": has_controller,
+        "restored": [one for one in _list_replaced(before, rollback) if one not in left] if canary else [],
+        "notRestored": left,
+        "waitsForPods": bool(left) and not preconditions.can_restore_routes(snapshot),
+        "hasController": canary is not None and (canary.has_controller or canary.stage_driven),
+        "weight": after.snapshots.weight(canary) if canary else None,
+        "retry": _retry_command(canary) or None,
     }  # fmt: skip
+
+
+def _list_replaced(view: ClusterView, rollback: Rollback) -> list[str]:
+    """The fields of routes that still have the values of the rollback."""
+    canary, by_field = view.store.canary(rollback.canary), defaultdict(list)
+    for one in rollback.originals:
+        by_field[f"{one.route} {one.section}[{one.rule}] {one.field}"].append(one)
+    return [name for name, values in by_field.items() if canary and view.snapshots.plan_restorations(canary, values)]
 
 
 async def _request_release(
     settings: Settings, client: KubernetesClient, ref: CanaryRef, user: str, reason: str
-) -> tuple[Rollback, bool]:
-    """Annotates the active rollback. The second value tells whether a controller or the stage driver raises weights."""
+) -> tuple[Rollback, ClusterView]:
+    """Annotates the active rollback. The second value is the cluster before that."""
 
-    async def attempt() -> tuple[Rollback, bool]:
+    async def attempt() -> tuple[Rollback, ClusterView]:
         view = await cluster.read_cluster(settings, client)
         canary = view.store.canary(ref)
         active = [one for one in view.store.records(ref) if not one.is_finished]
         if canary is None and not active:
             raise cluster.no_canary(ref)
         if not active:
-            raise errors.PullbackError(f"{ref}: no rollback is active{_retry_advice(canary)}")
+            raise errors.PullbackError(f"{ref}: no rollback is active{_retry_advice(_retry_command(canary))}")
         rollback = min(active, key=lambda one: one.dry_run)
-        has_controller = canary is not None and (canary.controller is not Controller.NONE or canary.stage_driven)
         if rollback.released_by:
-            return rollback, has_controller
-        return await user_client.request_release(client, rollback, user, reason), has_controller
+            return rollback, view
+        return await user_client.request_release(client, rollback, user, reason), view
 
     return await user_actions.retry_conflicts(attempt, "Rollback")
 
 
-def _retry_advice(canary: Canary | None) -> str:
-    """How to start another analysis of a revision that its controller has failed."""
-    if canary is None or canary.phase is not CanaryPhase.FAILED:
+def _retry_command(canary: Canary | None) -> str:
+    """Starts another analysis of a revision that its controller has given up. Empty for all other canaries."""
+    if canary is None or not (canary.phase is CanaryPhase.FAILED or canary.abort_requested):
         return ""
-    if canary.controller is Controller.ARGO:
-        command = f"kubectl argo rollouts retry rollout {canary.ref.name} -n {canary.ref.namespace}"
-    elif canary.controller is Controller.FLAGGER:
-        # Flagger does not analyse a pod template again that has failed. A restart changes the template.
-        kind = canary.workload_kind.lower()
-        command = f"kubectl rollout restart {kind}/{canary.workload} -n {canary.workload_namespace}"
-    else:
-        return ""
-    return f"; to start another analysis of the same version: {command}"
+    return controller_of(canary).commands(canary).retry
+
+
+def _retry_advice(command: str) -> str:
+    return f"; to start another analysis of the same version: {command}" if command else ""
 
 
 def _format_release(rollback: Rollback, document: dict[str, Any], *, has_waited: bool) -> str:
@@ -197,9 +213,16 @@ def _format_release(rollback: Rollback, document: dict[str, Any], *, has_waited:
         f"  {without_reason(rollback.message) if is_described else f'released by {rollback.released_by}'}",
     ]
     lines += [f"  restored: {one}" for one in document["restored"]]
-    if has_waited and not rollback.is_finished:
+    lines += [f"  not restored: {one}" for one in document["notRestored"]]
+    if document["waitsForPods"]:
+        lines.append("  the canary has no ready pods; Pullback restores these routes when it has pods again")
+    elif has_waited and not rollback.is_finished:
         lines.append("  not processed yet: is `pullback serve` running?")
-    if document["hasController"]:
+    if document["weight"]:
+        lines.append(f"  the canary is at {document['weight']:g}%")
+    elif document["retry"]:
+        lines.append(f"  the canary stays at 0%, because the revision has failed{_retry_advice(document['retry'])}")
+    elif document["hasController"]:
         lines.append("  the canary is at 0%; its controller can raise the weight again")
     else:
         lines.append(

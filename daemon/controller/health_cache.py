@@ -14,11 +14,13 @@ from daemon.controller.query_service import timestamp
 from daemon.controller.snapshot import SnapshotBuilder
 from daemon.controller.store import Store
 from daemon.model.canary import Canary, CanaryPhase, CanaryRef
-from daemon.model.decision import GateAnswer
+from daemon.model.decision import GateAnswer, Reason
 from daemon.model.gate import WebhookType
 from daemon.model.revision import RevisionPhase
 from daemon.policy import canary_health, stages
 from daemon.policy.canary_health import CanaryHealth
+from daemon.policy.stage_plan import ACCEPTANCE_GATES
+from daemon.rollouts.controllers import controller_of
 from daemon.time_slices import iterate_in_slices
 
 # -- which canaries have changed
@@ -118,14 +120,26 @@ class HealthReader:
         if any(one.phase is RevisionPhase.REVERTED for one in revisions if one.revision == canary.revision):
             records = []  # the revert has solved the problem
         weight = self._snapshots.weight(canary) if records or canary.is_under_analysis else None
-        has_gate = canary.has_gates and canary.is_under_analysis and not canary.paused
-        gate = self._next_gate(canary, weight or 0.0) if has_gate else None
+        has_gate = controller_of(canary).traits.uses_gates and canary.is_under_analysis and not canary.paused
+        gate = self._find_failed_acceptance(canary) or (self._next_gate(canary, weight or 0.0) if has_gate else None)
         return canary_health.evaluate(canary, records[-1] if records else None, weight, gate, revisions)
+
+    def _find_failed_acceptance(self, canary: Canary) -> GateAnswer | None:
+        """Without a controller, no phase shows that a revision waits at one of its first gates."""
+        record = None if canary.has_controller else self._gates.context.record(canary, WebhookType.CONFIRM_ROLLOUT)
+        if record is None or record.is_ended:
+            return None
+        answers = (self._gates.preview(gate, canary) for gate in ACCEPTANCE_GATES if record.gate(gate) is not None)
+        return next((one for one in answers if one.decision.reason is Reason.CHECK_FAILED), None)
 
     def _next_gate(self, canary: Canary, weight: float) -> GateAnswer:
         if canary.phase is CanaryPhase.WAITING:
             return self._gates.preview(WebhookType.CONFIRM_ROLLOUT, canary)
         profile = self._gates.context.profile(canary)
+        if not canary.has_controller and not weight and profile is not None and profile.confirm_rollout:
+            first = self._gates.preview(WebhookType.CONFIRM_ROLLOUT, canary)
+            if not first.opened:
+                return first
         steps = canary.weight_steps
         if canary.stage_driven and profile is not None:
             steps = tuple(one.weight for one in profile.stages)

@@ -9,7 +9,7 @@ from daemon import protocols
 from daemon.controller.pod_counter import PodCounter
 from daemon.controller.store import Store
 from daemon.model import errors
-from daemon.model.canary import Canary, Controller, Workload
+from daemon.model.canary import Canary, Workload
 from daemon.model.measurements import (
     SOURCE_SEPARATOR,
     GatewayInterval,
@@ -19,6 +19,7 @@ from daemon.model.measurements import (
     add_up,
 )
 from daemon.model.route import Service
+from daemon.rollouts.controllers import controller_of
 
 # -- gateways
 #
@@ -148,10 +149,7 @@ def has_foreign_routes(store: Store, canary: Canary) -> bool:
 def separate_services(canary: Canary) -> tuple[frozenset[Service], frozenset[Service]] | None:
     """The Services of canary and stable. None if a Service has pods of both, because gateways count by Service."""
     backends = canary.backends
-    new, old = (frozenset(one.key for one in side) for side in (backends.canary, backends.stable))
-    if canary.controller is Controller.FLAGGER:
-        # The Service without a suffix selects the stable pods. With ingress-nginx, clients use it.
-        old |= backends.shared
+    new, old = frozenset(one.key for one in backends.canary), controller_of(canary).stable_services(canary)
     is_separate = new and old and not new & old and not backends.mixed_services
     return (new, old) if is_separate else None
 

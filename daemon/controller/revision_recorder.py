@@ -13,7 +13,7 @@ from daemon.controller.snapshot import SnapshotBuilder
 from daemon.controller.store import Store
 from daemon.model import errors
 from daemon.model.alert import Alert, AlertSource
-from daemon.model.canary import Canary, CanaryRef, Controller
+from daemon.model.canary import Canary, CanaryRef
 from daemon.model.decision import Decision, Reason, Verdict, without_reason
 from daemon.model.gate import CheckResult, CheckStatus, CheckTarget, FlaggerWebhook, WebhookType
 from daemon.model.gitops import WeightDrift
@@ -147,7 +147,7 @@ class RevisionRecorder:
             weight=self._snapshots.weight(canary),
             version=highest,
             known_as=self._store.version(canary),
-            stable=self._store.stable_workload(canary) if canary.controller is Controller.NONE else None,
+            stable=self._store.stable_workload(canary) if not canary.has_controller else None,
         )
 
     # -- writes

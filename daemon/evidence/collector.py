@@ -6,11 +6,11 @@ import re
 from collections.abc import Awaitable, Iterator, Mapping, Sequence
 from typing import Any, TypeVar
 
-from daemon.kubernetes.argo_rollouts import POD_HASH
 from daemon.kubernetes.client import KubernetesClient
 from daemon.model import errors
 from daemon.model.canary import Canary
-from daemon.model.resources import DEPLOYMENTS, EVENTS, PODS, ROLLOUTS
+from daemon.model.resources import DEPLOYMENTS, EVENTS, PODS
+from daemon.rollouts.controllers import controller_of
 
 Json = Mapping[str, Any]
 T = TypeVar("T")
@@ -80,14 +80,16 @@ class EvidenceCollector:
         self._limits = limits
         self._canary = canary
         self._namespace = canary.workload_namespace
-        self._workloads = ROLLOUTS if canary.workload_kind == ROLLOUTS.kind else DEPLOYMENTS
+        traits = controller_of(canary).traits
+        self._revision_label = traits.revision_label
+        self._workloads = traits.resource if traits.resource and traits.revision_label else DEPLOYMENTS
         self._collected = CollectedEvidence()
         self._pending: dict[str, None] = {}
         """What is not read yet, in order."""
         self._log_slots = asyncio.Semaphore(_LOG_CONCURRENCY)
         kind = self._workloads.kind.lower()
         # A Rollout can use the template of a Deployment, which then has no pods.
-        self._name = canary.ref.name if self._workloads is ROLLOUTS else canary.workload
+        self._name = canary.ref.name if self._revision_label else canary.workload
         self._stable_item = f"{kind} {canary.stable_workload}" if canary.stable_workload else ""
         self._canary_item = f"{kind} {self._name} and its pods"
 
@@ -144,11 +146,11 @@ class EvidenceCollector:
         collected.canary = await self._try_read(self._canary_item, read)
         if collected.canary is None:
             return
-        if self._workloads is ROLLOUTS and "template" not in (collected.canary.get("spec") or {}):
+        if self._revision_label and "template" not in (collected.canary.get("spec") or {}):
             group.create_task(self._read_referenced_template(collected.canary))
         selector = build_label_selector((collected.canary.get("spec") or {}).get("selector") or {})
-        if self._workloads is ROLLOUTS and selector and canary.revision:
-            selector += f",{POD_HASH}={canary.revision}"  # the stable pods belong to the same Rollout
+        if self._revision_label and selector and canary.revision:
+            selector += f",{self._revision_label}={canary.revision}"  # the stable pods belong to the same Rollout
         if not selector:
             collected.missing.append(f"pods of {name}: the workload has no selector")
             return

@@ -10,12 +10,12 @@ from typing import Any
 
 import yarl
 
-from daemon.kubernetes.argo_rollouts import POD_HASH
 from daemon.kubernetes.client import KubernetesClient
 from daemon.kubernetes.object_parser import object_parser, parse_readable
-from daemon.model.canary import Canary, Controller, Workload
+from daemon.model.canary import Canary, Workload
 from daemon.model.measurements import GatewayPods, MeasuredPod
 from daemon.model.resources import PODS
+from daemon.rollouts.controllers import controller_of
 
 _MAX_PODS = 500
 _MAX_PORT = 65_535
@@ -41,10 +41,10 @@ class KubernetesPodClient:
 
     async def find_pods(self, canary: Canary, workload: Workload | None, *, stable: bool) -> tuple[MeasuredPod, ...]:
         labels = dict(workload.labels) if workload is not None else {}
-        if canary.controller is Controller.ARGO:
+        if label := controller_of(canary).traits.revision_label:
             # Both versions are pods of the same Rollout.
             revision = canary.promoted_revision if stable else canary.revision
-            labels = {POD_HASH: revision} if revision else {}
+            labels = {label: revision} if revision else {}
         if not labels:
             return ()
         selector = ",".join(f"{key}={value}" for key, value in sorted(labels.items()))

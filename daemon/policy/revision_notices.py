@@ -30,6 +30,7 @@ from daemon.model.notice import (
 from daemon.model.revision import CanaryRevision, EntryKind, GateRecord, MissedAlert, RevisionPhase, TimelineEntry
 from daemon.policy import missed_alerts, stages, versions
 from daemon.policy.messages import pullback_command
+from daemon.policy.stage_plan import ACCEPTANCE_GATES
 
 _ANALYSED_PHASES = frozenset({CanaryPhase.PROGRESSING, CanaryPhase.WAITING_PROMOTION})
 _WAITING_GATES = {
@@ -43,6 +44,8 @@ _APPROVAL_REASONS = frozenset({
 
 _MAX_PROMOTION_AGE = datetime.timedelta(hours=1)
 """A new channel gets no notices about earlier promotions."""
+_FAILED_CHECK_DELAY = datetime.timedelta(seconds=30)
+"""A check before the first request, such as a migration, that still fails after this time needs a person."""
 _MAX_STAGES = 12
 
 
@@ -58,6 +61,8 @@ def closed_gates(record: CanaryRevision, canary: Canary | None) -> tuple[GateRec
     ):
         return ()
     waiting = _WAITING_GATES.get(record.phase, frozenset())
+    if waiting and not canary.has_controller:
+        waiting |= frozenset(ACCEPTANCE_GATES)  # at 0%, nothing counts their failures
     closed = [gate for gate in record.gates if gate.hook in waiting and gate.closed_since is not None]
     return tuple(sorted(closed, key=lambda gate: (gate.closed_since or gate.at, gate.hook)))
 
@@ -69,7 +74,9 @@ def gate_notice_key(record: CanaryRevision, gate: GateRecord) -> str:
 def gate_notice_time(gate: GateRecord, delay: float, *, requests_approvals: bool = False) -> datetime.datetime:
     """When the gate has been closed for ``delay`` seconds. ``requests_approvals``: now, if it waits for an approval."""
     is_request = requests_approvals and waits_for_approval(gate)
-    return gate.at if is_request else formats.add_seconds(gate.closed_since or gate.at, delay)
+    due_at = gate.at if is_request else formats.add_seconds(gate.closed_since or gate.at, delay)
+    is_rejected = gate.reason == Reason.CHECK_FAILED and gate.hook in ACCEPTANCE_GATES
+    return min(due_at, gate.at + _FAILED_CHECK_DELAY) if is_rejected else due_at
 
 
 def waits_for_approval(gate: GateRecord) -> bool:

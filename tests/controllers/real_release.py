@@ -175,7 +175,7 @@ class RealRelease:
         self._marks.append((len(self.events), name, self.percent(version)))
 
     def save(self, name):
-        if os.environ.get("PULLBACK_RECORD"):
+        if os.environ.get("RECORD_CONTROLLERS"):
             controller_recordings.write(name, self.namespace, self.events, self._marks)
 
     def _ordered_events(self):

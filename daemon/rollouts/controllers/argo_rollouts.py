@@ -53,10 +53,10 @@ class ArgoRollouts:
     )
 
     def commands(self, canary: Canary) -> ControllerCommands:
-        name = _kubectl_name(canary)
+        name = f"{canary.ref.name} -n {canary.ref.namespace}"
         stop = [abort_command(canary)] if canary.is_under_analysis and not canary.abort_requested else []
         if canary.paused_in_controller and (stop or canary.abort_requested):
-            stop.append(f"""kubectl patch rollouts.argoproj.io {name} --type=merge -p '{{"spec":{{"paused":null}}}}'""")
+            stop.append(_resume_command(canary))
         stable = shlex.quote(f"{ROLLOUT_REVISION_LABEL}={canary.promoted_revision}")
         return ControllerCommands(
             stop=tuple(stop),
@@ -174,9 +174,12 @@ class ArgoRollouts:
 
 def abort_command(canary: Canary) -> str:
     """Aborts a Rollout. The command does not need the kubectl plugin of Argo Rollouts."""
-    patch = shlex.quote(json.dumps(ABORT_ROLLOUT_PATCH, separators=(",", ":")))
-    return f"kubectl patch rollouts.argoproj.io {_kubectl_name(canary)} --subresource=status --type=merge -p {patch}"
+    patch, ref = shlex.quote(json.dumps(ABORT_ROLLOUT_PATCH, separators=(",", ":"))), canary.ref
+    return (
+        f"kubectl patch rollouts.argoproj.io {ref.name} -n {ref.namespace} --subresource=status --type=merge -p {patch}"
+    )
 
 
-def _kubectl_name(canary: Canary) -> str:
-    return f"{shlex.quote(canary.ref.name)} -n {shlex.quote(canary.ref.namespace)}"
+def _resume_command(canary: Canary) -> str:
+    resource, patch = f"{ROLLOUTS.plural}.{ROLLOUTS.group}", shlex.quote('{"spec":{"paused":null}}')
+    return f"kubectl patch {resource} {canary.ref.name} -n {canary.ref.namespace} --type merge -p {patch}"

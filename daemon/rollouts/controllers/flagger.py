@@ -69,9 +69,9 @@ class Flagger:
         return ControllerCommands(
             stop=(),
             # Flagger does not analyse a pod template again that has failed. A restart changes the template.
-            retry=f"kubectl rollout restart {shlex.quote(f'{kind}/{canary.workload}')} -n {namespace}",
+            retry=f"kubectl rollout restart {kind}/{shlex.quote(canary.workload)} -n {namespace}",
             promote="",
-            inspect_stable=f"kubectl rollout status {shlex.quote(f'{kind}/{canary.stable_workload}')} -n {namespace}",
+            inspect_stable=f"kubectl rollout status deployment/{shlex.quote(canary.stable_workload)} -n {namespace}",
         )
 
     def follow_start(self, canary: Canary, known: Canary, now: datetime.datetime) -> Canary:
