@@ -41,6 +41,7 @@ from daemon.controller.alert_intake import WatchdogMonitor
 from daemon.controller.event_handlers import EventHandlers
 from daemon.controller.leader_tasks import LeaderTask
 from daemon.controller.record_updater import RecordUpdater
+from daemon.controller.return_guard import ReturnGuard
 from daemon.controller.revision_recorder import TimelineObserver
 from daemon.controller.setup_observers import DrillObserver, RejectedWebhookObserver, last_drills
 from daemon.controller.zero_proof import MetricCheck
@@ -245,11 +246,19 @@ class Daemon:
         self._queues, self._prover = build_work_queues(
             settings, dependencies, view, self._client, proof_client, traffic, observer, self._elector
         )
+        guard = ReturnGuard(
+            store=view.store,
+            states=view.states,
+            request_pass=self._queues.enqueue,
+            observer=observer,
+            clock=dependencies.clock,
+        )
+        guards = () if settings.rollback.dry_run else (guard,)
         self._event_handlers = EventHandlers(
             store=view.store,
             states=view.states,
             reconcile_queue=self._queues,
-            task_queues=(self._revision_recorder, self._task_runner),
+            task_queues=(*guards, self._revision_recorder, self._task_runner),
             observer=observer,
         )
         self._watchdog = WatchdogMonitor(

@@ -44,7 +44,8 @@ def _adopt_record(state: ReconcileState, observed: CanarySnapshot) -> None:
     # A real rollback comes before a dry run, even if its record is newer.
     record = min(open_records, key=lambda one: one.dry_run)
     # Alerts and failures were evaluated before their record was written. The record of a person was not.
-    accepted = record.trigger in {Trigger.ALERT, Trigger.CONTROLLER} or record.timeline.started_at is not None
+    evaluated = record.trigger in {Trigger.ALERT, Trigger.CONTROLLER, Trigger.RETURN}
+    accepted = evaluated or record.timeline.started_at is not None
     state.begin_rollback(_request_of(record, canary), durable=True, accepted=accepted)
     state.was_zero = record.timeline.zeroed_at is not None
     state.escalated = record.timeline.escalated_at is not None

@@ -40,6 +40,8 @@ class Trigger(enum.StrEnum):
     """The success criteria of a stage have failed, and the stage driver controls the canary."""
     DETECTION = "Detection"
     """The requests of the canary, compared with those of stable."""
+    RETURN = "Return"
+    """A deployment has brought back a revision that was rolled back."""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)

@@ -94,9 +94,10 @@ spec:
                 trigger:
                   description: >-
                     What requested the rollback - an alert (Alert), a person (Manual), a failure by the canary's controller
-                    (Controller), failed success criteria (Criteria), or the comparison of requests (Detection).
+                    (Controller), failed success criteria (Criteria), the comparison of requests (Detection), or the
+                    return of a revision that was rolled back (Return).
                   type: string
-                  enum: [Alert, Manual, Controller, Criteria, Detection, Operator, Flagger]  # deprecated: Operator, Flagger
+                  enum: [Alert, Manual, Controller, Criteria, Detection, Return, Operator, Flagger]  # deprecated: Operator, Flagger
                   default: Manual
                 reason:
                   description: The reason as text.
