@@ -12,6 +12,7 @@ from typing import Any
 from daemon.app import gates
 from daemon.app.dependencies import Dependencies
 from daemon.cli import arguments, cluster, terminal
+from daemon.cli.route_check import find_route_problems
 from daemon.cli.terminal import ProgressLine
 from daemon.kubernetes.client import KubernetesClient
 from daemon.kubernetes.revert_client import KubernetesRevertClient
@@ -63,8 +64,12 @@ def run_finish(options: argparse.Namespace) -> int:
             return 1
     progress = asyncio.run(_execute(settings, progress, options.wait))
     document = _result_document(progress)
+    if progress.is_finished and (
+        problems := asyncio.run(find_route_problems(settings, ref, document["images"], options.wait))
+    ):
+        document |= {"finished": False, "waitsFor": problems}
     terminal.print_document(document, options.output, table=_format_result(document, _describe_pods(progress)))
-    return 0 if progress.is_finished or options.wait == 0 else 1
+    return 0 if document["finished"] or options.wait == 0 else 1
 
 
 async def _check(settings: Settings, ref: CanaryRef) -> FinishProgress:
@@ -102,7 +107,12 @@ async def _execute(settings: Settings, progress: FinishProgress, wait: float) ->
     canary, stable = progress.canary, progress.scene.stable
     async with cluster.connect(settings) as client:
         if stable is not None and not _runs_same_version(progress):
-            await KubernetesRevertClient(client, lambda _: USER).promote_to_stable(canary, stable.template_hash)
+            added = await KubernetesRevertClient(client, lambda _: USER).promote_to_stable(canary, stable.template_hash)
+            if added:
+                terminal.print_warning(
+                    f"{stable.name} now has these fields of the canary, which Helm and kubectl apply do not remove: "
+                    f"{text.to_single_line(', '.join(added))}; add them to its manifest, or remove them"
+                )
         if not progress.is_finished and canary.finish_revision != canary.revision:
             await _request_finish(settings, client, canary)
         if wait and not progress.is_finished:

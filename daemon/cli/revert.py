@@ -7,6 +7,7 @@ from typing import Any
 
 from daemon.app.dependencies import Dependencies
 from daemon.cli import arguments, cluster, rollback_commands, terminal
+from daemon.cli.route_check import find_route_problems
 from daemon.cli.terminal import ProgressLine
 from daemon.controller.revert_task import Reverter, run_until_ended
 from daemon.controller.user_actions import PlannedRevert, plan_revert
@@ -45,8 +46,23 @@ def run_revert(options: argparse.Namespace) -> int:
     document = asyncio.run(_execute(settings, plan, options.wait))
     if document["state"] == "finished" and options.to_revision is None and not plan.canary.has_controller:
         asyncio.run(_roll_back_canary(settings, ref))
+    if document["state"] == "finished":
+        document |= asyncio.run(_verify(settings, plan.canary, document["images"], options))
     terminal.print_document(document, options.output, table=_format_result(document))
     return 1 if document["state"] in {"failed", "waiting"} else 0
+
+
+async def _verify(settings: Settings, canary: Canary, images: list[str], options: argparse.Namespace) -> dict[str, str]:
+    """The changes to the result if a route does not lead to the version."""
+    if canary.has_controller:
+        # The controller has verified the stable version. An opt-in rule has no pods between its releases.
+        if problems := await find_route_problems(settings, canary.ref, None, 0):
+            terminal.print_warning(text.to_single_line(problems))
+        return {}
+    # With --to-revision, a newer version can still be the canary.
+    expected = images if options.to_revision is None else None
+    problems = await find_route_problems(settings, canary.ref, expected, options.wait)
+    return {"state": "waiting", "detail": text.to_single_line(problems)} if problems else {}
 
 
 async def _plan(settings: Settings, ref: CanaryRef, number: int | None) -> PlannedRevert | None:
@@ -70,7 +86,7 @@ async def _roll_back_canary(settings: Settings, ref: CanaryRef) -> None:
     async with cluster.connect(settings) as client:
         view = await cluster.read_cluster(settings, client)
         canary = view.store.canary(ref)
-        if canary is None or not view.snapshots.weight(canary):
+        if canary is None or canary.is_removed or all(one.at_zero for one in view.snapshots.route_statuses(canary)):
             return
     await rollback_commands.start_rollback(
         settings, ref, reason="pullback revert", dry_run=False, wait=_MAX_ROLLBACK_WAIT

@@ -19,6 +19,7 @@ from daemon.model.revision import EntryKind
 from daemon.model.rollback import Rollback, RollbackFilter
 from daemon.policy import canary_health
 from daemon.policy.canary_health import CanaryHealth, HealthState
+from daemon.policy.empty_routes import find_empty
 from daemon.settings import Settings
 
 _FROM_WEBHOOKS = frozenset({EntryKind.HOOK, EntryKind.FLAGGER})
@@ -45,6 +46,7 @@ class CanaryRow:
     ref: CanaryRef
     weight: float
     health: CanaryHealth
+    empty_routes: tuple[str, ...] = ()
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
@@ -93,8 +95,9 @@ class StatusReader:
             if not self._selection.includes(known.canary.ref):
                 continue
             if known.row is None:
-                known.row = {"weight": self._queries.weight(known.canary)}
-            rows.append(CanaryRow(known.canary.ref, known.row["weight"], known.health))
+                empty = tuple(find_empty(self._view.store.destinations(known.canary)))
+                known.row = {"weight": self._queries.weight(known.canary), "empty": empty}
+            rows.append(CanaryRow(known.canary.ref, known.row["weight"], known.health, known.row["empty"]))
         return Overview(self._clock.now(), rows, self._read_rollbacks(), self._rejected)
 
     def read_document(self) -> dict[str, Any]:

@@ -132,8 +132,9 @@ def _format_step(row: CanaryRow, width: int) -> list[str]:
 
 
 def _list_problems(overview: Overview) -> list[str]:
-    """Rejected webhooks, follow-ups that a person must do, and notices that a channel has not accepted."""
+    """Rejected webhooks, routes without pods, follow-ups for a person, and notices that were not accepted."""
     problems = [f"{one.canary}  at {one.at}: {text.to_single_line(one.message)}" for one in overview.rejected]
+    problems += [f"{one.ref}  {text.to_single_line(route)}" for one in overview.canaries for route in one.empty_routes]
     for rollback in overview.rollbacks:
         problems += _describe_problems(rollback, overview.now)
     hidden = len(problems) - _MAX_PROBLEMS
@@ -179,7 +180,9 @@ def format_document(document: dict[str, Any], *, with_table: bool) -> str:
 
 
 def _has_details(canary: dict[str, Any]) -> bool:
-    return bool(canary["phase"] in _MOVING_PHASES or canary["paused"] or canary["rollback"] or canary["next"])
+    return bool(
+        canary["phase"] in _MOVING_PHASES or any(map(canary.get, ("paused", "rollback", "next", "emptyRoutes")))
+    )
 
 
 def _format_canaries(canaries: list[dict[str, Any]]) -> str:
@@ -205,7 +208,10 @@ def _format_canary(canary: dict[str, Any]) -> str:
     """Its state and weight, why, what it waits for, and what to do next."""
     name, revision = f"{canary['namespace']}/{canary['name']}", canary["revision"]
     version = versions.describe_revision(canary["version"] or "", revision) if revision else "no revision"
-    rows = [*_describe_health(canary)]
+    rows = [
+        *_describe_health(canary),
+        *(("no pods", text.to_single_line(one)) for one in canary.get("emptyRoutes", ())),
+    ]
     if canary["gates"]:
         rows.append(("stage", messages.describe_stage(canary["stage"])))
     if canary["paused"]:

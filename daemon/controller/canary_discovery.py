@@ -98,6 +98,14 @@ class CanaryDiscovery:
         """Returns the latest version of a DestinationRule."""
         return self._rules.get((namespace, name))
 
+    def subsets(self, backends: CanaryBackends) -> dict[Service, dict[str, Mapping[str, str]]]:
+        """The pod labels of all subsets, for those Services of a canary that have a DestinationRule."""
+        return {
+            service: {name: labels for rule in self._rules_of[service].values() for name, labels in rule.labels.items()}
+            for service in {*backends.services, *(one.key for one in backends.stable)}
+            if service in self._rules_of
+        }
+
     def set_rule(self, namespace: str, name: str, rule: ServiceSubsets | None) -> None:
         """Adds or replaces a DestinationRule. ``None`` removes it."""
         if rule == self.rule(namespace, name):
@@ -167,12 +175,19 @@ class CanaryDiscovery:
     def _find_workload_name(self, claim: RouteClaim) -> str:
         named, _ = claim.named
         found = self._find_workload(claim.backends, named, stable=False)
-        return found.name if found is not None else ""
+        return found.name if found is not None else discovery.expected_workload(named, claim.backends.canary)
 
     def _find_workload(self, backends: CanaryBackends, named: str, *, stable: bool) -> Workload | None:
         group = backends.stable if stable else backends.canary
         workloads = self._store.workloads(backends.namespace)
-        return discovery.find_workload(named, group, self._find_labels(group), workloads, stable=stable)
+        found = discovery.find_workload(named, group, self._find_labels(group), workloads, stable=stable)
+        if (
+            not stable
+            and not named
+            and found is discovery.find_workload("", backends.stable, {}, workloads, stable=True)
+        ):
+            return None  # after a promotion, the stable pods can have the labels of the canary's subset
+        return found
 
     def _find_labels(self, backends: Iterable[Backend]) -> Mapping[str, str]:
         wanted = frozenset(backends)
@@ -377,6 +392,10 @@ class CanaryDiscovery:
         reaching = self._store.routes_to(backends)
         at_zero = all(status.at_zero for status in self._store.statuses(backends) if status.has_consent)
         is_named = not at_zero or any(self._names_canary(one, backends) for one in reaching)
+        recorded = self._find_described_revision(route.ref)
+        if workload is None and discovery.was_promoted(recorded, stable) and not self._has_weight(backends):
+            # Rules for opt-in and internal users are often not part of the chart, so they outlive the canary.
+            at_zero, is_named = True, False
         staged = is_named and discovery.uses_stage_driver(route)
         phase = discovery.find_phase(at_zero=at_zero, staged=staged, workload=workload, stable=stable)
         canary = discovery.build_canary(route, backends, workload, stable, phase)
@@ -386,10 +405,15 @@ class CanaryDiscovery:
             stage_driven=staged,
             is_removed=workload is None and not is_named,
             version_labels=frozenset(labels.values()),
+            subset_label_names=frozenset(labels) | frozenset(self._find_labels(backends.stable)),
             route_names=frozenset(one.route.ref.name for one in claims if one.route.ref.namespace == one.owner),
             **annotations.read(route.annotations),
         )
-        return discovery.keep_known_revision(canary, known, self._find_described_revision(route.ref))
+        return discovery.keep_known_revision(canary, known, recorded)
+
+    def _has_weight(self, backends: CanaryBackends) -> bool:
+        statuses = (status for status in self._store.statuses(backends) if status.has_consent)
+        return any(path.weighted and path.fraction for status in statuses for path in status.paths)
 
 
 def _canary_ref(ref: RouteRef) -> CanaryRef:

@@ -15,7 +15,7 @@ from daemon.model.gate import GateProfile, WebhookType
 from daemon.model.notice import DeliveryState
 from daemon.model.revision import DETECTION_GATE, CanaryRevision
 from daemon.model.rollback import Rollback, RollbackFilter
-from daemon.policy import canary_health, messages, notice_plan, revision_notices, stages
+from daemon.policy import canary_health, empty_routes, messages, notice_plan, revision_notices, stages
 from daemon.time_slices import iterate_in_slices
 
 _GATES = (
@@ -98,6 +98,7 @@ class QueryService:
                 {"route": str(status.ref), "paths": [dataclasses.asdict(path) for path in status.paths]}
                 for status in statuses
             ],
+            "emptyRoutes": empty_routes.find_empty(self._store.destinations(canary)),
             "rollback": state.request.record_name if state and state.request else None,
             "profile": canary.profile or "default",
             "stage": self._context.stage(canary),

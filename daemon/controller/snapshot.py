@@ -181,6 +181,8 @@ class SnapshotBuilder:
 
         For paths that Pullback cannot read, the controller's weight counts.
         """
+        if canary.is_removed:
+            return 0.0
         own = self._store.own_routes(canary)
         # A controller reads and raises only the weight in the object that it has created.
         refs = {route.ref for route in own if route.controller_owner} or {route.ref for route in own}

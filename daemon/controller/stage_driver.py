@@ -287,6 +287,8 @@ class FinishTask:
         canary = self._store.canary(ref)
         if canary is None or self._dry_run or canary.controller is not Controller.NONE:
             return False
+        if canary.is_removed and not all(status.at_zero for status in self._snapshots.route_statuses(canary)):
+            return True
         return stage_plan.needs_finish_plan(canary) or self._find_finished(canary) is not None
 
     async def work(self, ref: CanaryRef, leadership: Leadership) -> float | None:

@@ -10,7 +10,7 @@ from collections import defaultdict
 from collections.abc import Iterator, Mapping
 from typing import Protocol
 
-from daemon import protocols
+from daemon import ownership, protocols
 from daemon.controller.alert_correlator import AlertCorrelator
 from daemon.controller.cache import ClusterCache
 from daemon.controller.canary_discovery import CanaryDiscovery
@@ -30,6 +30,7 @@ from daemon.model.route import (
 from daemon.ownership import Grants
 from daemon.policy.canary_identity import identify
 from daemon.policy.correlation import CanaryIndex, CorrelationResult
+from daemon.policy.empty_routes import Destinations
 from daemon.rollouts.controllers import controller_of
 from daemon.rollouts.start_times import use_recorded_start
 from daemon.routing.kinds import ROUTE_KINDS
@@ -146,6 +147,13 @@ class Store(ClusterCache):
         route = self._routes.drop(ref)
         if route is not None:
             self._route_changed(ref, route.services)
+
+    def destinations(self, canary: Canary) -> Destinations:
+        """Includes route objects that lead only to the stable version."""
+        backends = canary.backends
+        both = dataclasses.replace(backends, shared=backends.shared | {one.key for one in backends.stable})
+        routes = [route for route in self.routes_to(both) if ownership.has_consent(route, both, self.grants)]
+        return Destinations(canary, routes, self.workloads(canary.workload_namespace), self.discovery.subsets(backends))
 
     def put_rule(self, rule: ServiceSubsets) -> bool:
         """Returns False for a DestinationRule of another namespace than the Service's. It has no effect."""

@@ -15,7 +15,7 @@ from daemon.model.canary import Canary, CanaryRef
 from daemon.model.formats import duration_or_default
 from daemon.model.resources import ObjectKind
 from daemon.model.route import CanaryBackends, Route, RouteRef, ServiceSubsets
-from daemon.policy import discovery
+from daemon.policy import discovery, empty_routes, helm_follow_up
 from daemon.routing import routes
 from daemon.routing.backends import CANARY_ANNOTATION, STABLE_ANNOTATION, has_canary_annotation
 from daemon.routing.kinds import ROUTE_KINDS, gateway_api, istio
@@ -186,6 +186,7 @@ class DocumentStore:
 
 def examine_discovered(store: DocumentStore, context: DoctorContext) -> Iterator[Finding]:
     yield from _find_foreign_rules(store)
+    yield from _find_empty_routes(store)
     canaries = {
         RouteRef(one.object_kind.kind, one.ref.namespace, one.ref.name): one
         for one in store.store.canaries() if not one.has_controller
@@ -198,12 +199,23 @@ def examine_discovered(store: DocumentStore, context: DoctorContext) -> Iterator
             yield from _explain_missing_canary(ref, document, store, context)
 
 
+def _find_empty_routes(store: DocumentStore) -> Iterator[Finding]:
+    """Only in a cluster, because files do not show which pods run."""
+    for canary in store.store.canaries() if store.is_complete else ():
+        for problem in empty_routes.find_empty(store.store.destinations(canary)):
+            yield warn(
+                "canary/route-without-pods", f"{canary.object_kind.kind} {canary.ref}", problem,
+                "ready pods behind every destination with traffic",
+                "correct the labels of the subset, start the pods, or remove the rule",
+            )  # fmt: skip
+
+
 def _examine_canary(
     canary: Canary, document: Document, store: DocumentStore, context: DoctorContext
 ) -> Iterator[Finding]:
     problems = [
         *_examine_paths(canary, document, store), *_examine_workloads(canary, document, store),
-        *_examine_profile(canary, document, context),
+        *_examine_profile(canary, document, context), *_examine_helm(canary, document, store),
     ]  # fmt: skip
     if canary.stage_driven:
         problems += _examine_stage_driver(canary, document, store, context)
@@ -242,6 +254,14 @@ def _examine_workloads(canary: Canary, document: Document, store: DocumentStore)
             "canary/no-stable-workload", document.locate(), "no Deployment found for the stable version: the stage "
             "driver also starts a release for the version that is already stable", "the Deployment of the stable pods",
             f"{discovery.STABLE_WORKLOAD_ANNOTATION}: DEPLOYMENT on this object",
+        )  # fmt: skip
+
+
+def _examine_helm(canary: Canary, document: Document, store: DocumentStore) -> Iterator[Finding]:
+    if warning := helm_follow_up.describe_client_side_apply(store.store.own_routes(canary)):
+        yield warn(
+            "canary/helm-client-side", document.locate(), warning, "server-side apply",
+            "upgrade the release once with Helm 4 and --server-side=true",
         )  # fmt: skip
 
 

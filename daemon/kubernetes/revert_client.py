@@ -1,10 +1,10 @@
 """Writes earlier pod templates, and lets the controller promote them without an analysis."""
 
 import datetime
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
 from typing import Any
 
-from daemon.kubernetes import deployments
+from daemon.kubernetes import deployments, pod_selectors
 from daemon.kubernetes.adapter import ControllerAdapter, release_own_fields
 from daemon.kubernetes.adapters import ADAPTERS
 from daemon.kubernetes.client import KubernetesClient
@@ -63,11 +63,11 @@ class KubernetesRevertClient:
         operations = _replace_template(document["spec"]["template"], matching[-1].document)
         await self._patch(canary, DEPLOYMENTS, namespace, name, operations)
 
-    async def promote_to_stable(self, canary: Canary, expected_template_hash: str) -> None:
+    async def promote_to_stable(self, canary: Canary, expected_template_hash: str) -> tuple[str, ...]:
         """Writes the canary's pod template to the stable Deployment, which also gets at least as many replicas.
 
         It is for canaries without a controller. Raises Conflict if the stable Deployment has another pod template than
-        expected.
+        expected. Returns the fields that it has added. A deployment tool does not own them, so it never removes them.
         """
         namespace, name = canary.workload_namespace, canary.stable_workload
         source = await self._client.get(DEPLOYMENTS, namespace, canary.workload)
@@ -75,11 +75,14 @@ class KubernetesRevertClient:
         current = stable["spec"]["template"]
         if deployments.template_hash(current) != expected_template_hash:
             raise errors.Conflict(f"the pod template of {name} has changed")
-        operations = _replace_template(current, build_stable_template(current, source["spec"]["template"]))
+        selected = await pod_selectors.read_selected_labels(self._client, canary, stable, source)
+        template = build_stable_template(current, source["spec"]["template"], selected)
+        operations = _replace_template(current, template)
         replicas = source["spec"].get("replicas", 1)
         if stable["spec"].get("replicas", 1) < replicas:
             operations.append(PatchOperation("add", "/spec/replicas", replicas))
         await self._patch(canary, DEPLOYMENTS, namespace, name, operations)
+        return tuple(_find_added(current, template, "template"))
 
     async def _patch(
         self, canary: Canary, resource: Resource, namespace: str, name: str, operations: Sequence[PatchOperation]
@@ -97,16 +100,40 @@ class KubernetesRevertClient:
         return await self._adapter(canary).restore_analysis(canary)
 
 
-def build_stable_template(stable: Mapping[str, Any], canary: Mapping[str, Any]) -> dict[str, Any]:
+def build_stable_template(
+    stable: Mapping[str, Any], canary: Mapping[str, Any], selected: Collection[str] | None = None
+) -> dict[str, Any]:
     """The canary's pod template for the stable Deployment.
 
-    The labels of the stable pods stay, because Services and DestinationRules select the pods by them.
+    The labels of the stable pods stay, except for version labels that are not ``selected`` by a Service or a subset.
     """
     stable_metadata, canary_metadata = stable.get("metadata") or {}, canary.get("metadata") or {}
     annotations = {**(stable_metadata.get("annotations") or {}), **(canary_metadata.get("annotations") or {})}
     labels = {**(canary_metadata.get("labels") or {}), **(stable_metadata.get("labels") or {})}
+    if selected is not None:
+        versions = {
+            name: value for name, value in pod_selectors.read_labels(canary).items() if name.endswith("version")
+        }
+        labels = pod_selectors.keep_selected(labels | versions, stable, selected)
     metadata = {"labels": labels} | ({"annotations": annotations} if annotations else {})
     return {"metadata": metadata, "spec": canary["spec"]}
+
+
+def _find_added(before: Any, after: Any, path: str) -> Iterator[str]:
+    """Entries of lists count by their name, as in a server-side apply."""
+    fields = _by_name(after)
+    if before is None and (not fields or "name" in fields):
+        yield path
+        return
+    for name, value in fields.items():
+        if value is not None:
+            yield from _find_added(_by_name(before).get(name), value, f"{path}.{name}")
+
+
+def _by_name(value: Any) -> Mapping[str, Any]:
+    if isinstance(value, list):
+        return {one["name"]: one for one in value if isinstance(one, Mapping) and "name" in one}
+    return value if isinstance(value, Mapping) else {}
 
 
 def _replace_template(current: Mapping[str, Any], new: Mapping[str, Any]) -> list[PatchOperation]:

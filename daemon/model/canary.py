@@ -290,7 +290,8 @@ class Canary:
     finish_revision: str = ""
     """The revision that the stable version has taken over (``pullback.dev/finish``)."""
     is_removed: bool = False
-    """Without a controller: no route object names the canary, and its Deployment does not exist."""
+    """Without a controller: its Deployment does not exist, and no route object names the canary. After a promotion,
+    rules without weights can remain."""
     is_drill: bool = False
     """``pullback drill`` has created it. The alert of a drill affects no other canary."""
     is_start_estimated: bool = False
@@ -307,6 +308,8 @@ class Canary:
     """The pod template of the revision, if no Deployment holds it."""
     own_stable_workload: Workload | None = dataclasses.field(default=None, hash=False)
     """The stable pods, if no Deployment runs them. Its ``replicas`` are the pods that all requests need."""
+    subset_label_names: frozenset[str] = frozenset()
+    """Without a controller: the labels by which the subsets of its Services select pods."""
 
     @property
     def has_controller(self) -> bool:

@@ -48,7 +48,7 @@ class RouteClaim:
     """The canary that one route object describes.
 
     ``annotated``: see ``is_annotated``. ``weighted``: the object shares ordinary requests by weight.
-    ``workload`` is the Deployment of the canary pods. It is empty if the object does not lead to one.
+    ``workload`` is the Deployment of the canary pods. If there is none, it is ``expected_workload``.
     """
 
     route: Route
@@ -167,6 +167,14 @@ def find_phase(*, at_zero: bool, staged: bool, workload: Workload | None, stable
     return CanaryPhase.PROGRESSING if staged and is_new else CanaryPhase.AT_ZERO
 
 
+def was_promoted(record: CanaryRevision | None, stable: Workload | None) -> bool:
+    """Whether the stable Deployment has taken over the revision of ``find_described_revision``."""
+    if record is None or stable is None:
+        return False
+    has_version = stable.all_images == record.images and stable.template_hash != record.stable_template
+    return has_version or record.phase is not RevisionPhase.ANALYSING
+
+
 def build_canary(
     route: Route, backends: CanaryBackends, workload: Workload | None, stable: Workload | None, phase: CanaryPhase
 ) -> Canary:
@@ -273,6 +281,11 @@ def find_workload(
         if labels.items() <= one.labels.items() and _application(one) in applications
     ]  # fmt: skip
     return matching[0] if len(matching) == 1 else None
+
+
+def expected_workload(named: str, backends: Iterable[Backend]) -> str:
+    """The name that the canary's Deployment would have. It keeps route objects together after its deletion."""
+    return named or _workload_names(min(backends), stable=False)[0]
 
 
 def workload_keys(backends: CanaryBackends, named: Iterable[str]) -> frozenset[str]:

@@ -59,6 +59,10 @@ def check_alert_version(snapshot: CanarySnapshot, alert: Alert, labels: LabelNam
     if snapshot.canary is None or snapshot.workload is None:
         return None
     other = versions.find_other_version(alert, snapshot.canary, snapshot.workload, labels)
+    stable = snapshot.stable_workload
+    if other and snapshot.bake_ends_at is not None and stable and stable.all_images == snapshot.workload.all_images:
+        # The stable pods keep their earlier version label if a subset selects them by it.
+        other = versions.find_other_version(alert, snapshot.canary, stable, labels) and other
     return Decision(Verdict.IGNORE, Reason.NAMES_ANOTHER_VERSION, other) if other else None
 
 

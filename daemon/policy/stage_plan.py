@@ -320,6 +320,10 @@ def needs_finish_plan(canary: Canary) -> bool:
 def plan_finish(state: FinishInput) -> FinishStep:
     """The next step."""
     canary, workload, stable, record = state.canary, state.workload, state.stable, state.record
+    if canary.is_removed and state.fresh and state.rollback is None and not state.at_zero:
+        # The remaining rules lead to no pods.
+        is_ready = stable is not None and stable.ready_replicas > 0
+        return CloseRoutes(record) if record is not None and is_ready else Wait("the stable version is not ready")
     if not state.fresh or workload is None or stable is None or state.weight is None:
         return Wait("the routes or Deployments of the canary are unknown")
     if state.rollback is not None:

@@ -2,7 +2,7 @@
 
 import datetime
 
-from daemon.kubernetes import deployments
+from daemon.kubernetes import deployments, pod_selectors
 from daemon.kubernetes.adapter import History, Json, SubsetLookup, update_known
 from daemon.kubernetes.client import KubernetesClient
 from daemon.kubernetes.pod_templates import list_templates
@@ -52,6 +52,8 @@ class NoControllerAdapter:
     async def read_history(self, canary: Canary) -> History:
         _, document = await self.read_workload(canary)
         history = await list_templates(self._client, canary.workload_namespace, document["metadata"]["uid"])
+        selected = await pod_selectors.read_selected_labels(self._client, canary, document)
+        history = tuple(pod_selectors.adapt_template(one, document["spec"]["template"], selected) for one in history)
         return history, history
 
     async def skip_analysis(self, canary: Canary, _template_hash: str, _now: datetime.datetime) -> Canary:
