@@ -1,0 +1,21 @@
+"""Connections through a SOCKS5 proxy, such as that of ``ssh -D``."""
+
+from typing import Any
+
+import aiohttp
+import aiohttp_socks
+
+
+class SocksConnector(aiohttp_socks.ProxyConnector):
+    """Raises the errors of aiohttp, which the callers expect."""
+
+    async def connect(self, *arguments: Any, **options: Any) -> aiohttp.connector.Connection:
+        try:
+            return await super().connect(*arguments, **options)
+        except (
+            aiohttp_socks.ProxyError,
+            aiohttp_socks.ProxyConnectionError,
+            aiohttp_socks.ProxyTimeoutError,
+            EOFError,
+        ) as error:
+            raise aiohttp.ClientConnectionError(f"SOCKS proxy: {error}") from error
