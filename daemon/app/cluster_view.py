@@ -174,12 +174,19 @@ def follow_cluster(
 
 
 async def load_objects(
-    view: ClusterView, settings: Settings, client: KubernetesClient, *, permitted: bool = True
-) -> None:
+    view: ClusterView,
+    settings: Settings,
+    client: KubernetesClient,
+    *,
+    permitted: bool = True,
+    inspect: Callable[[Mapping[str, Any]], None] | None = None,
+) -> dict[Resource, errors.Rejected]:
     """Lists every watched resource once. Resources that are not installed are skipped.
 
-    Raises Rejected if the client may not list a resource. With ``permitted=False``, such a resource is skipped.
+    Raises Rejected if the client may not list a resource. With ``permitted=False``, such a resource is skipped and
+    returned. ``inspect`` gets each readable object.
     """
+    refused = {}
     for versions, receive in build_event_handlers(view):
         for namespace in settings.kubernetes.namespaces or (None,):
             for resource in versions:
@@ -187,12 +194,16 @@ async def load_objects(
                     async for page in client.pages(resource, namespace):
                         async for received in page.objects():
                             receive(informer.Event.UPDATED, received)
+                            if inspect is not None and not received.problem:
+                                inspect(received.document)
                 except errors.NotFound:
                     continue
-                except errors.Rejected:
+                except errors.Rejected as error:
                     if permitted:
                         raise
+                    refused[resource] = error
                 break
+    return refused
 
 
 def build_event_handlers(view: ClusterView) -> list[tuple[Sequence[Resource], informer.EventHandler]]:

@@ -84,6 +84,7 @@ def build_gate_service(
         pre_rollout_timeout=settings.gates.pre_rollout_timeout,
         max_result_age=max(2 * settings.gates.recheck_interval, _MIN_RESULT_AGE_SECONDS),
         clock_tolerance=settings.correlation.clock_tolerance,
+        dry_run=settings.rollback.dry_run,
     )
     context = GateContext(
         store=view.store,

@@ -334,6 +334,7 @@ class Daemon:
 
     def check_health(self) -> HealthStatus:
         warnings = (
+            self._settings.dry_run_warning,
             self._definitions.warning,
             self._watchdog.warning(),
             self._informers.warning(),

@@ -8,15 +8,13 @@ import pathlib
 import urllib.parse
 from typing import TYPE_CHECKING, TypeAlias
 
-from daemon.model import errors, formats
+from daemon.model import formats
 from daemon.model.canary import CanaryRef
 
 if TYPE_CHECKING:
     from daemon.settings import Settings
 
 Commands: TypeAlias = "argparse._SubParsersAction[argparse.ArgumentParser]"  # argparse has no public name for it
-
-_POD_NAMESPACE = pathlib.Path("/var/run/secrets/kubernetes.io/serviceaccount/namespace")
 
 
 def add_config(parser: argparse._ActionsContainer, otherwise: str = "the built-in defaults") -> None:
@@ -28,8 +26,17 @@ def add_config(parser: argparse._ActionsContainer, otherwise: str = "the built-i
 
 def add_connection(parser: argparse._ActionsContainer) -> None:
     """For commands that load their settings with ``cluster.load_daemon_settings``."""
-    add_config(parser, "the ConfigMap pullback in the namespace pullback")
+    add_config(parser, "the ConfigMap of --installation")
+    add_installation(parser)
     add_kubeconfig(parser)
+
+
+def add_installation(parser: argparse._ActionsContainer) -> None:
+    parser.add_argument(
+        "--installation", type=parse_object_name, metavar="NAMESPACE/NAME",
+        default=os.environ.get("PULLBACK_INSTALLATION") or None,
+        help="Deployment of the daemon; default: $PULLBACK_INSTALLATION, else pullback/pullback",
+    )  # fmt: skip
 
 
 def add_kubeconfig(parser: argparse._ActionsContainer) -> None:
@@ -37,22 +44,30 @@ def add_kubeconfig(parser: argparse._ActionsContainer) -> None:
     parser.add_argument("--context", metavar="NAME", help="context of the kubeconfig; default: the current context")
 
 
-def add_cluster(parser: argparse.ArgumentParser) -> None:
+def add_cluster(parser: argparse.ArgumentParser, more_formats: tuple[str, ...] = ()) -> None:
     """Adds the connection to a cluster and the output format."""
     group = parser.add_argument_group("cluster and output")
     add_connection(group)
-    group.add_argument("-o", "--output", choices=("table", "json", "yaml"), default="table", help="default: table")
+    group.add_argument(
+        "-o", "--output", choices=("table", "json", "yaml", *more_formats), default="table", help="default: table"
+    )
 
 
 def add_canary(parser: argparse.ArgumentParser) -> None:
     """Adds name and namespace of one canary, and the cluster."""
-    parser.add_argument("name", metavar="NAME", help="name of the canary")
+    parser.add_argument("name", metavar="NAME", help="name of the canary, or NAMESPACE/NAME")
     add_namespace(parser, "namespace of the canary")
     add_cluster(parser)
 
 
 def add_namespace(parser: argparse.ArgumentParser, description: str) -> None:
     parser.add_argument("-n", "--namespace", help=f"{description}; default: the namespace of the kubeconfig context")
+
+
+def add_all_namespaces(parser: argparse.ArgumentParser) -> None:
+    parser.add_argument(
+        "-A", "--all-namespaces", action="store_true", help="all namespaces; the default if you may read them"
+    )
 
 
 def load_settings(options: argparse.Namespace) -> "Settings":
@@ -84,16 +99,9 @@ def read_namespace(options: argparse.Namespace, settings: "Settings") -> str:
 
 def read_context_namespace(kubeconfig: pathlib.Path | None, context: str | None) -> str:
     """The namespace that kubectl would use. Raises ConfigurationError."""
-    if kubeconfig is None and context is None and _POD_NAMESPACE.exists():
-        return _POD_NAMESPACE.read_text("utf-8").strip()
-    from daemon.kubernetes.library import config  # noqa: PLC0415 - slow to import
+    from daemon.kubernetes.kubeconfig import select  # noqa: PLC0415 - ``--help`` needs no YAML
 
-    try:
-        contexts, current = config.list_kube_config_contexts(None if kubeconfig is None else str(kubeconfig))
-    except (config.ConfigException, OSError) as error:
-        raise errors.ConfigurationError(f"cannot read the kubeconfig: {error}") from error
-    selected = next((one for one in contexts if one["name"] == context), current)
-    return str(selected["context"].get("namespace") or "default")
+    return select(kubeconfig, context).namespace
 
 
 # -- types of values
@@ -129,7 +137,7 @@ def parse_count(text: str) -> int:
 
 def parse_percent(text: str) -> float:
     try:
-        number = float(text)
+        number = float(text.strip().removesuffix("%"))
     except ValueError:
         number = math.nan
     if not 0 <= number <= 100:

@@ -5,7 +5,7 @@ import asyncio
 import contextlib
 import dataclasses
 import getpass
-from collections.abc import AsyncIterator, Awaitable, Callable, Mapping
+from collections.abc import AsyncIterator, Awaitable, Callable, Iterable, Mapping
 from typing import Any
 
 from daemon import settings as configuration
@@ -19,10 +19,12 @@ from daemon.controller.query_service import CanaryStatus, QueryService
 from daemon.kubernetes import flagger
 from daemon.kubernetes.canary_client import KubernetesCanaryClient
 from daemon.kubernetes.client import KubernetesClient
-from daemon.model import errors
+from daemon.kubernetes.connection import ApiConnection
+from daemon.model import annotations, errors
 from daemon.model.canary import Canary, CanaryRef
-from daemon.model.resources import CANARIES, CONFIG_MAPS
+from daemon.model.resources import CANARIES, CANARY_REVISIONS, CONFIG_MAPS, DEPLOYMENTS, ROLLBACKS, Resource
 from daemon.protocols import Observer
+from daemon.routing.kind import mapping
 from daemon.settings import Settings
 
 _MAX_NAME_LENGTH = 253
@@ -39,22 +41,70 @@ def load_daemon_settings(options: argparse.Namespace) -> Settings:
     Without a file, they come from the daemon's ConfigMap, so that stages, rules and gates are those of the cluster.
     Raises ConfigurationError and ExternalError.
     """
-    loaded = arguments.load_settings(options)
-    if options.config is not None:
-        return loaded
+    return asyncio.run(_complete_settings(arguments.load_settings(options), options))
+
+
+async def _complete_settings(loaded: Settings, options: argparse.Namespace) -> Settings:
+    given = getattr(options, "namespace", None)
+    namespace = given if isinstance(given, str) else None
+    async with connect(loaded) as client:
+        try:
+            if options.config is None and (found := await find_installation(client, options)):
+                loaded = arguments.select_cluster(parse_installation(found), options)
+        except (errors.Rejected, errors.ConfigurationError) as error:  # for example a setting of another version
+            _warn_about_defaults(error)
+        if not hasattr(options, "namespace") or getattr(options, "all_namespaces", False):
+            return loaded
+        return await _limit_to_permitted(loaded, client, namespace)
+
+
+async def find_installation(client: KubernetesClient, options: argparse.Namespace) -> dict[str, Any] | None:
+    """The ConfigMap of the daemon. It is not searched by labels, because each tenant could create one with them."""
+    named = getattr(options, "installation", None)
+    namespace, name = named.split("/") if named else (DAEMON_NAMESPACE, _DAEMON_CONFIG_MAP)
     try:
-        text = asyncio.run(_read_daemon_configuration(loaded))
+        return await client.get(CONFIG_MAPS, namespace, name)
     except errors.NotFound:
-        return loaded
-    except errors.Rejected as error:
-        _warn_about_defaults(error)
-        return loaded
-    try:
-        found = configuration.parse(text, f"ConfigMap {DAEMON_NAMESPACE}/{_DAEMON_CONFIG_MAP}")
-    except errors.ConfigurationError as error:  # for example a setting of another version
-        _warn_about_defaults(error)
-        return loaded
-    return arguments.select_cluster(found, options)
+        if named:
+            raise errors.PullbackError(f"--installation: no ConfigMap {name} in namespace {namespace}") from None
+        return None
+
+
+def parse_installation(config_map: Mapping[str, Any]) -> Settings:
+    """The settings in the ConfigMap of the daemon. Raises ConfigurationError."""
+    data, namespace = config_map.get("data") or {}, config_map["metadata"]["namespace"]
+    source = f"ConfigMap {namespace}/{config_map['metadata']['name']}"
+    found = configuration.parse(data.get(_CONFIG_KEY, ""), source, None, data.get(configuration.DISCOVERED_FILE, ""))
+    # A ConfigMap must not select the cluster that a command acts on.
+    own = Settings().kubernetes
+    return found.model_copy(update={
+        "kubernetes": found.kubernetes.model_copy(update={"kubeconfig": own.kubeconfig, "context": own.context}),
+        "lease": found.lease.model_copy(update={"namespace": found.lease.namespace or namespace}),
+    })  # fmt: skip
+
+
+async def _limit_to_permitted(settings: Settings, client: KubernetesClient, namespace: str | None) -> Settings:
+    """The settings with only those namespaces that the user may read."""
+
+    async def may_read(scope: str | None) -> bool:
+        lists = (client.list(resource, scope, limit=1) for resource in (ROLLBACKS, DEPLOYMENTS))
+        return not any(isinstance(one, errors.Rejected) for one in await asyncio.gather(*lists, return_exceptions=True))
+
+    scopes = settings.kubernetes.namespaces or (None,)
+    answers = await asyncio.gather(*map(may_read, scopes))
+    if all(answers):
+        return settings
+    permitted = {scope for scope, answer in zip(scopes, answers, strict=True) if scope and answer}
+    if namespace or not permitted:
+        kubernetes = settings.kubernetes
+        permitted.add(namespace or arguments.read_context_namespace(kubernetes.kubeconfig, kubernetes.context))
+    terminal.print_warning(f"you may not read all namespaces; this command reads {', '.join(sorted(permitted))}")
+    return with_namespaces(settings, permitted)
+
+
+def with_namespaces(settings: Settings, namespaces: Iterable[str]) -> Settings:
+    kubernetes = settings.kubernetes.model_copy(update={"namespaces": tuple(sorted(namespaces))})
+    return settings.model_copy(update={"kubernetes": kubernetes})
 
 
 def _warn_about_defaults(error: errors.PullbackError) -> None:
@@ -64,31 +114,46 @@ def _warn_about_defaults(error: errors.PullbackError) -> None:
     )
 
 
-async def _read_daemon_configuration(settings: Settings) -> str:
-    async with connect(settings) as client:
-        found = await client.get(CONFIG_MAPS, DAEMON_NAMESPACE, _DAEMON_CONFIG_MAP)
-    return str((found.get("data") or {}).get(_CONFIG_KEY, ""))
-
-
 @contextlib.asynccontextmanager
 async def connect(settings: Settings) -> AsyncIterator[KubernetesClient]:
     """A client with the credentials of the kubeconfig. Raises ConfigurationError."""
-    client = await KubernetesClient.connect(
-        kubeconfig=settings.kubernetes.kubeconfig,
-        context=settings.kubernetes.context,
-        timeout=settings.kubernetes.timeout * _TIMEOUT_FACTOR,
-    )
-    async with client:
+    kubernetes = settings.kubernetes
+    timeout = kubernetes.timeout * _TIMEOUT_FACTOR
+    connection = await ApiConnection.open(kubeconfig=kubernetes.kubeconfig, context=kubernetes.context)
+    connection.throttle_seconds = timeout - kubernetes.timeout
+    async with KubernetesClient(connection, timeout=timeout) as client:
         yield client
 
 
-async def read_cluster(settings: Settings, client: KubernetesClient) -> ClusterView:
+async def read_cluster(
+    settings: Settings, client: KubernetesClient, *, warn: Callable[[str], None] = terminal.print_warning
+) -> ClusterView:
     """Lists every watched kind once. Prints a warning for each object that cannot be read, and leaves it out."""
     view = build_cluster_view(settings, client, Dependencies())
-    await load_objects(view, settings, client)
+
+    def inspect(document: Mapping[str, Any]) -> None:
+        metadata = document["metadata"]
+        for problem in annotations.describe_unreadable(mapping(metadata.get("annotations"))):
+            warn(f"{metadata.get('namespace')}/{metadata.get('name')}: {problem}")
+
+    for resource, error in (await load_objects(view, settings, client, permitted=False, inspect=inspect)).items():
+        # The API server refuses a request before it checks whether the resource exists.
+        if await is_installed(client, resource):
+            if resource in {ROLLBACKS, CANARY_REVISIONS, DEPLOYMENTS}:
+                raise error
+            warn(f"you may not list {resource.plural}.{resource.group}, so this command ignores them")
     for unreadable in view.unreadable.all():
-        terminal.print_warning(f"cannot read {unreadable}")
+        warn(f"cannot read {unreadable}")
     return view
+
+
+async def is_installed(client: KubernetesClient, resource: Resource) -> bool:
+    """Whether the API server has the group of the resource. Every user may ask this."""
+    try:
+        await client.get_path(f"/apis/{resource.group}" if resource.group else "/api")
+    except errors.NotFound:
+        return False
+    return True
 
 
 def build_query_service(view: ClusterView, settings: Settings) -> QueryService:
@@ -133,7 +198,7 @@ async def read_canary_status(settings: Settings, client: KubernetesClient, ref: 
 
 async def read_canary(settings: Settings, client: KubernetesClient, ref: CanaryRef) -> Canary:
     """Reads only the ``Canary`` object if there is one, else the cluster. Raises PullbackError."""
-    with contextlib.suppress(errors.NotFound):
+    with contextlib.suppress(errors.NotFound, errors.Rejected):
         return flagger.read_canary(await client.get(CANARIES, ref.namespace, ref.name))
     canary = (await read_cluster(settings, client)).store.canary(ref)
     if canary is None:

@@ -12,7 +12,7 @@ from daemon import settings
 from daemon.cli import arguments, cluster, parser, terminal
 from daemon.cli.terminal import ProgressLine
 from daemon.kubernetes import flagger
-from daemon.model import errors
+from daemon.model import errors, strict_yaml
 from daemon.model.resources import Resource
 from daemon.server.authentication import WebhookAuthenticator, webhook_password
 from daemon.settings import Settings
@@ -27,11 +27,16 @@ def run_serve(options: argparse.Namespace) -> int:
 def run_check_config(options: argparse.Namespace) -> int:
     """Raises ConfigurationError if ``serve`` would not start with this file."""
     from daemon.app import runtime  # noqa: PLC0415
+    from daemon.cli import chart_values  # noqa: PLC0415
     from daemon.doctor import analysis, examination  # noqa: PLC0415
 
     path = options.file or options.config
-    loaded = settings.load(path)
-    runtime.validate_settings(loaded)
+    document = strict_yaml.load(settings.read_file(path), str(path)) if path else None
+    if chart_values.are_values(document):
+        loaded = chart_values.check(document, str(path))
+    else:
+        loaded = settings.load(path)
+        runtime.validate_settings(loaded)
     for warning in loaded.deprecations:
         terminal.print_warning(warning)
     for finding in analysis.find_query_problems(examination.build_context(loaded)):
@@ -105,7 +110,7 @@ async def _read_secret(settings: Settings, secret: str) -> str:
 def run_doctor(options: argparse.Namespace) -> int:
     from daemon.doctor import engine  # noqa: PLC0415 - the other commands do not need it
 
-    files = [path for name in parser.DOCTOR_FILES for path in getattr(options, name)]
+    files = [path for name in ("paths", *parser.DOCTOR_FILES) for path in getattr(options, name, ())]
     return engine.run(
         arguments.load_settings(options) if files else cluster.load_daemon_settings(options),
         files=files,

@@ -254,7 +254,7 @@ async def serving(settings: Settings, connection: Sequence[str], *, port: int = 
         about = {"user": user, "cluster": client.server, "actions": list(NAMES)}
         app = web.Application(middlewares=[access.middleware()])
         app.add_routes([
-            *QueryApi(shown.queries, _CacheHealth(informers, view), _allow).routes(),
+            *QueryApi(shown.queries, _CacheHealth(informers, view, settings.dry_run_warning), _allow).routes(),
             *DashboardServer(shown.queries.dashboard, _allow, about).routes(),
             *ActionApi(actions, client).routes(),
         ])  # fmt: skip
@@ -279,9 +279,11 @@ class _CacheHealth:
 
     cache: protocols.CacheStatus
     view: ClusterView
+    dry_run_warning: str = ""
 
     def check_health(self) -> HealthStatus:
-        return HealthStatus(readiness=self.cache.describe_problem(), warning=self.view.unreadable.warning())
+        warning = "; ".join(filter(None, (self.dry_run_warning, self.view.unreadable.warning())))
+        return HealthStatus(readiness=self.cache.describe_problem(), warning=warning)
 
 
 def _allow(_: web.Request) -> None:
@@ -346,5 +348,5 @@ def _apply_options(settings: Settings, options: argparse.Namespace) -> Settings:
 
 
 def _connection_arguments(options: argparse.Namespace) -> list[str]:
-    names = ("config", "kubeconfig", "context")
-    return [f"--{name}={value}" for name in names if (value := getattr(options, name)) is not None]
+    names = ("config", "installation", "kubeconfig", "context")
+    return [f"--{name}={value}" for name in names if (value := getattr(options, name, None)) is not None]

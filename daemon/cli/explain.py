@@ -3,6 +3,7 @@
 import argparse
 import asyncio
 import pathlib
+import sys
 from typing import Any
 
 from daemon.app.cluster_view import ClusterView
@@ -12,7 +13,7 @@ from daemon.clients import alertmanager
 from daemon.model import errors, text
 from daemon.model.alert import Alert, AlertGroup, MalformedAlert, PolicyRule, find_rule
 from daemon.model.canary import CanaryRef
-from daemon.model.decision import Decision, Reason, Verdict
+from daemon.model.decision import Decision, Reason, Verdict, without_reason
 from daemon.model.rollback import RollbackFilter, RollbackPhase, Trigger
 from daemon.policy import evaluation, messages
 from daemon.settings import Settings
@@ -158,6 +159,9 @@ def _format_patch(patch: dict[str, Any]) -> str:
 # -- history
 
 
+_WIDE_COLUMNS = 100
+
+
 def run_history(options: argparse.Namespace) -> int:
     settings = cluster.load_daemon_settings(options)
     selection = RollbackFilter(
@@ -169,7 +173,9 @@ def run_history(options: argparse.Namespace) -> int:
         limit=options.limit,
     )
     rollbacks = asyncio.run(_read_rollbacks(settings, selection))
-    terminal.print_document({"rollbacks": rollbacks}, options.output, table=_format_history(rollbacks))
+    fits = options.output == "table" and sys.stdout.isatty()
+    table = _format_history(rollbacks, terminal.read_size().columns if fits else None)
+    terminal.print_document({"rollbacks": rollbacks}, options.output, table=table)
     return 0
 
 
@@ -178,7 +184,8 @@ async def _read_rollbacks(settings: Settings, selection: RollbackFilter) -> list
     return [one async for one in cluster.build_query_service(view, settings).rollbacks(selection)]
 
 
-def _format_history(rollbacks: list[dict[str, Any]]) -> str:
+def _format_history(rollbacks: list[dict[str, Any]], width: int | None = None) -> str:
+    """Without ``width``, the table has all columns."""
     rows = [
         one | {
             "canary": f"{one['namespace']}/{one['canary']}",
@@ -191,6 +198,13 @@ def _format_history(rollbacks: list[dict[str, Any]]) -> str:
         }
         for one in rollbacks
     ]  # fmt: skip
+    if width is not None:
+        columns = {"RECEIVED (UTC)": "received", "CANARY": "canary", "PHASE": "phase"}
+        if width >= _WIDE_COLUMNS:
+            columns |= {"VERSION": "version", "TO-ZERO": "secondsToZero"}
+        rows = [one | {"reason": without_reason(str(one["reason"] or ""))} for one in rows]
+        table = terminal.format_table(rows, columns | {"REASON": "reason"}, empty="no rollbacks")
+        return "\n".join(terminal.fit_to_width(line, width) for line in table.splitlines())
     return terminal.format_table(
         rows,
         {"RECEIVED (UTC)": "received", "CANARY": "canary", "REVISION": "revision", "REASON": "reason",

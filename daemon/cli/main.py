@@ -5,6 +5,7 @@ import sys
 from collections.abc import Sequence
 
 from daemon.cli import parser, terminal
+from daemon.cli.words import normalize, split_name
 from daemon.model import errors
 
 SUCCESS, FAILURE, USAGE_ERROR, INTERRUPTED = 0, 1, 2, 130
@@ -19,8 +20,10 @@ def main(words: Sequence[str] | None = None) -> int:
         from daemon.cli import completion  # noqa: PLC0415 - other commands do not need it
 
         return completion.print_names(words[1:])
+    terminal.tolerate_encoding()
     root = parser.build_parser()
-    options = root.parse_args(words)
+    options = root.parse_args(normalize(words))
+    split_name(root, options)
     if not hasattr(options, "run"):
         root.print_help(sys.stderr)
         return USAGE_ERROR

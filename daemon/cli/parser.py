@@ -12,8 +12,9 @@ import types
 from collections.abc import Callable
 
 import daemon
-from daemon.cli import arguments
+from daemon.cli import arguments, words
 from daemon.cli.arguments import Commands
+from daemon.compat import names
 from daemon.model.rollback import RollbackPhase, Trigger
 
 _KUBECTL_PLUGIN = "kubectl-pullback"
@@ -42,8 +43,8 @@ def build_parser() -> argparse.ArgumentParser:
     commands = parser.add_subparsers(title="commands", metavar="COMMAND")
     for add_command in (
         _add_status, _add_dashboard, _add_rollback, _add_release, _add_revert, _add_plan, _add_pause, _add_resume,
-        _add_promote, _add_approve, _add_finish, _add_timeline, _add_history, _add_explain, _add_doctor, _add_drill,
-        _add_hooks, _add_check_config, _add_serve, _add_demo, _add_completion,
+        _add_promote, _add_approve, _add_finish, _add_wait_command, _add_timeline, _add_history, _add_explain,
+        _add_doctor, _add_drill, _add_hooks, _add_check_config, _add_serve, _add_demo, _add_completion,
     ):  # fmt: skip
         add_command(commands)
     return parser
@@ -86,7 +87,7 @@ def _add_wait(parser: argparse.ArgumentParser, seconds: int) -> None:
 
 
 def _add_yes(parser: argparse.ArgumentParser) -> None:
-    parser.add_argument("--yes", action="store_true", help="do not ask for confirmation")
+    parser.add_argument("-y", "--yes", action="store_true", help="do not ask for confirmation")
 
 
 # -- canaries
@@ -100,9 +101,10 @@ def _add_status(commands: Commands) -> None:
     )  # fmt: skip
     parser.add_argument("name", metavar="NAME", nargs="?", help="name of the canary; default: all")
     parser.add_argument("-n", "--namespace", help="default: all namespaces")
+    arguments.add_all_namespaces(parser)
     extent = parser.add_mutually_exclusive_group()
     extent.add_argument("--all", action="store_true", help="print all canaries and rollbacks with their details")
-    extent.add_argument("--watch", action="store_true", help="keep running, and show changes; Ctrl-C ends it")
+    extent.add_argument("-w", "--watch", action="store_true", help="keep running, and show changes; Ctrl-C ends it")
     arguments.add_cluster(parser)
     parser.set_defaults(run=_run("status.run_status"))
 
@@ -110,6 +112,7 @@ def _add_status(commands: Commands) -> None:
 def _add_dashboard(commands: Commands) -> None:
     parser = _add_command(commands, "dashboard", "show canaries and rollbacks in the browser, with actions")
     parser.add_argument("-n", "--namespace", action="append", help="show only this namespace; repeat for others")
+    arguments.add_all_namespaces(parser)
     parser.add_argument(
         "--prometheus", metavar="URL",
         help="Prometheus for the charts; default: gates.prometheus_url, else proof.prometheus_url",
@@ -216,6 +219,20 @@ def _add_finish(commands: Commands) -> None:
     parser.set_defaults(run=_run("finish.run_finish"))
 
 
+def _add_wait_command(commands: Commands) -> None:
+    parser = _add_command(
+        commands, "wait", "wait until a release has ended, for pipelines",
+        "Follows the pod template that the workload has now. Exits with 0 if it is promoted, with 1 if it is rolled "
+        "back or replaced, and with 3 after the timeout.",
+    )  # fmt: skip
+    parser.add_argument(
+        "--timeout", type=arguments.parse_duration, default=3 * 3600.0, metavar="DURATION",
+        help="how long to wait (default 3h); 0: check once",
+    )  # fmt: skip
+    arguments.add_canary(parser)
+    parser.set_defaults(run=_run("wait.run_wait"))
+
+
 # -- records
 
 
@@ -230,15 +247,21 @@ def _add_history(commands: Commands) -> None:
     parser = _add_command(commands, "history", "show past rollbacks, newest first")
     parser.add_argument("name", metavar="NAME", nargs="?", help="name of the canary; default: all")
     parser.add_argument("-n", "--namespace", help="default: all namespaces")
+    arguments.add_all_namespaces(parser)
     parser.add_argument(
         "--since", type=arguments.parse_age, metavar="DURATION", help="not older than this, such as 90m, 12h or 7d"
     )
     parser.add_argument("--phase", choices=[one.value for one in RollbackPhase], help="phase of the rollback")
-    parser.add_argument("--trigger", choices=[one.value for one in Trigger], help="what started the rollback")
+    parser.add_argument(
+        "--trigger",
+        type=lambda word: words.replace_deprecated(word, names.TRIGGERS),
+        choices=[one.value for one in Trigger],
+        help="what started the rollback",
+    )
     parser.add_argument(
         "--limit", type=arguments.parse_count, default=50, metavar="NUMBER", help="maximum (default 50)"
     )
-    arguments.add_cluster(parser)
+    arguments.add_cluster(parser, ("wide",))
     parser.set_defaults(run=_run("explain.run_history"))
 
 
@@ -258,6 +281,7 @@ def _add_doctor(commands: Commands) -> None:
         "Checks the given files (YAML, or Markdown with YAML code blocks). Without files, checks the "
         "cluster and the systems that the configuration names. Exits with 1 if a check fails.",
     )  # fmt: skip
+    parser.add_argument("paths", type=pathlib.Path, nargs="*", metavar="PATH", help="files or directories of any kind")
     for name, description in DOCTOR_FILES.items():
         parser.add_argument(
             f"--{name}", type=pathlib.Path, nargs="+", action="extend", default=[], metavar="FILE", help=description
@@ -332,7 +356,9 @@ def _add_hooks(commands: Commands) -> None:
 
 
 def _add_check_config(commands: Commands) -> None:
-    parser = _add_command(commands, "check-config", "check a configuration file")
+    parser = _add_command(
+        commands, "check-config", "check a configuration file, or the settings in values of the chart"
+    )
     parser.add_argument("file", type=pathlib.Path, nargs="?", metavar="FILE", help="default: the value of --config")
     arguments.add_config(parser)
     parser.set_defaults(run=_run("daemon_commands.run_check_config"))

@@ -38,6 +38,8 @@ _MISSED_RENEWALS = 2
 def run_status(options: argparse.Namespace) -> int:
     settings = cluster.load_daemon_settings(options)
     selection = Selection(options.name, options.namespace)
+    if settings.dry_run_warning:
+        terminal.print_warning(f"{settings.dry_run_warning}; `pullback history` lists what would have been rolled back")
     if options.watch:
         if options.output != "table":
             raise errors.ConfigurationError("--watch prints tables and lines, so it cannot be used with --output")

@@ -3,7 +3,9 @@
 Texts from the cluster pass ``text.clean`` here, so that no escape sequence in them reaches the terminal.
 """
 
+import codecs
 import contextlib
+import io
 import json
 import os
 import shutil
@@ -20,6 +22,7 @@ from daemon.model import text
 
 _captured: ContextVar[list[str] | None] = ContextVar("captured", default=None)
 _error_prefix = ""
+_ASCII = {"…": "~", "→": "->", "≤": "<=", "≥": ">="}
 
 
 @contextlib.contextmanager
@@ -31,6 +34,20 @@ def capture() -> Iterator[list[str]]:
         yield tables
     finally:
         _captured.reset(token)
+
+
+def tolerate_encoding() -> None:
+    """Replaces the characters that the locale lacks. Otherwise a command could fail after it has made its change."""
+
+    def replace(error: UnicodeError) -> tuple[str, int]:
+        if not isinstance(error, UnicodeEncodeError):
+            raise error
+        return "".join(_ASCII.get(one, "?") for one in error.object[error.start : error.end]), error.end
+
+    codecs.register_error("pullback", replace)
+    for stream in (sys.stdout, sys.stderr):
+        if isinstance(stream, io.TextIOWrapper):
+            stream.reconfigure(errors="pullback")
 
 
 def is_captured() -> bool:

@@ -33,6 +33,7 @@ class GateLimits:
     max_result_age: float = 10.0
     """A traffic increase needs a result of each success criterion that is not older."""
     clock_tolerance: float = 5.0
+    dry_run: bool = False
 
 
 @dataclasses.dataclass(frozen=True, slots=True)

@@ -51,6 +51,7 @@ _RULES: Mapping[WebhookType, Callable[[GateSnapshot], GateAnswer]] = {
 _ANALYSIS_PHASES = PRIMARY_CHANGING | {CanaryPhase.PROGRESSING, CanaryPhase.WAITING_PROMOTION}
 """Phases in which Flagger's status has the revision that it releases."""
 
+_DRY_RUN = open_gate(Reason.DRY_RUN, "every gate is open in a dry run")
 _UNKNOWN_WORKLOAD = CheckResult(CheckState.UNDECIDED, "no result: the workload of this revision is unknown")
 
 
@@ -83,7 +84,7 @@ class GateService:
         """Answers within the timeouts of ``GateLimits``, and one call of the API server if an approval is used."""
         canary = self._store.canary(hook.canary)
         if canary is None:
-            answer = _answer_without_canary(hook)
+            answer = _DRY_RUN if self._limits.dry_run and hook.type in _RULES else _answer_without_canary(hook)
         else:
             answer = await self._answer(hook, canary)
             self._states.get_or_create(hook.canary).remember_webhook(
@@ -103,7 +104,15 @@ class GateService:
         """Returns the answer that the known check results give. Runs no check, uses no approval, records nothing."""
         if webhook_type is WebhookType.ROLLBACK:
             return self._answer_rollback(None, canary)
+        if canary.webhook_types and self._only_observes(canary):
+            return _DRY_RUN
         return self._preview(webhook_type, canary, ours=True)
+
+    def _only_observes(self, canary: Canary) -> bool:
+        """A dry run holds no release. A pause, a rollback or a revert that a person has requested still applies."""
+        if not self._limits.dry_run or canary.paused or canary.analysis_skipped is not None:
+            return False
+        return self.context.active_rollback(canary) is None
 
     def _preview(self, webhook_type: WebhookType, canary: Canary, *, ours: bool) -> GateAnswer:
         if self._is_first_increase(webhook_type, canary):
@@ -127,6 +136,8 @@ class GateService:
             return self._answer_rollback(hook, canary, ours=ours)
         if hook.type in _NOTIFICATIONS:
             return open_gate(Reason.RECORDED, "recorded")
+        if self._only_observes(canary):
+            return _DRY_RUN
         if hook.type is WebhookType.CONFIRM_ROLLOUT or (ours and canary.phase in _ANALYSIS_PHASES):
             # At confirm-rollout, Flagger's status and its checksum can still be those of the previous revision.
             return await self._evaluate(hook.type, canary)

@@ -12,6 +12,7 @@ from typing import Any
 import yaml
 
 from daemon.model import errors, strict_yaml
+from daemon.options import decode_text
 
 Path = tuple[str | int, ...]
 """Keys and indexes that lead to a value of a document."""
@@ -97,7 +98,7 @@ def format_path(path: Path) -> str:
 def read_file(path: pathlib.Path) -> tuple[list[Document], list[Script]]:
     """Raises ConfigurationError with file and line."""
     try:
-        text = path.read_text(encoding="utf-8")
+        text = decode_text(path.read_bytes()).replace("\r\n", "\n")
     except OSError as error:
         raise errors.ConfigurationError(f"{path}: {error.strerror}") from error
     except UnicodeDecodeError as error:

@@ -55,13 +55,33 @@ def examine_files(paths: Sequence[pathlib.Path], context: DoctorContext) -> Repo
     """Raises ConfigurationError with file and line if a file cannot be read."""
     found: list[Document] = []
     scripts: list[Script] = []
+    skipped: list[Finding] = []
     for path in paths:
+        if path.is_dir():
+            found += _read_directory(path, skipped)
+            continue
         more_documents, more_scripts = documents.read_file(path)
         if not more_documents and not more_scripts:
             raise errors.ConfigurationError(f"{path}:1: expected YAML, or code blocks with YAML or shell commands")
         found += more_documents
         scripts += more_scripts
-    return examine_documents(found, scripts, context)
+    report = examine_documents(found, scripts, context)
+    return dataclasses.replace(report, findings=(*report.findings, *skipped, *installation.examine_kinds(found)))
+
+
+def _read_directory(directory: pathlib.Path, skipped: list[Finding]) -> list[Document]:
+    """The documents of all YAML files below it. Others, such as templates of Helm, are added to ``skipped``."""
+    found = []
+    for path in sorted(directory.rglob("*")):
+        is_hidden = any(part.startswith(".") for part in path.relative_to(directory).parts)
+        if path.suffix.lower() in {".yaml", ".yml"} and not is_hidden and path.is_file():
+            try:
+                found += documents.read_file(path)[0]
+            except errors.ConfigurationError as error:
+                skipped.append(examination.not_checked("files/unreadable", str(path), str(error)))
+    if not found:
+        raise errors.ConfigurationError(skipped[-1].observed if skipped else f"{directory}: contains no YAML file")
+    return found
 
 
 async def examine_cluster(settings: Settings, context: DoctorContext, daemon_url: str | None) -> Report:
@@ -113,6 +133,7 @@ def examine_documents(
     findings += route_config.examine_canaries(store)
     findings += canaries.examine_discovered(store, context)
     for document in found:
+        findings += installation.examine_annotations(document)
         findings += time_budget.examine_prometheus(document)
         if not document.kind:
             findings += alertmanager_config.examine(document, rules, context)

@@ -1,9 +1,14 @@
-"""Examines the installation itself: dry run, deprecated settings, and the custom resource definitions."""
+"""Examines what Pullback would silently ignore: a dry run, outdated definitions, misspelt kinds and annotations."""
 
+import difflib
+from collections.abc import Sequence
+
+from daemon.doctor.documents import Document
 from daemon.doctor.examination import Finding, fail, not_checked, ok, warn
 from daemon.kubernetes import definitions
 from daemon.kubernetes.client import KubernetesClient
-from daemon.model import errors
+from daemon.model import annotations, errors
+from daemon.routing.kinds import ROUTE_KINDS
 from daemon.settings import Settings
 
 
@@ -31,3 +36,22 @@ async def examine_definitions(client: KubernetesClient) -> list[Finding]:
     if problem:
         return [fail("cluster/definitions", "cluster", problem, expected, definitions.UPDATE_COMMAND)]
     return [ok("cluster/definitions", "cluster", "the custom resource definitions are current")]
+
+
+def examine_annotations(document: Document) -> list[Finding]:
+    return [
+        warn("annotations/unreadable", document.locate("metadata", "annotations"), one, "a valid value", "correct it")
+        for one in annotations.describe_unreadable(document.annotations)
+    ]
+
+
+def examine_kinds(documents: Sequence[Document]) -> list[Finding]:
+    known = {one.lower(): one for one in (*ROUTE_KINDS, "Canary", "Rollout", "DestinationRule", "PrometheusRule")}
+    return [
+        fail(
+            "files/unknown-kind", one.locate("kind"), "the object is not recognised", known[similar], "correct the kind"
+        )
+        for one in documents
+        if one.kind not in known.values()
+        for similar in difflib.get_close_matches(one.kind.lower(), known, n=1, cutoff=0.92)
+    ]

@@ -5,7 +5,7 @@ They have the same names on every kind of object that can describe a canary.
 
 import dataclasses
 import datetime
-from collections.abc import Mapping
+from collections.abc import Callable, Mapping
 from typing import TypedDict
 
 from daemon.model import formats, text
@@ -80,6 +80,20 @@ def read(annotations: Mapping[str, str]) -> AnnotationFields:
     }
 
 
+def describe_unreadable(annotations: Mapping[str, str]) -> list[str]:
+    """The annotations of people whose value has not the effect that they probably expect."""
+    expectations: dict[str, tuple[Callable[[str], object], str]] = {
+        ADVANCE_TO: (_parse_percent, "a percentage from 0 to 100, so it is ignored"),
+        APPROVED_UNTIL: (formats.parse_time, "a time such as 2030-01-31T12:00:00Z, so the approval counts as expired"),
+        PAUSED: (lambda value: value.strip().lower() in {"true", "false"} or None, "true or false, so it pauses"),
+    }
+    return [
+        f"annotation {name}: {text.truncate_line(str(annotations[name]), 60)!r} is not {expected}"
+        for name, (parse, expected) in expectations.items()
+        if annotations.get(name) and parse(str(annotations[name])) is None
+    ]
+
+
 def _read_approval(annotations: Mapping[str, str]) -> Approval | None:
     revision = annotations.get(APPROVED)
     if not revision:
@@ -112,7 +126,7 @@ def _read_advance_request(annotations: Mapping[str, str]) -> AdvanceRequest | No
 
 def _parse_percent(value: str | None) -> float | None:
     try:
-        percent = float(value or "")
+        percent = float(str(value or "").strip().removesuffix("%"))
     except ValueError:
         return None
     return percent if 0 <= percent <= 100 else None

@@ -87,6 +87,16 @@ def evaluate(
     found = None
     if rollback is not None and not rollback.dry_run:
         found = _rollback_health(canary, rollback, weight, _last_good_version(canary, revisions))
+    elif rollback is not None and weight and rollback.trigger is not Trigger.MANUAL and not rollback.is_drill:
+        return CanaryHealth(
+            HealthState.ACTION_REQUIRED,
+            f"Dry run: Pullback would have rolled it back, but it has {weight:g}% of the requests. "
+            f"{describe_cause(rollback)}",
+            rollback.started_at,
+            "Roll it back to protect the users.",
+            _command("rollback", canary, "--reason REASON"),
+            affects_users=True,
+        )
     missed = next((one for record in revisions for one in missed_alerts.find_open(record, canary)), None)
     if found is None and missed is not None:
         return CanaryHealth(

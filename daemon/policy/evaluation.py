@@ -128,6 +128,8 @@ def _evaluate_pause(snapshot: CanarySnapshot, alert: Alert) -> Decision:
         return Decision(Verdict.IGNORE, promotion.reason, "no traffic increase is left to pause")
     if alert.key in snapshot.resolved_alerts:
         return Decision(Verdict.IGNORE, Reason.FIRING_AFTER_RESOLVED, "the alert is already resolved")
+    if snapshot.dry_run:
+        return Decision(Verdict.IGNORE, Reason.DRY_RUN, f"{alert.name} would pause the canary")
     return Decision(Verdict.PAUSE, Reason.ALERT_PAUSES, f"{alert.name} fires")
 
 

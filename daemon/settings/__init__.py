@@ -37,6 +37,8 @@ from daemon.settings.rollbacks import (
 )
 
 PREFIX = "PULLBACK_"
+DISCOVERED_FILE = "pullback-discovered.yaml"
+"""Beside the configuration file: the addresses that ``pullback protect`` has found."""
 SHARED_CREDENTIALS_WARNING = (
     "web.flagger.password_files and bearer_token_files are deprecated: everybody who can read one Canary can send "
     "webhooks for the canaries of all namespaces; use web.flagger.secret_files"
@@ -126,6 +128,11 @@ class Settings(pydantic_settings.BaseSettings):
         return (*self._deprecations, *([SHARED_CREDENTIALS_WARNING] if shared else []))
 
     @property
+    def dry_run_warning(self) -> str:
+        """Empty unless ``rollback.dry_run`` is on."""
+        return "dry run: alerts roll back no canary (rollback.dry_run)" if self.rollback.dry_run else ""
+
+    @property
     def rules(self) -> tuple[PolicyRule, ...]:
         """``policy.rules`` with parsed matchers."""
         return tuple(
@@ -151,14 +158,24 @@ class Settings(pydantic_settings.BaseSettings):
 
 def load(path: pathlib.Path | None, environment: Mapping[str, str] | None = None) -> Settings:
     """Loads the file and the environment. Raises ConfigurationError with the file, the field and the problem."""
-    return parse(_read_file(path) if path else "", str(path) if path else "the environment", environment)
+    if path is None:
+        return parse("", "the environment", environment)
+    discovered = path.with_name(DISCOVERED_FILE)
+    return parse(read_file(path), str(path), environment, read_file(discovered) if discovered.exists() else "")
 
 
-def parse(text: str, source: str, environment: Mapping[str, str] | None = None) -> Settings:
-    """Like ``load``, with the content of a file. ``source`` names it in errors."""
+def parse(text: str, source: str, environment: Mapping[str, str] | None = None, discovered: str = "") -> Settings:
+    """Like ``load``, with the content of a file. ``source`` names it in errors.
+
+    ``discovered`` is the content of ``DISCOVERED_FILE``. It applies where the file has no value or an empty one.
+    """
     environment = os.environ if environment is None else environment
     renamed: dict[str, str] = {}
     document = names.SETTINGS.upgrade(_parse_groups(text, source), renamed.__setitem__)
+    for group, found in _parse_groups(discovered, DISCOVERED_FILE).items():
+        given = document.setdefault(group, {})
+        if isinstance(given, dict) and isinstance(found, dict):
+            given.update({name: value for name, value in found.items() if not given.get(name)})
     for name, value in environment.items():
         # Kubernetes sets PULLBACK_WEB_PORT=tcp://... for a Service named pullback-web.
         if name.startswith(PREFIX) and not value.startswith("tcp://"):
@@ -200,7 +217,7 @@ def _check_variable(name: str) -> None:
         raise errors.ConfigurationError(f"{name}: expected two underscores between the group and the setting{hint}")
 
 
-def _read_file(path: pathlib.Path) -> str:
+def read_file(path: pathlib.Path) -> str:
     try:
         return decode_text(path.read_bytes())
     except OSError as error:

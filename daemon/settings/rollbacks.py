@@ -21,8 +21,8 @@ class RollbackSettings(Group):
     """Time from the alert to the proof of 0%. After that, Pullback notifies a person, with the command that sets the
     canary to 0% manually."""
     dry_run: bool = False
-    """If true, Pullback records what it would do, but changes no route and opens no gate. Use this for the first days
-    in a new cluster."""
+    """If true, Pullback records what it would do, but changes no route and holds no release: Flagger's gates are
+    open. Rollbacks and pauses by people still apply. Use this for the first days in a new cluster."""
     fallback: Fallback = Fallback.NONE
     """What Pullback does if the API server rejects the write to a route. ``none``: notify a person. ``redirect``: the
     canary's Service selects the stable pods until the rollback ends. ``redirect-or-scale``: if that is impossible,

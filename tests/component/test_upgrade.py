@@ -70,7 +70,7 @@ async def test_rollbacks_and_releases_of_an_earlier_release_continue(cluster, ht
     assert set(servers.event_keys()) == {"completed"}
     assert [one["event_action"] for one in servers.pager.events] == ["resolve", "resolve"]
     assert (await weights_by_rule(held))["x-canary"] == {"canary": 100}
-    assert list((await weights_by_rule(held, f"{NAME}-opt-in")).values()) == [{"canary": 100}]
+    assert list((await weights_by_rule(held, f"{NAME}-opt-in")).values()) == [{"canary": 100}, {"stable": 100}]
     assert (await gateway.get(HTTP_ROUTES, "testers"))["spec"]["rules"][0]["backendRefs"][0]["name"] == "podinfo-canary"
     ingress = (await gateway.get(INGRESSES, "testers"))["spec"]["rules"][0]["http"]["paths"]
     assert [one["backend"]["service"]["name"] for one in ingress] == ["podinfo-primary", "podinfo-canary"]

@@ -1,0 +1,36 @@
+"""Checks the settings within values of the chart, for ``pullback check-config``."""
+
+import pathlib
+import tempfile
+from typing import Any, TypeGuard
+
+import yaml
+
+from daemon import checks, notifiers, redaction, settings
+from daemon.model import errors
+
+_CHART_KEYS = frozenset({"config", "rbac", "image", "secrets", "secretFiles", "replicas", "networkPolicy"})
+_SECRETS_PATH = "/etc/pullback/secrets"
+
+
+def are_values(document: Any) -> TypeGuard[dict[str, Any]]:
+    return isinstance(document, dict) and not _CHART_KEYS.isdisjoint(document)
+
+
+def check(values: dict[str, Any], source: str) -> settings.Settings:
+    """The files of ``secretFiles`` exist only in the pod, so placeholders stand for them. Raises ConfigurationError."""
+    if misplaced := sorted(values.keys() & settings.Settings.model_fields.keys()):
+        raise errors.ConfigurationError(f"{source}: {misplaced[0]}: in values of the chart, settings are below config")
+    entries = values.get("secretFiles")
+    with tempfile.TemporaryDirectory() as folder:
+        text = yaml.safe_dump(values.get("config"))
+        placeholder = pathlib.Path(folder, "secret")
+        placeholder.write_text("https://placeholder.invalid/", encoding="utf-8")
+        for entry in entries if isinstance(entries, list) else ():
+            if isinstance(entry, dict):
+                text = text.replace(f"{_SECRETS_PATH}/{entry.get('name')}\n", f"{placeholder}\n")
+        loaded = settings.parse(text, f"{source}: config")
+        notifiers.validate(loaded.notices.channels)
+        checks.validate(loaded.gates.checks)
+    redaction.compile_patterns(loaded.evidence.redact)
+    return loaded

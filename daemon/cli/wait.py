@@ -1,0 +1,96 @@
+"""``pullback wait``: follows the release of the workload's current pod template, for pipelines."""
+
+import argparse
+import asyncio
+import enum
+import sys
+
+from daemon.app.cluster_view import ClusterView
+from daemon.cli import arguments, cluster, status_report, terminal
+from daemon.controller.health_cache import HealthReader
+from daemon.model import errors, formats
+from daemon.model.canary import Canary, CanaryRef
+from daemon.model.revision import RevisionPhase
+from daemon.policy import revision_updates
+from daemon.policy.canary_health import CanaryHealth, HealthState
+from daemon.settings import Settings
+
+_POLL_SECONDS = 2.0
+_DEFAULT_INTERVAL_SECONDS = 60.0
+
+
+class Result(enum.StrEnum):
+    PROMOTED = "promoted"
+    UNCHANGED = "unchanged"
+    FAILED = "failed"
+    SUPERSEDED = "superseded"
+    TIMEOUT = "timeout"
+
+
+_EXIT_CODES = {Result.PROMOTED: 0, Result.UNCHANGED: 0, Result.FAILED: 1, Result.SUPERSEDED: 1, Result.TIMEOUT: 3}
+_FAILED_STATES = frozenset({HealthState.ROLLED_BACK, HealthState.ROLLING_BACK})
+_FAILED_PHASES = frozenset({RevisionPhase.FAILED, RevisionPhase.REVERTED, RevisionPhase.CANCELLED})
+
+
+def run_wait(options: argparse.Namespace) -> int:
+    settings = cluster.load_daemon_settings(options)
+    ref = arguments.read_canary_ref(options, settings)
+    result, detail = asyncio.run(_wait(settings, ref, options.timeout))
+    document = {"namespace": ref.namespace, "name": ref.name, "result": result.value, "detail": detail}
+    terminal.print_document(document, options.output, table=f"{ref} {result}: {detail}")
+    return _EXIT_CODES[result]
+
+
+async def _wait(settings: Settings, ref: CanaryRef, timeout: float) -> tuple[Result, str]:
+    loop = asyncio.get_running_loop()
+    started, printed, template = loop.time(), "", ""
+    async with cluster.connect(settings) as client:
+        view = await cluster.read_cluster(settings, client)
+        while True:
+            canary = view.store.canary(ref)
+            if canary is None:
+                raise cluster.no_canary(ref)
+            workload = view.store.workload(canary)
+            if workload is None:
+                raise errors.PullbackError(f"{ref}: cannot find the workload {canary.workload}")
+            template = template or workload.template_hash
+            if workload.template_hash != template:
+                return Result.SUPERSEDED, f"{workload.name} has another pod template now"
+            health = HealthReader(view.store, view.snapshots, cluster.build_gate_service(view, settings)).read(canary)
+            waited = loop.time() - started
+            if ended := _find_result(view, canary, health, template, waited):
+                return ended
+            progress = f"{view.snapshots.weight(canary) or 0:g}%  {status_report.STATE_LABELS[health.state]}"
+            if progress != printed:
+                terminal.print_text(f"{waited:5.0f} s  {progress}  {health.why}", sys.stderr)
+                printed = progress
+            if waited >= timeout:
+                return Result.TIMEOUT, health.why
+            await asyncio.sleep(min(_POLL_SECONDS, timeout - waited))
+            try:
+                narrow = cluster.with_namespaces(settings, {ref.namespace, canary.workload_namespace})
+                view = await cluster.read_cluster(narrow, client, warn=lambda _: None)
+            except (errors.Unavailable, errors.RateLimited) as error:
+                terminal.print_warning(f"trying again: {error}")
+
+
+def _find_result(
+    view: ClusterView, canary: Canary, health: CanaryHealth, template: str, waited: float
+) -> tuple[Result, str] | None:
+    """Directly after a deployment, the status of the canary is still that of the previous release."""
+    record = revision_updates.find_by_template(view.store.revisions(canary.ref), template)
+    if record is not None and record.revision == canary.revision:
+        needs_person = health.state is HealthState.ACTION_REQUIRED and health.affects_users
+        if needs_person or health.state in _FAILED_STATES:
+            return Result.FAILED, health.why
+        if record.phase in _FAILED_PHASES and not canary.is_under_analysis:
+            return Result.FAILED, f"revision {record.revision} is {record.phase.lower()}"
+        if record.phase is RevisionPhase.PROMOTED and health.state is HealthState.IDLE:
+            return Result.PROMOTED, f"{record.version or record.revision} is the stable version"
+        return None
+    workload, stable = view.store.workload(canary), view.store.stable_workload(canary)
+    is_deployed = workload is not None and (stable or workload).all_images == workload.all_images
+    is_noticed = waited > 2 * formats.duration_or_default(canary.analysis_interval, _DEFAULT_INTERVAL_SECONDS)
+    if health.state is HealthState.IDLE and is_deployed and is_noticed and not canary.suspended:
+        return Result.UNCHANGED, "no release is in progress, and the stable version runs these images"
+    return None

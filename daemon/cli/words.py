@@ -1,0 +1,48 @@
+"""Accepts the forms of arguments that people know from kubectl, and the flags of earlier releases."""
+
+import argparse
+from collections.abc import Sequence
+
+from daemon.cli import terminal
+from daemon.compat import names
+
+_GLOBAL_FLAGS = ("-n", "--namespace", "--context", "--kubeconfig", "--config", "-o", "--output")
+_KINDS = frozenset({"canary", "canaries", "rollout", "rollouts"})
+
+
+def normalize(words: Sequence[str]) -> list[str]:
+    """Moves flags from before the command behind it, and replaces deprecated flags."""
+    start = 0
+    while start < len(words) and words[start].startswith((*_GLOBAL_FLAGS, "-A", "--all-namespaces")):
+        start += 2 if words[start] in _GLOBAL_FLAGS else 1
+    if start >= len(words):
+        return list(words)
+    renamed = names.FLAGS.get(words[start], {})
+    normalized = [words[start], *words[:start]]
+    for word in words[start + 1 :]:
+        flag, equals, value = word.partition("=")
+        normalized.append(replace_deprecated(flag, renamed) + equals + value)
+    return normalized
+
+
+def replace_deprecated(word: str, renamed: dict[str, str]) -> str:
+    if word in renamed:
+        terminal.print_warning(f"{word} is deprecated; use {renamed[word]}")
+    return renamed.get(word, word)
+
+
+def split_name(parser: argparse.ArgumentParser, options: argparse.Namespace) -> None:
+    """Reads a canary that is given as NAMESPACE/NAME, as Pullback prints it."""
+    if getattr(options, "all_namespaces", False):
+        options.namespace = None
+    for argument in ("name", "canary"):
+        given = getattr(options, argument, None) or ""
+        namespace, slash, name = given.partition("/")
+        if not slash:
+            continue
+        if not namespace or not name or "/" in name:
+            parser.error(f"expected NAME or NAMESPACE/NAME, got {given!r}")
+        if options.namespace not in {None, namespace} and namespace not in _KINDS:
+            parser.error(f"{given} is not in the namespace {options.namespace}")
+        options.namespace = options.namespace or namespace
+        setattr(options, argument, name)
