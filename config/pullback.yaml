@@ -222,11 +222,20 @@ alert_polling:
   # Pullback asks Alertmanager which alerts fire, in case a webhook is lost. List all replicas. []: no polling.
   alertmanager_urls: []
   interval: 30s
-  receiver: ""                      # RE2 pattern: only alerts that are routed to such a receiver
+  receiver: ""                      # RE2 pattern: only alerts that are routed to such a receiver. "": to that of Pullback
+  match: []                         # matchers for further alerts, which are not routed to Pullback
   bearer_token_file: null
   username: pullback                # for basic authentication
   password_file: null
   timeout: 5s
+
+prometheus:
+  # For proof.prometheus_url and gates.prometheus_url.
+  bearer_token_file: null
+  username: pullback                # for basic authentication
+  password_file: null
+  ca_file: null                     # null: the certificate authorities of the system
+  headers: {}                       # for Mimir: {X-Scope-OrgID: TENANT}
 
 retention:
   # Rollback and CanaryRevision objects. Active ones and the newest of each canary are never deleted.

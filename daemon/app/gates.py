@@ -18,6 +18,7 @@ from daemon.controller.query_service import QueryService
 from daemon.kubernetes.canary_client import KubernetesCanaryClient
 from daemon.kubernetes.client import KubernetesClient
 from daemon.kubernetes.revision_client import KubernetesRevisionClient
+from daemon.model.alert import Alert
 from daemon.model.canary import CanaryRef
 from daemon.settings import Settings
 
@@ -46,6 +47,10 @@ def build_check_runner(
     def find_canary(labels: Mapping[str, str]) -> CanaryRef | None:
         return view.snapshots.correlate(labels).ref
 
+    def find_canaries(alert: Alert) -> tuple[CanaryRef, ...]:
+        match = view.snapshots.correlate_alert(alert)
+        return match.candidates if match.ref is None else (match.ref,)
+
     configured_checks = checks.build(
         settings.gates.checks,
         checks.CheckDependencies(
@@ -53,7 +58,9 @@ def build_check_runner(
             client=client,
             clock=dependencies.clock,
             prometheus_url=settings.gates.prometheus_url or settings.proof.prometheus_url,
-            alerts=build_alert_query(settings, session, lambda _: True),
+            alerts=build_alert_query(settings, session, lambda _: True, of_all_receivers=True),
+            prometheus_access=settings.prometheus.access,
+            find_canaries=find_canaries,
             find_canary=find_canary,
             requests=requests,
             secret_patterns=redaction.compile_patterns([*redaction.DEFAULT_PATTERNS, *settings.evidence.redact]),

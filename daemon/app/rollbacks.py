@@ -12,7 +12,7 @@ from daemon.clients.pod_metrics import PodMetricsClient
 from daemon.clients.prometheus import PrometheusTrafficMetrics
 from daemon.clients.request_families import build_family
 from daemon.controller.alert_intake import AlertIntake, WatchdogMonitor
-from daemon.controller.alert_poller import AlertPoller, StalePauseRemover
+from daemon.controller.alert_poller import AlertPoller, RoutingFilter, StalePauseRemover
 from daemon.controller.executor import Executor
 from daemon.controller.leader_tasks import LeaderTask
 from daemon.controller.pending_alerts import AlertEvaluator, PendingAlert
@@ -69,7 +69,10 @@ def build_alert_poller(
 ) -> AlertPoller | None:
     """Returns ``None`` if no Alertmanager is configured."""
     # Alertmanager can have thousands of other alerts. They must not count for the size limit of an alert group.
-    alerts = build_alert_query(settings, session, lambda labels: find_rule(settings.rules, labels) is not None)
+    rules, polling = settings.rules, settings.alert_polling
+    alerts = build_alert_query(
+        settings, session, lambda labels: find_rule(rules, labels) is not None, of_all_receivers=bool(polling.match)
+    )
     if alerts is None:
         return None
     stale_pauses = StalePauseRemover(store=view.store, canaries=canaries, clock=dependencies.clock, observer=observer)
@@ -81,13 +84,18 @@ def build_alert_poller(
         clock=dependencies.clock,
         observer=observer,
         random_source=dependencies.random_source,
-        interval=settings.alert_polling.interval,
+        interval=polling.interval,
+        routing=RoutingFilter(polling.selection, alerts.read_configuration),
     )
 
 
 def build_alert_query(
-    settings: Settings, session: aiohttp.ClientSession, is_selected: Callable[[Mapping[str, str]], bool]
-) -> protocols.AlertQuery | None:
+    settings: Settings,
+    session: aiohttp.ClientSession,
+    is_selected: Callable[[Mapping[str, str]], bool],
+    *,
+    of_all_receivers: bool = False,
+) -> alertmanager.AlertmanagerAlerts | None:
     """Returns a query for the firing alerts with selected labels. ``None`` if no Alertmanager is configured.
 
     Alerts of drills are left out: a drill tests whether the webhook arrives.
@@ -98,7 +106,7 @@ def build_alert_query(
     return alertmanager.AlertmanagerAlerts(
         session,
         urls=configured.alertmanager_urls,
-        receiver=configured.receiver,
+        receiver="" if of_all_receivers else configured.receiver,
         is_selected=lambda labels: not alert.is_drill(labels) and is_selected(labels),
         bearer_token_file=configured.bearer_token_file,
         username=configured.username,
@@ -184,6 +192,7 @@ def build_traffic_metrics(settings: Settings, session: aiohttp.ClientSession) ->
         url=settings.proof.prometheus_url,
         query=settings.proof.prometheus_query,
         timeout=settings.proof.prometheus_timeout,
+        access=settings.prometheus.access,
     )
 
 

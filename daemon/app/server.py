@@ -161,7 +161,11 @@ def build_dashboard(
     metrics = None
     if url:
         metrics = PrometheusCanaryMetrics(
-            session, url=url, window=settings.web.chart_window, timeout=_PROMETHEUS_SECONDS
+            session,
+            url=url,
+            window=settings.web.chart_window,
+            timeout=_PROMETHEUS_SECONDS,
+            access=settings.prometheus.access,
         )
     charts = ChartService(
         store=view.store, metrics=metrics, criteria=_criteria(settings, gates), clock=dependencies.clock

@@ -18,8 +18,10 @@ import pydantic
 
 from daemon import http_responses, protocols
 from daemon import options as daemon_options
+from daemon.clients.access import ANONYMOUS, Access
 from daemon.kubernetes.client import KubernetesClient
 from daemon.model import errors, text
+from daemon.model.alert import Alert
 from daemon.model.canary import CanaryRef
 from daemon.model.gate import CheckResult, CheckState, ImageDigest
 from daemon.model.patterns import Pattern
@@ -59,6 +61,10 @@ class CheckDependencies:
     """None if ``detection.mode`` is off."""
     secret_patterns: tuple[Pattern, ...] = dataclasses.field(default_factory=lambda: compile_patterns(DEFAULT_PATTERNS))
     """Secrets to remove from the output of a canary, a Job or a server."""
+    prometheus_access: Access = ANONYMOUS
+    """For ``prometheus_url``."""
+    find_canaries: Callable[[Alert], tuple[CanaryRef, ...]] | None = None
+    """Replaces ``find_canary``: the canaries that an alert can concern, also by its expression."""
 
 
 class CheckKind(Protocol):

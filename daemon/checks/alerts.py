@@ -17,8 +17,11 @@ from daemon.checks import (
 )
 from daemon.checks.templates import check_template, fill_query, fill_sample
 from daemon.model import errors, text
-from daemon.model.alert import Alert, AlertGroup, Matcher
+from daemon.model.alert import Alert, AlertGroup, MalformedAlert
+from daemon.model.canary import CanaryRef
 from daemon.model.gate import CheckResult, CheckTarget
+from daemon.model.matchers import parse_matchers
+from daemon.time_slices import iterate_in_slices
 
 KIND = "alerts"
 
@@ -26,7 +29,7 @@ _MAX_NAMED_ALERTS = 3
 
 
 def _check_matcher(template: str) -> str:
-    Matcher.parse(fill_sample(check_template(template)))
+    parse_matchers(fill_sample(check_template(template)))
     return template
 
 
@@ -57,6 +60,7 @@ class AlertsCheck:
     def __init__(self, options: Options, dependencies: CheckDependencies, alerts: protocols.AlertQuery) -> None:
         self._options = options
         self._find_canary = dependencies.find_canary
+        self._find_canaries = dependencies.find_canaries
         self._alerts = alerts
         self.timeout = options.timeout + TIMEOUT_MARGIN_SECONDS
         self.once = options.once
@@ -65,22 +69,28 @@ class AlertsCheck:
         is_relevant = self._build_filter(target)
         async with time_limit(self._options.timeout, "Alertmanager"):
             group = await self._alerts.read_firing_alerts()
-        names = sorted({_name(alert) for alert in _firing(group) if is_relevant(alert)})
+        names = sorted({_name(alert) async for alert in iterate_in_slices(_firing(group)) if is_relevant(alert)})
         if names:
             more = f" and {len(names) - _MAX_NAMED_ALERTS} more" if len(names) > _MAX_NAMED_ALERTS else ""
             return failed(f"expected no alert to fire, got {', '.join(names[:_MAX_NAMED_ALERTS])}{more}")
         return passed("no matching alert fires")
 
-    def _build_filter(self, target: CheckTarget) -> Callable[[Alert], bool]:
+    def _build_filter(self, target: CheckTarget) -> Callable[[Alert | MalformedAlert], bool]:
         if not self._options.match:
-            return lambda alert: self._find_canary(alert.labels) == target.canary.ref
-        matchers = [Matcher.parse(fill_query(template, target)) for template in self._options.match]
+            return lambda alert: self._can_concern(alert, target.canary.ref)
+        matchers = [one for template in self._options.match for one in parse_matchers(fill_query(template, target))]
         return lambda alert: all(matcher.matches(alert.labels) for matcher in matchers)
 
+    def _can_concern(self, alert: Alert | MalformedAlert, ref: CanaryRef) -> bool:
+        if self._find_canaries is not None and isinstance(alert, Alert):
+            return ref in self._find_canaries(alert)
+        return self._find_canary(alert.labels) == ref
 
-def _firing(group: AlertGroup) -> list[Alert]:
-    return [alert for alert in group.alerts if isinstance(alert, Alert) and alert.firing]
+
+def _firing(group: AlertGroup) -> list[Alert | MalformedAlert]:
+    """An alert with an invalid field fires too (invariant 8)."""
+    return [alert for alert in group.alerts if (alert.firing if isinstance(alert, Alert) else alert.labels)]
 
 
-def _name(alert: Alert) -> str:
-    return text.truncate(text.to_single_line(alert.name) or "an alert without a name", 60)
+def _name(alert: Alert | MalformedAlert) -> str:
+    return text.truncate(text.to_single_line(alert.labels.get("alertname", "")) or "an alert without a name", 60)

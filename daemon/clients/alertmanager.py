@@ -1,8 +1,8 @@
 """Reads alerts of Alertmanager: from its webhooks, and from its API."""
 
 import asyncio
-import base64
 import datetime
+import functools
 import hashlib
 import itertools
 import json
@@ -13,11 +13,12 @@ from typing import Any, Literal
 
 import aiohttp
 import pydantic
-import yarl
 
 from daemon import http_responses
-from daemon.model import errors, json_reader
+from daemon.clients.access import Access
+from daemon.model import errors, json_reader, strict_yaml
 from daemon.model.alert import Alert, AlertGroup, MalformedAlert
+from daemon.model.alert_routing import list_mappings
 from daemon.model.text import ELLIPSIS, without_credentials
 
 # -- webhooks, payload version 4
@@ -117,6 +118,7 @@ def _parse_alert(document: Any, position: int, external_url: str) -> Alert | Mal
         annotations=_limit_texts(alert.annotations),
         generator_url=without_credentials(alert.generatorURL or ""),
         external_url=without_credentials(external_url),
+        receivers=tuple(str(one.get("name")) for _, one in list_mappings(document, "receivers")),
     )
 
 
@@ -180,7 +182,7 @@ def describe_validation_error(error: pydantic.ValidationError) -> str:
 # Silenced and inhibited alerts are left out, as in webhooks. The response is converted to webhooks and parsed in the
 # same way, so that a polled alert equals the alert of a webhook.
 
-_PATH = "/api/v2/alerts"
+_PATH, _STATUS_PATH = "/api/v2/alerts", "/api/v2/status"
 _MAX_BODY_BYTES = 16 * 1024 * 1024
 """Bytes of one peer's response, enough for 20,000 alerts. Python needs five times this memory for each peer."""
 _MAX_JSON_VALUES = 2_000_000
@@ -214,7 +216,7 @@ class AlertmanagerAlerts:
         self._bearer_token_file = bearer_token_file
         self._username = username
         self._password_file = password_file
-        self._timeout = aiohttp.ClientTimeout(total=timeout)
+        self._timeout = timeout
 
     async def read_firing_alerts(self) -> AlertGroup:
         """Raises ExternalError if no peer has returned alerts."""
@@ -246,13 +248,46 @@ class AlertmanagerAlerts:
         query = {"active": "true", "silenced": "false", "inhibited": "false", "unprocessed": "false"}
         if self._receiver:
             query["receiver"] = self._receiver
+        status, alerts = await self._get(url, query)
+        if status != 200:
+            raise errors.Rejected(f"{_describe(url)}: HTTP {status}")
+        if not isinstance(alerts, list):
+            raise errors.Rejected(f"{_describe(url)}: expected a list of alerts, got {type(alerts).__name__}")
+        return alerts
+
+    async def read_configuration(self) -> Mapping[str, Any]:
+        """The configuration of the first peer that shows it. Empty if access to it is refused.
+
+        Raises ExternalError if no peer answers.
+        """
+        problems = []
+        for url in (one.removesuffix(_PATH) + _STATUS_PATH for one in self._urls):
+            try:
+                status, document = await self._get(url, {})
+            except errors.ExternalError as error:
+                problems.append(error)
+                continue
+            match document:
+                case {"config": {"original": str(text)}}:
+                    return await asyncio.to_thread(_parse_configuration, text)
+            if status != 200 and status not in http_responses.ACCESS_STATUSES:
+                problems.append(errors.Unavailable(f"{_describe(url)}: HTTP {status}"))
+        if problems and len(problems) == len(self._urls):
+            raise problems[0]
+        return {}
+
+    async def _get(self, url: str, query: Mapping[str, str]) -> tuple[int, Any]:
+        """The status, and the decoded body if the status is 200."""
         headers = await asyncio.to_thread(
             read_credentials, self._bearer_token_file, self._username, self._password_file
         )
-        # Users of a namespace can read error messages in the results of checks, so the name contains no credentials.
-        name = f"Alertmanager at {yarl.URL(url).with_user(None)}"
+        name = _describe(url)
+        url = without_credentials(url) if headers else url
         try:
-            async with self._session.get(url, params=query, headers=headers, timeout=self._timeout) as response:
+            async with (
+                asyncio.timeout(self._timeout),
+                self._session.get(url, params=query, headers=headers, timeout=http_responses.NO_TIMEOUT) as response,
+            ):
                 body, is_truncated = await http_responses.read_body(response, _MAX_BODY_BYTES)
                 status = response.status
             if is_truncated:
@@ -260,32 +295,33 @@ class AlertmanagerAlerts:
                     f"{name}: more than {_MAX_BODY_BYTES >> 20} MiB of alerts: limit alert_polling.receiver to the "
                     "receivers of Pullback"
                 )
-            alerts = None
+            document = None
             if status == 200:
-                alerts = await asyncio.to_thread(json_reader.loads, body, values=_MAX_JSON_VALUES)
+                document = await asyncio.to_thread(json_reader.loads, body, values=_MAX_JSON_VALUES)
         except (aiohttp.ClientError, OSError, TimeoutError, ValueError, RecursionError) as error:
             raise errors.Unavailable(f"{name}: {http_responses.describe(error)}") from error
-        if status != 200:
-            raise errors.Rejected(f"{name}: HTTP {status}")
-        if not isinstance(alerts, list):
-            raise errors.Rejected(f"{name}: expected a list of alerts, got {type(alerts).__name__}")
-        return alerts
+        return status, document
+
+
+def _describe(url: str) -> str:
+    """Users of a namespace can read error messages in the results of checks, so the name contains no credentials."""
+    return f"Alertmanager at {without_credentials(url)}"
+
+
+@functools.lru_cache(maxsize=1)
+def _parse_configuration(text: str) -> Mapping[str, Any]:
+    try:
+        config = strict_yaml.load(text, "the configuration of Alertmanager")
+    except errors.ConfigurationError as error:
+        raise errors.Rejected(str(error)) from error
+    return config if isinstance(config, dict) else {}
 
 
 def read_credentials(
     bearer_token_file: pathlib.Path | None, username: str, password_file: pathlib.Path | None
 ) -> dict[str, str]:
-    """The ``Authorization`` header. The files are read for each request, because secrets can be rotated."""
-    try:
-        if bearer_token_file is not None:
-            return {"Authorization": f"Bearer {bearer_token_file.read_text(encoding='utf-8').strip()}"}
-        if password_file is not None:
-            password = password_file.read_text(encoding="utf-8").strip()
-            encoded = base64.b64encode(f"{username}:{password}".encode()).decode()
-            return {"Authorization": f"Basic {encoded}"}
-    except (OSError, UnicodeDecodeError) as error:
-        raise errors.Unavailable(f"credentials for Alertmanager: {error}") from error
-    return {}
+    """The ``Authorization`` header. Raises Unavailable."""
+    return Access(bearer_token_file, username, password_file).read_headers("Alertmanager")
 
 
 def _to_webhooks(
@@ -303,6 +339,7 @@ def _to_webhooks(
                 "annotations": alert.get("annotations") or {},
                 "startsAt": alert.get("startsAt"),
                 "generatorURL": alert.get("generatorURL") or "",
+                "receivers": alert.get("receivers"),
                 "fingerprint": alert.get("fingerprint") or "",
             }
     # Alertmanager formats all times in UTC, so they can be sorted as texts. New alerts are more likely to be about the

@@ -1,6 +1,5 @@
 """Queries Prometheus for the request rate of a canary, and for the series of its charts."""
 
-import asyncio
 import datetime
 import math
 import string
@@ -9,11 +8,10 @@ from collections.abc import Callable, Iterable, Mapping
 from typing import Any, TypeVar
 
 import aiohttp
-import yarl
 
-from daemon import http_responses
-from daemon.clients.http_client import HttpResponse, send
-from daemon.model import errors, json_reader, promql
+from daemon.clients.access import ANONYMOUS, Access
+from daemon.clients.prometheus_api import PrometheusApi
+from daemon.model import errors, promql
 from daemon.model.canary import Canary
 from daemon.model.measurements import ChartMetric, ChartRange, ChartSource, Points, Readings, SourceLabel
 from daemon.rollouts.controllers import controller_of
@@ -26,9 +24,6 @@ _PROPAGATION_QUERY = "histogram_quantile(1, sum by (le) (rate(pilot_proxy_conver
 _MIN_STEP_SECONDS = 5.0
 _MAX_POINTS = 1000
 """Points of a range query."""
-_MAX_BODY_BYTES = 1024 * 1024
-"""A valid query returns few series, with one number each."""
-_MAX_ERROR_LENGTH = 200
 _UNEXPECTED_FORM = (ArithmeticError, AttributeError, LookupError, TypeError, ValueError)
 
 Result = TypeVar("Result")
@@ -37,14 +32,12 @@ Result = TypeVar("Result")
 class PrometheusTrafficMetrics:
     """Implements ``protocols.TrafficMetrics`` with one configured query."""
 
-    def __init__(self, session: aiohttp.ClientSession, *, url: str, query: str, timeout: float) -> None:
+    def __init__(
+        self, session: aiohttp.ClientSession, *, url: str, query: str, timeout: float, access: Access = ANONYMOUS
+    ) -> None:
         """``query`` is PromQL with placeholders such as ``$workload``. ``timeout`` is in seconds."""
-        self._session = session
-        self._url = url.rstrip("/") + "/api/v1"
-        # The URL can contain credentials, and error messages are stored.
-        self._name = f"Prometheus at {yarl.URL(self._url).with_user(None)}"
+        self._api = PrometheusApi(session, url, access, timeout)
         self._query = string.Template(query)
-        self._timeout = aiohttp.ClientTimeout(total=timeout)
 
     def has_canary_metrics(self, canary: Canary) -> bool:
         # A Rollout runs both versions under one name. Only its Service or the pod hash identifies the canary.
@@ -69,7 +62,9 @@ class PrometheusTrafficMetrics:
 
     async def read_missing_metrics(self) -> tuple[str, ...]:
         names = promql.metric_names(self._query.template)
-        found = [await self._request("label/__name__/values", {"match[]": name}) for name in names]
+        found = [
+            await self._request("label/__name__/values", {"match[]": promql.select_metric(name)}) for name in names
+        ]
         return tuple(name for name, values in zip(names, found, strict=True) if not values)
 
     async def read_propagation_time(self) -> float | None:
@@ -93,31 +88,13 @@ class PrometheusTrafficMetrics:
 
     async def _request(self, path: str, parameters: Mapping[str, str]) -> Any:
         """The ``data`` of a response. Raises ExternalError."""
-        status = 0
-        try:
-            async with self._session.get(
-                f"{self._url}/{path}", params=parameters, timeout=self._timeout
-            ) as response:  # fmt: skip
-                body, is_truncated = await http_responses.read_body(response, _MAX_BODY_BYTES)
-                status = response.status
-            document = None if is_truncated else json_reader.loads(body)
-        except json_reader.MalformedJsonError as error:
-            raise errors.Unreadable(f"{self._name}: HTTP {status}: {error}") from error
-        except (aiohttp.ClientError, OSError, TimeoutError, ValueError) as error:
-            raise errors.Unavailable(f"{self._name}: {http_responses.describe(error)}") from error
-        if is_truncated:
-            raise errors.Unreadable(f"{self._name}: an answer of more than {_MAX_BODY_BYTES >> 20} MiB")
-        fields = document if isinstance(document, dict) else {}
-        if status != 200 or fields.get("status") != "success":
-            reason = str(fields.get("error", "no reason given"))[:_MAX_ERROR_LENGTH]
-            raise errors.Rejected(f"{self._name}: HTTP {status}: {reason}")
-        return fields.get("data")
+        return await self._api.read("GET", path, parameters)
 
     def _convert(self, convert: Callable[[Any], Result], data: Any) -> Result:
         try:
             return convert(data)
         except _UNEXPECTED_FORM as error:
-            raise errors.Rejected(f"{self._name}: expected an instant vector or a scalar") from error
+            raise errors.Rejected(f"{self._api.name}: expected an instant vector or a scalar") from error
 
 
 def _sum(data: dict[str, Any]) -> float | None:
@@ -153,13 +130,13 @@ _PERCENTILES = {ChartMetric.P50: 0.5, ChartMetric.P95: 0.95, ChartMetric.P99: 0.
 class PrometheusCanaryMetrics:
     """Implements ``protocols.CanaryMetrics``."""
 
-    def __init__(self, session: aiohttp.ClientSession, *, url: str, window: float, timeout: float) -> None:
+    def __init__(
+        self, session: aiohttp.ClientSession, *, url: str, window: float, timeout: float, access: Access = ANONYMOUS
+    ) -> None:
         """``window`` is the shortest time over which a rate is computed, in seconds."""
-        self._session = session
-        self._url = yarl.URL(url.rstrip("/") + "/api/v1/query_range")
-        self._what = f"Prometheus at {self._url.with_user(None).with_path('')}"
+        self._api = PrometheusApi(session, url, access, timeout)
+        self._what = self._api.name
         self._window = window
-        self._timeout = timeout
 
     async def read(self, metric: ChartMetric, sources: frozenset[ChartSource], span: ChartRange) -> Readings:
         found: dict[ChartSource, Points] = {}
@@ -185,20 +162,9 @@ class PrometheusCanaryMetrics:
     async def _ask(self, query: str, span: ChartRange) -> Any:
         """Raises the family of ExternalError."""
         data = {"query": query, "start": str(span.start), "end": str(span.end), "step": str(span.step)}
+        found = await self._api.read("POST", "query_range", data, max_bytes=_MAX_ANSWER_BYTES, allows_partial=True)
         try:
-            async with asyncio.timeout(self._timeout):
-                answer = await send(
-                    self._session, "POST", self._url, service=self._what, data=data, max_bytes=_MAX_ANSWER_BYTES
-                )
-        except TimeoutError as error:
-            raise errors.Unavailable(f"{self._what}: no answer within {self._timeout:g} s") from error
-        if answer.status != 200:
-            raise errors.Unavailable(f"{self._what}: HTTP {answer.status}")
-        return self._result(answer)
-
-    def _result(self, answer: HttpResponse) -> Any:
-        try:
-            return answer.json(self._what)["data"]["result"]
+            return found["result"]
         except (KeyError, TypeError) as error:
             raise errors.Unavailable(f"{self._what}: the answer has no result") from error
 
@@ -254,7 +220,7 @@ def _selector(label: SourceLabel, sources: Iterable[ChartSource]) -> str:
         names["destination_workload_namespace"].add(one.namespace)
         names[label.value].add(one.name)
     matchers = [f'{name}=~"{_any_of(values)}"' for name, values in names.items()]
-    return ",".join(['reporter="destination"', *matchers])
+    return ",".join(['reporter=~"destination|waypoint"', *matchers])
 
 
 def _any_of(values: Iterable[str]) -> str:

@@ -68,6 +68,7 @@ class WatchdogMonitor:
 # -- alert groups
 
 
+_MAX_SENDERS = 100
 _NEEDS_CURRENT_CANARIES = frozenset({Reason.UNMATCHED, Reason.NO_ACTIVE_CANARY, Reason.NAMES_ANOTHER_VERSION})
 """Reasons to ignore an alert that are only valid while the cached canaries are up to date (invariant 8)."""
 
@@ -100,11 +101,15 @@ class AlertIntake:
         self._response_timeout = response_timeout
         self.alerts_missing = asyncio.Event()
         """Set when Alertmanager has truncated a webhook. The next poll clears it."""
+        self.senders: set[str] = set()
+        """The receivers of Alertmanager from which this replica has had a webhook."""
 
     async def receive(
         self, group: AlertGroup, received_at: datetime.datetime, source: AlertSource = AlertSource.ALERTMANAGER
     ) -> GroupAnswer:
         """Evaluates each alert separately: a firing group can contain resolved alerts."""
+        if group.receiver and len(self.senders) < _MAX_SENDERS:
+            self.senders.add(group.receiver[:1024].replace("\\", ""))  # Alertmanager escapes it as a regular expression
         if group.truncated:
             self._observer.group_truncated(group.truncated, group.group_key)
             self.alerts_missing.set()

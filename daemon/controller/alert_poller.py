@@ -4,14 +4,18 @@ The alerts are evaluated like those of a webhook. Alerts that Pullback has handl
 """
 
 import asyncio
+import dataclasses
 import datetime
+from collections.abc import Awaitable, Callable, Collection, Mapping
+from typing import Any
 
 from daemon import backoff, protocols
 from daemon.controller.alert_intake import AlertIntake
 from daemon.controller.store import Store
 from daemon.model import errors
-from daemon.model.alert import AlertGroup, AlertSource
+from daemon.model.alert import Alert, AlertGroup, AlertSource
 from daemon.model.canary import Canary, CanaryRef
+from daemon.policy.alert_delivery import PollSelection
 from daemon.time_slices import iterate_in_slices
 
 _RETRY_SECONDS = 2.0
@@ -36,9 +40,11 @@ class AlertPoller:
         observer: protocols.Observer,
         random_source: protocols.Random,
         interval: float,
+        routing: "RoutingFilter | None" = None,
     ) -> None:
-        """``interval``: seconds between two polls."""
+        """``interval``: seconds between two polls. Without ``routing``, all alerts count."""
         self._alerts = alerts
+        self._routing = routing
         self._intake = intake
         self._stale_pauses = stale_pauses
         self._cache = cache
@@ -60,7 +66,10 @@ class AlertPoller:
             return _STARTUP_SECONDS
         try:
             group = await self._alerts.read_firing_alerts()
-            answer = await self._intake.receive(group, self._clock.now(), AlertSource.POLL)
+            routed = group
+            if self._routing is not None:
+                routed = await self._routing.select(group, self._intake.senders, self._clock.now())
+            answer = await self._intake.receive(routed, self._clock.now(), AlertSource.POLL)
             await self._stale_pauses.update(group)
         except errors.ExternalError as error:
             return self._record_failure(error)
@@ -81,6 +90,24 @@ class AlertPoller:
     async def _wait(self, seconds: float) -> None:
         if await backoff.sleep(seconds, self._intake.alerts_missing):
             await asyncio.sleep(min(seconds, _MIN_INTERVAL_SECONDS))
+
+
+@dataclasses.dataclass(frozen=True, slots=True)
+class RoutingFilter:
+    """Leaves out the alerts that Alertmanager does not send to this Pullback."""
+
+    selection: PollSelection
+    read_configuration: Callable[[], Awaitable[Mapping[str, Any]]]
+
+    async def select(self, group: AlertGroup, senders: Collection[str], now: datetime.datetime) -> AlertGroup:
+        """Raises ExternalError."""
+        if not group.alerts:
+            return group
+        is_selected = self.selection.build_filter(await self.read_configuration(), senders, now)
+        alerts = [
+            one async for one in iterate_in_slices(group.alerts) if not isinstance(one, Alert) or is_selected(one)
+        ]
+        return dataclasses.replace(group, alerts=tuple(alerts))
 
 
 _STALE_AFTER_SECONDS = 180.0

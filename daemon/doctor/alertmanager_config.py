@@ -4,19 +4,20 @@ Some label values are known only when an alert fires. A route whose match depend
 routes after it.
 """
 
-import dataclasses
 import urllib.parse
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Iterator, Mapping
 from typing import Any
 
 from daemon.doctor.alert_rules import AlertingRule, Rules
-from daemon.doctor.documents import Document, Path
+from daemon.doctor.documents import Document
 from daemon.doctor.examination import ALERTMANAGER_PATH, DoctorContext, Finding, fail, ok, warn
-from daemon.model.alert import AlertAction, Matcher
+from daemon.model.alert import AlertAction
+from daemon.model.alert_routing import UNKNOWN, RouteMatch, find_routes
 from daemon.model.formats import duration_or_default, format_duration
 
-UNKNOWN = "\0"
-"""Stands for a label value that is known only when the alert fires."""
+__all__ = ["GROUP_BY_ALL", "UNKNOWN", "RouteMatch", "examine", "find_routes", "is_pullback_receiver", "predict_labels",
+           "separates_canaries"]  # fmt: skip
+
 GROUP_BY_ALL = "group_by: ['...']"
 """The only grouping that separates the alerts of two canaries, whatever labels they have."""
 
@@ -25,27 +26,6 @@ _MAX_GROUP_INTERVAL, _LONG_GROUP_INTERVAL = 15.0, 60.0
 _MAX_REPEAT_INTERVAL = 300.0
 _COMMON_LABELS = frozenset({"alertname", "severity", "namespace", "cluster"})
 _HIDDEN_URL = "<secret>"  # Alertmanager shows this in place of a URL
-
-
-@dataclasses.dataclass(frozen=True, slots=True)
-class RouteMatch:
-    """A route that sends an alert to its receiver, with inherited values."""
-
-    path: Path
-    receiver: str
-    group_by: tuple[str, ...]
-    group_wait: float
-    group_interval: float
-    repeat_interval: float
-    is_muted: bool
-    is_certain: bool
-
-    @property
-    def groups_by_all(self) -> bool:
-        return "..." in self.group_by
-
-
-_DEFAULTS = RouteMatch((), "", (), 30.0, 300.0, 14400.0, is_muted=False, is_certain=True)
 
 
 def examine(document: Document, rules: Rules, context: DoctorContext) -> list[Finding]:
@@ -258,104 +238,3 @@ def _iterate_webhooks(receiver: Mapping[str, Any]) -> Iterator[tuple[int, Mappin
     for index, one in enumerate(webhooks if isinstance(webhooks, list) else ()):
         if isinstance(one, Mapping):
             yield index, one
-
-
-# -- the routing tree
-
-
-def find_routes(config: Mapping[str, Any], labels: Mapping[str, str]) -> list[RouteMatch]:
-    """The routes that handle an alert with these labels, in the order of the configuration."""
-    route = config.get("route")
-    return list(_walk(route, ("route",), _DEFAULTS, labels)) if isinstance(route, Mapping) else []
-
-
-def _walk(route: Mapping[str, Any], path: Path, parent: RouteMatch, labels: Mapping[str, str]) -> Iterator[RouteMatch]:
-    current = _inherit(route, path, parent)
-    has_match = False
-    children = route.get("routes")
-    for index, child in enumerate(children if isinstance(children, list) else ()):
-        if not isinstance(child, Mapping):
-            continue
-        matches = _matches_route(child, labels)
-        if matches is False:
-            continue
-        has_match = has_match or matches is True
-        inherited = current if matches else dataclasses.replace(current, is_certain=False)
-        yield from _walk(child, (*path, "routes", index), inherited, labels)
-        if matches is True and not child.get("continue"):
-            break
-    if not has_match:
-        yield current
-
-
-def _inherit(route: Mapping[str, Any], path: Path, parent: RouteMatch) -> RouteMatch:
-    group_by = route.get("group_by")
-    return RouteMatch(
-        path=path,
-        receiver=str(route.get("receiver") or parent.receiver),
-        group_by=tuple(map(str, group_by)) if isinstance(group_by, list) else parent.group_by,
-        group_wait=duration_or_default(route.get("group_wait"), parent.group_wait),
-        group_interval=duration_or_default(route.get("group_interval"), parent.group_interval),
-        repeat_interval=duration_or_default(route.get("repeat_interval"), parent.repeat_interval),
-        is_muted=parent.is_muted or bool(route.get("mute_time_intervals") or route.get("active_time_intervals")),
-        is_certain=parent.is_certain,
-    )
-
-
-def _matches_route(route: Mapping[str, Any], labels: Mapping[str, str]) -> bool | None:
-    """None if the result depends on an unknown label value."""
-    results = [_matches(one, labels) for one in _read_matchers(route)]
-    if False in results:
-        return False
-    return None if None in results else True
-
-
-def _matches(matcher: Matcher | None, labels: Mapping[str, str]) -> bool | None:
-    if matcher is None:
-        return None
-    if labels.get(matcher.label) != UNKNOWN:
-        return matcher.matches(labels)
-    if matcher.operator in {"!=", "="} and not matcher.value:
-        return matcher.operator == "!="
-    if matcher.operator == "=~" and matcher.value in {".+", ".*"}:
-        return True
-    return None
-
-
-def _read_matchers(route: Mapping[str, Any]) -> Iterator[Matcher | None]:
-    """From ``matchers``, ``match`` and ``match_re``. None for an invalid matcher."""
-    listed = route.get("matchers")
-    if isinstance(listed, str):
-        listed = [listed]
-    for text in listed if isinstance(listed, Sequence) else ():
-        for one in _split_matchers(str(text)):
-            yield _parse_matcher(one)
-    for field, operator in (("match", "="), ("match_re", "=~")):
-        values = route.get(field)
-        for label, value in values.items() if isinstance(values, Mapping) else ():
-            escaped = str(value).replace("\\", "\\\\").replace('"', '\\"')
-            yield _parse_matcher(f'{label}{operator}"{escaped}"')
-
-
-def _split_matchers(text: str) -> list[str]:
-    """Splits ``{a="b",c="d"}`` at commas outside of quotes."""
-    inner = text.strip()
-    if not (inner.startswith("{") and inner.endswith("}")):
-        return [inner]
-    parts, is_quoted, current = [], False, ""
-    for index, character in enumerate(inner[1:-1], 1):
-        if character == '"' and inner[index - 1] != "\\":
-            is_quoted = not is_quoted
-        if character == "," and not is_quoted:
-            parts.append(current)
-            current = ""
-        else:
-            current += character
-    return [one for one in (*parts, current) if one.strip()]
-
-
-def _parse_matcher(text: str) -> Matcher | None:
-    try:
-        return Matcher.parse(text)
-    except ValueError:
-        return None

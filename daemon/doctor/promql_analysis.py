@@ -18,6 +18,7 @@ from daemon.doctor.promql import (
     Subquery,
     Text,
 )
+from daemon.model.promql_syntax import iterate_nodes as iterate_nodes  # noqa: PLC0414 - also imported from here
 
 Recordings = Mapping[str, Expression]
 """Expressions of the recording rules, by the names of their series."""
@@ -27,20 +28,6 @@ _SCALE_PRESERVING = frozenset({"abs", "round", "clamp_max", "clamp_min", "clamp"
 
 
 # -- nodes
-
-
-def iterate_nodes(expression: Expression) -> Iterator[Expression]:
-    """The expression and all expressions in it."""
-    yield expression
-    match expression:
-        case Binary():
-            yield from iterate_nodes(expression.left)
-            yield from iterate_nodes(expression.right)
-        case Call() | Aggregation():
-            for one in expression.arguments:
-                yield from iterate_nodes(one)
-        case Subquery():
-            yield from iterate_nodes(expression.expression)
 
 
 def iterate_expanded(

@@ -26,7 +26,9 @@ from daemon.model.canary import CanaryRef
 from daemon.model.resources import CANARIES, ROLLBACKS
 from daemon.model.rollback import NewRollback, RollbackPhase, StatusPatch, Timeline, Trigger
 from daemon.model.rollback_status import DrillOutcome, DrillResult
+from daemon.model.text import without_credentials
 from daemon.ownership import USER
+from daemon.policy.alert_delivery import choose_drill_labels
 from daemon.settings import Settings
 
 # -- the test alert, sent to Alertmanager as Prometheus sends it
@@ -63,6 +65,14 @@ class AlertSender:
 
     async def fire(self, now: datetime.datetime, seconds: float) -> None:
         """The alert ends after ``seconds``. Raises DrillFailedError if no replica accepts it."""
+        settings = self._settings
+        reader = alertmanager.AlertmanagerAlerts(
+            self._session, urls=[url.removesuffix(_PATH) for url in self._urls], receiver="", is_selected=bool,
+            bearer_token_file=settings.bearer_token_file, username=settings.username,
+            password_file=settings.password_file, timeout=settings.timeout,
+        )  # fmt: skip
+        with contextlib.suppress(errors.ExternalError):  # sending the alert reports an Alertmanager that is down
+            self._labels = choose_drill_labels(await reader.read_configuration(), self._labels)
         await self._send(now, now + datetime.timedelta(seconds=seconds))
 
     async def resolve(self, started_at: datetime.datetime, now: datetime.datetime) -> None:
@@ -106,9 +116,9 @@ class AlertSender:
                 body, _ = await http_responses.read_body(response, _MAX_BODY_BYTES)
                 status = response.status
         except (aiohttp.ClientError, OSError, TimeoutError, ValueError) as error:
-            raise errors.Unavailable(f"{url}: {type(error).__name__}: {error}") from error
+            raise errors.Unavailable(without_credentials(f"{url}: {type(error).__name__}: {error}")) from error
         if status != 200:
-            raise errors.Rejected(f"{url}: HTTP {status}: {body[:200].decode(errors='replace')}")
+            raise errors.Rejected(f"{without_credentials(url)}: HTTP {status}: {body[:200].decode(errors='replace')}")
         return body
 
 

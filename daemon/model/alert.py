@@ -109,6 +109,8 @@ _FAILED_QUERY = PolicyRule((Matcher.parse('alertname=~"DatasourceError|Datasourc
 
 def find_rule(rules: tuple[PolicyRule, ...], labels: Mapping[str, str]) -> PolicyRule | None:
     """The first rule that matches the labels of an alert."""
+    if is_drill(labels) and DRILL_SEVERITY_LABEL in labels:
+        labels = {**labels, "severity": labels[DRILL_SEVERITY_LABEL]}
     found = next((rule for rule in rules if rule.matches(labels)), None)
     if found is None or any(one.label == "alertname" and one.operator in {"=", "=~"} for one in found.match):
         return found
@@ -169,6 +171,9 @@ DRILL_ALERTNAME = "PullbackDrill"
 
 DRILL_ID_LABEL = "drill"
 """Identifies the drill, so that each drill is a separate alert."""
+
+DRILL_SEVERITY_LABEL = "drill_severity"
+"""Holds the severity of a drill if the label ``severity`` would route it to people."""
 
 DRILL_MODE_LABEL, DRILL_DRY_RUN_MODE = "drill_mode", "dry-run"
 """With this label the alert of a drill may name a real canary. Pullback then does everything except the writes."""

@@ -6,11 +6,15 @@
 import functools
 import re
 import string
+from collections import defaultdict
 from collections.abc import Callable, Mapping
+
+from daemon.model import promql_syntax
 
 _LITERAL = re.compile(r"""(?P<comment>\#[^\n]*)|"(?:[^"\\]|\\.)*"|'(?:[^'\\]|\\.)*'|`[^`]*`""", re.DOTALL)
 _NUMBER_OR_DURATION = re.compile(r"[A-Za-z0-9_.]*")
 """The only values that are allowed outside quotes, for example ``90s``."""
+_SAMPLE_VALUE = "98765s"
 _REGEX_CHARACTERS = str.maketrans({character: f"\\{character}" for character in r"\.+*?()|[]{}^$"})
 
 
@@ -57,14 +61,17 @@ def _check_unquoted(value: str) -> str:
     return value
 
 
-_LABEL_LIST = re.compile(r"\b(?:by|without|on|ignoring|group_left|group_right)\s*\([^)]*\)", re.IGNORECASE)
-_NAME = re.compile(r"(?<![\w:.])[A-Za-z_:][\w:]*(?!\s*\(|[\w:])")
-_KEYWORDS = frozenset({"and", "or", "unless", "bool", "offset", "atan2", "by", "without", "on", "ignoring",
-                       "group_left", "group_right", "inf", "nan", "start", "end"})  # fmt: skip
-
-
 def metric_names(query: str) -> tuple[str, ...]:
-    """The names of the metrics in a query, in their order."""
-    text = _LITERAL.sub(lambda literal: "" if literal["comment"] is not None else '""', query)
-    text = _LABEL_LIST.sub(" ", re.sub(r"\{[^}]*\}|\[[^\]]*\]", " ", text))
-    return tuple(dict.fromkeys(name for name in _NAME.findall(text) if name.lower() not in _KEYWORDS))
+    """The names of the metrics in a query, in their order. Empty if it is not PromQL, as with MetricsQL."""
+    try:
+        # A duration is valid wherever a placeholder is.
+        expression = promql_syntax.parse(string.Template(query).safe_substitute(defaultdict(lambda: _SAMPLE_VALUE)))
+    except promql_syntax.PromqlError:
+        return ()
+    names = (one.metric for one in promql_syntax.iterate_nodes(expression) if isinstance(one, promql_syntax.Selector))
+    return tuple(dict.fromkeys(name for name in names if name and _SAMPLE_VALUE not in name))
+
+
+def select_metric(name: str) -> str:
+    """The selector of a metric. Names such as ``http.server.duration`` need quotes."""
+    return name if name.isascii() and name.replace(":", "_").isidentifier() else f'{{__name__="{quote(name)}"}}'

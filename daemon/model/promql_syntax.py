@@ -2,6 +2,7 @@
 
 import dataclasses
 import re
+from collections.abc import Iterator
 
 import promql_parser as parser
 
@@ -98,6 +99,20 @@ def parse(text: str) -> Expression:
         if type(error).__name__ != "PanicException":
             raise
         raise PromqlError(str(error)) from error
+
+
+def iterate_nodes(expression: Expression) -> Iterator[Expression]:
+    """The expression and all expressions in it."""
+    yield expression
+    match expression:
+        case Binary():
+            yield from iterate_nodes(expression.left)
+            yield from iterate_nodes(expression.right)
+        case Call() | Aggregation():
+            for one in expression.arguments:
+                yield from iterate_nodes(one)
+        case Subquery():
+            yield from iterate_nodes(expression.expression)
 
 
 def _convert(parsed: parser.Expr) -> Expression:

@@ -25,7 +25,13 @@ from daemon.model.gate import GateProfile
 from daemon.model.matchers import parse_matchers
 from daemon.options import Group, Seconds, decode_text
 from daemon.settings.analysis import CorrelationSettings, DetectionSettings, GateSettings, PolicySettings
-from daemon.settings.endpoints import AlertPollingSettings, KubernetesSettings, LeaseSettings, WebSettings
+from daemon.settings.endpoints import (
+    AlertPollingSettings,
+    KubernetesSettings,
+    LeaseSettings,
+    PrometheusSettings,
+    WebSettings,
+)
 from daemon.settings.rollbacks import (
     CleanupSettings,
     EvidenceSettings,
@@ -96,6 +102,7 @@ class Settings(pydantic_settings.BaseSettings):
     alert_polling: AlertPollingSettings = AlertPollingSettings()
     log: LogSettings = LogSettings()
     lifecycle: LifecycleSettings = LifecycleSettings()
+    prometheus: PrometheusSettings = PrometheusSettings()
 
     _deprecations: tuple[str, ...] = ()
 

@@ -1,4 +1,4 @@
-"""Settings of connections: the HTTP server and its credentials, the API server, the leader election, Alertmanager."""
+"""Settings of connections: the HTTP server and its credentials, the API server, the leader election, monitoring."""
 
 import pathlib
 import re
@@ -6,7 +6,11 @@ from typing import Annotated
 
 import pydantic
 
+from daemon.clients.access import Access, Headers
+from daemon.model.matchers import parse_matchers
+from daemon.model.patterns import Pattern
 from daemon.options import Group, Regex, Seconds
+from daemon.policy.alert_delivery import PollSelection
 
 
 class TokenAuthenticationSettings(Group):
@@ -154,7 +158,8 @@ class AlertPollingSettings(Group):
     interval: Annotated[Seconds, pydantic.Field(ge=1)] = 30.0
     """Time between two requests."""
     receiver: Regex = ""
-    """Use only alerts that are routed to a receiver whose name matches. Empty: all alerts."""
+    """Use only alerts that are routed to a receiver whose name matches. Empty: the receiver of Pullback in
+    Alertmanager's configuration, and the receivers from which a webhook has arrived."""
     bearer_token_file: pathlib.Path | None = None
     """A file with a bearer token."""
     username: str = "pullback"
@@ -163,6 +168,18 @@ class AlertPollingSettings(Group):
     """A file with the password for basic authentication."""
     timeout: Annotated[Seconds, pydantic.Field(gt=0)] = 5.0
     """Time limit of one request."""
+    match: tuple[str, ...] = ()
+    """Matchers as in Alertmanager. Alerts that match all of them count even if they are not routed to Pullback."""
+
+    @property
+    def selection(self) -> PollSelection:
+        matchers = tuple(one for text in self.match for one in parse_matchers(text))
+        return PollSelection(Pattern(self.receiver) if self.receiver else None, matchers)
+
+    @pydantic.field_validator("match")
+    @classmethod
+    def _check_match(cls, match: tuple[str, ...]) -> tuple[str, ...]:
+        return tuple(text for text in match if parse_matchers(text))
 
     @pydantic.field_validator("alertmanager_urls")
     @classmethod
@@ -171,3 +188,29 @@ class AlertPollingSettings(Group):
             if not re.match(r"https?://[^/\s]+", url):
                 raise ValueError("expected http://HOST:PORT or https://HOST:PORT, with a path prefix if any")
         return urls
+
+
+class PrometheusSettings(Group):
+    """How Pullback connects to ``proof.prometheus_url`` and ``gates.prometheus_url``: for the proof, checks, charts and
+    ``pullback doctor``."""
+
+    bearer_token_file: pathlib.Path | None = None
+    """A file with a bearer token."""
+    username: Annotated[str, pydantic.Field(coerce_numbers_to_str=True)] = "pullback"
+    """The user name for basic authentication."""
+    password_file: pathlib.Path | None = None
+    """A file with the password for basic authentication."""
+    ca_file: pathlib.Path | None = None
+    """The certificate authority in PEM format. Default: the authorities of the system."""
+    headers: Headers = pydantic.Field(default={})
+    """Further headers, such as ``X-Scope-OrgID`` for Mimir."""
+
+    @pydantic.model_validator(mode="after")
+    def _check_credentials(self) -> "PrometheusSettings":
+        if self.bearer_token_file and self.password_file:
+            raise ValueError("expected either bearer_token_file or password_file")
+        return self
+
+    @property
+    def access(self) -> Access:
+        return Access(self.bearer_token_file, self.username, self.password_file, self.ca_file, self.headers)

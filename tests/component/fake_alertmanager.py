@@ -49,6 +49,8 @@ class FakeAlertmanager(Recorder):
         await super().__aexit__(kind, error, trace)
 
     async def answer(self, request: Request) -> web.Response:
+        if request.path == "/api/v2/status":
+            return web.Response(status=404)
         assert request.path == "/api/v2/alerts"
         if request.method == "GET":
             identity = request.query["filter"].partition("=")[2].strip('"')

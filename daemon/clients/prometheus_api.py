@@ -1,0 +1,99 @@
+"""The HTTP API of Prometheus, which Thanos, Mimir and VictoriaMetrics also serve."""
+
+import asyncio
+from collections.abc import Mapping
+from typing import Any
+
+import aiohttp
+import yarl
+
+from daemon import http_responses
+from daemon.clients.access import ANONYMOUS, Access
+from daemon.clients.http_client import HttpResponse
+from daemon.model import errors, json_reader
+from daemon.model.text import truncate_line, without_credentials
+
+_MAX_BODY_BYTES = 1024 * 1024
+"""A valid instant query returns few series, with one number each."""
+_MAX_ERROR_LENGTH = 300
+_CURRENT_DATA = {"latency_offset": "1ms", "nocache": "1"}
+"""By default, VictoriaMetrics answers an instant query with the state of 30 seconds ago, when a canary may have had no
+requests or no errors yet. Its older versions know only ``nocache``. Prometheus ignores both parameters."""
+_HINT_PREFIX = "PromQL info:"
+"""Prometheus 2 puts hints about a query among the warnings. They do not mean that data is missing."""
+
+
+class PrometheusApi:
+    """Error messages are stored, so they contain no credentials, and no answer of a proxy."""
+
+    def __init__(
+        self, session: aiohttp.ClientSession, url: str, access: Access = ANONYMOUS, timeout: float | None = None
+    ) -> None:
+        """``timeout`` is in seconds. Without it, the caller sets a time limit."""
+        self._session = session
+        self._url = url.rstrip("/")
+        self._access = access
+        self._timeout = timeout
+        self._instant_parameters = _CURRENT_DATA
+        self.name = f"Prometheus at {without_credentials(self._url)}"
+
+    async def read(
+        self,
+        method: str,
+        path: str,
+        parameters: Mapping[str, str],
+        *,
+        max_bytes: int = _MAX_BODY_BYTES,
+        allows_partial: bool = False,
+    ) -> Any:
+        """The ``data`` of a complete answer. Raises Rejected for an invalid query or credentials, else Unavailable."""
+        further = self._instant_parameters if path == "query" else {}
+        answer = await self.send(method, path, {**parameters, **further}, max_bytes)
+        if answer.status == 400 and any(name.encode() in answer.body for name in further):
+            self._instant_parameters = {}  # this server rejects parameters that it does not know
+            answer = await self.send(method, path, parameters, max_bytes)
+        if answer.status in {400, 422}:
+            raise errors.Rejected(f"{self.name}: {_read_error(answer)}")
+        if answer.status in {401, 403}:
+            raise errors.Rejected(f"{self.name}: HTTP {answer.status}: credentials were not accepted")
+        document = answer.json(self.name) if answer.status == 200 else None
+        if not isinstance(document, dict) or document.get("status") != "success":
+            raise errors.Unavailable(f"{self.name}: {_read_error(answer)}")
+        if not allows_partial and (problem := describe_missing_data(document)):
+            raise errors.Unavailable(f"{self.name}: {problem}")
+        return document.get("data")
+
+    async def send(self, method: str, path: str, parameters: Mapping[str, str], max_bytes: int) -> HttpResponse:
+        """Any answer of ``/api/v1/PATH``. Raises Unavailable."""
+        headers, tls = self._access.read_headers("Prometheus"), self._access.read_tls("Prometheus")
+        base = without_credentials(self._url) if "Authorization" in headers else self._url
+        is_get = method == "GET"
+        try:
+            url = yarl.URL(f"{base}/api/v1/{path}")
+            async with asyncio.timeout(self._timeout), self._session.request(
+                method, url, params=parameters if is_get else None, data=None if is_get else parameters,
+                headers=headers, ssl=tls, timeout=http_responses.NO_TIMEOUT,
+                # A redirect would remove the body of a POST, and send the configured headers to another host.
+                allow_redirects=is_get and not self._access.headers,
+            ) as response:  # fmt: skip
+                body, is_truncated = await http_responses.read_body(response, max_bytes)
+                return HttpResponse(url, response.status, response.headers, body, not is_truncated)
+        except (aiohttp.ClientError, OSError, ValueError) as error:
+            raise errors.Unavailable(f"{self.name}: {http_responses.describe(error)}") from error
+
+
+def describe_missing_data(document: Mapping[str, Any]) -> str:
+    """Empty for a complete answer. If a store fails, VictoriaMetrics sets ``isPartial``, and Thanos adds a warning."""
+    listed = document.get("warnings")
+    warnings = [one for one in map(str, listed if isinstance(listed, list) else ()) if _HINT_PREFIX not in one]
+    if not warnings and not document.get("isPartial"):
+        return ""
+    return truncate_line(without_credentials(": ".join(["the answer is partial", *warnings[:1]])), _MAX_ERROR_LENGTH)
+
+
+def _read_error(answer: HttpResponse) -> str:
+    try:
+        document = json_reader.loads(answer.body)
+        return f"{document['errorType']}: {document['error']}"[:_MAX_ERROR_LENGTH]
+    except (ValueError, KeyError, TypeError, RecursionError):
+        return f"HTTP {answer.status}"

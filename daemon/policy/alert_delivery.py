@@ -1,0 +1,73 @@
+"""Decides from the configuration of Alertmanager which alerts are meant for this Pullback, and how to send a drill."""
+
+import dataclasses
+import datetime
+from collections.abc import Callable, Collection, Mapping
+from typing import Any
+
+from daemon.model import alert_routing, time_intervals
+from daemon.model.alert import DRILL_SEVERITY_LABEL, Alert
+from daemon.model.matchers import Matcher
+from daemon.model.patterns import Pattern
+
+_DEFAULT_RECEIVER, _WATCHDOG_SUFFIX = "pullback", "-watchdog"
+
+
+@dataclasses.dataclass(frozen=True, slots=True)
+class PollSelection:
+    """``alert_polling.receiver`` and ``alert_polling.match``."""
+
+    receiver: Pattern | None = None
+    match: tuple[Matcher, ...] = ()
+
+    def build_filter(
+        self, config: Mapping[str, Any], senders: Collection[str], now: datetime.datetime
+    ) -> Callable[[Alert], bool]:
+        """Selects the alerts whose webhook Alertmanager would send now.
+
+        ``config`` is empty if Alertmanager does not show it. ``senders`` are the receivers from which this replica has
+        had a webhook.
+        """
+        own = find_own_receivers(config) | {name.removesuffix(_WATCHDOG_SUFFIX) for name in senders}
+
+        def is_own(name: str) -> bool:
+            if self.receiver is not None:
+                return self.receiver.matches(name)
+            # The Prometheus operator adds the prefix NAMESPACE/NAME/.
+            return name in own or (not config and name.rpartition("/")[2] == _DEFAULT_RECEIVER)
+
+        def is_selected(alert: Alert) -> bool:
+            if not any(map(is_own, alert.receivers)):
+                return bool(self.match) and all(one.matches(alert.labels) for one in self.match)
+            routes = [one for one in alert_routing.find_routes(config, alert.labels) if is_own(one.receiver)]
+            return not routes or not all(time_intervals.is_muted(config, one, now) for one in routes)
+
+        return is_selected
+
+
+def find_own_receivers(config: Mapping[str, Any]) -> set[str]:
+    """The receivers of Pullback. Empty if they can belong to the Pullbacks of several clusters."""
+    found = alert_routing.find_pullback_receivers(config)
+    urls = {name: url for name, url in found.items() if not name.endswith(_WATCHDOG_SUFFIX)}
+    targets = {name if url == alert_routing.HIDDEN_URL else url for name, url in urls.items()}
+    return set(urls) if len(targets) == 1 else set()
+
+
+def choose_drill_labels(config: Mapping[str, Any], labels: Mapping[str, str]) -> Mapping[str, str]:
+    """Hides the severity of a drill from the routes if it then reaches Pullback in the same way, and fewer people.
+
+    The Prometheus operator lets every alert continue to the team's routes, so no route of the chart can stop a drill.
+    """
+    quiet = {**labels, "severity": "none", DRILL_SEVERITY_LABEL: labels.get("severity", "")}
+    pullback = alert_routing.find_pullback_receivers(config)
+    before, after = (
+        [one for one in alert_routing.find_routes(config, variant) if one.receiver in pullback]
+        for variant in (labels, quiet)
+    )
+    return quiet if before == after and find_notified(config, labels) - find_notified(config, quiet) else labels
+
+
+def find_notified(config: Mapping[str, Any], labels: Mapping[str, str]) -> set[str]:
+    """The receivers that send this alert to another system than Pullback."""
+    receivers = {one.receiver for one in alert_routing.find_routes(config, labels) if one.is_certain}
+    return receivers & alert_routing.find_notifying_receivers(config)
