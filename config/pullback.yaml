@@ -133,8 +133,8 @@ proof:
   # to PILOT_DEBOUNCE_MAX (10 s) while other configuration changes. If prometheus_url has Istio's metric
   # pilot_proxy_convergence_time, a longer time that was measured there applies.
   window: 12s
-  read_interval: 1s                 # between two reads of the routes until 0% is proved
-  read_interval_after_proof: 5s     # after that, while the rollback is active
+  read_interval: 4s                 # between two reads of the routes until 0% is proved
+  read_interval_after_proof: 10s    # after that, while the rollback is active
   # If set, the request rate of the canary must also be 0 in this Prometheus. Variables: $namespace, $name, $workload,
   # $service, $canary_service, $revision. For an Argo Rollout, use $canary_service or $revision: its canary and stable pods
   # have the same $workload.

@@ -4,7 +4,7 @@ Each step is sent once. If it fails, the next pass makes a new plan from the new
 """
 
 import asyncio
-from collections.abc import Callable
+from collections.abc import Awaitable, Callable
 from typing import assert_never
 
 from daemon import protocols
@@ -36,6 +36,7 @@ _MAX_ROUTE_WRITES = 32
 
 _ABORT_WAIT_SECONDS = 0.3
 """The longest wait of the routes for the answer to an abort. Before it, the controller would undo their write."""
+_SLOW_STEP_SECONDS = 0.25
 _SEND_ITERATIONS = 3
 """Iterations of the event loop that an HTTP request needs for its connection, headers and body."""
 
@@ -60,8 +61,17 @@ class Executor:
         self._fallback_client = fallback_client
         self._clock = clock
 
-    async def execute(self, plan: Plan, handle_result: Callable[[StepResult], None]) -> PlanResult:
-        """Calls ``handle_result`` as soon as a step ends, so that an alert is answered before the slowest step ends."""
+    async def execute(
+        self,
+        plan: Plan,
+        handle_result: Callable[[StepResult], None],
+        while_waiting: Callable[[], Awaitable[float]] | None = None,
+    ) -> PlanResult:
+        """Calls ``handle_result`` as soon as a step ends, so that an alert is answered before the slowest step ends.
+
+        While only steps are left that move no traffic, it calls ``while_waiting``, which returns the seconds until its
+        next call.
+        """
 
         async def execute_step(step: Step) -> StepResult:
             result = await self._execute_step(step)
@@ -87,17 +97,19 @@ class Executor:
         others = [step for step in plan.steps if not isinstance(step, SetRouteToZero | AbortRollout)]
         loop, slots = asyncio.get_running_loop(), asyncio.Semaphore(_MAX_ROUTE_WRITES - 1)
         aborts = [loop.create_task(execute_step(step)) for step in plan.steps if isinstance(step, AbortRollout)]
-        if not routes:
-            return PlanResult(tuple(await asyncio.gather(*aborts, *(execute_step(step) for step in others))))
-        tasks = [*aborts, *(loop.create_task(execute_with_limit(step)) for step in routes[1:])]
-        tasks += [loop.create_task(execute_after_routes(step)) for step in others]
+        urgent = [*aborts, *(loop.create_task(execute_with_limit(step)) for step in routes[1:])]
+        rest = [loop.create_task((execute_after_routes if routes else execute_step)(step)) for step in others]
         try:
             await wait_for_abort()
             # A task would start one iteration of the event loop later.
-            first = await execute_step(routes[0])
-            return PlanResult((first, *[await task for task in tasks]))
+            results = [await execute_step(step) for step in routes[:1]]
+            results += [await task for task in urgent]
+            seconds = _SLOW_STEP_SECONDS
+            while rest and while_waiting is not None and (await asyncio.wait(rest, timeout=seconds))[1]:
+                seconds = max(_SLOW_STEP_SECONDS, await while_waiting())
+            return PlanResult((*results, *[await task for task in rest]))
         finally:
-            await _cancel(tasks)
+            await _cancel([*urgent, *rest])
 
     async def _execute_step(self, step: Step) -> StepResult:
         try:

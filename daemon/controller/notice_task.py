@@ -5,10 +5,11 @@ it is sent again with the same key. A channel that can search its messages first
 """
 
 import asyncio
+import contextlib
 import dataclasses
 import datetime
 from collections import defaultdict
-from collections.abc import Awaitable, Callable
+from collections.abc import Awaitable, Callable, Sequence
 
 from daemon import fencing, protocols
 from daemon.controller.leader_election import Leadership
@@ -87,6 +88,35 @@ class DeliveryQueue:
                 return
             self._observer.notice_sent(ref, self.name, notice.key, None)
             await update(lambda one: notice_plan.mark_delivered(one, notice, new_reference, self._clock.now()))
+
+    async def send_together(
+        self, ref: CanaryRef, notices: Sequence[Notice], reference: str, update: UpdateDelivery, leadership: Leadership
+    ) -> bool:
+        """Sends notices to an idempotent channel, with one write of the record. Returns whether all are delivered.
+
+        ``send`` repeats the first one that has failed, and records its error.
+        """
+        delivered: list[Notice] = []
+
+        def change(state: DeliveryState) -> DeliveryState:
+            now = self._clock.now()
+            for notice in delivered:
+                if notice.key not in state.finished_keys:
+                    state = notice_plan.mark_started(notice_plan.mark_planned(state, (notice,), now), notice)
+                    state = notice_plan.mark_delivered(state, notice, reference, now)
+            return state
+
+        async with self._turns[ref.namespace], self._slots:
+            await self._wait_for_channel()
+            with contextlib.suppress(errors.ExternalError):
+                for notice in notices:
+                    leadership.check()
+                    reference = await self.channel.deliver(notice, reference, uncertain=True) or reference
+                    self._observer.notice_sent(ref, self.name, notice.key, None)
+                    delivered.append(notice)
+            if delivered:
+                await self.unstored.include_in(update)(change)
+        return len(delivered) == len(notices)
 
     async def _mark_begun(
         self, notice: Notice, plan: Callable[[], tuple[Notice, ...]], update: UpdateDelivery
@@ -183,7 +213,7 @@ class RollbackNoticeTask:
             due = self._plan_next(record) if record is not None else ()
             if record is None or not due:
                 return
-            await self._send(record, due[0], leadership)
+            await self._send(record, due, leadership)
 
     def _plan_next(self, record: Rollback) -> tuple[Notice, ...]:
         """New notices come before those whose delivery only remains to be stored."""
@@ -211,7 +241,7 @@ class RollbackNoticeTask:
         commands = messages.zero_commands(snapshot)
         return rollback_summary.build_summary(record, canary, commands, snapshot.revert_command, self._style)
 
-    async def _send(self, record: Rollback, notice: Notice, leadership: Leadership) -> None:
+    async def _send(self, record: Rollback, due: Sequence[Notice], leadership: Leadership) -> None:
         ref, name = record.canary, record.name
 
         async def update(change: Callable[[DeliveryState], DeliveryState]) -> DeliveryState:
@@ -226,7 +256,11 @@ class RollbackNoticeTask:
             latest = self._store.record(ref, name)
             return self._plan_due(latest) if latest is not None else ()
 
-        await self._delivery_queue.send(ref, notice, plan=plan, update=update, leadership=leadership)
+        queue, stored = self._delivery_queue, self._delivery_state(record)
+        is_settled = not stored.pending and queue.unstored.add_to(stored) == stored
+        can_merge = is_settled and getattr(queue.channel, "is_idempotent", False)
+        if not (can_merge and await queue.send_together(ref, due, stored.reference, update, leadership)):
+            await queue.send(ref, due[0], plan=plan, update=update, leadership=leadership)
 
     def _delivery_state(self, record: Rollback) -> DeliveryState:
         channel = self._delivery_queue.name

@@ -116,7 +116,7 @@ class Reconciler:
             replies.answer_step(step_result, durable=state.durable)
             replies.report()
 
-        result = await self._executor.execute(Plan(tuple(steps)), handle_result)
+        result = await self._executor.execute(Plan(tuple(steps)), handle_result, lambda: self._hold_zero(state))
         replies.answer_rest(durable=state.durable)
         replies.report()
         requeue_after = self._record_result(state, snapshot, decision, result)
@@ -125,6 +125,24 @@ class Reconciler:
         if state.late_pauses_until is not None and (requeue_after is None or requeue_after > _LATE_PAUSE_POLL_SECONDS):
             return _LATE_PAUSE_POLL_SECONDS
         return requeue_after
+
+    async def _hold_zero(self, state: ReconcileState) -> float:
+        """Writes the routes again while the pass waits for a slow record (invariant 2). Returns the backoff."""
+        statuses = self._snapshots.route_statuses(self._store.canary(state.ref))
+        if state.request is None or not state.accepted or all(status.zero is None for status in statuses):
+            return 0.0
+        snapshot = self._snapshots.add_state(self._snapshots.observe(state.ref), state)
+        has_ended = snapshot.record is not None and snapshot.record.is_finished
+        if has_ended or self._snapshots.is_superseded(state.request, snapshot.canary):
+            return 0.0
+        planned = rollback_plan.plan_rollback(snapshot, evaluation.evaluate_active(snapshot)).steps
+        steps = tuple(self._with_guard(step) for step in planned if isinstance(step, SetRouteToZero | AbortRollout))
+        if not steps:
+            return 0.0
+        if not snapshot.routes_at_zero:
+            state.zero_since = None
+        result = await self._executor.execute(Plan(steps), lambda _: None)
+        return self._record_result(state, snapshot, None, result) or 0.0
 
     @staticmethod
     def _plan_late_pauses(state: ReconcileState, snapshot: CanarySnapshot) -> tuple[Step, ...]:

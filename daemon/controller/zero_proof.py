@@ -21,6 +21,8 @@ from daemon.model.route import Route, describe_shared_paths
 from daemon.rollouts.controllers import controller_of
 from daemon.routing import routes
 
+_START_POLL_SECONDS = 1.0
+"""The window begins when this task observes the routes at 0."""
 _LAST_REQUEST_RANGE = datetime.timedelta(minutes=5)
 """Time before the rollback in which the last request to the canary is searched."""
 
@@ -119,7 +121,7 @@ class ZeroProver:
         """The interval, or less if the window ends earlier."""
         seconds = self._seconds_at_zero(state)
         if seconds is None:
-            return self._timing.read_interval
+            return min(self._timing.read_interval, _START_POLL_SECONDS)
         left = self._timing.window - seconds
         if left <= 0:
             return self._timing.read_interval / 2

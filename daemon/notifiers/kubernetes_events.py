@@ -38,6 +38,8 @@ class EventsNotifier:
 
     style = ChannelStyle.EVENTS
     closes_incidents = False
+    is_idempotent = True
+    """A repeated notice has no effect, so its start needs no entry in the record."""
 
     def __init__(self, client: KubernetesClient) -> None:
         self._client = client

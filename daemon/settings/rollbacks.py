@@ -42,9 +42,10 @@ class ProofSettings(Group):
     """How long the routes must be at 0 without interruption. Must be longer than the mesh needs to apply them: Istio
     waits up to PILOT_DEBOUNCE_MAX (10 s) while other configuration changes. If Prometheus reports a longer convergence
     time of Istio, that time applies."""
-    read_interval: Annotated[Seconds, pydantic.Field(gt=0)] = 1.0
-    """Time between two reads of the routes until 0% is proved."""
-    read_interval_after_proof: Annotated[Seconds, pydantic.Field(gt=0)] = 5.0
+    read_interval: Annotated[Seconds, pydantic.Field(gt=0)] = 4.0
+    """Time between two reads of the routes until 0% is proved. A watch reports changes at once; the reads notice a
+    watch that has stopped."""
+    read_interval_after_proof: Annotated[Seconds, pydantic.Field(gt=0)] = 10.0
     """Time between two reads of the routes after the proof, while the rollback is active."""
     prometheus_url: str = ""
     """If set, the request rate of the canary must also be 0 in this Prometheus."""

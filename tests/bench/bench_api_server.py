@@ -118,7 +118,8 @@ def numbered(prefix, stop, start=0):
 @contextlib.asynccontextmanager
 async def running(folder, *, canaries, storm):
     """Yields the benchmark, the daemon, its sender of alerts, and the time for ``storm`` raw requests."""
-    async with launch(folder) as launcher, contextlib.AsyncExitStack() as stack:
+    await asyncio.to_thread(folder.mkdir, parents=True)
+    async with contextlib.AsyncExitStack() as stack:
         plane = stack.enter_context(ControlPlane(real_program("kube-apiserver").parent, folder, CRDS, NAMESPACE))
         plane.write_kubeconfig(folder / "api.kubeconfig", plane.token)
         http = aiohttp.ClientSession(
@@ -134,8 +135,7 @@ async def running(folder, *, canaries, storm):
         others = numbered("raw", storm) + numbered("single", SINGLE_ROLLBACKS)
         await for_each(lambda name: bench.create(name, is_canary=False), others, CONNECTIONS)
         raw = await bench.time_to_zero(bench.patch, numbered("raw", storm))
-        daemon = await launcher.daemon()
-        stack.push_async_callback(daemon.child.stop)
+        daemon = await (await stack.enter_async_context(launch(folder))).daemon()
         session = await stack.enter_async_context(aiohttp.ClientSession(connector=aiohttp.TCPConnector(limit=0)))
         yield bench, daemon, bench.sender(session, daemon), raw
 

@@ -70,7 +70,7 @@ def test_the_problem_of_an_unreadable_object_names_the_place_and_quotes_no_value
     document["spec"]["replicas"] = "hunter2"
     cluster.put(document)
     problem = cluster.view.unreadable.problem("Deployment", SHOP, "web")
-    assert "ValueError in workload_client.py" in problem
+    assert "ValueError in deployments.py" in problem
     assert "hunter2" not in problem
 
 
