@@ -15,7 +15,7 @@ from daemon import protocols
 from daemon.model import errors
 from daemon.model.canary import CanaryRef
 from daemon.model.formats import describe_duration
-from daemon.model.gate import CheckResult, CheckState, CheckStatus, CheckTarget
+from daemon.model.gate import CheckResult, CheckState, CheckStatus, CheckTarget, WebhookType
 
 _CONCURRENCY = 32
 """Checks that run at the same time, for all canaries."""
@@ -25,6 +25,10 @@ _LONG_CHECK_SECONDS = 90.0
 """Checks with a longer timeout mostly wait, so they do not count for ``_CONCURRENCY``."""
 _MAX_LATE_RESULT_AGE = 600.0
 """Seconds for which a result that came after its webhook was answered is kept for the next webhook."""
+_MAX_WINDOW_SECONDS = 300.0
+"""A longer window delays a rollback only by this time."""
+_SCRAPE_SECONDS = 20.0
+"""The errors of one burst can reach Prometheus in two scrapes."""
 _MAX_RESULTS = 100_000
 """The oldest results are removed first."""
 
@@ -48,6 +52,21 @@ class _Entry:
     """A webhook was answered without the result of the current run."""
     late: bool = False
     """The result is of such a run, and no webhook has used it yet."""
+    failing_since: float | None = None
+    """Time of the event loop of the first failure after the last success."""
+
+    def count_once(self, result: CheckResult, now: float) -> CheckResult:
+        """One burst of errors fails every run whose window contains it. Only the first of them counts as failed."""
+        if result.state is CheckState.PASSED:
+            self.failing_since = None
+        elif result.state is CheckState.FAILED and self.failing_since is None:
+            self.failing_since = now
+        elif result.state is CheckState.FAILED and self.failing_since is not None:
+            window = min(result.window, _MAX_WINDOW_SECONDS) + min(result.window, _SCRAPE_SECONDS)
+            if now - self.failing_since < window:
+                note = f"counts again if it lasts longer than {describe_duration(window)}"
+                return CheckResult(CheckState.UNDECIDED, f"{result.detail}; {note}")
+        return result
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
@@ -189,6 +208,8 @@ class CheckRunner:
         try:
             async with self._slot(name, target):
                 result, entry.pause = await self._run_check(name, target)
+            if gate in {WebhookType.PRE_ROLLOUT, WebhookType.ROLLOUT}:  # their failures add up to a rollback
+                result = entry.count_once(result, asyncio.get_running_loop().time())
             entry.result, entry.at, entry.late = result, self._clock.now(), entry.missed
         finally:
             entry.ended = asyncio.get_running_loop().time()

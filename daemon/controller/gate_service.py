@@ -140,7 +140,12 @@ class GateService:
             return _DRY_RUN
         if hook.type is WebhookType.CONFIRM_ROLLOUT or (ours and canary.phase in _ANALYSIS_PHASES):
             # At confirm-rollout, Flagger's status and its checksum can still be those of the previous revision.
-            return await self._evaluate(hook.type, canary)
+            answer = await self._evaluate(hook.type, canary)
+            # Without routes, Flagger can have the provider kubernetes, which ignores the steps.
+            can_defer = (
+                hook.type is WebhookType.PRE_ROLLOUT and self._store.routes(canary) and not self.context.weight(canary)
+            )
+            return gate_rules.defer_pre_rollout(answer, canary) if can_defer else answer
         # The webhook is about another revision, or not from Flagger. It must not start checks or use an approval.
         return self._preview(hook.type, canary, ours=hook.type is WebhookType.ROLLOUT)
 

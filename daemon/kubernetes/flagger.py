@@ -177,6 +177,8 @@ def _read_saved_deadline(annotations: Mapping[str, str]) -> SavedDeadline | None
 
 def _read_weight_steps(analysis: Mapping[str, Any]) -> tuple[float, ...]:
     """Multiples of ``stepWeight`` until ``maxWeight`` (100 by default) is reached, else ``stepWeights``."""
+    if _read_integer(analysis.get("iterations")):
+        return ()  # blue/green or A/B testing, for which Flagger ignores the steps
     step, maximum = _read_integer(analysis.get("stepWeight")), _read_integer(analysis.get("maxWeight")) or 100
     if step and step > 0:
         return tuple(float(min(weight, 100)) for weight in range(step, min(maximum, 100) + step, step))

@@ -58,6 +58,8 @@ class CheckResult:
     images: tuple[ImageDigest, ...] = ()
     no_data: bool = False
     """The source of the data responded, but there were no requests, or too few."""
+    window: float = dataclasses.field(default=0.0, compare=False)
+    """Seconds of the past that the result covers. Results within this time can be about the same requests."""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)

@@ -11,6 +11,7 @@ from typing import Any
 
 from daemon.model.canary import Canary, CanaryRef, Workload
 from daemon.model.gate import CheckState, ImageDigest
+from daemon.model.measurements import HOLD_PREFIX
 from daemon.model.notice import DeliveryState
 from daemon.model.resources import FLAGGER_CANARY, ObjectKind
 from daemon.model.route import OriginalValue
@@ -97,6 +98,11 @@ class CheckRecord:
     state: CheckState
     detail: str
     at: datetime.datetime
+
+    @property
+    def holds_weight(self) -> bool:
+        """Whether the detection has first evidence against the canary."""
+        return self.gate == DETECTION_GATE and self.detail.startswith(HOLD_PREFIX)
 
 
 @dataclasses.dataclass(frozen=True, slots=True)

@@ -31,6 +31,8 @@ from daemon.rollouts.controllers import controller_of
 
 _MIN_WINDOW_SECONDS = 60.0
 _MAX_SOAK_TOLERANCE_SECONDS = 2.0
+_MAX_HOLD_AGE_SECONDS = 300.0
+"""The detection renews its result every minute or two, unless it was turned off."""
 _SHOWN_AGE_SECONDS = 60.0
 """A result that is older is shown with its age."""
 _MAX_NAMED_RESULTS = 20
@@ -63,6 +65,16 @@ def pre_rollout(snapshot: GateSnapshot) -> GateAnswer:
         _check_profile(snapshot),
         _check_results(snapshot.results, snapshot.now),
     ) or open_gate(Reason.OPEN, _describe_passed(snapshot, "no rollback is active"))
+
+
+def defer_pre_rollout(answer: GateAnswer, canary: Canary) -> GateAnswer:
+    """Opens ``pre-rollout`` for checks without a result if the gate of the first increase will wait for them.
+
+    Flagger counts no failure there. It asks that gate only for a release in steps.
+    """
+    is_asked_again = WebhookType.CONFIRM_TRAFFIC_INCREASE in canary.webhook_types and canary.weight_steps
+    has_no_result = answer.decision.reason in {Reason.CHECK_UNDECIDED, Reason.CHECK_RUNNING}
+    return GateAnswer(opened=True, decision=answer.decision) if is_asked_again and has_no_result else answer
 
 
 def rollout(snapshot: GateSnapshot) -> GateAnswer:
@@ -112,6 +124,7 @@ def find_blocker(snapshot: GateSnapshot) -> GateAnswer | None:
         _check_step_weight(snapshot),
         _check_approval_webhook(snapshot),
         _check_soak(snapshot),
+        _check_detection(snapshot),
     )
 
 
@@ -186,6 +199,15 @@ def _check_alerts(canary: Canary) -> GateAnswer | None:
     return closed_gate(
         Verdict.PAUSE, Reason.ALERT_PAUSES, f"waiting for alerts to end: {_describe_alerts(canary.active_alert_pauses)}"
     )
+
+
+def _check_detection(snapshot: GateSnapshot) -> GateAnswer | None:
+    """A person who advances the release overrules a suspicion."""
+    for check in snapshot.record.checks if snapshot.record is not None else ():
+        is_current = (snapshot.now - check.at).total_seconds() < _MAX_HOLD_AGE_SECONDS
+        if check.holds_weight and is_current and not _is_soak_skipped(snapshot):
+            return closed_gate(Verdict.IGNORE, Reason.CHECK_UNDECIDED, check.detail)
+    return None
 
 
 def _describe_alerts(pauses: Iterable[AlertPause]) -> str:

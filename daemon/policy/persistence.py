@@ -39,6 +39,9 @@ _RECOVERY_SECONDS = 15.0
 """How long the canary can need longer than stable to recover from a shared outage."""
 _OUTAGE_RATE, _OUTAGE_PART = 0.04, 1 / 3
 """Stable had an outage if this fraction of its requests was bad, or this part of the canary's fraction."""
+_RETRIED_REQUESTS, _RETRY_SECONDS = 4, 6.0
+"""One request with its usual retries, and the time in which they come."""
+_MIN_BLOCKS = 3
 _DEVIATIONS = 4.0
 _FIRST_REQUESTS = 300
 
@@ -192,7 +195,7 @@ class _Window:
 
     def is_significant(self, needed: float, lifetime: Counts) -> bool:
         # The canary can meet a cluster before stable does.
-        own = cluster_size([tally for step in self._steps for tally in step.canary.values()]) or 1.0
+        own = max(self._own_cluster(0.0), self._own_cluster(_RETRY_SECONDS))
         if own >= MIN_CLUSTER:
             needed *= max(1.0, min(own, MAX_CLUSTER) / self._cluster)
         warm_up = self._allowance.warm_up
@@ -201,6 +204,18 @@ class _Window:
             return False
         earlier = bad / max(requests, _FIRST_REQUESTS) - lifetime.stable_failed / lifetime.stable
         return self.strength(min(warm_up, max(0.0, earlier))) >= needed
+
+    def _own_cluster(self, seconds: float) -> float:
+        """The size of the canary's clusters in blocks of this length."""
+        if self._sum.seconds < _MIN_BLOCKS * seconds:
+            return 1.0
+        tallies, first, length = list[Tally](), 0, 0.0
+        for end, step in enumerate(self._steps, 1):
+            length += step.seconds
+            if length >= seconds or end == len(self._steps):
+                tallies += merge(one.canary for one in self._steps[first:end]).values()
+                first, length = end, 0.0
+        return cluster_size(tallies) or 1.0
 
     def goes_on(self) -> bool:
         last = _join(self._steps[-max(1, len(self._steps) // 3) :])
@@ -214,7 +229,8 @@ class _Window:
         steps = list(self._steps)
         if is_shared:
             steps = [step._replace(canary={"": total(step.canary.values())}) for step in steps]
-        needed = _REMAINS_ALONE if is_shared or len(self._sum.canary) == 1 else _REMAINS
+        is_alone = is_shared or len(self._sum.canary) == 1
+        needed, fewest = (_REMAINS_ALONE, _RETRIED_REQUESTS + 1) if is_alone else (_REMAINS, 0)
         before = self._canary
         for number in range(_MAX_BURSTS + min(_MAX_BURSTS, int(self._sum.seconds / _SECONDS_PER_BURST))):
             steps = _remove_worst_burst(steps, seconds)
@@ -222,7 +238,8 @@ class _Window:
             rest = total(joined.canary.values())
             if number and log_ratio((before[0] - rest[0], before[1] - rest[1]), rest) < _IS_BURST:
                 break
-            if self._compare(rest, joined.rate) < needed or not self._is_comparable(rest, joined.rate):
+            is_significant = rest[1] >= fewest and self._compare(rest, joined.rate) >= needed
+            if not is_significant or not self._is_comparable(rest, joined.rate):
                 return False
             before = rest
         return True

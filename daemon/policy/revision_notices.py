@@ -46,6 +46,8 @@ _MAX_PROMOTION_AGE = datetime.timedelta(hours=1)
 """A new channel gets no notices about earlier promotions."""
 _FAILED_CHECK_DELAY = datetime.timedelta(seconds=30)
 """A check before the first request, such as a migration, that still fails after this time needs a person."""
+_UNDECIDED_SECONDS = 900.0
+"""A check that cannot run, or a suspicion that lasts, usually needs a person."""
 _MAX_STAGES = 12
 
 
@@ -73,6 +75,8 @@ def gate_notice_key(record: CanaryRevision, gate: GateRecord) -> str:
 
 def gate_notice_time(gate: GateRecord, delay: float, *, requests_approvals: bool = False) -> datetime.datetime:
     """When the gate has been closed for ``delay`` seconds. ``requests_approvals``: now, if it waits for an approval."""
+    if gate.reason == Reason.CHECK_UNDECIDED:
+        delay = min(delay, _UNDECIDED_SECONDS)
     is_request = requests_approvals and waits_for_approval(gate)
     due_at = gate.at if is_request else formats.add_seconds(gate.closed_since or gate.at, delay)
     is_rejected = gate.reason == Reason.CHECK_FAILED and gate.hook in ACCEPTANCE_GATES

@@ -329,5 +329,5 @@ def _without_details(record: CanaryRevision) -> CanaryRevision:
         record,
         timeline=tuple(dataclasses.replace(one, text="", count=1, last_at=None) for one in record.timeline),
         gates=tuple(dataclasses.replace(one, detail="", at=time) for one in record.gates),
-        checks=tuple(dataclasses.replace(one, detail="", at=time) for one in record.checks),
+        checks=tuple(dataclasses.replace(one, detail=str(one.holds_weight), at=time) for one in record.checks),
     )

@@ -25,6 +25,7 @@ from tests.bench import (
     bench_event_loop,
     bench_gates,
     bench_intake,
+    bench_large_answers,
     bench_rollback,
     bench_scale,
 )
@@ -36,6 +37,7 @@ BENCHES: dict[str, Callable[[Path], Awaitable[list[Figure]]]] = {
     "intake": bench_intake.measure,
     "gates": bench_gates.measure,
     "detection": bench_detection.measure,
+    "large-answers": bench_large_answers.measure,
     "event-loop": bench_event_loop.measure,
     "scale": bench_scale.measure,
     "api-server": bench_api_server.measure,

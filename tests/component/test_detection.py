@@ -9,6 +9,7 @@ from typing import Any
 from daemon.doctor import analysis
 from daemon.doctor.examination import FindingSeverity
 from daemon.kubernetes.client import KubernetesClient
+from tests import builders
 from tests.canary_setup import CanarySetup
 from tests.cluster import Cluster
 from tests.component.request_pods import RequestPod, add_pods, served
@@ -119,3 +120,23 @@ async def test_doctor_reads_the_pods_and_gives_the_time_to_find_a_fault(
             (finding,) = await analysis.examine_detection(configured, client)
             assert (finding.id, finding.severity) == ("detection/pods", FindingSeverity.WARN)
             assert "HTTP 404" in finding.observed
+
+
+async def test_first_evidence_closes_the_gate_until_it_ends(cluster, setup, tmp_path):
+    canary, stable = RequestPod(50), RequestPod(450)
+    async with served(canary, stable):
+        await setup.add_canary()
+        await add_pods(setup, [canary], [stable])
+        async with running(cluster, tmp_path, detection={**_QUICK, "mode": "act"}) as daemon:
+
+            async def answer(expected):
+                status, text = await daemon.hook("confirm-traffic-increase", builders.hook(setup.namespace))
+                return status == expected and text
+
+            await _until_measured(daemon, setup)
+            await eventually(lambda: answer(200))
+            canary.status = 503
+            assert "detection holds the weight: no pod of canary can be read" in await eventually(lambda: answer(403))
+            canary.status = 200
+            await eventually(lambda: answer(200), within=30, every=0.2)
+            assert await setup.records() == []

@@ -1,0 +1,30 @@
+"""Flagger does not count a check that could not run, and one burst of errors counts once."""
+
+import pytest
+
+from daemon.sandbox.programs.processes import free_port
+from tests import builders
+from tests.canary_setup import CANARIES
+from tests.daemon_runner import eventually, running
+
+
+@pytest.mark.parametrize(("analysis", "expected"), [({}, 200), ({"iterations": 5}, 403)], ids=["steps", "blue-green"])
+async def test_pre_rollout_leaves_an_undecided_check_to_the_first_increase(
+    analysis, expected, cluster, setup, tmp_path
+):
+    await setup.add_canary(weight=0)
+    gate = "confirm-traffic-increase"
+    webhooks = [{"name": "pullback", "type": gate, "url": f"http://pullback/webhooks/flagger/{gate}"}]
+    await setup.merge(CANARIES, "podinfo", {"spec": {"analysis": {"webhooks": webhooks, **analysis}}})
+    gates = {
+        "checks": {"tests": {"kind": "http", "url": f"http://127.0.0.1:{free_port()}/"}},
+        "profiles": {"default": {"pre_rollout": ["tests"]}},
+    }
+    async with running(cluster, tmp_path, gates=gates) as daemon:
+
+        async def undecided(name):
+            status, text = await daemon.hook(name, builders.hook(setup.namespace))
+            return "cannot decide" in text and status
+
+        assert await eventually(lambda: undecided("pre-rollout")) == expected
+        assert await undecided(gate) == 403
