@@ -12,7 +12,7 @@ from pathlib import Path
 from daemon.sandbox.kubernetes_api.patches import merge_patch
 
 FOLDER = Path(__file__).parent / "data/controllers"
-_LEFT_OUT = frozenset({"Pod", "Service", "Rollback", "CanaryRevision", "TrafficSplit"})
+_LEFT_OUT = frozenset({"Pod", "Service", "Rollback", "CanaryRevision", "TrafficSplit", "AnalysisTemplate"})
 
 
 def write(name, namespace, events, marks):
@@ -42,13 +42,13 @@ def read(name):
         yield {**line, "at": datetime.datetime.fromisoformat(line["at"])}
 
 
-def object_at(name, mark, key):
-    """One object as it was at a mark."""
+def objects_at(name, mark):
+    """The objects as they were at a mark, by ``Kind/name``."""
     objects = {}
     for line in read(name):
         if line.get("mark") == mark:
-            return objects[key]
-        objects[line.get("object")] = line.get("document")
+            return {key: one["document"] for key, one in objects.items() if one.get("patch") is not None}
+        objects[line.get("object")] = line
     raise LookupError(f"{name} has no mark {mark!r}")
 
 

@@ -6,6 +6,13 @@ All functions take the objects of one namespace, each with its ``kind``. A versi
 from collections import Counter
 
 NO_PODS = "no pods"
+_RESOURCES = {
+    "Service": ("", "services"),
+    "Deployment": ("apps", "deployments"),
+    "VirtualService": ("networking.istio.io", "virtualservices"),
+    "DestinationRule": ("networking.istio.io", "destinationrules"),
+    "HTTPRoute": ("gateway.networking.k8s.io", "httproutes"),
+}
 _NGINX = "nginx.ingress.kubernetes.io/canary"
 
 
@@ -45,6 +52,23 @@ def find_outages(events, services=(), is_excused=lambda _type, _document: False)
         ]
         before = after
     return outages
+
+
+def find_emulated_outages(api, namespace):
+    """``find_outages`` for all writes to the embedded API, except the statuses by which tests let pods fail."""
+    changes = sorted(
+        (change.revision, kind, change)
+        for kind, key in _RESOURCES.items()
+        for change in api._storage.collection(key).history
+        if change.key[0] == namespace
+    )
+    same_spec = {
+        one.stored.value["metadata"]["resourceVersion"]
+        for *_, one in changes
+        if one.event_type == "MODIFIED" and one.previous.value.get("spec") == one.stored.value.get("spec")
+    }
+    events = [(one.event_type, {"kind": kind, **one.stored.value}) for _, kind, one in changes]
+    return find_outages(events, is_excused=lambda _, document: document["metadata"]["resourceVersion"] in same_spec)
 
 
 def apply_event(objects, type_, document):

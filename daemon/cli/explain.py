@@ -15,7 +15,8 @@ from daemon.model.alert import Alert, AlertGroup, MalformedAlert, PolicyRule, fi
 from daemon.model.canary import CanaryRef
 from daemon.model.decision import Decision, Reason, Verdict, without_reason
 from daemon.model.rollback import RollbackFilter, RollbackPhase, Trigger
-from daemon.policy import evaluation, messages
+from daemon.policy import evaluation, messages, preconditions
+from daemon.rollouts.controllers import controller_of
 from daemon.settings import Settings
 
 # -- explain
@@ -125,8 +126,14 @@ def run_plan(options: argparse.Namespace) -> int:
     canary = view.store.canary(ref)
     if canary is None:
         raise cluster.no_canary(ref)
-    routes = view.snapshots.route_statuses(canary)
+    snapshot, controller = view.snapshots.observe(ref), controller_of(canary)
+    if refusal := preconditions.check_stable_ready(snapshot):
+        raise errors.PullbackError(f"{ref}: {refusal.detail}")
+    routes, name = snapshot.routes, f"{canary.object_kind.kind} {ref}"
     document: list[dict[str, Any]] = [
+        {"route": name, "changes": [], "patch": [], "command": command} for command in controller.commands(canary).stop
+    ]
+    document += [
         {
             "route": str(route.zero.route),
             "changes": [{"path": one.path, "before": one.before, "after": one.after} for one in route.zero.changes],
@@ -138,6 +145,8 @@ def run_plan(options: argparse.Namespace) -> int:
     ]
     if document:
         table = "\n".join(map(_format_patch, document))
+    elif not snapshot.receives_no_traffic and snapshot.unread_paths:
+        table = f"# Pullback cannot read the routes of {snapshot.unread_paths}; in a rollback, {controller.texts.stop}"
     elif routes:
         table = f"{ref} is at 0% on every route: " + ", ".join(str(route.ref) for route in routes)
     else:
@@ -153,7 +162,7 @@ async def _read_cluster(settings: Settings) -> ClusterView:
 
 def _format_patch(patch: dict[str, Any]) -> str:
     changes = ", ".join(f"{one['path']} {one['before']:g}% -> {one['after']:g}%" for one in patch["changes"])
-    return f"# {patch['route']}: {changes}\n{patch['command']}"
+    return f"# {patch['route']}: {changes or 'stop the release'}\n{patch['command']}"
 
 
 # -- history

@@ -17,7 +17,7 @@ from daemon.cli.terminal import ProgressLine
 from daemon.kubernetes.client import KubernetesClient
 from daemon.kubernetes.revert_client import KubernetesRevertClient
 from daemon.model import annotations, errors, steps, text
-from daemon.model.canary import Canary, CanaryRef, Controller
+from daemon.model.canary import Canary, CanaryRef
 from daemon.ownership import USER
 from daemon.policy import stage_plan, stages
 from daemon.settings import Settings
@@ -77,7 +77,7 @@ async def _check(settings: Settings, ref: CanaryRef) -> FinishProgress:
     async with cluster.connect(settings) as client:
         progress = await _read_progress(settings, client, ref)
     canary, scene = progress.canary, progress.scene
-    if canary.controller is not Controller.NONE:
+    if canary.has_controller:
         raise errors.PullbackError(f"{ref}: {canary.controller} controls this canary and finishes its releases")
     if scene.workload is None or scene.stable is None:
         raise errors.PullbackError(

@@ -14,7 +14,7 @@ from daemon import ownership
 from daemon.controller.cache import ClusterCache
 from daemon.controller.indexes import discard
 from daemon.model import annotations
-from daemon.model.canary import Canary, CanaryRef, Controller, Workload
+from daemon.model.canary import Canary, CanaryRef, Workload
 from daemon.model.resources import FLAGGER_CANARY
 from daemon.model.revision import CanaryRevision
 from daemon.model.route import (
@@ -313,7 +313,7 @@ class CanaryDiscovery:
     def _drop_canary(self, ref: CanaryRef) -> None:
         """Removes a discovered canary that has no route objects left."""
         known = self._store.canary(ref)
-        if known is not None and known.controller is Controller.NONE and ref not in self._routes_of:
+        if known is not None and not known.has_controller and ref not in self._routes_of:
             self._store.drop_canary(ref)
 
     def _find_primary(self, claims: list[RouteClaim]) -> RouteClaim | None:
@@ -381,7 +381,7 @@ class CanaryDiscovery:
         known = self._store.canary(_canary_ref(route.ref))
         held = known if known is not None and known.uid == route.uid and self._find_held(claims) else None
         backends = self._add_stable(discovery.merge_backends(claims), held)
-        taken = known is not None and known.controller is not Controller.NONE
+        taken = known is not None and known.has_controller
         if taken or not backends.has_stable or any(map(self._store.is_managed, backends.services)):
             return None
         canary_named, stable_named = discovery.named_workloads(route, primary.owner, self._store.grants)

@@ -128,7 +128,6 @@ class DashboardService:
         if record is None:
             return None
         canary = self._store.canary(record.canary)
-        # With a state of its own, because a snapshot changes what the reconciler remembers.
         snapshot = self._snapshots.build(record.canary, ReconcileState(record.canary))
         manual = messages.zero_commands(snapshot)
         summary = rollback_summary.build_summary(record, canary, manual, snapshot.revert_command, self._summary_options)

@@ -10,12 +10,13 @@ from daemon.controller.gate_service import GateService
 from daemon.controller.reconcile_state import ReconcileStates, WebhookRecord
 from daemon.controller.snapshot import SnapshotBuilder
 from daemon.controller.store import Store
-from daemon.model.canary import PRIMARY_CHANGING, UNDER_ANALYSIS, Canary, CanaryPhase, CanaryRef, Controller
+from daemon.model.canary import PRIMARY_CHANGING, UNDER_ANALYSIS, Canary, CanaryPhase, CanaryRef
 from daemon.model.gate import GateProfile, WebhookType
 from daemon.model.notice import DeliveryState
 from daemon.model.revision import DETECTION_GATE, CanaryRevision
 from daemon.model.rollback import Rollback, RollbackFilter
 from daemon.policy import canary_health, empty_routes, messages, notice_plan, revision_notices, stages
+from daemon.rollouts.controllers import controller_of
 from daemon.time_slices import iterate_in_slices
 
 _GATES = (
@@ -83,7 +84,10 @@ class QueryService:
         state = self._states.get(canary.ref)
         record = self._context.record(canary)
         rollbacks = [one for one in self._store.records(canary.ref) if one.revision == canary.revision]
-        weight = self.weight(canary)
+        weight, uses_gates = self.weight(canary), controller_of(canary).traits.uses_gates
+        weight_reason = canary_health.describe_weight(canary, weight, rollbacks[-1] if rollbacks else None, record)
+        if unread := self._store.unread_paths(canary):
+            weight_reason += f"; from the status of {canary.controller}, as Pullback cannot read the routes of {unread}"
         return {
             "namespace": canary.ref.namespace,
             "name": canary.ref.name,
@@ -93,7 +97,7 @@ class QueryService:
             "revision": canary.revision,
             "version": self.version(canary) or None,
             "weight": weight,
-            "weightReason": canary_health.describe_weight(canary, weight, rollbacks[-1] if rollbacks else None, record),
+            "weightReason": weight_reason,
             "routes": [
                 {"route": str(status.ref), "paths": [dataclasses.asdict(path) for path in status.paths]}
                 for status in statuses
@@ -102,7 +106,7 @@ class QueryService:
             "rollback": state.request.record_name if state and state.request else None,
             "profile": canary.profile or "default",
             "stage": self._context.stage(canary),
-            "gates": {one.value: self._gate(one, canary) for one in _GATES} if canary.has_gates else {},
+            "gates": {one.value: self._gate(one, canary) for one in _GATES} if uses_gates else {},
             "paused": canary.paused,
             "pause": {"by": canary.paused_by or None, "reason": canary.paused_reason or None}
             if canary.paused else None,
@@ -131,7 +135,7 @@ class QueryService:
         is_reverted = workload is not None and workload.revert is not None
         if self._snapshots.bake_ends_at(canary) is not None and not is_reverted:
             return messages.pullback_command("revert", canary.ref)
-        if canary.controller is Controller.NONE and stages.is_same_weight(self.weight(canary), stages.FULL_PERCENT):
+        if not canary.has_controller and stages.is_same_weight(self.weight(canary), stages.FULL_PERCENT):
             return messages.pullback_command("finish", canary.ref)
         return None
 
@@ -182,7 +186,7 @@ class QueryService:
         return recorded or self._store.stable_version(canary) or self._store.version(canary)
 
     def weight(self, canary: Canary) -> float:
-        """Returns the weight in percent. It comes from the routes, because Flagger's status can be outdated."""
+        """Returns the weight in percent. It comes from the controller's status only if the routes are unknown."""
         return self._snapshots.weight(canary) or 0.0
 
     async def rollbacks(self, selection: RollbackFilter) -> AsyncIterator[dict[str, Any]]:

@@ -81,13 +81,14 @@ class ReconcileState:
     ended_pause: bool = False
     corrections_full_at: datetime.datetime | None = None
     """The state of ``policy.correction_rate``."""
+    aborted_at: datetime.datetime | None = None
 
     def begin_rollback(self, request: RollbackRequest, *, durable: bool, accepted: bool) -> None:
         self.request, self.durable, self.accepted, self.reported = request, durable, accepted, False
         self.zero_since, self.was_zero, self.proof, self.proof_blocked_by = None, False, None, ""
         self.redirect_refused, self.fallback = False, ""
         self.uncounted_corrections, self.last_drift_at, self.write_refused, self.escalated = 0, None, "", False
-        self.released_since = self.canary_missing_since = None
+        self.released_since = self.canary_missing_since = self.aborted_at = None
         self.failures = self.conflicts = self.rewrites = 0
         self.aborts_fail_since, self.abort_refused, self.ended_pause, self.corrections_full_at = None, "", False, None
 

@@ -249,7 +249,7 @@ class Reconciler:
         if result.error is not None:
             state.record_failed_abort(result.error, snapshot.now, result.at)
             return
-        state.aborts_fail_since, state.abort_refused = None, ""
+        state.aborted_at, state.aborts_fail_since, state.abort_refused = result.at, None, ""
         state.ended_pause |= snapshot.canary is not None and snapshot.canary.paused_in_controller
 
     def _update_state(
@@ -344,17 +344,13 @@ class Reconciler:
 
     @staticmethod
     def _seconds_until_deadline(state: ReconcileState, snapshot: CanarySnapshot) -> float | None:
-        delay = (
-            rollback_plan.zero_delay(snapshot)
-            or preconditions.remaining_hold_seconds(snapshot)
-            or rollback_progress.drift_update_delay(snapshot)
-            or rollback_progress.calm_delay(snapshot)
-        )
-        if delay:
-            return delay
-        if state.request is None or state.escalated or state.proof is not None:
-            return None
-        if snapshot.record is not None and snapshot.record.timeline.proved_at is not None:
-            return None
-        elapsed = (snapshot.now - state.request.received_at).total_seconds()
-        return max(0.01, snapshot.limits.deadline - elapsed)
+        delays = [
+            rollback_plan.zero_delay(snapshot),
+            preconditions.remaining_hold_seconds(snapshot),
+            rollback_progress.drift_update_delay(snapshot),
+            rollback_progress.calm_delay(snapshot),
+        ]
+        if state.request is not None and snapshot.awaits_proof and not state.escalated:
+            left = snapshot.limits.deadline - (snapshot.now - state.request.received_at).total_seconds()
+            delays.append(None if left <= 0 and any(delays) else max(0.01, left))
+        return min(filter(None, delays), default=None)

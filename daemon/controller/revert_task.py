@@ -123,10 +123,10 @@ async def run_until_ended(
             step = steps.Wait(str(error))
         if isinstance(step, revert_steps.Finished | revert_steps.Failed):
             return step
-        if isinstance(step, steps.Wait):
-            if step.detail != reported:
-                reported = step.detail
-                report(reported)
+        if isinstance(step, steps.Wait) and step.detail != reported:
+            reported = step.detail
+            report(reported)
+        if isinstance(step, steps.Wait | revert_steps.PromoteFully):
             await asyncio.sleep(_POLL_SECONDS)
 
 
@@ -164,7 +164,7 @@ class RevertTask:
         if revert_plan.is_restore_due(canary, self._store.workload(canary), self._clock.now()):
             leadership.check()
             self._store.put_canary(await self._reverts.restore_analysis(canary))
-        elif self._is_interrupted(canary):
+        elif self._is_interrupted(canary) and await self._has_good_template(canary):
             leadership.check()
             await self._reverter.advance(canary)
         elif self._is_requested(canary):
@@ -185,9 +185,17 @@ class RevertTask:
             canary, workload
         ):
             return False
-        is_observed = controller_of(canary).traits.revision_label and canary.revision != workload.revert.revision
-        revision = canary.revision if is_observed else ""
-        return revert_plan.is_known_good(workload, self._store.revisions(canary.ref), revision)
+        is_named_by_pods = bool(controller_of(canary).traits.revision_label)  # see _has_good_template
+        return is_named_by_pods or revert_plan.is_known_good(workload, self._store.revisions(canary.ref))
+
+    async def _has_good_template(self, canary: Canary) -> bool:
+        """A restored template of a Rollout has another hash than its record. Its ReplicaSet connects the two."""
+        workload, records = self._store.workload(canary), self._store.revisions(canary.ref)
+        if workload is None or revert_plan.is_known_good(workload, records):
+            return workload is not None
+        history, _ = await self._reverts.read_history(canary)
+        revisions = (one.revision for one in history if one.template_hash == workload.template_hash)
+        return any(revert_plan.is_known_good(workload, records, revision) for revision in revisions)
 
     def _is_requested(self, canary: Canary) -> bool:
         """Whether an alert about the promoted revision requests a revert.

@@ -106,6 +106,7 @@ class SnapshotBuilder:
             pending_alert_pauses=tuple(state.pending_alert_pauses.values()),
             write_refused=state.write_refused,
             abort_refused=state.abort_refused,
+            aborted_at=state.aborted_at,
             ended_pause=state.ended_pause,
             redirect_refused=state.redirect_refused,
             applied_fallback=state.fallback,

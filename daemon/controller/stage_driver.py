@@ -15,7 +15,7 @@ from daemon.controller.revision_recorder import CURRENT_REVISION, RevisionRecord
 from daemon.controller.snapshot import SnapshotBuilder
 from daemon.controller.store import Store
 from daemon.model import errors, steps
-from daemon.model.canary import Canary, CanaryRef, Controller
+from daemon.model.canary import Canary, CanaryRef
 from daemon.model.decision import Reason
 from daemon.model.gate import WebhookType
 from daemon.model.revision import CanaryRevision, EntryKind, Finish, TimelineEntry
@@ -285,7 +285,7 @@ class FinishTask:
 
     def concerns(self, ref: CanaryRef) -> bool:
         canary = self._store.canary(ref)
-        if canary is None or self._dry_run or canary.controller is not Controller.NONE:
+        if canary is None or self._dry_run or canary.has_controller:
             return False
         if canary.is_removed and not all(status.at_zero for status in self._snapshots.route_statuses(canary)):
             return True

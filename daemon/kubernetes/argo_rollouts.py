@@ -117,7 +117,7 @@ def build_canary(rollout: Rollout, find_subsets: SubsetLookup, replica_sets: Map
     if is_released and current and current.created_at and started_at and not canary.is_start_estimated:
         started_at = max(started_at, current.created_at)
     if strategy is None:
-        traffic = argo_traffic.read_blue_green_traffic(status)
+        traffic = argo_traffic.read_blue_green_traffic(canary.service, status)
     else:
         traffic = argo_traffic.read_canary_traffic(canary.ref.namespace, strategy, status, share)
     return dataclasses.replace(

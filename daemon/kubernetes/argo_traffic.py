@@ -45,11 +45,16 @@ def read_canary_traffic(namespace: str, strategy: Json, status: Json, pod_share:
     )
 
 
-def read_blue_green_traffic(status: Json) -> ReportedTraffic:
+def read_blue_green_traffic(service: str, status: Json) -> ReportedTraffic:
     """The active Service selects one version. The preview Service selects the new one until its pods are gone."""
     active = text(mapping(status.get("blueGreen")).get("activeSelector"))
     is_switched = active == status.get("currentPodHash") != status.get("stableRS")
-    return ReportedTraffic(100.0 if is_switched else 0.0, is_applied=bool(active), unread=(BLUE_GREEN,))
+    return ReportedTraffic(
+        100.0 if is_switched else 0.0,
+        is_applied=bool(active),
+        unread=(BLUE_GREEN,),
+        switched_service=service if is_switched else "",
+    )
 
 
 def read_destination_rule(strategy: Json) -> Json:

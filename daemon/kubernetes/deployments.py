@@ -41,7 +41,7 @@ def read_deployment(document: Mapping[str, Any]) -> Workload:
         resource_version=str(metadata.get("resourceVersion", "")),
         revision_number=str((metadata.get("annotations") or {}).get(REVISION_NUMBER) or ""),
         has_status=bool(status.get("observedGeneration")),
-        template_changed_at=template_changed_at(metadata),
+        template_changed_at=min(filter(None, (template_changed_at(metadata), _rolled_out_at(document))), default=None),
         init_images=_read_images(pod_spec, "initContainers"),
         pending_rollout=describe_pending_rollout(document),
         revert=_read_revert(metadata, hash_),
@@ -62,6 +62,16 @@ def template_changed_at(metadata: Mapping[str, Any]) -> datetime.datetime | None
         if not entry.get("subresource") and "f:template" in ((entry.get("fieldsV1") or {}).get("f:spec") or {})
     ]
     return max((time for time in times if time), default=formats.parse_time(metadata.get("creationTimestamp")))
+
+
+def _rolled_out_at(document: Mapping[str, Any]) -> datetime.datetime | None:
+    """When all pods first ran the current template. Unlike ``managedFields``, this stays after a change of replicas."""
+    status = document.get("status") or {}
+    is_observed = status.get("observedGeneration") == document["metadata"].get("generation")
+    if not is_observed or not status.get("replicas") or status["replicas"] != status.get("updatedReplicas"):
+        return None
+    completed = (one for one in status.get("conditions") or () if one.get("reason") == "NewReplicaSetAvailable")
+    return next((formats.parse_time(one.get("lastUpdateTime")) for one in completed), None)
 
 
 def describe_pending_rollout(document: Mapping[str, Any]) -> str:

@@ -215,6 +215,8 @@ class ReportedTraffic:
     """The other paths, which Pullback cannot read, as messages name them."""
     is_routed: bool = True
     """False if only the numbers of pods decide which version gets a request."""
+    switched_service: str = ""
+    """The Service that the controller has pointed at the revision. Its requests fail if the revision has no pods."""
 
 
 @dataclasses.dataclass(frozen=True)
@@ -315,6 +317,10 @@ class Canary:
     def has_controller(self) -> bool:
         """Otherwise Pullback has discovered the canary in route objects, and people change its weight."""
         return self.controller is not Controller.NONE
+
+    @property
+    def switched_service(self) -> str:
+        return "" if self.traffic is None else self.traffic.switched_service
 
     @functools.cached_property
     def backends(self) -> CanaryBackends:

@@ -302,6 +302,8 @@ class CanarySnapshot:
     """Why the API server refuses the abort. Empty if it does not."""
     correction_delay: float = 0.0
     """Seconds until Pullback may set a raised weight back to zero again."""
+    aborted_at: datetime.datetime | None = None
+    """When this replica last sent the abort."""
 
     @property
     def routes_at_zero(self) -> bool:
@@ -311,6 +313,8 @@ class CanarySnapshot:
     @property
     def receives_no_traffic(self) -> bool:
         """The routes are at zero. For other paths, the controller reports zero or the canary has no pods."""
+        if self.canary is not None and self.canary.switched_service:
+            return False
         is_closed = self.routes_known or self.controller_reports_zero or has_no_pods(self.workload)
         return is_closed and all(route.at_zero for route in self.routes)
 

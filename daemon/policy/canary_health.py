@@ -6,12 +6,13 @@ import enum
 import shlex
 from collections.abc import Iterable, Sequence
 
-from daemon.model.canary import PRIMARY_CHANGING, Canary, CanaryPhase, Controller
+from daemon.model.canary import PRIMARY_CHANGING, Canary, CanaryPhase
 from daemon.model.decision import GateAnswer, Reason, without_reason
 from daemon.model.notice import RollbackState
 from daemon.model.revision import CanaryRevision, EntryKind, RevisionPhase
 from daemon.model.rollback import Rollback, RollbackPhase, Trigger
 from daemon.policy import messages, missed_alerts, rollback_summary, stages
+from daemon.rollouts.controllers import controller_of
 
 
 class HealthState(enum.StrEnum):
@@ -137,7 +138,7 @@ def describe_weight(canary: Canary, weight: float, rollback: Rollback | None, re
             if rollback.trigger is Trigger.CONTROLLER:
                 return f"set by {canary.controller}, because the revision failed"
             return f"set by Pullback with Rollback {rollback.name}"
-    if canary.controller is not Controller.NONE:
+    if canary.has_controller:
         return f"controlled by {canary.controller}"
     return f"controlled by {'the stage driver' if canary.stage_driven else 'people or a pipeline'}"
 
@@ -280,7 +281,7 @@ def _release_health(canary: Canary, weight: float | None, gate: GateAnswer | Non
         return CanaryHealth(
             HealthState.PROGRESSING, "The revision becomes the stable version.", canary.analysis_started_at, "Nothing."
         )
-    if not canary.is_under_analysis:
+    if not canary.is_under_analysis and (gate is None or gate.decision.reason is not Reason.CHECK_FAILED):
         return CanaryHealth(HealthState.IDLE, "No revision is under analysis.", None, "Nothing.")
     return _analysis_health(canary, weight, gate)
 
@@ -291,14 +292,14 @@ def _analysis_health(canary: Canary, weight: float | None, gate: GateAnswer | No
         return CanaryHealth(
             HealthState.PROGRESSING, "A revert deploys this version, without an analysis.", since, "Nothing."
         )
-    if not canary.has_gates:
+    if not controller_of(canary).traits.uses_gates:
         return CanaryHealth(
             HealthState.PROGRESSING, "No problem is known.", since, f"{canary.controller} controls the next step."
         )
     is_blocked = gate is not None and not gate.opened and gate.decision.reason in _BLOCKING
-    is_manual = canary.controller is Controller.NONE and not canary.stage_driven
+    is_manual = not canary.has_controller and not canary.stage_driven
     has_all = weight is not None and stages.is_same_weight(weight, stages.FULL_PERCENT)
-    if canary.controller is Controller.NONE and has_all and not is_blocked:
+    if not canary.has_controller and has_all and not is_blocked:
         return CanaryHealth(
             HealthState.PROGRESSING,
             "The canary has all requests.",
@@ -367,7 +368,7 @@ def _bring_back(version: str) -> str:
 
 
 def _release(canary: Canary) -> tuple[str, str]:
-    is_manual = canary.controller is Controller.NONE and not canary.stage_driven
+    is_manual = not canary.has_controller and not canary.stage_driven
     client = "a person or a pipeline" if is_manual else "its controller"
     return (f"If the rollback is wrong, end it. The weight stays 0% until {client} raises it:",
             _command("release", canary))  # fmt: skip

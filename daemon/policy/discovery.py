@@ -218,7 +218,7 @@ def named_workloads(route: Route, owner: str, grants: Grants) -> tuple[str, str]
 def build_route_annotations(canary: Canary) -> Mapping[str, str]:
     """The annotations with which a route object describes this canary. Empty if a controller manages it."""
     backends = canary.explicit_backends
-    if canary.controller is not Controller.NONE or backends is None or not (backends.canary and backends.stable):
+    if canary.has_controller or backends is None or not (backends.canary and backends.stable):
         return {}
     found = {
         CANARY_ANNOTATION: _describe_backend(min(backends.canary)),

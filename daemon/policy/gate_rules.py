@@ -382,12 +382,10 @@ def _describe_results(results: Sequence[CheckStatus], now: datetime.datetime) ->
 
 def _describe_result(result: CheckStatus, now: datetime.datetime, max_bytes: int = MAX_ANSWER_BYTES) -> str:
     if result.result is None:
-        elapsed = (
-            f" for {describe_duration((now - result.started_at).total_seconds())}"
-            if result.started_at is not None
-            else ""
-        )
-        return utf8_prefix(f"{result.name}: running{elapsed}", max_bytes)
+        if result.started_at is None:
+            return utf8_prefix(f"{result.name}: no result yet", max_bytes)
+        elapsed = describe_duration((now - result.started_at).total_seconds())
+        return utf8_prefix(f"{result.name}: running for {elapsed}", max_bytes)
     age = _describe_age(result, now)
     return utf8_prefix(f"{result.name}: {result.result.detail}", max_bytes - len(age)) + age
 

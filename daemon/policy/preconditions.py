@@ -285,7 +285,7 @@ def check_write_accepted(snapshot: CanarySnapshot) -> Decision | None:
     """The writes must take effect. One that is rejected or always undone needs a person before the deadline."""
     canary = snapshot.canary
     needs_abort = canary is not None and controller_of(canary).needs_abort(canary, is_stable_ready=True)
-    if snapshot.abort_refused and needs_abort:
+    if snapshot.abort_refused and (needs_abort or not snapshot.receives_no_traffic):
         return Decision(Verdict.ESCALATE, Reason.WRITE_REJECTED, f"the abort fails: {snapshot.abort_refused}")
     raised = [route for route in snapshot.routes if not route.at_zero]
     if snapshot.correction_delay and (raised or needs_abort):

@@ -51,6 +51,7 @@ __all__ = [
     "zero_delay",
 ]
 
+_MIN_ABORT_PAUSE, _MAX_ABORT_PAUSE = 0.25, 30.0
 _MAX_ALERT_PAUSES = 20
 """Per canary object, because the size of annotations is limited. One alert is enough to keep the gate closed."""
 
@@ -89,12 +90,23 @@ def _is_restoring(snapshot: CanarySnapshot) -> bool:
 
 
 def zero_delay(snapshot: CanarySnapshot) -> float | None:
-    """Seconds until Pullback may write the routes. ``None`` if no time has to pass for that."""
+    """Seconds until Pullback writes the routes or repeats the abort. ``None`` if no time has to pass for that."""
     canary = snapshot.canary
     if canary is None or snapshot.request is None:
         return None
     wait = controller_of(canary).wait_before_zero(snapshot, canary)
-    return snapshot.correction_delay or (wait.seconds if wait is not None else None)
+    delays = _abort_delay(snapshot, canary), wait.seconds if wait is not None else None
+    return snapshot.correction_delay or min(filter(None, delays), default=None)
+
+
+def _abort_delay(snapshot: CanarySnapshot, canary: Canary) -> float | None:
+    """Seconds until an abort without effect is repeated, because a controller can miss it. The pauses double."""
+    request, has_failed = snapshot.request, controller_of(canary).has_failed(canary)
+    if request is None or not canary.abort_requested or (has_failed and snapshot.receives_no_traffic):
+        return None
+    last = snapshot.aborted_at or request.decided_at
+    pause = min(max((last - request.decided_at).total_seconds(), _MIN_ABORT_PAUSE), _MAX_ABORT_PAUSE)
+    return max(0.0, pause - (snapshot.now - last).total_seconds())
 
 
 def _plan_zero(snapshot: CanarySnapshot, canary: Canary, *, is_stable_ready: bool) -> list[Step]:
@@ -102,7 +114,8 @@ def _plan_zero(snapshot: CanarySnapshot, canary: Canary, *, is_stable_ready: boo
     if snapshot.correction_delay:
         return []
     controller = controller_of(canary)
-    aborts = [AbortRollout(canary.ref)] if controller.needs_abort(canary, is_stable_ready=is_stable_ready) else []
+    is_due = controller.needs_abort(canary, is_stable_ready=is_stable_ready) or _abort_delay(snapshot, canary) == 0
+    aborts = [AbortRollout(canary.ref)] if is_due else []
     routes = snapshot.routes if is_stable_ready and controller.wait_before_zero(snapshot, canary) is None else ()
     return [*aborts, *(SetRouteToZero(route.zero, canary.backends) for route in routes if route.zero is not None)]
 

@@ -8,7 +8,7 @@ import dataclasses
 import datetime
 from collections.abc import Iterable, Mapping, Sequence
 
-from daemon.model.canary import Canary, Controller, Workload
+from daemon.model.canary import Canary, Workload
 from daemon.model.gate import CheckState, CheckStatus, GateProfile, WebhookType
 from daemon.model.revision import CanaryRevision, Finish, RevisionPhase, newest
 from daemon.model.steps import RestoreReplicas, ScaleCanaryToZero, Wait
@@ -134,7 +134,7 @@ StageStep = (
 
 def is_relevant(canary: Canary, checked: frozenset[WebhookType]) -> bool:
     """Whether there can be a step for this canary. ``checked`` are the gates for which its profile has checks."""
-    if canary.controller is not Controller.NONE or canary.deleting or canary.is_removed:
+    if canary.has_controller or canary.deleting or canary.is_removed:
         return False
     is_requested = canary.stage_driven or canary.advance_request is not None
     return is_requested or canary.paused or canary.paused_weight is not None or bool(checked)
@@ -170,7 +170,7 @@ def must_restart(
 def plan_stage(state: StageInput) -> StageStep:
     """The next step."""
     canary, weight = state.canary, state.weight
-    if canary.controller is not Controller.NONE:
+    if canary.has_controller:
         return Wait(f"{canary.controller} manages the canary")
     if state.rollback is not None:
         if canary.advance_request is not None:
@@ -314,7 +314,7 @@ FinishStep = Wait | CloseRoutes | ScaleCanaryToZero | RestoreReplicas | RestoreO
 def needs_finish_plan(canary: Canary) -> bool:
     """Whether Pullback finishes the release: with the stage driver, or if a person requested it for this revision."""
     is_requested = canary.stage_driven or (canary.finish_revision != "" and canary.finish_revision == canary.revision)
-    return is_requested and canary.controller is Controller.NONE and not canary.deleting
+    return is_requested and not canary.has_controller and not canary.deleting
 
 
 def plan_finish(state: FinishInput) -> FinishStep:

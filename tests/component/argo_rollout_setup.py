@@ -3,8 +3,11 @@
 from __future__ import annotations
 
 import asyncio
+import functools
+import json
 from typing import Any
 
+from tests import controller_recordings
 from tests.builders import Json
 from tests.canary_setup import ROUTES, CanarySetup
 from tests.component.discovered_canary import RULES, destination_rule, to
@@ -45,11 +48,18 @@ def rollout(namespace: str, routing: Json | None, *, services: bool = True, **st
 
 
 def status(phase: str = "Paused", *, revision: str = NEW, updated: int = 1, **more: Any) -> Json:
-    """Return the status of a Rollout during a release."""
-    return {
-        "phase": phase, "currentPodHash": revision, "stableRS": OLD, "observedGeneration": "1",
-        "replicas": 5, "readyReplicas": 5, "updatedReplicas": updated, **more,
-    }  # fmt: skip
+    """Return the last status with this phase that real Argo Rollouts wrote, with the revisions of these tests."""
+    return json.loads(_recorded_status(phase)) | {"currentPodHash": revision, "updatedReplicas": updated, **more}
+
+
+@functools.cache
+def _recorded_status(phase: str) -> str:
+    """The conditions are left out, because they have the times of the recording."""
+    lines = controller_recordings.read("rollback-argo-istio" if phase == "Degraded" else "promotion-argo-istio")
+    statuses = [one["document"].get("status", {}) for one in lines if one.get("object") == "Rollout/cart"]
+    *_, last = (one for one in statuses if one.get("phase") == phase and "promoteFull" not in one)
+    text = json.dumps({name: value for name, value in last.items() if name != "conditions"})
+    return text.replace(last["currentPodHash"], NEW).replace(last["stableRS"], OLD).replace("cart", NAME)
 
 
 def virtual_service(namespace: str, weight: int) -> Json:
@@ -99,7 +109,7 @@ async def handle_abort(setup: CanarySetup, *, seconds: float = 20.0) -> None:
     while loop.time() < deadline:
         document = await setup.get(ROLLOUTS, NAME)
         if document.get("status", {}).get("abort"):
-            aborted = status("Degraded", updated=0, abort=True, message="RolloutAborted: Rollout aborted update")
+            aborted = status("Degraded", updated=0)
             await setup.merge(ROLLOUTS, f"{NAME}/status", {"status": aborted}, manager="rollouts-controller")
             return
         await asyncio.sleep(0.05)

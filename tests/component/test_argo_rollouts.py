@@ -130,7 +130,9 @@ async def test_with_dynamic_stable_scale_the_controller_moves_the_traffic_first(
         await setup.record("Proved")
 
 
-async def test_a_blue_green_rollout_is_not_a_canary(cluster: Cluster, setup: CanarySetup, tmp_path: Path) -> None:
+async def test_a_rollout_without_pods_and_routes_is_not_a_canary(
+    cluster: Cluster, setup: CanarySetup, tmp_path: Path
+) -> None:
     document = {
         "apiVersion": "argoproj.io/v1alpha1", "kind": "Rollout",
         "metadata": {"namespace": setup.namespace, "name": NAME},

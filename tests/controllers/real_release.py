@@ -54,7 +54,7 @@ def process(folder, program, *flags):
 
 
 class RealRelease:
-    """``objects`` has the objects of the namespace by ``Kind/name``. Pods of a version in ``broken`` are not ready."""
+    """``objects`` has the objects of the namespace by ``Kind/name``. ``broken`` has versions and pods that fail."""
 
     def __init__(self, driver, cluster, setup, pullback, folder, settings):
         self.driver, self.namespace, self.port = driver, setup.namespace, free_port()
@@ -95,6 +95,11 @@ class RealRelease:
 
     async def patch(self, key, manager="pipeline", **body):
         kind, name = key.split("/")
+        if kind == "Rollout":
+            # Argo Rollouts can miss a change that closely follows its own write.
+            await self.until(
+                lambda: all((now() - at).total_seconds() > 1 for at, _, one in self.events if one["kind"] == kind)
+            )
         await self._setup.merge(collection(kind), f"{name}/status" if "status" in body else name, body, manager=manager)
 
     async def deploy(self, version):
@@ -130,7 +135,7 @@ class RealRelease:
         return self.objects.get(key, {}).get("status", {})
 
     def revision(self, version):
-        records = (one for one in self.of_kind("CanaryRevision") if f"{NAME}:{version}" in one["spec"]["images"])
+        records = (one for one in self.of_kind("CanaryRevision")[::-1] if f"{NAME}:{version}" in one["spec"]["images"])
         return next(records, {}).get("status", {})
 
     def condition(self, type_):
@@ -205,7 +210,7 @@ class RealRelease:
         headers = {"Content-Type": "application/merge-patch+json"}
         while True:
             for pod in self.of_kind("Pod"):
-                is_ready = traffic_observer.version_of(pod) not in self.broken
+                is_ready = self.broken.isdisjoint({traffic_observer.version_of(pod), pod["metadata"]["name"]})
                 if traffic_observer.is_ready(pod) is not is_ready and (self.starts_pods or not is_ready):
                     status = {"phase": "Running", "conditions": [{"type": "Ready", "status": str(is_ready)}]}
                     path = f"{collection('Pod').format(self.namespace)}/{pod['metadata']['name']}/status"

@@ -161,3 +161,18 @@ async def test_on_alert_revert_restores_the_template_without_the_additions_of_ar
     template = release.objects[ROLLOUT]["spec"]["template"]
     assert (template["metadata"]["labels"], template["spec"].get("affinity")) == ({"app": "cart"}, None)
     await release.until(lambda: release.revision(versions[-2]).get("phase") == "Promoted")
+
+
+@pytest.mark.parametrize(("router", "version"), [("blue-green", "v2"), ("istio", "v2"), ("istio", "v1")])
+async def test_one_pod_that_is_not_ready_does_not_prevent_the_rollback(start, router, version):
+    release = await start(Argo(router))
+    await release.deploy("v2")
+    release.broken.add(release.pods(version)[0]["metadata"]["name"])
+    await release.until(lambda: release.ready(version) < len(release.pods(version)))
+    release.mark("released")
+
+    assert await release.alert() == "alert-fires"
+
+    await release.until(lambda: release.condition("Completed"))
+    assert release.percent("v1") == 100
+    release.save(f"unready-{version}-argo-{router}")

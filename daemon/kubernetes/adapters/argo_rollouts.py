@@ -1,5 +1,6 @@
 """Reads and writes the objects of Argo Rollouts."""
 
+import contextlib
 import dataclasses
 import datetime
 from collections.abc import Mapping, Sequence
@@ -12,11 +13,15 @@ from daemon.kubernetes.pod_templates import list_templates
 from daemon.model import annotations as model_annotations
 from daemon.model import errors
 from daemon.model.canary import Canary, CanaryRef
-from daemon.model.resources import DEPLOYMENT, DEPLOYMENTS, ROLLOUT_REPLICA_SETS, ROLLOUTS, Resource
+from daemon.model.resources import DEPLOYMENT, DEPLOYMENTS, ROLLOUT_REPLICA_SETS, ROLLOUTS, SERVICES, Resource
 from daemon.model.revision import PodTemplate, RevertState
 from daemon.ownership import Actor
+from daemon.rollouts.controllers.argo_rollouts import must_switch_service, select_stable
 from daemon.routing.kind import mapping
 
+REQUEST_REPEATED = "pullback.dev/request-repeated"
+"""Makes Argo Rollouts read the Rollout again. After each pass it overwrites its cache with its own last write, and so
+misses a request that has arrived in between."""
 _PAUSE_ANNOTATIONS = (model_annotations.PAUSED, model_annotations.PAUSED_BY, model_annotations.PAUSED_REASON)
 _END_PAUSE: Json = {"metadata": {"annotations": dict.fromkeys(_PAUSE_ANNOTATIONS)}, "spec": {"paused": None}}
 _Key = tuple[str, str]
@@ -98,8 +103,23 @@ class ArgoRolloutsAdapter:
         return document
 
     async def abort(self, canary: Canary) -> Json:
-        """Argo Rollouts removes an abort while ``promoteFull`` is set."""
+        if must_switch_service(canary):
+            await self._switch_service(canary)
+        if canary.abort_requested and not canary.paused_in_controller:
+            return await self._repeat(canary, canary.resource_version)
+        # Argo Rollouts removes an abort while promoteFull is set.
         return await self._instruct(canary, {"abort": True, "promoteFull": None})
+
+    async def _switch_service(self, canary: Canary) -> None:
+        namespace, name = canary.ref.namespace, canary.switched_service
+        try:
+            with contextlib.suppress(errors.NotFound):
+                await self._client.merge(self._actor, SERVICES, namespace, name, select_stable(canary))
+        except errors.Rejected as error:
+            raise errors.Rejected(
+                f"Service {name} must first select the stable pods, because Argo Rollouts does not switch it while a "
+                f"new pod is not ready: {error}"
+            ) from error
 
     async def read_workload(self, canary: Canary) -> tuple[Resource, Json]:
         return await self._resolve(canary, await self._client.get(ROLLOUTS, canary.ref.namespace, canary.ref.name))
@@ -117,7 +137,7 @@ class ArgoRolloutsAdapter:
             ),
             workload=deployments.read_deployment(workload),
             pending_rollout="" if status.get("phase") == "Healthy" else str(status.get("message") or ""),
-            skips_analysis=bool(status.get("promoteFull")) and not read.paused_in_controller,
+            skips_analysis=bool(status.get("promoteFull")) and status.get("phase") != "Paused",
         )
 
     async def read_history(self, canary: Canary) -> History:
@@ -126,9 +146,10 @@ class ArgoRolloutsAdapter:
         history = await list_templates(self._client, canary.ref.namespace, canary.uid)
         return tuple(map(_as_stored_in_rollout, history)) if resource == ROLLOUTS else history, ()
 
-    async def skip_analysis(self, canary: Canary, _template_hash: str, _now: datetime.datetime) -> Canary:
+    async def skip_analysis(self, canary: Canary, _template_hash: str, now: datetime.datetime) -> Canary:
         """The same as ``kubectl argo rollouts promote --full``."""
         await self._instruct(canary, {"promoteFull": True})
+        await self._repeat(canary, now.isoformat(timespec="seconds"))
         return canary
 
     async def restore_analysis(self, canary: Canary) -> Canary:
@@ -154,6 +175,9 @@ class ArgoRolloutsAdapter:
             # Argo Rollouts can be installed without the status subresource.
             document = await self._merge(canary, {"status": status})
         return await self._merge(canary, _END_PAUSE) if document["spec"].get("paused") else document
+
+    async def _repeat(self, canary: Canary, value: str) -> Json:
+        return await self._merge(canary, {"metadata": {"annotations": {REQUEST_REPEATED: value}}})
 
     async def _merge(self, canary: Canary, body: Json, subresource: str = "") -> dict[str, Any]:
         ref = canary.ref

@@ -48,7 +48,7 @@ class ArgoRollouts:
         pause_effect="Argo Rollouts stays at the current step",
         stop="Argo Rollouts aborts it at its next reconcile",
         stopper="Argo Rollouts, after Pullback aborts it,",
-        not_stopped="Argo Rollouts has not removed the canary's traffic: check that it runs",
+        not_stopped="Argo Rollouts has not moved the traffic: check that it runs, and that all stable pods are ready",
         cleanup_wait="for Argo Rollouts to abort the revision",
     )
 
@@ -56,7 +56,9 @@ class ArgoRollouts:
         name = f"{canary.ref.name} -n {canary.ref.namespace}"
         stop = [abort_command(canary)] if canary.is_under_analysis and not canary.abort_requested else []
         if canary.paused_in_controller and (stop or canary.abort_requested):
-            stop.append(_resume_command(canary))
+            stop.append(_merge_command("rollouts.argoproj.io", canary.ref.name, canary, {"spec": {"paused": None}}))
+        if must_switch_service(canary):
+            stop.insert(0, _merge_command("services", canary.switched_service, canary, select_stable(canary)))
         stable = shlex.quote(f"{ROLLOUT_REVISION_LABEL}={canary.promoted_revision}")
         return ControllerCommands(
             stop=tuple(stop),
@@ -180,6 +182,22 @@ def abort_command(canary: Canary) -> str:
     )
 
 
-def _resume_command(canary: Canary) -> str:
-    resource, patch = f"{ROLLOUTS.plural}.{ROLLOUTS.group}", shlex.quote('{"spec":{"paused":null}}')
-    return f"kubectl patch {resource} {canary.ref.name} -n {canary.ref.namespace} --type merge -p {patch}"
+def must_switch_service(canary: Canary) -> bool:
+    """Whether an abort of ``blueGreen`` would leave the active Service without pods.
+
+    Argo Rollouts switches the Service back only while all new pods are ready, but deletes these pods in any case.
+    """
+    stable = canary.own_stable_workload
+    if not canary.switched_service or stable is None or not stable.can_serve:
+        return False
+    return (canary.ready_pod_count or 0) < stable.replicas
+
+
+def select_stable(canary: Canary) -> dict[str, object]:
+    """The merge patch that points a Service at the stable pods."""
+    return {"spec": {"selector": {ROLLOUT_REVISION_LABEL: canary.promoted_revision}}}
+
+
+def _merge_command(resource: str, name: str, canary: Canary, patch: object) -> str:
+    document = shlex.quote(json.dumps(patch, separators=(",", ":")))
+    return f"kubectl patch {resource} {shlex.quote(name)} -n {canary.ref.namespace} --type merge -p {document}"

@@ -25,7 +25,7 @@ rules:
 ---
 # Starts rollbacks by creating a Rollback, and pauses canaries by an annotation. Kubernetes has no permissions for single
 # annotations, so this role can also approve, unless people.approvalPolicy is enabled. The read permissions are for
-# `pullback status`, `plan` and `rollback`.
+# `pullback status`, `plan` and `rollback`. The permission to pause a Rollout also allows to change its pod template.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
 metadata:
