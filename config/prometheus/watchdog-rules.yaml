@@ -8,6 +8,8 @@ groups:
         expr: vector(1)
         labels:
           severity: none
+          # The route of config/alertmanager keeps this alert away from your default receiver.
+          origin: pullback
         annotations:
           summary: "The connection from Prometheus to Pullback works"
           description: "This alert always fires. Pullback reports if it stops arriving."

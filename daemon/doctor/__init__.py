@@ -5,8 +5,10 @@ Prometheus and Alertmanager::
 
     engine                          runs all examinations on files or on a cluster
     examination, documents          the settings and documents that an examination needs, and its findings
+    scope, embedded_config          which documents and rules are examined; configurations within objects
     alert_rules, promql*            alert rules and their expressions
     alertmanager_config             routes and receivers of Alertmanager
+    other_receivers                 what Pullback's routes do to the team's own alerts
     flagger_config                  Canary objects: webhooks, analysis, metrics
     route_config, canaries          routes, and the canaries that the daemon would find in the documents
     analysis                        queries of the gate checks, and detection by requests

@@ -14,8 +14,10 @@ from daemon.doctor.documents import Document, Path
 from daemon.doctor.examination import DoctorContext, Finding, fail, ok, warn
 from daemon.doctor.promql import Expression
 from daemon.doctor.promql_analysis import Labels
-from daemon.model.alert import AlertAction, DefaultMode
+from daemon.model.alert import CANARY_ALERT_PREFIX, AlertAction, DefaultMode
 from daemon.model.formats import duration_or_default, format_duration
+
+RULE_KINDS = ("PrometheusRule", "VMRule")
 
 _LABEL_REFERENCE = re.compile(r"\$labels\.([a-zA-Z_][a-zA-Z0-9_]*)")
 _LABEL_TEMPLATE = re.compile(r"\{\{-?\s*\$labels\.([a-zA-Z_]\w*)")
@@ -111,7 +113,7 @@ def _iterate_rules(document: Document) -> Iterator[tuple[Document, Path, float |
     """Document, path, interval of the group, and body of each rule."""
     if not isinstance(document.data, Mapping):
         return
-    prefix: Path = ("spec",) if document.kind == "PrometheusRule" else ()
+    prefix: Path = ("spec",) if document.kind in RULE_KINDS else ()
     parent = document.data.get("spec") if prefix else document.data
     groups = parent.get("groups") if isinstance(parent, Mapping) else None
     for group_index, group in enumerate(groups if isinstance(groups, list) else ()):
@@ -121,7 +123,8 @@ def _iterate_rules(document: Document) -> Iterator[tuple[Document, Path, float |
         rules = group.get("rules")
         for index, rule in enumerate(rules if isinstance(rules, list) else ()):
             if isinstance(rule, Mapping):
-                yield document, (*prefix, "groups", group_index, "rules", index), interval, rule
+                labels = _to_texts(group.get("labels")) | _to_texts(rule.get("labels"))
+                yield document, (*prefix, "groups", group_index, "rules", index), interval, {**rule, "labels": labels}
 
 
 def _read_alerting_rule(
@@ -187,9 +190,25 @@ def examine_rules(rules: Rules, context: DoctorContext, scrape_interval: float |
 
 def _examine_correlation(rule: AlertingRule, context: DoctorContext) -> Iterator[Finding]:
     names = context.labels
-    has_namespace = any(map(rule.has_label, names.namespace))
-    has_workload = any(map(rule.has_label, (*names.canary, *names.workload, *names.application)))
-    if (has_workload and has_namespace) or any(map(rule.has_label, (*names.version, *names.host))):
+    is_auto = context.fallback is DefaultMode.AUTO
+    selectors = promql_analysis.find_selectors(rule.expression, {}) if is_auto and rule.expression else []
+    selected = {one.label for selector in selectors for one in selector.matchers if one.operator == "="}
+
+    def has(*labels: str) -> bool:
+        return any(rule.has_label(one) or one in selected for name in labels for one in (name, f"exported_{name}"))
+
+    has_namespace = has(*names.namespace)
+    has_workload = has(*names.canary, *names.workload, *names.application, *names.pod, *names.route)
+    if (has_workload and has_namespace) or has(*names.version, *names.host):
+        return
+    needs_namespace = any(map(rule.has_label, (*names.canary, *names.workload)))
+    if is_auto and rule.name.startswith(CANARY_ALERT_PREFIX) and not needs_namespace:
+        yield warn(
+            "rules/no-correlation", rule.locate("expr"), f"{rule.name} does not name "
+            f"{'a namespace' if has_workload else 'the canary'}, so it has an effect only while it fits exactly one "
+            "active canary", "a canary or workload with its namespace, a version, or a host",
+            "aggregate by namespace, workload and version, with the label names of your metrics",
+        )  # fmt: skip
         return
     if has_namespace and context.fallback is DefaultMode.SINGLE_ACTIVE:
         return
@@ -271,10 +290,11 @@ def _examine_duration(
     rule: AlertingRule, expression: Expression, rules: Rules, context: DoctorContext
 ) -> Iterator[Finding]:
     """The time that the rule itself adds, at an error rate of 5% or at its threshold, if that is higher."""
-    threshold = promql_analysis.find_error_threshold(expression, rules.recordings)
+    condition = promql_analysis.find_error_condition(expression, rules.recordings, 0.05)
     window = max(promql_analysis.find_windows(expression, rules.recordings), default=0.0)
     filling = 0.0
-    if threshold is not None:
+    if condition is not None:
+        threshold, window = condition.threshold, condition.window
         filling = window * min(1.0, threshold / 0.05 if threshold < 0.05 else threshold)
     total = rule.hold + filling
     if total > context.budget:

@@ -1,22 +1,38 @@
-"""Examines the configuration of Alertmanager: do the alerts reach Pullback, and how long do they wait?
-
-Some label values are known only when an alert fires. A route whose match depends on them is followed, and so are the
-routes after it.
-"""
+"""Examines the configuration of Alertmanager: do the alerts reach Pullback, and how long do they wait?"""
 
 import urllib.parse
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterator, Mapping, Sequence
 from typing import Any
 
+from daemon.doctor import other_receivers, promql_analysis
 from daemon.doctor.alert_rules import AlertingRule, Rules
 from daemon.doctor.documents import Document
-from daemon.doctor.examination import ALERTMANAGER_PATH, DoctorContext, Finding, fail, ok, warn
+from daemon.doctor.examination import (
+    ALERTMANAGER_PATH,
+    DoctorContext,
+    Finding,
+    fail,
+    not_checked,
+    ok,
+    sort_by_severity,
+    warn,
+)
 from daemon.model.alert import AlertAction
-from daemon.model.alert_routing import UNKNOWN, RouteMatch, find_routes
+from daemon.model.alert_routing import (
+    HIDDEN_URL,
+    UNKNOWN,
+    RouteMatch,
+    calls_pullback,
+    find_pullback_receivers,
+    find_routes,
+    list_mappings,
+    matches_route,
+)
 from daemon.model.formats import duration_or_default, format_duration
+from daemon.policy.alert_delivery import find_own_receivers
 
-__all__ = ["GROUP_BY_ALL", "UNKNOWN", "RouteMatch", "examine", "find_routes", "is_pullback_receiver", "predict_labels",
-           "separates_canaries"]  # fmt: skip
+__all__ = ["GROUP_BY_ALL", "UNKNOWN", "RouteMatch", "examine", "find_routes", "is_configuration",
+           "is_pullback_receiver", "predict_labels", "separates_canaries"]  # fmt: skip
 
 GROUP_BY_ALL = "group_by: ['...']"
 """The only grouping that separates the alerts of two canaries, whatever labels they have."""
@@ -25,30 +41,43 @@ _MAX_GROUP_WAIT, _LONG_GROUP_WAIT = 1.0, 10.0
 _MAX_GROUP_INTERVAL, _LONG_GROUP_INTERVAL = 15.0, 60.0
 _MAX_REPEAT_INTERVAL = 300.0
 _COMMON_LABELS = frozenset({"alertname", "severity", "namespace", "cluster"})
-_HIDDEN_URL = "<secret>"  # Alertmanager shows this in place of a URL
+
+
+def is_configuration(document: Document) -> bool:
+    return not document.kind and isinstance(document.data, Mapping) and "route" in document.data
 
 
 def examine(document: Document, rules: Rules, context: DoctorContext) -> list[Finding]:
     """No findings if the document is not a configuration of Alertmanager."""
-    if not isinstance(document.data, Mapping) or "route" not in document.data:
+    if not is_configuration(document):
         return []
     findings: list[Finding] = []
     alerts_by_route: dict[RouteMatch, list[str]] = {}
-    for name, labels in _list_alerts(rules, context):
-        matches = find_routes(document.data, labels)
-        pullback_matches = [one for one in matches if is_pullback_receiver(document, one.receiver)]
-        for match in pullback_matches:
-            alerts_by_route.setdefault(match, []).append(name)
-        if not pullback_matches:
-            findings.append(_report_unreached(document, name, matches))
+    alerts, receivers = _list_alerts(rules, context), find_pullback_receivers(document.data)
+    for name, labels in alerts:
+        problems = []
+        for place, variant in _list_namespaces(labels, context):
+            matches = find_routes(document.data, variant)
+            own = [one for one in matches if one.receiver in receivers]
+            for match in own:
+                alerts_by_route.setdefault(match, []).append(name)
+            if not own:
+                problems.append(_report_unreached(document, name + place, matches))
+            elif not any(one.is_certain for one in own):
+                problems.append(_report_uncertain(document, name + place, own[0]))
+        findings += sort_by_severity(problems)[:1]
+    findings += _examine_inhibitions(document, alerts, context)
+    findings += other_receivers.examine(document, alerts)
     for match, names in alerts_by_route.items():
         findings += _examine_route(document, match, names, rules)
     for receiver in dict.fromkeys(match.receiver for match in alerts_by_route):
         findings += _examine_receiver(document, receiver, context)
     findings += _examine_watchdog(document, context)
-    return findings or [
-        ok("alertmanager/route", document.locate("route"), "alerts for rollbacks reach Pullback without delay")
-    ]
+    findings += _examine_polling(document, context)
+    if findings or not alerts:
+        return findings
+    which = "alerts for rollbacks" if rules.alerts else f"alerts such as {alerts[0][0]}"
+    return [ok("alertmanager/route", document.locate("route"), f"{which} reach Pullback without delay")]
 
 
 def _list_alerts(rules: Rules, context: DoctorContext) -> list[tuple[str, dict[str, str]]]:
@@ -60,32 +89,67 @@ def _list_alerts(rules: Rules, context: DoctorContext) -> list[tuple[str, dict[s
     ]  # fmt: skip
     if found:
         return found
-    usual = {"alertname": "CanaryHighErrorRate", "namespace": UNKNOWN, "workload": UNKNOWN, "version": UNKNOWN}
+    usual = {"alertname": "CanaryHighErrorRate", "severity": "critical", "namespace": UNKNOWN, "workload": UNKNOWN,
+             "version": UNKNOWN, **context.external_labels}  # fmt: skip
     for rule in context.rules:
         if rule.action is AlertAction.ROLLBACK:
-            required = {one.label: one.value for one in rule.match if one.operator == "="}
-            return [(str(rule), {**usual, **required})]
+            unmet = (one for one in rule.match if not one.matches(usual))
+            labels = usual | {one.label: one.value if one.operator == "=" else UNKNOWN for one in unmet}
+            return [(labels["alertname"].replace(UNKNOWN, str(rule)), labels)]
     return []
+
+
+def _list_namespaces(labels: Mapping[str, str], context: DoctorContext) -> list[tuple[str, Mapping[str, str]]]:
+    """The alert in each namespace that is known to have canaries, with words for this namespace."""
+    namespaces = context.kubernetes.namespaces or context.canary_namespaces
+    if labels.get("namespace") != UNKNOWN or not namespaces:
+        return [("", labels)]
+    return [(f" in namespace {name}", {**labels, "namespace": name}) for name in namespaces]
 
 
 def predict_labels(rule: AlertingRule, context: DoctorContext) -> dict[str, str]:
     """The labels of the rule's alerts, with ``UNKNOWN`` for values from the expression."""
     names = context.labels
     correlated = (*names.namespace, *names.canary, *names.workload, *names.application, *names.version, *names.host)
-    result_labels = rule.result_labels.names if rule.result_labels.is_exact else frozenset(correlated)
-    possible = {*rule.labels, *result_labels}
-    return {name: UNKNOWN for name in possible if rule.has_label(name)} | rule.fixed_labels
+    selected = {} if rule.expression is None else promql_analysis.find_selected_values(rule.expression)
+    result_labels = rule.result_labels.names if rule.result_labels.is_exact else {*correlated, *selected}
+    values = {name: selected.get(name, UNKNOWN) for name in result_labels} | dict.fromkeys(rule.labels, UNKNOWN)
+    own = {name: value for name, value in values.items() if rule.has_label(name)}
+    return {**context.external_labels, **own, **rule.fixed_labels}
 
 
 def is_pullback_receiver(document: Document, receiver: str) -> bool:
-    for _, body in _iterate_receivers(document, receiver):
-        for _, webhook in _iterate_webhooks(body):
-            url = str(webhook.get("url") or _HIDDEN_URL)
-            if url == _HIDDEN_URL and "pullback" in receiver.lower():
-                return True
-            if urllib.parse.urlsplit(url).path.rstrip("/").endswith(ALERTMANAGER_PATH):
-                return True
-    return False
+    return receiver in find_pullback_receivers(document.data)
+
+
+def _report_uncertain(document: Document, name: str, match: RouteMatch) -> Finding:
+    return not_checked(
+        "alertmanager/depends-on-labels", document.locate(*match.path), f"{name} reaches Pullback only with some label "
+        "values, or a matcher cannot be read", "amtool config routes test, with the labels of a real alert. If the "
+        "Prometheus operator has added a matcher for the namespace, set alertmanagerConfigMatcherStrategy",
+    )  # fmt: skip
+
+
+def _examine_inhibitions(
+    document: Document, alerts: Sequence[tuple[str, Mapping[str, str]]], context: DoctorContext
+) -> Iterator[Finding]:
+    for index, rule in list_mappings(document.data, "inhibit_rules"):
+        target = {field: rule.get(f"target_{field}") for field in ("matchers", "match", "match_re")}
+        for name, labels in alerts:
+            if context.find_action(labels) is AlertAction.ROLLBACK and matches_route(target, labels) is not False:
+                yield not_checked("alertmanager/inhibited", document.locate("inhibit_rules", index),
+                                  f"another alert can inhibit {name}, which then causes no rollback")  # fmt: skip
+                break
+
+
+def _examine_polling(document: Document, context: DoctorContext) -> Iterator[Finding]:
+    receivers = find_pullback_receivers(document.data)
+    if context.polls_default_receiver and receivers and not find_own_receivers(document.data):
+        yield warn(
+            "alertmanager/polling-receiver", document.locate("receivers"), f"{', '.join(receivers)} can belong to "
+            "several Pullbacks, so polling uses a receiver only after its first webhook", "one receiver",
+            "set alert_polling.receiver",
+        )  # fmt: skip
 
 
 def _report_unreached(document: Document, name: str, matches: list[RouteMatch]) -> Finding:
@@ -158,7 +222,7 @@ def separates_canaries(match: RouteMatch, rules: Rules, name: str) -> bool:
 def _examine_watchdog(document: Document, context: DoctorContext) -> Iterator[Finding]:
     if not context.watchdog:
         return
-    matches = find_routes(document.data, {"alertname": context.watchdog, "severity": "none"})
+    matches = find_routes(document.data, {"alertname": context.watchdog, "severity": "none", **context.external_labels})
     pullback_matches = [one for one in matches if is_pullback_receiver(document, one.receiver)]
     if not pullback_matches:
         yield warn(
@@ -180,8 +244,12 @@ def _examine_watchdog(document: Document, context: DoctorContext) -> Iterator[Fi
 
 
 def _examine_receiver(document: Document, receiver: str, context: DoctorContext) -> Iterator[Finding]:
-    for index, body in _iterate_receivers(document, receiver):
-        for webhook_index, webhook in _iterate_webhooks(body):
+    shared = document.data.get("global")
+    inherited = {"http_config": shared.get("http_config")} if isinstance(shared, Mapping) else {}
+    for index, body in list_mappings(document.data, "receivers"):
+        for webhook_index, webhook in list_mappings(body, "webhook_configs"):
+            if body.get("name") != receiver or not calls_pullback(receiver, webhook):
+                continue
             path = ("receivers", index, "webhook_configs", webhook_index)
             if webhook.get("max_alerts"):
                 yield fail(
@@ -195,7 +263,7 @@ def _examine_receiver(document: Document, receiver: str, context: DoctorContext)
                     "resolved alerts, so a gate that a warning has closed stays closed", "resolved alerts",
                     "send_resolved: true",
                 )  # fmt: skip
-            yield from _examine_webhook(document.locate(*path), webhook, context)
+            yield from _examine_webhook(document.locate(*path), {**inherited, **webhook}, context)
 
 
 def _examine_webhook(where: str, webhook: Mapping[str, Any], context: DoctorContext) -> Iterator[Finding]:
@@ -205,8 +273,8 @@ def _examine_webhook(where: str, webhook: Mapping[str, Any], context: DoctorCont
     has_credentials = (
         bool({"authorization", "basic_auth", "bearer_token", "bearer_token_file", "oauth2"} & set(config))
         or bool(urllib.parse.urlsplit(str(webhook.get("url") or "")).password)
-        or webhook.get("url") == _HIDDEN_URL
-        or (isinstance(tls, Mapping) and bool(tls.get("cert_file")))
+        or (webhook.get("url") or HIDDEN_URL) == HIDDEN_URL
+        or (isinstance(tls, Mapping) and bool(tls.get("cert_file") or tls.get("cert")))
     )
     if not has_credentials and not context.anonymous_alertmanager:
         yield fail(
@@ -224,17 +292,3 @@ def _examine_webhook(where: str, webhook: Mapping[str, Any], context: DoctorCont
             "more than web.response_timeout",
             "timeout: 10s",
         )
-
-
-def _iterate_receivers(document: Document, name: str) -> Iterator[tuple[int, Mapping[str, Any]]]:
-    receivers = document.data.get("receivers")
-    for index, one in enumerate(receivers if isinstance(receivers, list) else ()):
-        if isinstance(one, Mapping) and one.get("name") == name:
-            yield index, one
-
-
-def _iterate_webhooks(receiver: Mapping[str, Any]) -> Iterator[tuple[int, Mapping[str, Any]]]:
-    webhooks = receiver.get("webhook_configs")
-    for index, one in enumerate(webhooks if isinstance(webhooks, list) else ()):
-        if isinstance(one, Mapping):
-            yield index, one

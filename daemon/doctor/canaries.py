@@ -183,6 +183,8 @@ class DocumentStore:
 
 # -- canaries without a controller, which the daemon discovers from route objects
 
+_NGINX_CANARY = "nginx.ingress.kubernetes.io/canary"
+
 
 def examine_discovered(store: DocumentStore, context: DoctorContext) -> Iterator[Finding]:
     yield from _find_foreign_rules(store)
@@ -331,6 +333,13 @@ def _explain_missing_canary(
     backends = discovery.declared_backends(route)
     if backends is not None and not any(map(store.store.is_managed, backends.services)):
         yield from _explain_unaccepted_backends(route, backends, document, store)
+    elif backends is None and not route.controller_owner and route.annotations.get(_NGINX_CANARY) == "true":
+        service = min((name for _, name in route.services), default="SERVICE")
+        yield warn(
+            "canary/not-recognised", document.locate(), f"this is a canary Ingress, but its Service {service} "
+            "does not end in -canary: Pullback ignores it and its alerts", "annotations that name both versions",
+            f"{CANARY_ANNOTATION}: {service} and {STABLE_ANNOTATION}: SERVICE on this object",
+        )  # fmt: skip
 
 
 def _explain_unaccepted_backends(

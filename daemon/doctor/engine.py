@@ -24,12 +24,14 @@ from daemon.doctor import (
     canaries,
     cluster_state,
     documents,
+    embedded_config,
     examination,
     flagger_config,
     installation,
     live_endpoints,
     route_config,
     runbook_scripts,
+    scope,
     time_budget,
 )
 from daemon.doctor.canaries import DocumentStore
@@ -66,6 +68,7 @@ def examine_files(paths: Sequence[pathlib.Path], context: DoctorContext) -> Repo
         found += more_documents
         scripts += more_scripts
     report = examine_documents(found, scripts, context)
+    skipped += scope.examine_inputs(embedded_config.unwrap(found), has_scripts=bool(scripts))
     return dataclasses.replace(report, findings=(*report.findings, *skipped, *installation.examine_kinds(found)))
 
 
@@ -106,6 +109,7 @@ async def examine_cluster(settings: Settings, context: DoctorContext, daemon_url
             route_config.examine_unwatched(settings, client, state.documents, context),
         )
         measured = await analysis.examine_detection(settings, client)
+    context = dataclasses.replace(context, alertmanager_replicas=live.alertmanager_replicas)
     report = examine_documents([*live.documents, *state.documents], [], context, is_complete=True)
     groups = (permissions, state.findings, objects, live.findings, *others, measured, report.findings)
     return Report(tuple(finding for group in groups for finding in group), report.time_paths)
@@ -115,14 +119,15 @@ def examine_documents(
     found: Sequence[Document], scripts: Sequence[Script], context: DoctorContext, *, is_complete: bool = False
 ) -> Report:
     """The content of a document decides which examinations apply. ``is_complete``: see ``DocumentStore``."""
-    found = _add_namespace(found)
-    rules = alert_rules.read_rules(found)
+    found = _add_namespace(embedded_config.unwrap(found))
+    context = scope.add_facts(context, found)
+    rules, findings = scope.select_rules(alert_rules.read_rules(found), found, context)
     flagger_canaries = canaries.read_canaries(found)
     templates = flagger_config.read_metric_templates(found)
     store = DocumentStore(found, context, is_complete=is_complete)
     time_paths = time_budget.build_time_paths(rules, found, context)
 
-    findings = analysis.examine_queries(context)
+    findings += analysis.examine_queries(context)
     for canary in flagger_canaries:
         findings += flagger_config.examine_webhooks(canary, context)
         findings += flagger_config.examine_analysis(canary, context, templates)
@@ -135,8 +140,7 @@ def examine_documents(
     for document in found:
         findings += installation.examine_annotations(document)
         findings += time_budget.examine_prometheus(document)
-        if not document.kind:
-            findings += alertmanager_config.examine(document, rules, context)
+        findings += alertmanager_config.examine(document, rules, context)
     for script in scripts:
         findings += runbook_scripts.examine(script)
     findings += time_budget.examine_time_budget(rules, time_paths, context)

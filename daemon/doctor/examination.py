@@ -6,7 +6,7 @@ from collections.abc import Iterable, Mapping
 from typing import Any
 
 from daemon.kubernetes import flagger
-from daemon.model import errors
+from daemon.model import alert_routing, errors
 from daemon.model.alert import AlertAction, DefaultMode, LabelNames, PolicyRule, find_rule
 from daemon.model.gate import GateProfile
 from daemon.server.authentication import WebhookAuthenticator
@@ -16,7 +16,7 @@ from daemon.settings.endpoints import KubernetesSettings
 # -- the parts of the configuration that the examinations need
 
 
-ALERTMANAGER_PATH = "/webhooks/alertmanager"
+ALERTMANAGER_PATH = alert_routing.WEBHOOK_PATH
 FLAGGER_PATH = flagger.WEBHOOK_PATH
 MAX_ROLLBACK_SECONDS = 120.0
 """Time that Flagger alone may need until it rolls back."""
@@ -45,6 +45,11 @@ class DoctorContext:
     """``gates.checks`` of the configuration."""
     shared_flagger_user: str | None = None
     """The user name of the deprecated password for all namespaces, if there is one."""
+    external_labels: Mapping[str, str] = dataclasses.field(default_factory=dict)
+    """Labels that Prometheus adds to all alerts."""
+    canary_namespaces: tuple[str, ...] = ()
+    alertmanager_replicas: int = 0
+    polls_default_receiver: bool = False
 
     def find_action(self, labels: Mapping[str, str]) -> AlertAction | None:
         """What Pullback does for an alert with these labels. None if no policy rule matches."""
@@ -68,6 +73,8 @@ def build_context(settings: Settings, budget: float = 60.0) -> DoctorContext:
         kubernetes=settings.kubernetes,
         budget=budget,
         checks=settings.gates.checks,
+        alertmanager_replicas=len(settings.alert_polling.alertmanager_urls),
+        polls_default_receiver=bool(settings.alert_polling.alertmanager_urls) and not settings.alert_polling.receiver,
         shared_flagger_user=settings.web.flagger.username if settings.web.flagger.password_files else None,
     )
 

@@ -17,12 +17,15 @@ import aiohttp
 
 from daemon import http_responses, notifiers, options
 from daemon.clients import alertmanager
-from daemon.doctor import alert_rules, alertmanager_config, canaries, cluster_state, documents, flagger_config
+from daemon.clients.prometheus_api import PrometheusApi, describe_missing_data
+from daemon.doctor import alert_rules, canaries, cluster_state, documents, flagger_config
 from daemon.doctor.documents import Document
 from daemon.doctor.examination import DoctorContext, Finding, fail, not_checked, ok, warn
 from daemon.doctor.flagger_config import hide_credentials
 from daemon.model import errors, promql
+from daemon.model.alert_routing import list_mappings
 from daemon.model.formats import format_duration
+from daemon.model.text import without_credentials
 from daemon.settings import Settings
 from daemon.settings.rollbacks import ProofSettings
 
@@ -67,7 +70,7 @@ async def get(session: aiohttp.ClientSession, url: str, headers: Mapping[str, st
             body, _ = await http_responses.read_body(response, _MAX_BODY_BYTES)
             return Answer(response.status, body.decode(errors="replace"), response.headers.get("Location", ""))
     except (aiohttp.ClientError, OSError, TimeoutError, ValueError) as error:
-        problem = f"{type(error).__name__}: {error}" if str(error) else type(error).__name__
+        problem = without_credentials(f"{type(error).__name__}: {error}") if str(error) else type(error).__name__
         return Answer(0, problem=problem, is_unresolved=isinstance(error, aiohttp.ClientConnectorDNSError))
 
 
@@ -80,13 +83,16 @@ class LiveDocuments:
 
     documents: tuple[Document, ...]
     findings: tuple[Finding, ...]
+    alertmanager_replicas: int = 0
 
 
 async def read_documents(settings: Settings, session: aiohttp.ClientSession, context: DoctorContext) -> LiveDocuments:
     findings: list[Finding] = []
     alertmanager_configs: list[Document] = []
+    replicas = context.alertmanager_replicas
     for url in settings.alert_polling.alertmanager_urls:
-        found, problems = await _read_alertmanager(url.rstrip("/"), settings, session)
+        found, problems, peers = await _read_alertmanager(url.rstrip("/"), settings, session)
+        replicas = max(replicas, peers)
         findings += problems
         alertmanager_configs = alertmanager_configs or found  # all replicas have the same configuration
     if not settings.alert_polling.alertmanager_urls:
@@ -97,45 +103,68 @@ async def read_documents(settings: Settings, session: aiohttp.ClientSession, con
     prometheus_documents: list[Document] = []
     urls = dict.fromkeys(filter(None, (settings.gates.prometheus_url, settings.proof.prometheus_url)))
     for url in urls:
-        found, problems = await _read_prometheus(url.rstrip("/"), session)
+        api = PrometheusApi(session, url, settings.prometheus.access, settings.proof.prometheus_timeout)
+        found, problems = await _read_prometheus(url.rstrip("/"), api)
         findings += problems
         prometheus_documents += found
-    if settings.proof.prometheus_url:
-        findings += await _examine_metrics(settings.proof, session)
+        if url == settings.proof.prometheus_url:
+            findings += await _examine_metrics(settings.proof, api)
     if not urls:
         findings.append(not_checked(
             "endpoints/not-checked", "proof.prometheus_url", "the URL of Prometheus is not configured",
             "set proof.prometheus_url, or pass the rules with --rules",
         ))  # fmt: skip
-    relevant = _select_canary_rules(prometheus_documents, alertmanager_configs, context)
-    return LiveDocuments((*relevant, *alertmanager_configs), tuple(findings))
+    return LiveDocuments((*prometheus_documents, *alertmanager_configs), tuple(findings), replicas)
 
 
 async def _read_alertmanager(
     url: str, settings: Settings, session: aiohttp.ClientSession
-) -> tuple[list[Document], list[Finding]]:
+) -> tuple[list[Document], list[Finding], int]:
+    """The configuration, findings, and the number of replicas in its cluster."""
     polling = settings.alert_polling
     try:
         headers = alertmanager.read_credentials(polling.bearer_token_file, polling.username, polling.password_file)
     except (errors.ExternalError, OSError, UnicodeDecodeError) as error:
         return [], [fail("endpoints/credentials", "alert_polling", str(error), "a readable file",
-                         "run this command in the pod of the daemon, which has the secrets")]  # fmt: skip
+                         "run this command in the pod of the daemon, which has the secrets")], 0  # fmt: skip
     answer = await get(session, f"{url}/api/v2/status", headers)
     status = answer.json()
     finding = _examine_answer("Alertmanager", url, answer, _read_text(status, "versionInfo", "version"))
     config = _read_text(status, "config", "original")
-    return _parse_config(f"{hide_credentials(url)}/api/v2/status", config), [finding]
+    cluster = status.get("cluster")
+    peers = len(list(list_mappings(cluster, "peers"))) if isinstance(cluster, Mapping) else 0
+    return _parse_config(f"{hide_credentials(url)}/api/v2/status", config), [finding], peers
 
 
-async def _read_prometheus(url: str, session: aiohttp.ClientSession) -> tuple[list[Document], list[Finding]]:
-    answer = await get(session, f"{url}/api/v1/status/buildinfo")
-    findings = [_examine_answer("Prometheus", url, answer, _read_text(answer.json(), "data", "version"))]
+async def _get_from_prometheus(api: PrometheusApi, path: str, parameters: Mapping[str, str] | None = None) -> Answer:
+    """Raises no error."""
+    try:
+        response = await api.send("GET", path, parameters or {}, _MAX_BODY_BYTES)
+    except errors.ExternalError as error:
+        is_unresolved = isinstance(error.__cause__, aiohttp.ClientConnectorDNSError)
+        return Answer(0, problem=str(error).removeprefix(f"{api.name}: "), is_unresolved=is_unresolved)
+    answer = Answer(response.status, response.body.decode(errors="replace"))
+    problem = describe_missing_data(answer.json()) if response.is_complete else "the answer is too large"
+    return Answer(0, problem=problem) if problem else answer
+
+
+async def _read_prometheus(url: str, api: PrometheusApi) -> tuple[list[Document], list[Finding]]:
+    answer = await _get_from_prometheus(api, "status/buildinfo")
+    if answer.status in {400, 404}:  # some compatible servers have only the endpoints for queries
+        answer = await _get_from_prometheus(api, "query", {"query": "1"})
     if answer.status != 200:
-        return [], findings
+        return [], [_examine_answer("Prometheus", url, answer, "")]
     shown = hide_credentials(url)
-    config = await get(session, f"{url}/api/v1/status/config")
+    config = await _get_from_prometheus(api, "status/config")
     found = _parse_config(f"{shown}/api/v1/status/config", _read_text(config.json(), "data", "yaml"))
-    rules = await get(session, f"{url}/api/v1/rules")
+    # Thanos, Mimir and VictoriaMetrics show no configuration, and their versions are not those of Prometheus.
+    findings = [
+        _examine_answer("Prometheus", url, answer, _read_text(answer.json(), "data", "version") if found else "")
+    ]
+    if not found:
+        findings.append(not_checked("prometheus/not-checked", shown, "the server does not show its scrape interval and "
+                                    "its Alertmanagers"))  # fmt: skip
+    rules = await _get_from_prometheus(api, "rules")
     if rules.status != 200:
         findings.append(warn("endpoints/no-rules", f"{shown}/api/v1/rules", rules.error, "the active alert rules",
                              "allow requests to /api/v1/rules"))  # fmt: skip
@@ -154,7 +183,7 @@ def _examine_answer(name: str, url: str, answer: Answer, version: str) -> Findin
     if answer.status in {401, 403}:
         return fail("endpoints/credentials", where, f"{name} answers {answer.status}", "valid credentials",
                     "Alertmanager: set alert_polling.bearer_token_file or alert_polling.password_file. Prometheus: "
-                    "allow requests without credentials")  # fmt: skip
+                    "set prometheus.bearer_token_file, prometheus.password_file or prometheus.headers")  # fmt: skip
     if answer.status != 200:
         return fail("endpoints/unexpected-status", where, f"{name} answers {answer.status}", "200",
                     "check the URL, including its path prefix")  # fmt: skip
@@ -165,12 +194,14 @@ def _examine_answer(name: str, url: str, answer: Answer, version: str) -> Findin
     return ok("endpoints/reached", where, f"{name} {version or '(unknown version)'}")
 
 
-async def _examine_metrics(proof: ProofSettings, session: aiohttp.ClientSession) -> list[Finding]:
+async def _examine_metrics(proof: ProofSettings, api: PrometheusApi) -> list[Finding]:
     """The metrics with which the daemon proves that a canary gets no traffic."""
     where, findings = "proof.prometheus_query", []
-    for name in promql.metric_names(proof.prometheus_query):
-        query = urllib.parse.urlencode({"match[]": name})
-        answer = await get(session, f"{proof.prometheus_url.rstrip('/')}/api/v1/label/__name__/values?{query}")
+    names = promql.metric_names(proof.prometheus_query)
+    if not names:
+        return [not_checked("endpoints/metric-unknown", where, "the query is not PromQL, or names no metric")]
+    for name in names:
+        answer = await _get_from_prometheus(api, "label/__name__/values", {"match[]": promql.select_metric(name)})
         if answer.is_unresolved:
             break  # _examine_answer reports this
         if answer.status != 200:
@@ -183,40 +214,6 @@ async def _examine_metrics(proof: ProofSettings, session: aiohttp.ClientSession)
                                  "the metric that counts requests in your mesh",
                                  "use it in proof.prometheus_query, or leave proof.prometheus_url empty"))  # fmt: skip
     return findings
-
-
-def _select_canary_rules(
-    found: list[Document], alertmanager_configs: list[Document], context: DoctorContext
-) -> Iterator[Document]:
-    """Leaves out alerts that have nothing to do with canaries."""
-    for document in found:
-        if "groups" not in document.data:
-            yield document
-            continue
-        selected = {
-            rule.path for rule in alert_rules.read_rules([document]).alerts
-            if _is_canary_rule(rule, alertmanager_configs, context)
-        }  # fmt: skip
-        groups = [
-            {**group, "rules": [rule for rule_index, rule in enumerate(group["rules"])
-                                if "record" in rule or ("groups", index, "rules", rule_index) in selected]}
-            for index, group in enumerate(document.data["groups"])
-        ]  # fmt: skip
-        yield Document(document.source, {"groups": groups})
-
-
-def _is_canary_rule(
-    rule: alert_rules.AlertingRule, alertmanager_configs: list[Document], context: DoctorContext
-) -> bool:
-    """By its name, or because Alertmanager certainly sends its alerts to Pullback."""
-    if "canary" in rule.name.lower():
-        return True
-    labels = alertmanager_config.predict_labels(rule, context)
-    return any(
-        match.is_certain and alertmanager_config.is_pullback_receiver(document, match.receiver)
-        for document in alertmanager_configs
-        for match in alertmanager_config.find_routes(document.data, labels)
-    )
 
 
 def _parse_config(source: str, text: str) -> list[Document]:

@@ -4,6 +4,7 @@ Selectors of recorded series are replaced by the expressions of their recording 
 """
 
 import dataclasses
+import math
 from collections.abc import Iterable, Iterator, Mapping
 
 from daemon.doctor.promql import (
@@ -42,6 +43,15 @@ def iterate_expanded(
 
 def find_selectors(expression: Expression, recordings: Recordings) -> list[Selector]:
     return [one for one in iterate_expanded(expression, recordings) if isinstance(one, Selector)]
+
+
+def find_selected_values(expression: Expression) -> dict[str, str]:
+    """The label values that all selectors require."""
+    required = [
+        {(one.label, one.value) for one in selector.matchers if one.operator == "="}
+        for selector in find_selectors(expression, {})
+    ]
+    return dict(set.intersection(*required)) if required else {}
 
 
 def find_windows(expression: Expression, recordings: Recordings) -> list[float]:
@@ -92,6 +102,34 @@ def find_error_threshold(expression: Expression, recordings: Recordings) -> floa
         if one.operator in {"<", "<="} and 0 < fraction <= 1:
             return round(1 - fraction, 12)  # the expression measures successful requests
     return None
+
+
+@dataclasses.dataclass(frozen=True, slots=True)
+class ErrorCondition:
+    """An error rate (0 to 1) over a window in seconds."""
+
+    threshold: float
+    window: float
+
+    def seconds_at(self, error_rate: float) -> float:
+        """From the first failed request until the condition is true."""
+        return self.window * self.threshold / error_rate if self.threshold < error_rate else math.inf
+
+
+def find_error_condition(expression: Expression, recordings: Recordings, error_rate: float) -> ErrorCondition | None:
+    """The condition that decides when the alert fires: the first one of ``or``, and the last one of ``and``."""
+    match expression:
+        case Binary(operator="or" | "and" | "unless"):
+            sides = (expression.left,) if expression.operator == "unless" else (expression.left, expression.right)
+            found = filter(None, (find_error_condition(one, recordings, error_rate) for one in sides))
+            ordered = sorted(found, key=lambda one: (one.seconds_at(error_rate), one.threshold))
+            return ordered[0 if expression.operator == "or" else -1] if ordered else None
+        case Aggregation(arguments=(*_, inner)):
+            return find_error_condition(inner, recordings, error_rate)
+        case _:
+            threshold = find_error_threshold(expression, recordings)
+            window = max(find_windows(expression, recordings), default=0.0)
+            return None if threshold is None else ErrorCondition(threshold, window)
 
 
 def compares_measurements(expression: Expression) -> bool:

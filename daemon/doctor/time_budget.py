@@ -45,6 +45,13 @@ class TimeSegment:
     is_assumed: bool = False
 
 
+_PEER_WAIT = TimeSegment(
+    "peer wait, if the first Alertmanager does not send", 15.0, "--cluster.peer-timeout=5s for Alertmanager", 10.0,
+    is_assumed=True,
+)  # fmt: skip
+"""Each replica of a cluster waits this long for the one before it. No API shows the flag, so this is its default."""
+
+
 @dataclasses.dataclass(frozen=True, slots=True)
 class TimePath:
     """The time that one rule needs at one error rate."""
@@ -112,7 +119,9 @@ def examine_time_budget(rules: Rules, paths: Sequence[TimePath], context: Doctor
         return [ok("budget/met", path.rule.locate(), observed)]
     best = path.best_improvement
     fix = f"{best.change}: saves {format_duration(round(best.saves, 1))}" if best else "a larger --budget"
-    return [fail("budget/over", path.rule.locate(), observed, f"at most {format_duration(context.budget)}", fix)]
+    is_usually_met = _PEER_WAIT in path.segments and path.total - _PEER_WAIT.seconds <= context.budget
+    report = warn if is_usually_met else fail
+    return [report("budget/over", path.rule.locate(), observed, f"at most {format_duration(context.budget)}", fix)]
 
 
 def _find_error_rules(rules: Rules, context: DoctorContext) -> list[AlertingRule]:
@@ -122,7 +131,11 @@ def _find_error_rules(rules: Rules, context: DoctorContext) -> list[AlertingRule
         if rule.expression is not None and context.find_action(rule.fixed_labels) is AlertAction.ROLLBACK
         and promql_analysis.find_error_threshold(rule.expression, rules.recordings) is not None
     ]  # fmt: skip
-    return [rule for rule in found if any(map(_REQUEST_METRIC.search, _find_metrics(rule, rules)))] or found
+    return [rule for rule in found if measures_requests(rule, rules)] or found
+
+
+def measures_requests(rule: AlertingRule, rules: Rules) -> bool:
+    return any(map(_REQUEST_METRIC.search, _find_metrics(rule, rules)))
 
 
 def _find_metrics(rule: AlertingRule, rules: Rules) -> set[str]:
@@ -140,13 +153,13 @@ def _build_path(
     """None if the rule does not fire at this error rate."""
     if rule.expression is None:
         return None
-    threshold = promql_analysis.find_error_threshold(rule.expression, rules.recordings)
-    if threshold is None or threshold >= error_rate:
+    condition = promql_analysis.find_error_condition(rule.expression, rules.recordings, error_rate)
+    if condition is None or condition.threshold >= error_rate:
         return None
+    threshold, window = condition.threshold, condition.window
     configured_scrapes, configured_evaluations = read_scrape_interval(documents), _read_evaluation_interval(documents)
     scrape = _RECOMMENDED_INTERVAL_SECONDS if configured_scrapes is None else configured_scrapes
     evaluation = rule.interval or configured_evaluations or _DEFAULT_INTERVAL_SECONDS
-    window = max(promql_analysis.find_windows(rule.expression, rules.recordings), default=0.0)
     short_window = min(window, max(_RECOMMENDED_WINDOW_SECONDS, 4 * min(scrape, _RECOMMENDED_INTERVAL_SECONDS)))
     hold = math.ceil(rule.hold / evaluation) * evaluation
     return TimePath(rule, error_rate, (
@@ -167,6 +180,7 @@ def _build_path(
         TimeSegment(f"for: {format_duration(rule.hold)}", hold, f"{rule.name} without `for`", hold),
         *_build_recording_segments(rule, rules, configured_evaluations or _DEFAULT_INTERVAL_SECONDS),
         *_build_alertmanager_segments(rule, rules, documents, context),
+        *([_PEER_WAIT] if context.alertmanager_replicas > 1 else []),
         TimeSegment("webhook and write", _WRITE_SECONDS),
         TimeSegment("Envoy receives the route", _PROPAGATION_SECONDS, is_assumed=True),
     ))  # fmt: skip
@@ -192,7 +206,7 @@ def _build_alertmanager_segments(
     labels = alertmanager_config.predict_labels(rule, context)
     segments: list[TimeSegment] = []
     for document in documents:
-        if document.kind or not isinstance(document.data, dict) or "route" not in document.data:
+        if not alertmanager_config.is_configuration(document):
             continue
         matches = [
             one for one in alertmanager_config.find_routes(document.data, labels)
@@ -218,7 +232,7 @@ def _build_alertmanager_segments(
 
 def examine_prometheus(document: Document) -> list[Finding]:
     """No findings if the document is not a configuration of Prometheus."""
-    if not _is_prometheus_config(document):
+    if not is_prometheus_config(document):
         return []
     problems = list(_find_problems(document))
     return problems or [
@@ -247,7 +261,7 @@ def _find_problems(document: Document) -> Iterator[Finding]:
 def read_scrape_interval(documents: Sequence[Document]) -> float | None:
     """Seconds. The global interval, or the longest one if every job has its own. None without a configuration."""
     for document in documents:
-        if _is_prometheus_config(document):
+        if is_prometheus_config(document):
             default = duration_or_default(_read_global(document).get("scrape_interval"), _DEFAULT_INTERVAL_SECONDS)
             jobs = document.data.get("scrape_configs")
             intervals = [
@@ -260,12 +274,12 @@ def read_scrape_interval(documents: Sequence[Document]) -> float | None:
 
 def _read_evaluation_interval(documents: Sequence[Document]) -> float | None:
     for document in documents:
-        if _is_prometheus_config(document):
+        if is_prometheus_config(document):
             return duration_or_default(_read_global(document).get("evaluation_interval"), _DEFAULT_INTERVAL_SECONDS)
     return None
 
 
-def _is_prometheus_config(document: Document) -> bool:
+def is_prometheus_config(document: Document) -> bool:
     data = document.data
     return isinstance(data, Mapping) and ("scrape_configs" in data or "global" in data) and "route" not in data
 

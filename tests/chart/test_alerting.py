@@ -134,7 +134,7 @@ def test_the_alertmanager_config_has_the_same_route() -> None:
     config = the(render(EVERYTHING), "AlertmanagerConfig")["spec"]
     shipped = yaml.safe_load((CONFIG / "alertmanager" / "alertmanager.yaml").read_text())
     assert [as_shipped(route) for route in config["route"]["routes"]] == [
-        {"continue": False, **route} for route in shipped["route"]["routes"]
+        {"continue": False, **route} for route in shipped["route"]["routes"][:-1]
     ]
     assert config["route"]["receiver"] == shipped["route"]["receiver"]
     assert [one["name"] for one in config["receivers"]] == [one["name"] for one in shipped["receivers"]]

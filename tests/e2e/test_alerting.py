@@ -126,9 +126,9 @@ def test_amtool_accepts_the_alertmanager_configuration(alerting_binaries: Alerti
 @pytest.mark.parametrize(
     ("labels", "receiver"),
     [
-        (["alertname=CanaryHighErrorRate", "severity=critical"], "pullback"),
-        (["alertname=CanaryLatencyDegradation", "severity=warning"], "pullback"),
-        (["alertname=Watchdog", "severity=none"], "pullback-watchdog"),
+        (["alertname=CanaryHighErrorRate", "severity=critical"], "pullback,nobody"),
+        (["alertname=CanaryLatencyDegradation", "severity=warning"], "pullback,nobody"),
+        (["alertname=Watchdog", "severity=none"], "pullback-watchdog,nobody"),
         (["alertname=PullbackDrill", "severity=critical"], "pullback,pullback-drill"),
         (["alertname=DiskFull", "severity=critical"], "nobody"),
     ],
@@ -153,7 +153,7 @@ def test_the_following_routes_also_receive_the_alerts(
     alerting_binaries: AlertingBinaries, tmp_path: Path, labels: list[str], receivers: str
 ) -> None:
     config = yaml.safe_load(ALERTMANAGER_CONFIG.read_text("utf-8"))
-    config["route"]["routes"] += [
+    config["route"]["routes"][-1:-1] = [
         {"receiver": "outside", "matchers": ['alertname="Watchdog"']},
         {"receiver": "people", "matchers": ['severity=~"critical|page"']},
     ]
@@ -168,7 +168,7 @@ def test_the_following_routes_also_receive_the_alerts(
 def test_the_route_to_pullback_neither_delays_nor_truncates_alerts() -> None:
     config = yaml.safe_load(ALERTMANAGER_CONFIG.read_text("utf-8"))
     webhooks = {one["name"]: one["webhook_configs"] for one in config["receivers"] if "webhook_configs" in one}
-    for route in config["route"]["routes"]:
+    for route in config["route"]["routes"][:-1]:
         if route["receiver"] == "pullback-drill":
             assert (route["matchers"], route.get("continue")) == (['alertname="PullbackDrill"'], None)
             continue

@@ -110,5 +110,5 @@ def test_only_alerts_about_canaries_and_the_watchdog_are_routed_to_pullback(
 ) -> None:
     config = f"--config.file={ALERTMANAGER_CONFIG}"
     out = run(alerting_binaries.amtool, "config", "routes", "test", config, f"alertname={alert}")
-    expected = "pullback" if alert.startswith("Canary") else "nobody"
-    assert out.split()[0] == ("pullback-watchdog" if alert == "Watchdog" else expected)
+    expected = "pullback,nobody" if alert.startswith("Canary") else "nobody"
+    assert out.split()[0] == ("pullback-watchdog,nobody" if alert == "Watchdog" else expected)

@@ -11,12 +11,15 @@ metadata:
     {{- toYaml . | nindent 4 }}
     {{- end }}
 spec:
-  # The route of config/alertmanager. Other alerts continue to your own routes, because the operator sets `continue: true`
-  # for each AlertmanagerConfig.
+  # The routes of config/alertmanager. The operator sets `continue: true`, so alerts continue to your own routes. An alert that
+  # matches here no longer reaches your default receiver, and an AlertmanagerConfig cannot name that receiver. So add the last route
+  # of config/alertmanager to your own configuration.
   route:
     receiver: {{ $file.route.receiver }}
+    matchers:
+      - {name: alertname, matchType: "=~", value: "Canary.+|PullbackDrill|Watchdog"}
     routes:
-      {{- range $file.route.routes }}
+      {{- range initial $file.route.routes }}
       - receiver: {{ .receiver }}
         matchers:
           {{- range .matchers }}
@@ -47,6 +50,15 @@ spec:
               credentials:
                 name: {{ $token.secretName }}
                 key: {{ $token.key }}
+            {{- with $.Values.alertmanagerConfig.tlsConfig }}
+            tlsConfig: {{- toYaml . | nindent 14 }}
+            {{- else }}
+            {{- with $.Values.tls.secretName }}
+            tlsConfig:
+              ca:
+                secret: {name: {{ . }}, key: ca.crt}
+            {{- end }}
+            {{- end }}
         {{- end }}
       {{- end }}
     {{- end }}

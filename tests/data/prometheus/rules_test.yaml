@@ -567,6 +567,7 @@ tests:
         exp_alerts:
           - exp_labels:
               severity: none
+              origin: pullback
             exp_annotations:
               summary: "The connection from Prometheus to Pullback works"
               description: "This alert always fires. Pullback reports if it stops arriving."

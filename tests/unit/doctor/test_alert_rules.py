@@ -34,8 +34,10 @@ def test_labels_that_identify_a_canary(by: str) -> None:
 
 @pytest.mark.parametrize("by", ["le", "canary", "workload", "namespace", "app", "pod"])
 def test_labels_that_do_not_identify_a_canary(by: str) -> None:
-    found = examine(rule(GOOD.replace("namespace, workload, version", by)))
+    found = examine(rule(GOOD.replace("namespace, workload, version", by)), correlation={"fallback": "none"})
     assert find_one(found, "rules/no-correlation").severity == "fail"
+    found = examine(rule(GOOD.replace("namespace, workload, version", by)))
+    assert find_one(found, "rules/no-correlation").severity == ("fail" if by in {"canary", "workload"} else "warn")
 
 
 def test_labels_of_the_rule_count_if_they_have_a_value() -> None:
@@ -92,11 +94,11 @@ def test_the_duration_of_a_rollback_alert_has_a_limit(hold: str, over: bool) -> 
 
 
 def test_the_duration_of_a_warning_has_no_limit() -> None:
-    assert problem_ids(examine(rule(severity="warning", **{"for": "10m"}))) == []
+    assert problem_ids(examine(rule(), rule(severity="warning", **{"for": "10m"}))) == []
 
 
-def test_alerts_without_an_action_are_skipped() -> None:
-    assert problem_ids(examine(rule("sum(up)", severity="info"))) == []
+def test_alerts_without_an_action_are_reported_and_not_examined() -> None:
+    assert problem_ids(examine(rule("sum(up)", severity="info"))) == ["rules/no-action", "rules/no-rollback"]
 
 
 def test_an_invalid_expression_is_the_only_problem_of_its_rule() -> None:

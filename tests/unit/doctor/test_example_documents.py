@@ -10,7 +10,6 @@ from tests.unit.doctor.examination import CHECKOUT, DATA, examine_files, find_on
 
 DEFECTS = [
     ("another service answers the rollback webhook", "hooks/other-rollback-hook", "canary-hooks.yaml:10"),
-    ("the aggregation removes the labels", "rules/no-correlation", "alerts.yaml:11"),
     ("a ratio is printed as percent", "rules/ratio-as-percent", "alerts.yaml:21"),
     ("an annotation prints a missing label", "rules/missing-label", "alerts.yaml:21"),
     ("for: 2m exceeds the budget", "rules/over-budget", "alerts.yaml:16"),

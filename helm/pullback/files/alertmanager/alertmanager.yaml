@@ -1,7 +1,8 @@
 # The route from Prometheus to Pullback, without delays.
 #
-# Merge the `pullback` routes and receivers into your own configuration, above other routes for these alerts: `continue: true` also
-# sends them there. Needs Alertmanager 0.25 or newer. Test the result with: amtool check-config FILE
+# Add the three `pullback` receivers to your configuration. Put the first three routes above your own routes, and the last route
+# below them. Each alert then still reaches the receivers that it reached before. Needs Alertmanager 0.25 or newer. Test the result
+# with: pullback doctor --alertmanager FILE
 #
 # Pullback answers 2xx only when its decision is stored, and 5xx if Alertmanager must repeat the webhook. Alertmanager repeats it
 # during group_interval (at least 10 s), and again after the next group_interval. So use a short group_interval.
@@ -36,8 +37,15 @@ route:
       group_interval: 1m
       repeat_interval: 1h
 
+    # Your own routes belong here.
+
+    # The default receiver gets only alerts that match no route, and the routes above match these alerts. This route has no receiver,
+    # so it sends them to your default receiver as before. It leaves out the Watchdog of config/prometheus.
+    - matchers: ['alertname=~"Canary.+|Watchdog"', 'origin!="pullback"']
+      continue: true
+
 receivers:
-  # Replace this by the receiver of your team.
+  # Stands for your default receiver.
   - name: nobody
   - name: pullback
     webhook_configs:
