@@ -3,6 +3,7 @@
 If there is no data, or too few requests, the result is undecided.
 """
 
+import dataclasses
 import math
 import pathlib
 from collections.abc import Mapping
@@ -10,10 +11,10 @@ from typing import Any, Self
 
 import aiohttp
 import pydantic
-import yarl
 
 from daemon.checks import (
     TIMEOUT_MARGIN_SECONDS,
+    CaFile,
     CheckDependencies,
     CheckOptions,
     LimitedSeconds,
@@ -25,15 +26,15 @@ from daemon.checks import (
     without_data,
 )
 from daemon.checks.templates import QueryTemplate, fill_query
-from daemon.clients.http_client import HttpResponse, send
-from daemon.model import errors, json_reader
+from daemon.clients.access import ANONYMOUS, Access, Headers
+from daemon.clients.prometheus_api import PrometheusApi
+from daemon.model import errors
 from daemon.model.gate import CheckResult, CheckTarget
 from daemon.model.measurements import CriterionQuery
-from daemon.options import HttpUrl, KindOptions, Secret, SecretFile
+from daemon.options import HttpUrl, KindOptions, SecretFile
 
 KIND = "promql"
 
-_MAX_ANSWER_BYTES = 1024 * 1024
 _CHARTED_OPTIONS = ("query", "stable", "ratio", "min", "max")
 _SMALLEST_VALUE = 1e-12
 """Smaller values count as 0."""
@@ -87,13 +88,21 @@ class Options(CheckOptions):
     """Result if the query returns no series, or NaN. A counter that has never counted has no series. To count it as 0,
     add ``or 0 * QUERY`` to the query, with a query that always has data, such as the number of all requests."""
     url: HttpUrl | None = None
-    """Another Prometheus than ``gates.prometheus_url``."""
+    """Another Prometheus than ``gates.prometheus_url``. The group ``prometheus`` does not apply to it."""
     bearer_token_file: SecretFile | None = None
     """A file with a bearer token."""
     timeout: LimitedSeconds = 5.0
     """Time limit for all queries together."""
     once: bool = False
     """If true, a check that has passed is not repeated for this revision."""
+    username: str = "pullback"
+    """The user name for basic authentication."""
+    password_file: SecretFile | None = None
+    """A file with the password for basic authentication."""
+    ca_file: CaFile | None = None
+    """The certificate authority in PEM format."""
+    headers: Headers = pydantic.Field(default={})
+    """Further headers, such as ``X-Scope-OrgID`` for Mimir."""
 
     @pydantic.model_validator(mode="after")
     def _check_limits(self) -> Self:
@@ -112,7 +121,7 @@ def build(name: str, options: Options, dependencies: CheckDependencies) -> "Prom
 
 def chart_query(name: str, configured: Mapping[str, Any], target: CheckTarget) -> CriterionQuery | None:
     """The queries of a configured check, filled in; None for a check that asks another Prometheus."""
-    if configured.get("url"):
+    if configured.get("url") or configured.get("headers"):
         return None
     options = Options.model_validate({key: configured[key] for key in _CHARTED_OPTIONS if key in configured})
     stable = None if options.stable is None else fill_query(options.stable, target)
@@ -125,7 +134,12 @@ class PromqlCheck:
     def __init__(self, options: Options, dependencies: CheckDependencies) -> None:
         self._options = options
         url = (options.url or dependencies.prometheus_url).rstrip("/")
-        self._prometheus = PrometheusClient(dependencies.session, url, options.bearer_token_file)
+        shared = dependencies.prometheus_access if url == dependencies.prometheus_url.rstrip("/") else ANONYMOUS
+        login = Access(None, options.username, options.password_file) if options.password_file else shared
+        access = dataclasses.replace(
+            login, ca_file=options.ca_file or shared.ca_file, headers={**shared.headers, **options.headers}
+        )
+        self._prometheus = PrometheusClient(dependencies.session, url, options.bearer_token_file, access)
         self.timeout = options.timeout + TIMEOUT_MARGIN_SECONDS
         self.once = options.once
 
@@ -173,37 +187,22 @@ class PromqlCheck:
 class PrometheusClient:
     """Runs instant queries whose result is one number."""
 
-    def __init__(self, session: aiohttp.ClientSession, url: str, token_file: pathlib.Path | None) -> None:
-        self._session = session
-        self._url = yarl.URL(url + "/api/v1/query")
-        self._token = None if token_file is None else Secret(token_file)
-        self.name = f"Prometheus at {self._url.with_user(None)}"
+    def __init__(
+        self, session: aiohttp.ClientSession, url: str, token_file: pathlib.Path | None, access: Access = ANONYMOUS
+    ) -> None:
+        """``token_file`` replaces the credentials of ``access``."""
+        token_file = token_file or access.bearer_token_file
+        self._api = PrometheusApi(session, url, dataclasses.replace(access, bearer_token_file=token_file))
+        self.name = self._api.name
 
     async def query(self, query: str) -> float | None:
         """None if there is no series. Raises Rejected for an invalid query or result, and Unavailable."""
-        token = "" if self._token is None else self._token.read()
-        headers = {"Authorization": f"Bearer {token}"} if token else {}
         # POST, because a query can be longer than a URL.
-        answer = await send(
-            self._session, "POST", self._url, service=self.name, headers=headers, data={"query": query},
-            max_bytes=_MAX_ANSWER_BYTES,
-        )  # fmt: skip
+        data = await self._api.read("POST", "query", {"query": query})
         try:
-            return _parse_number(self._read_data(answer))
+            return _parse_number(data)
         except (AttributeError, IndexError, KeyError, TypeError, ValueError) as error:
             raise errors.Rejected(f"{self.name}: expected an instant vector or a scalar") from error
-
-    def _read_data(self, answer: HttpResponse) -> Any:
-        if answer.status in {400, 422}:  # the query is invalid
-            raise errors.Rejected(f"{self.name}: {_read_error(answer)}")
-        if answer.status in {401, 403}:
-            raise errors.Rejected(f"{self.name}: HTTP {answer.status}: credentials were not accepted")
-        if answer.status != 200:
-            raise errors.Unavailable(f"{self.name}: {_read_error(answer)}")
-        document = answer.json(self.name)
-        if document.get("status") != "success":
-            raise errors.Unavailable(f"{self.name}: {_read_error(answer)}")
-        return document["data"]
 
 
 def _parse_number(data: Any) -> float | None:
@@ -215,15 +214,6 @@ def _parse_number(data: Any) -> float | None:
     if len(series) > 1:
         raise errors.Rejected(f"Prometheus: expected one number, got {len(series)} series: aggregate them in the query")
     return float(series[0]["value"][1]) if series else None
-
-
-def _read_error(answer: HttpResponse) -> str:
-    """The error of Prometheus. The answer of a proxy has another form and is not quoted."""
-    try:
-        document = json_reader.loads(answer.body)
-        return f"{document['errorType']}: {document['error']}"[:300]
-    except (ValueError, KeyError, TypeError, RecursionError):
-        return f"HTTP {answer.status}"
 
 
 def _compare(canary: float, stable: float, ratio: Ratio) -> CheckResult:

@@ -11,7 +11,7 @@ from daemon.kubernetes.object_parser import object_parser
 from daemon.model import annotations as model_annotations
 from daemon.model import formats
 from daemon.model.canary import Canary, CanaryPhase, CanaryRef, SavedDeadline, SkippedAnalysis
-from daemon.model.gate import WebhookType
+from daemon.model.gate import WebhookType, find_short_webhook
 
 SAVED_DEADLINE = "pullback.dev/saved-progress-deadline"
 """``spec.progressDeadlineSeconds`` before Pullback shortened it. ``ABSENT`` if it was not set."""
@@ -196,7 +196,11 @@ def _read_webhook_types(analysis: Mapping[str, Any]) -> list[str]:
     webhooks = [webhook for webhook in analysis.get("webhooks") or () if isinstance(webhook, dict)]
     # Flagger's default type is rollout.
     types = [(str(webhook.get("type") or "rollout"), str(webhook.get("url") or "")) for webhook in webhooks]
-    return [type_ for type_, url in types if url.partition("?")[0].endswith(WEBHOOK_PATH + type_)]
+    return [
+        type_
+        for type_, url in types
+        if url.partition("?")[0].endswith(WEBHOOK_PATH + type_) or find_short_webhook(url) == type_
+    ]
 
 
 def _read_integer(value: Any) -> int | None:

@@ -333,16 +333,20 @@ prometheusRule:
 # The route of config/alertmanager as an AlertmanagerConfig. The operator limits it to alerts with the label
 # `namespace="<namespace of the release>"`, but canaries are in other namespaces. So set alertmanagerConfigMatcherStrategy of
 # your Alertmanager to `None`, or to `OnNamespaceExceptForAlertmanagerNamespace` if Pullback is in its namespace. If you
-# cannot change it, use alertmanagerSnippet.
+# cannot change it, use alertmanagerSnippet. Your own configuration needs one further route, which the notes of the release show.
 alertmanagerConfig:
   enabled: false
   labels: {}
   # A Secret in the namespace of the release. Default: the first of secrets.alertmanager.bearerTokens.
   token: {secretName: "", key: ""}
+  # With tls.secretName: how Alertmanager verifies Pullback. Default: by the key ca.crt of that Secret.
+  tlsConfig: {}
 
 # A ConfigMap with the route and the receiver for your Alertmanager configuration, with the address of this release.
 alertmanagerSnippet:
   enabled: true
+  # With tls.secretName: the path of the certificate authority in the pods of Alertmanager. Default: those of its system.
+  caFile: ""
 
 # A ConfigMap for each dashboard, with the label that the sidecar of Grafana selects.
 grafanaDashboards:

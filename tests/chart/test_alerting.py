@@ -189,3 +189,14 @@ def test_there_is_one_config_map_for_each_dashboard_of_the_chart() -> None:
     shipped = sorted(path.stem for path in (CHART / "files").glob("dashboards/*.json"))
     found = [one["metadata"]["name"] for one in of(render(MINIMAL), "ConfigMap")]
     assert sorted(name for name in found if "-dashboard-" in name) == [f"pullback-dashboard-{name}" for name in shipped]
+
+
+def test_alertmanager_can_verify_the_certificate_of_pullback() -> None:
+    manifests = render({**MINIMAL, "tls": {"secretName": "cert"}, "alertmanagerConfig": {"enabled": True},
+                        "alertmanagerSnippet": {"caFile": "/etc/ca.crt"}})  # fmt: skip
+    snippet = yaml.safe_load(the(manifests, "ConfigMap", "pullback-alertmanager-route")["data"]["alertmanager.yaml"])
+    for index in (1, 2):
+        (webhook,) = the(manifests, "AlertmanagerConfig")["spec"]["receivers"][index]["webhookConfigs"]
+        assert webhook["httpConfig"]["tlsConfig"] == {"ca": {"secret": {"name": "cert", "key": "ca.crt"}}}
+        (webhook,) = snippet["receivers"][index]["webhook_configs"]
+        assert webhook["http_config"]["tls_config"] == {"ca_file": "/etc/ca.crt"}

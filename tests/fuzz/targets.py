@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import base64
+import dataclasses
 import gzip
 import hashlib
 import json
@@ -38,11 +39,14 @@ from daemon.kubernetes import (
     responses,
     revision_client,
     rollback_client,
+    status_fields,
     workload_client,
 )
 from daemon.model import errors, json_reader
+from daemon.model.alert import DefaultMode
 from daemon.model.gate import WebhookType
 from daemon.model.gitops import GitOpsOwner
+from daemon.model.matchers import parse_matchers
 from daemon.model.measurements import (
     ChartMetric,
     ChartRange,
@@ -56,12 +60,15 @@ from daemon.model.rollback_status import FollowUpKind
 from daemon.model.route import RouteRef
 from daemon.notifiers import slack, slack_buttons
 from daemon.policy import detection
+from daemon.policy.alert_delivery import PollSelection
+from daemon.policy.alert_expression import correlate_alert
 from daemon.routing import routes
 from daemon.routing.kinds import ROUTE_KINDS, gateway_api, istio
 from daemon.server import webhooks
 from tests import builders, check_setup, route_samples
 from tests.component import argo_rollout_setup, discovered_canary
 from tests.unit import samples
+from tests.unit.policy import test_correlation
 
 DOMAIN = "cluster.local"
 
@@ -411,12 +418,39 @@ SLACK_INTERACTIONS: Any = (
     },
 )  # fmt: skip
 
+_GATEWAY_LABELS = {"alertname": "CanaryErrors", "namespace": "traefik", "exported_namespace": "shop", "app": "cart",
+                   "exported_service": "shop-cart-80@kubernetes", "exported_pod": "a-7c9d8f6b5-x2x7q"}  # fmt: skip
+_ALERTMANAGER = {
+    "route": {"routes": [{"receiver": "pullback", "matchers": ["a!=b"], "mute_time_intervals": ["x"]}]},
+    "receivers": [{"name": "pullback", "webhook_configs": [{"url": "<secret>"}]}],
+    "time_intervals": [{"name": "x", "time_intervals": [
+        {"location": "UTC", "days_of_month": ["1:-1"], "times": [{"start_time": "09:00", "end_time": "17:00"}]},
+    ]}],
+}  # fmt: skip
+
+
+def _correlate(document: Any) -> object:
+    canaries = test_correlation.index(fallback=DefaultMode.AUTO)
+    labels, url = status_fields.read_text_mapping(document, "labels"), status_fields.read_text(document, "url")
+    return correlate_alert(labels, url, canaries, lambda one, _: canaries.correlate(one))
+
+
+def _route_alert(document: Any) -> object:
+    alert = dataclasses.replace(samples.alert(), receivers=("pullback",))
+    return PollSelection().build_filter(document if isinstance(document, dict) else {}, (), alert.starts_at)(alert)
+
+
 TARGETS: dict[str, Target] = {
     "alertmanager-webhook": Target(
         lambda document: parse_webhook(_encoded(document)),
         (builders.webhook(builders.alert("shop")),),
         (BadRequestError,),
     ),
+    "alert-labels": Target(
+        _correlate, ({"labels": _GATEWAY_LABELS, "url": '?g0.expr=a{pod=~"b.*"}>a{version="v1"}'},), ()
+    ),
+    "alertmanager-routes": Target(_route_alert, (_ALERTMANAGER,), ()),
+    "matchers": Target(lambda one: parse_matchers(_text(one)), ("""{a="b", "c d"!~'e|f', g=h}""",), (ValueError,)),
     "flagger-webhook": Target(
         lambda document: webhooks.parse_flagger_webhook(WebhookType.ROLLOUT, _encoded(document)),
         (builders.hook("shop"),),
