@@ -56,10 +56,14 @@ class PrometheusApi:
             raise errors.Rejected(f"{self.name}: {_read_error(answer)}")
         if answer.status in {401, 403}:
             raise errors.Rejected(f"{self.name}: HTTP {answer.status}: credentials were not accepted")
-        document = answer.json(self.name) if answer.status == 200 else None
-        if not isinstance(document, dict) or document.get("status") != "success":
+        if answer.status != 200:
             raise errors.Unavailable(f"{self.name}: {_read_error(answer)}")
-        if not allows_partial and (problem := describe_missing_data(document)):
+        document = answer.json(self.name)
+        if not isinstance(document, dict):
+            expected = "an instant vector or a scalar" if path == "query" else "an object"
+            raise errors.Rejected(f"{self.name}: expected {expected}")
+        problem = describe_missing_data(document) if document.get("status") == "success" else _read_error(answer)
+        if problem and not (allows_partial and "data" in document):
             raise errors.Unavailable(f"{self.name}: {problem}")
         return document.get("data")
 

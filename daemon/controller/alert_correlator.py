@@ -81,7 +81,9 @@ class AlertCorrelator:
         namespace without workloads, can be a mistake in its labels.
         """
         namespace, active = match.namespace, self._index.active()
-        found = [ref for ref in match.candidates if ref in active] or self._index.active(namespace)
+        if match.candidates:
+            return tuple(ref for ref in match.candidates if ref in active)[: missed_alerts.MAX_CANDIDATES]
+        found = self._index.active(namespace)
         if not found and (namespace in self._labels.infrastructure_namespaces or not self._cache.workloads(namespace)):
             found = active
         return tuple(heapq.nsmallest(missed_alerts.MAX_CANDIDATES, found, key=lambda ref: (ref.namespace, ref.name)))

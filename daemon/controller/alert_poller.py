@@ -14,8 +14,8 @@ from daemon.controller.alert_intake import AlertIntake
 from daemon.controller.store import Store
 from daemon.model import errors
 from daemon.model.alert import Alert, AlertGroup, AlertSource
+from daemon.model.alert_delivery import PollSelection
 from daemon.model.canary import Canary, CanaryRef
-from daemon.policy.alert_delivery import PollSelection
 from daemon.time_slices import iterate_in_slices
 
 _RETRY_SECONDS = 2.0

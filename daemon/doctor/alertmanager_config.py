@@ -18,6 +18,7 @@ from daemon.doctor.examination import (
     warn,
 )
 from daemon.model.alert import AlertAction
+from daemon.model.alert_delivery import find_own_receivers
 from daemon.model.alert_routing import (
     HIDDEN_URL,
     UNKNOWN,
@@ -29,7 +30,6 @@ from daemon.model.alert_routing import (
     matches_route,
 )
 from daemon.model.formats import duration_or_default, format_duration
-from daemon.policy.alert_delivery import find_own_receivers
 
 __all__ = ["GROUP_BY_ALL", "UNKNOWN", "RouteMatch", "examine", "find_routes", "is_configuration",
            "is_pullback_receiver", "predict_labels", "separates_canaries"]  # fmt: skip

@@ -22,13 +22,13 @@ from daemon.kubernetes.client import KubernetesClient
 from daemon.model import alert as model_alert
 from daemon.model import errors, formats
 from daemon.model.alert import LabelNames
+from daemon.model.alert_delivery import choose_drill_labels
 from daemon.model.canary import CanaryRef
 from daemon.model.resources import CANARIES, ROLLBACKS
 from daemon.model.rollback import NewRollback, RollbackPhase, StatusPatch, Timeline, Trigger
 from daemon.model.rollback_status import DrillOutcome, DrillResult
 from daemon.model.text import without_credentials
 from daemon.ownership import USER
-from daemon.policy.alert_delivery import choose_drill_labels
 from daemon.settings import Settings
 
 # -- the test alert, sent to Alertmanager as Prometheus sends it

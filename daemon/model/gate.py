@@ -3,6 +3,7 @@
 import dataclasses
 import datetime
 import enum
+import re
 from collections.abc import Mapping
 
 from daemon.model.canary import Canary, CanaryRef
@@ -139,9 +140,9 @@ SHORT_WEBHOOK_PATHS = {
 
 def find_short_webhook(url: str) -> WebhookType | None:
     """The type of a URL that calls Pullback by a short path. Other services have such paths too, so the URL must also
-    have a password or name Pullback."""
+    name Pullback, or have a password as ``pullback hooks`` prints it."""
     authority, slash, path = url.partition("?")[0].partition("://")[2].partition("/")
-    is_pullback = "pullback" in authority or ":" in authority.rpartition("@")[0]
+    is_pullback = "pullback" in authority or re.search(":[0-9a-f]{64}@", authority)
     return SHORT_WEBHOOK_PATHS.get(slash + path) if is_pullback else None
 
 

@@ -17,7 +17,7 @@ from daemon.model.matchers import Matcher
 from daemon.model.promql_syntax import Aggregation, Binary, Call, Expression, Selector, Subquery
 from daemon.policy import correlation
 from daemon.policy.alert_labels import Kind
-from daemon.policy.canary_identity import CanaryIdentity, Side
+from daemon.policy.canary_identity import SAME_NAMES, CanaryIdentity, Side
 from daemon.policy.correlation import CanaryIndex, CorrelationResult
 from daemon.policy.versions import ALERT_VERSION_LABELS, UNKNOWN_VALUES, without_prefix
 
@@ -159,8 +159,10 @@ def _list_values(identity: CanaryIdentity, kind: Kind, *, stable: bool) -> Itera
     pod_hash = (identity.stable_pod_hash if stable else identity.pod_hash) or "5d5d5d5d5d"
     sides = {Side.BOTH, Side.STABLE if stable else Side.CANARY}
     for (own_kind, name), side in identity.names().items():
-        if side in sides and own_kind is (Kind.SERVICE if kind is Kind.ROUTE else kind):
+        if side in sides and own_kind is SAME_NAMES.get(kind, kind):
             yield f"{name}-{pod_hash}-xxxxx" if kind is Kind.POD else name
+        elif side in sides and (own_kind, kind) == (Kind.SERVICE, Kind.HOST):
+            yield from identity.service_hosts(name)
         elif side in sides and own_kind is Kind.BACKEND and kind in {Kind.SERVICE, Kind.CANARY}:
             yield from (f"{name}-80{provider}" for provider in ("", "@kubernetes", "@kubernetescrd"))
 

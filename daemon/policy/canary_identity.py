@@ -11,6 +11,9 @@ from daemon.policy.alert_labels import Kind, normalise_label
 from daemon.policy.versions import display_version, possible_versions, without_prefix, workload_versions
 from daemon.routing.backends import base_name, host_names
 
+SAME_NAMES = {Kind.POD: Kind.WORKLOAD, Kind.APPLICATION: Kind.SERVICE, Kind.ROUTE: Kind.SERVICE}
+"""Kinds whose values are compared with the names of another kind."""
+
 
 class Side(enum.Enum):
     """Which pods of a release a name means."""
@@ -62,8 +65,11 @@ class CanaryIdentity:
         return frozenset(CanaryRef(self.namespace, name) for name in (self.ref.name, *self.route_names)) - {self.ref}
 
     def names(self) -> dict[tuple[Kind, str], Side]:
-        """Every name with its meaning."""
+        """Every name with its meaning. To save memory, the kinds of ``SAME_NAMES`` and Service hosts are left out."""
         return {(kind, name): side for kind, side, names in self._list_names() for name in names if name}
+
+    def service_hosts(self, service: str) -> tuple[str, ...]:
+        return host_names((self.namespace, service), self.cluster_domain)[1:]
 
     def _list_names(self) -> Iterator[tuple[Kind, Side, Iterable[str]]]:
         """A later entry replaces an earlier one with the same name."""
@@ -76,16 +82,12 @@ class CanaryIdentity:
             (Side.CANARY, self.services),
         )
         yield Kind.CANARY, Side.CANARY, (self.ref.name, *self.route_names)
-        for kind in (Kind.WORKLOAD, Kind.POD):
-            yield kind, Side.STABLE, self.stable_workloads
-            yield kind, Side.BOTH if self.pod_hash else Side.CANARY, self.workloads
+        yield Kind.WORKLOAD, Side.STABLE, self.stable_workloads
+        yield Kind.WORKLOAD, Side.BOTH if self.pod_hash else Side.CANARY, self.workloads
         yield Kind.HOST, Side.BOTH, self.hosts
         for side, names in services:
             yield Kind.SERVICE, side, names
-            yield Kind.APPLICATION, Side.BOTH if side is Side.STABLE_OR_BOTH else side, names
             yield Kind.BACKEND, side, (f"{self.namespace}-{name}" for name in names)
-            for name in names:
-                yield Kind.HOST, side, host_names((self.namespace, name), self.cluster_domain)[1:]
         yield Kind.VERSION, Side.STABLE, map(without_prefix, (*self.stable_versions, self.stable_pod_hash))
         # After a promotion, the stable pods run the version of the canary.
         own_versions = self.versions if self.active else self.versions - self.stable_versions - {self.stable_pod_hash}

@@ -19,7 +19,7 @@ from daemon.model.canary import CanaryRef
 from daemon.model.decision import Reason
 from daemon.model.route import Service
 from daemon.policy.alert_labels import Kind, LabelReader, Reference, Subject
-from daemon.policy.canary_identity import CanaryIdentity, Side, build_identity
+from daemon.policy.canary_identity import SAME_NAMES, CanaryIdentity, Side, build_identity
 from daemon.policy.versions import ALERT_VERSION_LABELS
 
 __all__ = ["CanaryIdentity", "CanaryIndex", "ClusterNames", "CorrelationResult", "HostLookup", "build_identity"]
@@ -61,7 +61,7 @@ class CorrelationResult:
     stable_of: CanaryRef | None = None
     """With NAMES_STABLE: the canary whose stable version the alert names, if there is only one."""
     candidates: tuple[CanaryRef, ...] = ()
-    """With AMBIGUOUS: the canaries that the alert can mean."""
+    """With AMBIGUOUS: the canaries that the alert can mean. With UNMATCHED: one that it names, but is not active."""
     namespace: str = ""
     """The namespace that the alert concerns. Empty if it names none."""
     is_exact: bool = False
@@ -159,8 +159,13 @@ class CanaryIndex:
         kind, namespace, name = reference.kind, reference.namespace, reference.name
         if kind is Kind.CANARY and CanaryRef(namespace, name) in self._identities:
             return {CanaryRef(namespace, name): Side.CANARY}
-        found = self._find(kind, namespace, name)
+        found = self._find(SAME_NAMES.get(kind, kind), namespace, name)
+        if kind is Kind.APPLICATION:
+            found = {ref: Side.BOTH if side is Side.STABLE_OR_BOTH else side for ref, side in found.items()}
         if kind is Kind.HOST:
+            short = name.partition(".")[0]
+            by_service = self._find(Kind.SERVICE, namespace, short).items()
+            found |= {ref: side for ref, side in by_service if name in self._identities[ref].service_hosts(short)}
             routed = (ref for ref in by_host(name) if namespace in _namespaces(self._identities[ref]))
             return found | {ref: Side.BOTH for ref in routed if found.get(ref) is not Side.CANARY}
         if kind is Kind.ROUTE:
@@ -260,6 +265,9 @@ class CanaryIndex:
             result = choose(self.active(subject.namespace), f"the active canary of namespace {subject.namespace}")
             return (result.ref and self._check_side(self._identities[result.ref], subject, hits)) or result
         detail = "no label names a canary, its workload, its version or its host"
+        if idle := next((hit for hit in named if hit.sides and hit.sides.keys().isdisjoint(self.active())), None):
+            detail = f"{idle.reference}: its canary is not under analysis"
+            return CorrelationResult(None, Reason.UNMATCHED, detail, candidates=(min(idle.sides),))
         if named:
             return unmatched(f"{detail}: {', '.join(str(hit.reference) for hit in named[:4])}")
         return CorrelationResult(None, Reason.UNMATCHED, detail, names_nothing=True)

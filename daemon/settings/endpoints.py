@@ -7,10 +7,10 @@ from typing import Annotated
 import pydantic
 
 from daemon.clients.access import Access, Headers
+from daemon.model.alert_delivery import PollSelection
 from daemon.model.matchers import parse_matchers
 from daemon.model.patterns import Pattern
 from daemon.options import Group, Regex, Seconds
-from daemon.policy.alert_delivery import PollSelection
 
 
 class TokenAuthenticationSettings(Group):

@@ -18,6 +18,8 @@ from daemon.settings import Settings
 from tests.certificates import certificate
 from tests.check_setup import CANARY, TARGET, run_passing, run_undecided, serving
 
+__all__ = ["certificate"]
+
 ZERO = {"status": "success", "data": {"resultType": "vector", "result": [{"value": [1, "0"], "values": [[0, "0"]]}]}}
 CHECK = {"kind": "promql", "query": "errors", "max": 0.01}
 
@@ -41,8 +43,8 @@ async def run_check(entry, settings, session):
 @pytest.mark.parametrize(
     ("field", "header"), [("bearer_token_file", "Bearer hush"), ("password_file", "Basic NzpodXNo")]
 )
-async def test_all_callers_use_the_credentials_the_authority_and_the_headers(field, header, tmp_path):
-    authority, seen, elsewhere = certificate(tmp_path), [], []
+async def test_all_callers_use_the_credentials_the_authority_and_the_headers(field, header, certificate, tmp_path):
+    authority, seen, elsewhere = certificate, [], []
     (tmp_path / "secret").write_bytes(b"\xef\xbb\xbfhush\r\n")
     tls = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
     tls.load_cert_chain(authority, tmp_path / "key.pem")
@@ -67,7 +69,7 @@ async def test_all_callers_use_the_credentials_the_authority_and_the_headers(fie
 @pytest.mark.parametrize("sign", [{"isPartial": True}, {"warnings": ["one store did not answer"]}])
 async def test_a_partial_answer_proves_nothing_and_passes_no_check(sign):
     async with serving(answering(ZERO | sign)) as url, aiohttp.ClientSession() as session:
-        assert "partial" in await run_undecided({**CHECK, "no_data": "passed"}, prometheus_url=url)
+        assert "partial" in await run_undecided({**CHECK, "no_data": "pass"}, prometheus_url=url)
         settings = Settings(proof={"prometheus_url": url.replace("://", "://ops:madeUpPw1@")})
         with pytest.raises(errors.Unavailable, match=f"^Prometheus at {url}: the answer is partial"):
             await build_traffic_metrics(settings, session).read_canary_rate(CANARY)

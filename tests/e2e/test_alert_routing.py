@@ -9,8 +9,8 @@ import yaml
 
 from daemon.doctor import embedded_config
 from daemon.doctor.documents import Document
+from daemon.model.alert_delivery import choose_drill_labels
 from daemon.model.alert_routing import find_routes
-from daemon.policy.alert_delivery import choose_drill_labels
 from daemon.sandbox.programs.alertmanager import start_alertmanager
 from tests.chart.rendering import EVERYTHING, render, the
 from tests.daemon_runner import eventually, running

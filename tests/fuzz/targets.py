@@ -44,6 +44,7 @@ from daemon.kubernetes import (
 )
 from daemon.model import errors, json_reader
 from daemon.model.alert import DefaultMode
+from daemon.model.alert_delivery import PollSelection
 from daemon.model.gate import WebhookType
 from daemon.model.gitops import GitOpsOwner
 from daemon.model.matchers import parse_matchers
@@ -60,7 +61,6 @@ from daemon.model.rollback_status import FollowUpKind
 from daemon.model.route import RouteRef
 from daemon.notifiers import slack, slack_buttons
 from daemon.policy import detection
-from daemon.policy.alert_delivery import PollSelection
 from daemon.policy.alert_expression import correlate_alert
 from daemon.routing import routes
 from daemon.routing.kinds import ROUTE_KINDS, gateway_api, istio

@@ -170,3 +170,21 @@ def test_a_configured_fallback_keeps_its_meaning(mode, url):
     index.put(identity(CART))
     match = correlate_alert({"alertname": "CanaryErrors"}, url, index, lambda labels, _: index.correlate(labels))
     assert match.ref == (CART if mode is DefaultMode.AUTO else None)
+
+
+@pytest.mark.parametrize(
+    ("labels", "candidates"),
+    [
+        ({"namespace": SHOP, "deployment": "typo"}, ["cart"]),
+        ({"namespace": "edge", "exported_namespace": SHOP, "ingress": "cart"}, ["cart"]),
+        ({"namespace": "production", "deployment": "cart"}, ["cart"]),
+        ({"namespace": "bank", "deployment": "ledger"}, []),
+        ({"version": "failed-v2"}, []),
+    ],
+)
+def test_an_alert_without_a_match_is_reported_to_the_canaries_that_it_can_concern(labels, candidates):
+    cluster = observe(FLAGGER)
+    cluster.put(builders.deployment("bank", "ledger"), builders.deployment(SHOP, version="failed-v2"))
+    cluster.put(builders.canary(SHOP) | {"status": builders.canary_status("Failed")})
+    snapshots = cluster.view.snapshots
+    assert [ref.name for ref in snapshots.find_candidates(snapshots.correlate(labels))] == candidates

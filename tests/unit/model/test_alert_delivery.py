@@ -7,7 +7,7 @@ import pytest
 import yaml
 
 from daemon.model.alert import AlertAction, find_rule
-from daemon.policy.alert_delivery import PollSelection
+from daemon.model.alert_delivery import PollSelection
 from daemon.settings import Settings
 from tests.unit import samples
 
