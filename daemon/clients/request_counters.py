@@ -59,9 +59,9 @@ class _Answer:
     """The lines of the known families in one answer."""
 
     def __init__(self, text: str, paths: Sequence[str], known: Sequence[Family]) -> None:
-        # Users call "/" too, so its series stay.
-        self._paths = frozenset(path.strip("/") for path in paths) - {""}
-        self._is_root_probed = "/" in paths
+        self._paths = frozenset(path.strip("/") for path in paths if families.is_only_for_monitoring(path))
+        self._has_shared_path = not all(map(families.is_only_for_monitoring, paths))
+        self._in_progress: list[float | None] = []
         self._lines: dict[str, list[str]] = {}
         self._declared: set[str] = set()
         wanted = {name for one in known for name in (one.counter, one.histogram, _sum_name(one)) if name}
@@ -71,6 +71,8 @@ class _Answer:
                     self._declared |= wanted & {declared[1], f"{declared[1]}_count", f"{declared[1]}_total"}
             elif (name := line[: max(0, line.find("{"))].strip()) in wanted and len(line) <= _MAX_LINE_LENGTH:
                 self._lines.setdefault(name, []).append(line)
+            elif line.startswith(families.IN_PROGRESS) and len(line) <= _MAX_LINE_LENGTH:
+                self._in_progress.append(_split(line)[2] if name else read_count(line.partition(" ")[2]))
             elif not name:
                 self._declared.discard(line.partition(" ")[0])  # without labels, it has no status
 
@@ -112,10 +114,12 @@ class _Answer:
             if not meaning.is_monitoring and not math.isnan(limit) and (limit in buckets or len(buckets) < _MAX_LIMITS):
                 buckets[limit] = buckets.get(limit, 0.0) + value
         duration = sum(value for one, _, value in self._series(family, _sum_name(family)) if not one.is_monitoring)
-        has_paths = any(meaning.has_path for meaning, _, _ in series) and not self._is_root_probed
+        has_gauge = self._in_progress and family in families.HTTP_FAMILIES
+        has_paths = any(meaning.has_path for meaning, _, _ in series) and not self._has_shared_path
         return RequestCounters(
             sum(counts.values()), counts[Outcome.FAILED], tuple(sorted(buckets.items())), family.counter,
             counts[Outcome.REJECTED], duration * family.seconds, is_application, is_application and not has_paths,
+            sum(filter(None, self._in_progress)) if has_gauge else math.inf,
         )  # fmt: skip
 
     def _series(self, family: Family, name: str) -> Iterator[tuple[_Meaning, str, float]]:

@@ -73,6 +73,11 @@ GRPC_FAMILIES = (
 )
 FAMILIES = (*PROXY_FAMILIES, *HTTP_FAMILIES, *GRPC_FAMILIES)
 """In each group, the first family that a pod has is used: the others can count the same requests again."""
+IN_PROGRESS = (
+    "http_server_active_requests", "http_requests_inprogress", "http_requests_in_progress", "http_requests_in_flight",
+    "starlette_requests_in_progress",
+)  # fmt: skip
+"""Gauges of HTTP requests that have not completed."""
 
 
 # -- the status
@@ -145,7 +150,16 @@ _MONITORING = re.compile(
     r"/?(?:-/|_|q/)?(?:metrics|health(?:z|y|[-_]?check)?|readyz?|livez|readiness|liveness)(?:/live|/ready)?/?"
     r"|/actuator/(?:health|prometheus).*|prometheus-django-metrics|grpc\.health\.v1\.Health.*"
 )
+_PROBE_WORD = re.compile(
+    r"health|read[iy]|live(?:z|ness|\b)|\bping|status\W*$|probe|startup|heartbeat|\bup\b|metric|prometheus",
+    re.IGNORECASE,
+)
 LINKERD_PORT = 4191
+
+
+def is_only_for_monitoring(path: str) -> bool:
+    """Whether users do not call this path of a probe. They do call one such as ``/`` or ``/graphql``."""
+    return _PROBE_WORD.search(path) is not None
 
 
 def find_paths(labels: Mapping[str, str]) -> list[str]:

@@ -65,7 +65,10 @@ class PodCounter:
         if counters.is_from_application:
             new = self._without_monitoring(new, pod, seconds)
         self._total = dataclasses.replace(
-            add_up((self._total, new)), source=counters.source, is_from_application=counters.is_from_application
+            add_up((self._total, new)),
+            source=counters.source,
+            is_from_application=counters.is_from_application,
+            in_progress=counters.in_progress,
         )
 
     def _without_monitoring(self, new: RequestCounters, pod: MeasuredPod, seconds: float) -> RequestCounters:

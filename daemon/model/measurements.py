@@ -30,6 +30,8 @@ class RequestCounters:
     """Not from a proxy. An application can count the reads of its metrics, and can have several processes."""
     includes_probes: bool = False
     """No label tells probes from the requests of users."""
+    in_progress: float = math.inf
+    """Requests that have not completed at the time of the read. Infinite if it is unknown."""
 
     def is_below(self, before: "RequestCounters") -> bool:
         """Whether a counter has decreased."""
@@ -44,7 +46,7 @@ class RequestCounters:
         return RequestCounters(
             self.requests - before.requests, self.failed - before.failed, buckets, self.source,
             self.rejected - before.rejected, max(0.0, self.duration - before.duration), self.is_from_application,
-            self.includes_probes,
+            self.includes_probes, self.in_progress,
         )  # fmt: skip
 
     def slower_than(self, limit: float) -> tuple[int, int] | None:

@@ -32,6 +32,10 @@ _FAILURES_PART, _GATEWAY_PART, _OTHER_PART = 0.85, 0.09, 0.02
 """How the tests share the probability of a false alarm. There are three other tests."""
 _BURST_SECONDS, _LONG_BURST_SECONDS, _DRIFT_SECONDS = 5.0, 10.0, 45.0
 """How long a healthy pod can fail; be lost or reject requests; be a little slower."""
+_SLOW_SPELL_SECONDS = 36.0
+"""How long a healthy pod can be slow if others are not, or if stable's pods have slow spells, too."""
+_IDLE_REQUESTS = 2
+"""In progress in a pod without users: a probe, and the read of its metrics."""
 _RELATIVE_TOLERANCE = 0.5
 _REJECTED = Allowance(0.1, _LONG_BURST_SECONDS, is_burst_shared=True)
 """Clients cause most rejections, so only a large difference counts."""
@@ -108,6 +112,8 @@ class Comparison:
     independent_pods: int = 0
     read_ratio: float = 1.0
     """The fraction of the canary's pods that is read, divided by that of stable's."""
+    is_idle: bool = False
+    """All canary pods report that no request of a user is in progress."""
 
     @property
     def is_suspicious(self) -> bool:
@@ -177,6 +183,7 @@ def add_interval(
         interval=before.interval * kept + seconds * (1 - kept),
         independent_pods=len(failed),
         read_ratio=scales[1] / scales[0],
+        is_idle=bool(canary) and all(pod.counters.in_progress <= _IDLE_REQUESTS for pod in canary),
     )
 
 
@@ -254,7 +261,7 @@ def _find_differences(comparison: Comparison, limits: DetectionLimits) -> Iterat
     for test in (comparison.failures, comparison.gateway_failures):
         if (found := test.difference) is not None:
             notes = _describe_pod(comparison.failed_by_pod) + _describe_overload(comparison)
-            if found.is_confirmed and not notes and not found.is_clustered:
+            if found.is_confirmed and not (notes or found.is_clustered or test.clusters.has_bursts):
                 notes = (
                     "; if requests fail independently, a false alarm this strong happens once in "
                     f"{1 / limits.false_alarm:,.0f} revisions at most"
@@ -265,7 +272,7 @@ def _find_differences(comparison: Comparison, limits: DetectionLimits) -> Iterat
         yield RequestFinding(text), found.is_confirmed and not _are_additional(found.counts, comparison)
     if comparison.completions.is_suspected:
         is_confirmed = comparison.completions.is_confirmed(_request_seconds(comparison.histogram))
-        yield RequestFinding(comparison.completions.describe()), is_confirmed
+        yield RequestFinding(comparison.completions.describe()), is_confirmed and not comparison.is_idle
     for slow in (comparison.latency, comparison.typical_latency):
         if (found := slow.test.difference) is not None and not _has_same_mean(*comparison.loads):
             overload = _describe_overload(comparison)
@@ -273,7 +280,9 @@ def _find_differences(comparison: Comparison, limits: DetectionLimits) -> Iterat
             text += _describe_pod(comparison.slow_by_pod) + overload
             if slow.is_warming_up and not overload and not found.is_confirmed:
                 text += "; its pods may still warm up"
-            yield RequestFinding(text, is_latency=True), found.is_confirmed and not overload
+            is_uneven = slow.test.clusters.has_bursts or found.is_clustered or _is_one_pod(comparison.slow_by_pod)
+            may_end = is_uneven and found.seconds < _SLOW_SPELL_SECONDS
+            yield RequestFinding(text, is_latency=True), found.is_confirmed and not overload and not may_end
 
 
 def _describe_pod(by_pod: _ByPod) -> str:

@@ -26,8 +26,6 @@ _REVIEW_PART, _MAX_REVIEW_SECONDS = 0.05, 3.0
 """A difference is examined again after this part of its duration."""
 _BLOCK_SECONDS = 3.0
 _CLUSTER_MEMORY = 0.98
-_CLUSTER_SAFETY = 1.5
-"""Clusters that reach into the next block look smaller than they are."""
 _BURST_REQUESTS, _BURST_RATE = 20, 0.2
 _RECENT_SECONDS, _PEAK_SECONDS = 2.0, 15.0
 
@@ -41,22 +39,24 @@ class _Clusters:
     seconds: float = 0.0
     sizes: float = 0.5
     blocks: float = 0.5
+    has_bursts: bool = False
 
     @property
     def size(self) -> float:
-        return 1 + _CLUSTER_SAFETY * max(0.0, self.sizes / self.blocks - 1)
+        return persistence.whole_cluster(self.sizes / self.blocks)
 
     def add(self, stable: Tallies, seconds: float) -> "_Clusters":
         block = persistence.merge((self.block, stable))
         if self.seconds + seconds < _BLOCK_SECONDS:
-            return _Clusters(self.previous, block, self.seconds + seconds, self.sizes, self.blocks)
+            return _Clusters(self.previous, block, self.seconds + seconds, self.sizes, self.blocks, self.has_bursts)
         tallies = (*self.previous, *block.values())
         size, sizes, blocks = persistence.cluster_size(tallies), self.sizes, self.blocks
         has_burst = any(bad >= max(_BURST_REQUESTS, _BURST_RATE * requests) for requests, bad in tallies)
-        if size is not None and not (has_burst and size > persistence.MAX_CLUSTER):
+        has_burst = has_burst and (size or 0.0) > persistence.MAX_CLUSTER
+        if size is not None and not has_burst:
             sizes = sizes * _CLUSTER_MEMORY + min(size, 2 * persistence.MAX_CLUSTER)
             blocks = blocks * _CLUSTER_MEMORY + 1
-        return _Clusters(tuple(block.values()), {}, 0.0, sizes, blocks)
+        return _Clusters(tuple(block.values()), {}, 0.0, sizes, blocks, self.has_bursts or has_burst)
 
 
 @dataclasses.dataclass(frozen=True, slots=True)

@@ -30,7 +30,7 @@ MIN_CLUSTER = 1.8
 
 _MAX_STEPS = 60
 _SHORTEST_WINDOW = 6
-_SUSPECTED, _REMAINS, _REMAINS_ALONE, _IS_BURST, _ABOVE_WARM_UP = 4.0, 2.5, 5.0, 6.0, 1.5
+_SUSPECTED, _REMAINS, _REMAINS_ALONE, _IS_BURST = 4.0, 2.5, 5.0, 6.0
 """Logarithms of likelihood ratios. ``_REMAINS_ALONE`` applies if no second pod can confirm a difference."""
 _COMPARABLE = 0.25
 """A part of a window confirms a difference if it has this fraction of it."""
@@ -44,6 +44,8 @@ _RETRIED_REQUESTS, _RETRY_SECONDS = 4, 6.0
 _MIN_BLOCKS = 3
 _DEVIATIONS = 4.0
 _FIRST_REQUESTS = 300
+_WARM_UP_REQUESTS = 150
+"""With each so many requests, a difference must exceed a warm-up more clearly. A large one is confirmed before."""
 
 
 class Step(NamedTuple):
@@ -79,6 +81,7 @@ class Difference(NamedTuple):
     counts: Counts
     is_confirmed: bool
     is_clustered: bool
+    seconds: float
 
 
 def total(tallies: Iterable[Tally]) -> Tally:
@@ -142,6 +145,11 @@ def cluster_size(tallies: Collection[Tally]) -> float | None:
     return sum((one[1] - one[0] * rate) ** 2 for one in tallies) / expected if expected > 0 else None
 
 
+def whole_cluster(size: float) -> float:
+    """Clusters that reach into the next block look smaller than they are."""
+    return 1 + 1.5 * max(0.0, size - 1)
+
+
 def find_difference(
     steps: Sequence[Step], allowance: Allowance, *, cluster: float, needed: float, lifetime: Counts
 ) -> Difference | None:
@@ -188,7 +196,7 @@ class _Window:
 
     def difference(self, *, is_confirmed: bool) -> Difference:
         counts = Counts(*(round(number) for number in (*self._canary, *self._stable)))
-        return Difference(counts, is_confirmed, self._cluster >= MIN_CLUSTER)
+        return Difference(counts, is_confirmed, self._cluster >= MIN_CLUSTER, self._sum.seconds)
 
     def strength(self, extra_margin: float = 0.0) -> float:
         return self._compare(self._canary, self._sum.rate + extra_margin)
@@ -197,13 +205,15 @@ class _Window:
         # The canary can meet a cluster before stable does.
         own = max(self._own_cluster(0.0), self._own_cluster(_RETRY_SECONDS))
         if own >= MIN_CLUSTER:
-            needed *= max(1.0, min(own, MAX_CLUSTER) / self._cluster)
+            needed *= max(1.0, min(whole_cluster(own), MAX_CLUSTER) / self._cluster)
         warm_up = self._allowance.warm_up
         requests, bad = lifetime.canary - self._canary[0], lifetime.canary_failed - self._canary[1]
-        if warm_up and requests < _FIRST_REQUESTS and self.strength(warm_up) < _ABOVE_WARM_UP:
+        above_warm_up = min(needed, self._canary[0] / _WARM_UP_REQUESTS)
+        has_begun_later = log_ratio(self._canary, (requests, bad)) >= needed
+        if warm_up and not has_begun_later and self.strength(warm_up) < above_warm_up:
             return False
         earlier = bad / max(requests, _FIRST_REQUESTS) - lifetime.stable_failed / lifetime.stable
-        return self.strength(min(warm_up, max(0.0, earlier))) >= needed
+        return self.strength(warm_up if earlier > 2 * self._margin else min(warm_up, max(0.0, earlier))) >= needed
 
     def _own_cluster(self, seconds: float) -> float:
         """The size of the canary's clusters in blocks of this length."""

@@ -73,3 +73,8 @@ def test_the_services_of_traefik(suffix):
 def test_the_reference_lists_all_names():
     page = (pathlib.Path(__file__).parents[3] / "docs/reference/request-metrics.md").read_text()
     assert [name for name in (*STATUS_LABELS, *(one.counter for one in FAMILIES)) if f"`{name}`" not in page] == []
+
+
+def test_a_probe_does_not_hide_the_failures_of_users_on_its_path():
+    found = read_counters(HTTP + '{code="500",path="/graphql"} 10', ("/graphql",))
+    assert (found.failed, found.includes_probes) == (10, True)

@@ -29,6 +29,7 @@ class Pod:
     is_ready: bool = True
     restarts: int = 0
     is_down: bool = False
+    gauges: str = ""
     at: float = 0.0
     counts: dict = dataclasses.field(default_factory=lambda: {200: 0})
 
@@ -82,7 +83,7 @@ class Release(protocols.Observer):
         pod = next(one for one in self.new + self.old if one.name == measured.name)
         if pod.is_down:
             raise errors.Unavailable("connection refused")
-        return read_counters(pod.metrics(asyncio.get_running_loop().time()))
+        return read_counters(pod.gauges + pod.metrics(asyncio.get_running_loop().time()))
 
     def check(self):
         return self.monitor.compare(CANARY, self.percent, 0.05, 0.99)
@@ -177,3 +178,11 @@ async def test_a_canary_without_pods_is_rarely_listed(release):
     release.new = []
     await asyncio.sleep(600)
     assert release.lists <= 5
+
+
+@pytest.mark.parametrize(("in_progress", "is_found"), [(1, False), (40, True)])
+@monitored
+async def test_a_canary_that_no_request_reaches_is_only_held(release, in_progress, is_found):
+    release.new[0].answer, release.new[0].gauges = None, f"http_requests_in_flight {in_progress}\n"
+    assert (CheckState.FAILED in await release.states(30)) is is_found
+    assert "completed 0 requests" in release.check().detail

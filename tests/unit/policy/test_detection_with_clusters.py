@@ -65,3 +65,8 @@ def test_a_finding_about_clustered_failures_gives_no_probability():
 
 def test_the_estimate_follows_the_sampling_rate():
     assert detection.seconds_to_detection(50, 450, LIMITS, interval=7.5) >= 30
+
+
+@pytest.mark.parametrize(("model", "seed"), [("retries", 513), ("retries", 1102), ("scanner", 69)])
+def test_clusters_that_only_a_canary_with_little_traffic_meets(model, seed):
+    assert false_rollback(model, seed) == ""
