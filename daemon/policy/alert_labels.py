@@ -23,8 +23,11 @@ _SERVICE_LABELS = frozenset({"service", "job", "destination_service_name", "dst_
 _GENERIC_JOBS = frozenset({"kubernetes-pods", "kubernetes-service-endpoints", "kube-state-metrics", "kubelet",
                            "envoy-stats"})  # fmt: skip
 _SIDE_LABELS = ("track", "role", "subset", "variant", "version", "destination_subset", "destination_version")
-_OTHER_OBJECTS = ("instance", "node", "container", "job_name", "cronjob", "replicaset", "persistentvolumeclaim",
-                  "horizontalpodautoscaler", "router", "envoy_cluster_name")  # fmt: skip
+_OTHER_OBJECT = re.compile(
+    r"(?:.*_)?(?:app|component|container|cronjob|database|deployment|envoy_cluster|horizontalpodautoscaler|instance|"
+    r"job|node|persistentvolumeclaim|pod|queue|replicaset|router|service|svc|target|topic|url|workload)(?:_name)?"
+)
+"""Labels that are not configured, but name an object. Others, such as ``team`` and ``cluster``, fit any canary."""
 
 _POD = re.compile(r"(.{1,253}?)(?:-([0-9a-f]{5,10}|[b-df-hj-np-tv-z2-9]{8,10}))?-[a-z0-9]{5}")
 _TRUNCATED_POD = re.compile(r"(?=.{63}$)(.+)-([4-9bcdf]{1,10})[a-z0-9]{5}")
@@ -91,7 +94,7 @@ class LabelReader:
     def __init__(self, names: LabelNames) -> None:
         self._names = names
         groups = {
-            Kind.OTHER: _OTHER_OBJECTS, Kind.ROUTE: names.route, Kind.POD: names.pod, Kind.HOST: names.host,
+            Kind.ROUTE: names.route, Kind.POD: names.pod, Kind.HOST: names.host,
             Kind.VERSION: names.version, Kind.APPLICATION: names.application, Kind.WORKLOAD: names.workload,
             Kind.CANARY: names.canary,
         }  # fmt: skip
@@ -106,7 +109,8 @@ class LabelReader:
         }
 
     def kind(self, label: str) -> Kind | None:
-        return self._kinds.get(normalise_label(label))
+        label = normalise_label(label)
+        return self._kinds.get(label) or (Kind.OTHER if _OTHER_OBJECT.fullmatch(label) else None)
 
     def is_namespace(self, label: str) -> bool:
         return normalise_label(label) in self._namespace_labels
@@ -134,7 +138,7 @@ class LabelReader:
         return Subject(namespace, references, own, _find_stable_label(own), refusal)
 
     def _find_kind(self, label: str, value: str) -> Kind | None:
-        kind = self._kinds.get(label)
+        kind = self.kind(label)
         is_flag = (kind is Kind.CANARY and value.lower() in _FLAGS) or (kind is Kind.SERVICE and value in _GENERIC_JOBS)
         return None if is_flag or value in UNKNOWN_VALUES else kind
 
@@ -194,7 +198,7 @@ def _is_destination(reference: Reference) -> bool:
 def _weigh(found: Sequence[Reference], *, is_caller: bool, is_relayed: bool) -> Iterator[Reference]:
     """Weakens the labels of the scraped pod if other labels show that it reports about something else."""
     labels = {one.label for one in found}
-    destinations = {one.kind for one in found if one.label.startswith(_DESTINATION)} - {Kind.VERSION}
+    destinations = {one.kind for one in found if one.label.startswith(_DESTINATION)} - {Kind.VERSION, Kind.OTHER}
     is_exporter = is_relayed or any(
         one.kind in {Kind.ROUTE, Kind.BACKEND} or one.label.startswith((_EXPORTED, _RESOURCE)) for one in found
     )

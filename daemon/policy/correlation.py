@@ -241,7 +241,7 @@ class CanaryIndex:
         """No label may have a value that only the stable pods have."""
         for label, value in subject.own_labels.items():
             is_declared = label == subject.stable_label and value not in identity.versions
-            is_observed = (label, value) in identity.stable_labels and self.reader.kind(label) is None
+            is_observed = (label, value) in identity.stable_labels and self.reader.kind(label) in {None, Kind.OTHER}
             if (is_declared or is_observed) and (label, value) not in identity.pod_labels:
                 return names_stable(f'{label}="{value}"', {identity.ref})
         return None

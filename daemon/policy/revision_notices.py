@@ -140,7 +140,7 @@ def build_missed_alert_notice(
 ) -> Notice | None:
     """``None`` for an incident service."""
     key, candidates = missed_alerts.notice_key(record, missed), ", ".join(map(str, missed.candidates))
-    commands = tuple(pullback_command("rollback", ref, "--reason 'an alert fires'") for ref in missed.candidates)
+    commands = tuple(pullback_command("rollback", ref, "--reason unmatched-alert") for ref in missed.candidates)
     summary = _build_summary(
         record, canary, key, severity,
         state=RollbackState.ACTION_REQUIRED,

@@ -16,7 +16,7 @@ from daemon.model.gate import CheckState
 from daemon.model.measurements import ChartRange
 from daemon.settings import Settings
 from tests.certificates import certificate
-from tests.check_setup import CANARY, TARGET, run_passing, run_undecided, serving
+from tests.check_setup import CANARY, TARGET, run, run_passing, serving
 
 __all__ = ["certificate"]
 
@@ -69,7 +69,8 @@ async def test_all_callers_use_the_credentials_the_authority_and_the_headers(fie
 @pytest.mark.parametrize("sign", [{"isPartial": True}, {"warnings": ["one store did not answer"]}])
 async def test_a_partial_answer_proves_nothing_and_passes_no_check(sign):
     async with serving(answering(ZERO | sign)) as url, aiohttp.ClientSession() as session:
-        assert "partial" in await run_undecided({**CHECK, "no_data": "pass"}, prometheus_url=url)
+        with pytest.raises(errors.Unavailable, match="partial"):
+            await run({**CHECK, "no_data": "pass"}, prometheus_url=url)
         settings = Settings(proof={"prometheus_url": url.replace("://", "://ops:madeUpPw1@")})
         with pytest.raises(errors.Unavailable, match=f"^Prometheus at {url}: the answer is partial"):
             await build_traffic_metrics(settings, session).read_canary_rate(CANARY)

@@ -95,6 +95,7 @@ def find(cluster, labels="", expression=""):
         (PLAIN, "team=web", "summit-server"),
         (PLAIN, "alertname=DiskFull", NONE),
         (PLAIN, "namespace=bank", NONE),
+        (PLAIN, "sloth_service=payments", NONE),
         (PLAIN, "instance=db:5432", NONE),
         (PLAIN, "version=v3.0.0-ga", STABLE),
         (PLAIN, "track=stable", STABLE),
