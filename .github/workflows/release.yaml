@@ -1,18 +1,26 @@
-# A tag makes the image and the chart, with a bill of materials and the provenance of both, signed without keys.
+# A tag makes the image, the chart and the wheel. The image has a bill of materials and provenance, and is signed without keys.
 name: release
 on:
   push: {tags: ["v*"]}
   pull_request: {paths: [Dockerfile, "requirements*.lock", .dockerignore, "helm/**", .github/workflows/release.yaml]}
 permissions: {contents: read}
-env:
-  IMAGE: ghcr.io/${{ github.repository }}
 jobs:
   image:
     runs-on: ubuntu-24.04
     timeout-minutes: 30
     permissions: {contents: read, packages: write, id-token: write, attestations: write}
+    outputs: {image: "${{ steps.names.outputs.image }}"}
     steps:
       - uses: actions/checkout@11d5960a326750d5838078e36cf38b85af677262 # v4.4.0
+      # The chart uses the same two names. Registries accept only lower case.
+      - id: names
+        run: |
+          version="$(sed -n 's/^__version__ = "\(.*\)"/\1/p' daemon/__init__.py)"
+          if [ "$GITHUB_EVENT_NAME" = push ] && [ "$GITHUB_REF_NAME" != "v$version" ]; then
+            echo "The tag is $GITHUB_REF_NAME, but daemon/__init__.py has the version $version" >&2
+            exit 1
+          fi
+          printf 'image=ghcr.io/%s\nversion=%s\n' "${GITHUB_REPOSITORY,,}" "$version" >> "$GITHUB_OUTPUT"
       - uses: docker/setup-buildx-action@8d2750c68a42422c14e847fe6c8ac0403b4cbd6f # v3.12.0
       - if: github.event_name == 'push'
         uses: docker/login-action@c94ce9fb468520275223c153574b00df6fe4bcc9 # v3.7.0
@@ -23,7 +31,9 @@ jobs:
           context: .
           platforms: linux/amd64,linux/arm64
           push: ${{ github.event_name == 'push' }}
-          tags: ${{ env.IMAGE }}:${{ github.ref_name }}
+          tags: |
+            ${{ steps.names.outputs.image }}:${{ steps.names.outputs.version }}
+            ${{ steps.names.outputs.image }}:v${{ steps.names.outputs.version }}
           build-args: |
             VERSION=${{ github.ref_name }}
             REVISION=${{ github.sha }}
@@ -32,7 +42,7 @@ jobs:
       - if: github.event_name == 'push'
         uses: sigstore/cosign-installer@7e8b541eb2e61bf99390e1afd4be13a184e9ebc5 # v3.10.1
       - if: github.event_name == 'push'
-        run: cosign sign --yes "$IMAGE@${{ steps.build.outputs.digest }}"
+        run: cosign sign --yes "${{ steps.names.outputs.image }}@${{ steps.build.outputs.digest }}"
   chart:
     needs: image
     runs-on: ubuntu-24.04
@@ -46,9 +56,24 @@ jobs:
       - if: github.event_name == 'push'
         run: |
           echo "home: $GITHUB_SERVER_URL/$GITHUB_REPOSITORY" >> helm/pullback/Chart.yaml
+          sed -i "s|^  repository: pullback$|  repository: ${{ needs.image.outputs.image }}|" helm/pullback/values.yaml
       - run: helm package helm/pullback --destination dist --version "${GITHUB_REF_NAME#v}" --app-version "${GITHUB_REF_NAME#v}"
         if: github.event_name == 'push'
       - if: github.event_name == 'push'
         run: |
           echo "${{ secrets.GITHUB_TOKEN }}" | helm registry login ghcr.io -u "${{ github.actor }}" --password-stdin
-          helm push dist/*.tgz "oci://ghcr.io/${{ github.repository_owner }}/charts"
+          helm push dist/*.tgz "oci://ghcr.io/${GITHUB_REPOSITORY_OWNER,,}/charts"
+  wheel:
+    needs: image
+    runs-on: ubuntu-24.04
+    timeout-minutes: 10
+    permissions: {contents: write}
+    steps:
+      - uses: actions/checkout@11d5960a326750d5838078e36cf38b85af677262 # v4.4.0
+      - run: |
+          python3 -m venv "$RUNNER_TEMP/build"
+          "$RUNNER_TEMP/build/bin/pip" install --require-hashes -r requirements-build.lock
+          "$RUNNER_TEMP/build/bin/pip" wheel --no-index --no-deps --no-build-isolation --wheel-dir dist .
+      - if: github.event_name == 'push'
+        env: {GH_TOKEN: "${{ secrets.GITHUB_TOKEN }}"}
+        run: gh release create "$GITHUB_REF_NAME" dist/*.whl --verify-tag --generate-notes

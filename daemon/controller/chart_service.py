@@ -21,7 +21,7 @@ from daemon.model.measurements import (
     Readings,
 )
 from daemon.model.rollback import Rollback, Trigger
-from daemon.policy import canary_health
+from daemon.policy import canary_health, last_requests
 
 NOT_CONFIGURED = (
     "No Prometheus is configured. Set gates.prometheus_url or proof.prometheus_url to see error rates and latencies."
@@ -35,6 +35,7 @@ _POINTS = 240
 _FINEST_SECONDS = 15.0
 """Between two points, unless a chart shows a shorter time: the usual scrape interval."""
 _CACHED_QUERIES = 128
+_AROUND_ZERO = 60.0
 _BEFORE_ALERT = 600.0
 """Seconds before an alert in which its cause is looked for."""
 
@@ -79,10 +80,7 @@ class ChartService:
         except errors.ExternalError as error:
             return document | {"problem": str(error)}
         return document | {
-            "canaries": {
-                str(ref): {metric.value: _pair(readings, pair) for metric, readings in found.items()}
-                for ref, pair in pairs.items()
-            }
+            "canaries": {str(ref): await self._series(ref, pair, found, span) for ref, pair in pairs.items()}
         }
 
     async def compare(self, ref: CanaryRef, since: datetime.datetime, until: datetime.datetime) -> dict[str, Any]:
@@ -108,7 +106,52 @@ class ChartService:
             return document | {"problem": str(error)}
         if not any(found.values()):
             return document | {"problem": NO_SERIES}
-        return document | {"series": {metric.value: _pair(readings, pair) for metric, readings in found.items()}}
+        return document | {"series": await self._series(ref, pair, found, span)}
+
+    async def _series(
+        self, ref: CanaryRef, pair: ComparedVersions, found: dict[ChartMetric, Readings], span: ChartRange
+    ) -> dict[str, Any]:
+        """After a rollback, errors and latency of the canary end with its last request."""
+        series: dict[str, Any] = {metric.value: _pair(readings, pair) for metric, readings in found.items()}
+        records = self._store.records(ref) if any(found.values()) else ()
+        record = next((one for one in reversed(records) if one.timeline.zeroed_at is not None), None)
+        counted = await self.count_last_requests(record) if record is not None and not record.released_by else None
+        if counted is None:
+            return series
+        end = max(0, math.ceil((counted["until"] - span.start) / span.step) + 1)
+        for name, both in series.items():
+            if name != ChartMetric.REQUESTS and both["canary"] is not None:
+                both["canary"] = [one if position < end else None for position, one in enumerate(both["canary"])]
+        series[ChartMetric.ERRORS.value]["beforeRollback"] = counted
+        return series
+
+    async def count_last_requests(self, record: Rollback) -> dict[str, Any] | None:
+        """The requests of both versions, from the canary's first failure in its last minute to its last request.
+
+        None if they are unknown, or if the canary has another revision now."""
+        canary, metrics, zeroed_at = self._store.canary(record.canary), self._metrics, record.timeline.zeroed_at
+        pair = measurements.select_versions(canary) if canary and canary.revision == record.revision else None
+        if metrics is None or pair is None or zeroed_at is None:
+            return None
+        zero = zeroed_at.timestamp()
+        until = min(zero + _AROUND_ZERO, self._clock.now().timestamp())
+        span = measurements.align_range(zero - _AROUND_ZERO, until, points=_POINTS, finest=1)
+        try:
+            new = await self._share((pair.canary, span), lambda: metrics.read_counters(pair.canary, span))
+            old = await self._share((pair.stable, span), lambda: metrics.read_counters(pair.stable, span))
+        except errors.ExternalError:
+            return None
+        period = last_requests.find_period(*new)
+        if period is None:
+            return None
+        return {
+            "since": span.start + (period.first - 1) * span.step,
+            "until": span.start + period.last * span.step,
+            **{
+                side: {"requests": period.count(every), "failed": period.count(failed)}
+                for side, (every, failed) in (("canary", new), ("stable", old))
+            },
+        }
 
     async def first_failure_and_last_request(
         self, record: Rollback

@@ -81,6 +81,7 @@ class Application:
         except (ValueError, TypeError, AttributeError) as error:
             return web.json_response({"error": str(error)}, status=400)
         self._error_sum = 0.0
+        self.version = request.query.get("version") or self.version
         return web.json_response(asdict(self.behaviour))
 
     def routes(self) -> web.Application:
@@ -97,9 +98,9 @@ def command(version: str, port: int) -> list[str | Path]:
     return [sys.executable, "-m", "daemon.sandbox.demo.application", "--version", version, "--port", str(port)]
 
 
-async def set_behaviour(session: aiohttp.ClientSession, port: int, behaviour: Behaviour) -> None:
+async def set_behaviour(session: aiohttp.ClientSession, port: int, behaviour: Behaviour, version: str = "") -> None:
     """Change the behaviour of a running version. Raises aiohttp.ClientError."""
-    url = f"http://127.0.0.1:{port}{BEHAVIOUR_PATH}"
+    url = f"http://127.0.0.1:{port}{BEHAVIOUR_PATH}?version={version}"
     async with session.put(url, json=asdict(behaviour), timeout=aiohttp.ClientTimeout(total=5)) as response:
         response.raise_for_status()
 

@@ -54,7 +54,7 @@ def pod(workload: Json, port: int) -> Json:
             "annotations": {"prometheus.io/port": str(port)},
         },
         "spec": {"containers": [{"name": NAME, "image": f"registry.example/{NAME}"}]},
-        "status": {"phase": "Running", "podIP": "127.0.0.1"},
+        "status": {"phase": "Running", "podIP": "127.0.0.1", "conditions": [{"type": "Ready", "status": "True"}]},
     }  # fmt: skip
 
 
@@ -90,14 +90,14 @@ def first_route() -> Json:
     }
 
 
-def notification(starts_at: str) -> Json:
+def notification(starts_at: str, version: str = NEW) -> Json:
     """Return a webhook body of Alertmanager, with the labels of the alert rule CanaryHighErrorRate."""
     labels = {
         "alertname": "CanaryHighErrorRate",
         "severity": "critical",
         "namespace": NAMESPACE,
         "workload": NAME,
-        "version": NEW,
+        "version": version,
     }
     alert = {
         "status": "firing",

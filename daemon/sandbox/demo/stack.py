@@ -42,9 +42,12 @@ from daemon.sandbox.programs.processes import (
 from daemon.sandbox.programs.prometheus import Prometheus, start_prometheus
 
 CHECKOUT = Path(__file__).parents[3]
-RULES = tuple(CHECKOUT / "config/prometheus" / name for name in ("canary-rules.yaml", "watchdog-rules.yaml"))
-ROUTE = CHECKOUT / "config/alertmanager/alertmanager.yaml"
-CRDS = (CHECKOUT / "daemon/sandbox/crds", CHECKOUT / "helm/pullback/crds")
+_FILES = CHECKOUT if (CHECKOUT / "helm/pullback").is_dir() else Path(__file__).parent / "files"
+"""A wheel has copies of the files that the links in ``files`` lead to."""
+RULES = tuple(_FILES / "config/prometheus" / name for name in ("canary-rules.yaml", "watchdog-rules.yaml"))
+ROUTE = _FILES / "config/alertmanager/alertmanager.yaml"
+CRDS = (CHECKOUT / "daemon/sandbox/crds", _FILES / "helm/pullback/crds")
+PLAYGROUND_PROFILE = "playground"
 
 FLAGGER_SECOND = 0.15
 """The duration of one second of the Flagger simulator: its interval of 10 s becomes 1.5 s."""
@@ -136,9 +139,9 @@ class Stack:
         canary = self.api.read("canaries", NAME, NAMESPACE) or {}
         return str((canary.get("status") or {}).get("phase", ""))
 
-    async def post_alert(self) -> tuple[int, str]:
+    async def post_alert(self, version: str = shop.NEW) -> tuple[int, str]:
         """Send an alert for the canary in the format of Alertmanager. Return status and body of the response."""
-        body = shop.notification(datetime.now(UTC).isoformat())
+        body = shop.notification(datetime.now(UTC).isoformat(), version)
         headers = {"Authorization": f"Bearer {self.token}"}
         url = f"{self.daemon_url}/webhooks/alertmanager"
         async with self.session.post(url, json=body, headers=headers, timeout=aiohttp.ClientTimeout(10)) as response:
@@ -194,7 +197,7 @@ async def start_stack(
         _configure(stack)
         await stack.start_daemon()
         report("Flagger (simulator)")
-        kubelet = FakeKubelet(stack.api.url, namespaces=[NAMESPACE], second=FLAGGER_SECOND)
+        kubelet = FakeKubelet(stack.api.url, namespaces=[NAMESPACE], second=FLAGGER_SECOND, replica_sets=True)
         (await exits.enter_async_context(kubelet)).start()
         timeline = Timeline(stack.record_flagger_event)
         flagger = Flagger(stack.api.url, namespaces=[NAMESPACE], second=FLAGGER_SECOND, timeline=timeline)
@@ -279,6 +282,7 @@ def _configure(stack: Stack) -> None:
         proof |= {"prometheus_url": stack.prometheus.url, "prometheus_query": query}
     port = int(stack.daemon_url.rpartition(":")[2])
     endpoints = {"alertmanager": credentials, "dashboard": credentials, "flagger": {"secret_files": files}}
+    stages = [{"weight": weight, "soak": "5s"} for weight in (10, 30)]
     document = {
         "web": {
             "host": "127.0.0.1",
@@ -291,6 +295,7 @@ def _configure(stack: Stack) -> None:
         "detection": {"mode": stack.load_profile.detection},
         # No stage or approval delays the increase of the weight.
         "policy": {"stages": [], "promotion": {"approval": "none"}},
+        "gates": {"profiles": {PLAYGROUND_PROFILE: {"stages": stages, "promotion": {"approval": "required"}}}},
         "log": {"format": "console"},
     }
     stack.configuration.write_text(yaml.safe_dump(document, sort_keys=False), "utf-8")

@@ -7,7 +7,6 @@ interface Action {
   name: string;
   label: string;
   needsReason: boolean;
-  hasReason: boolean;
   isOffered: (canary: Canary) => boolean;
 }
 
@@ -17,18 +16,18 @@ const activeRollback = (canary: Canary) =>
   canary.rollbacks.find((one) => !["Completed", "Failed", "DryRun"].includes(one.phase));
 
 const ACTIONS: Action[] = [
-  { name: "rollback", label: "Roll back", needsReason: true, hasReason: true,
+  { name: "rollback", label: "Roll back", needsReason: true,
     isOffered: (canary) => (isAnalysed(canary) || canary.weight > 0) && !activeRollback(canary) },
-  { name: "approve", label: "Approve promotion", needsReason: true, hasReason: true,
+  { name: "approve", label: "Approve promotion", needsReason: true,
     isOffered: (canary) => isAnalysed(canary) && !activeRollback(canary) && canary.controller !== "Argo Rollouts" },
-  { name: "pause", label: "Pause", needsReason: false, hasReason: true,
+  { name: "pause", label: "Pause", needsReason: false,
     isOffered: (canary) => !canary.paused && isAnalysed(canary) && !activeRollback(canary) },
-  { name: "resume", label: "Resume", needsReason: false, hasReason: false, isOffered: (canary) => canary.paused },
-  { name: "promote", label: "Skip soak times", needsReason: false, hasReason: false,
+  { name: "resume", label: "Resume", needsReason: false, isOffered: (canary) => canary.paused },
+  { name: "promote", label: "Skip soak times", needsReason: false,
     isOffered: (canary) => isAnalysed(canary) && !activeRollback(canary) && canary.controller !== "Argo Rollouts" },
-  { name: "release", label: "End the rollback", needsReason: false, hasReason: true,
+  { name: "release", label: "End the rollback", needsReason: false,
     isOffered: (canary) => activeRollback(canary) !== undefined },
-  { name: "revert", label: "Bring the last version back", needsReason: false, hasReason: false,
+  { name: "revert", label: "Bring the last version back", needsReason: false,
     isOffered: (canary) => !isAnalysed(canary) && canary.phase !== "Initialized" && canary.phase !== "Initializing" },
 ];
 
@@ -122,9 +121,9 @@ function Dialog({ action, canary, close }: { action: Action; canary: Canary; clo
         {action.name === "promote" && <label>Up to this weight in percent
           <input type="number" min="1" max="100" value={weight} required
             onInput={(event) => setWeight(event.currentTarget.valueAsNumber || 0)} /></label>}
-        {action.hasReason && <label>Reason{action.needsReason ? "" : " (optional)"}
+        <label>Reason{action.needsReason ? "" : " (optional)"}
           <textarea rows={2} maxLength={1000} required={action.needsReason} value={reason} autofocus
-            onInput={(event) => setReason(event.currentTarget.value)} /></label>}
+            onInput={(event) => setReason(event.currentTarget.value)} /></label>
         {preview && Object.keys(preview.changes).length > 0 && <details open={preview.weights.length === 0}>
           <summary>What is written</summary>
           {Object.entries(preview.changes).map(([name, change]) => <figure key={name}>

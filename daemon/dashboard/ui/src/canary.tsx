@@ -1,8 +1,9 @@
 import { useEffect, useMemo, useRef, useState } from "preact/hooks";
 import { Actions } from "./actions";
 import { useAnswer } from "./api";
-import { AXIS_WIDTH, CHART_RIGHT, Chart, type Line, type Mark } from "./charts";
+import { AXIS_WIDTH, CHART_RIGHT, Chart, type Line, type Mark, beforeRollback } from "./charts";
 import { Evidence } from "./evidence";
+import { Pods, Stages } from "./release";
 import { Ago, Badge, Clock, Loading, NextStep, Problem, Summary, Table, Traffic } from "./components";
 import { STATES, clock, duration, milliseconds, percent, rate, rollbackLink, serverTime, setServerTime, timeZone, toneOf, withoutCode } from "./format";
 import type { Canary, CanaryCharts, Criterion, Entry, Marker, Pair, Points, Revision, Session } from "./types";
@@ -13,7 +14,9 @@ const KINDS: Record<string, { sign: string; tone: string; name: string }> = {
   alert: { sign: "▲", tone: "bad", name: "Alert" },
   rollback: { sign: "↓", tone: "bad", name: "Rollback" },
   action: { sign: "●", tone: "accent", name: "Person" },
-  check: { sign: "✓", tone: "quiet", name: "Check" },
+  check: { sign: "✕", tone: "bad", name: "Check" },
+  passed: { sign: "✓", tone: "quiet", name: "Check" },
+  undecided: { sign: "?", tone: "quiet", name: "Check" },
   hook: { sign: "◆", tone: "quiet", name: "Gate" },
   phase: { sign: "▸", tone: "quiet", name: "Phase" },
   stage: { sign: "▸", tone: "quiet", name: "Weight" },
@@ -42,7 +45,9 @@ export function CanaryPage({ namespace, name, session }: { namespace: string; na
         </>}>
         {session !== null && <Actions canary={data} session={session} done={reload} />}
       </Summary>
+      <Stages canary={data} />
       <Charts canary={data} path={path} />
+      <Pods canary={data} path={path} />
       <Checks canary={data} />
       <Timeline canary={data} />
       {rollback && <Evidence rollback={rollback} session={session} />}
@@ -120,8 +125,8 @@ function CriterionChart({ criterion, times, markers }: { criterion: Criterion; t
 
 function pairLines(pair: Pair | undefined, name?: string, style?: Line["style"]): Line[] {
   return [
-    { side: "canary", name, points: pair?.canary ?? null, style },
-    ...(pair && pair.stable === null ? [] : [{ side: "stable" as const, name, points: pair?.stable ?? null, style }]),
+    { side: "canary", name, points: pair?.canary ?? null, before: beforeRollback(pair, "canary"), style },
+    ...(pair && pair.stable === null ? [] : [{ side: "stable" as const, name, points: pair?.stable ?? null, before: beforeRollback(pair, "stable"), style }]),
   ];
 }
 
@@ -274,7 +279,8 @@ function Timeline({ canary }: { canary: Canary }) {
 }
 
 function TimelineEntry({ entry }: { entry: Entry }) {
-  const { sign, tone, name } = KINDS[entry.kind] ?? { sign: "·", tone: "quiet", name: entry.kind };
+  const result = entry.kind === "check" ? /^[^:]* (passed|undecided):/.exec(entry.text)?.[1] : undefined;
+  const { sign, tone, name } = KINDS[result ?? entry.kind] ?? { sign: "·", tone: "quiet", name: entry.kind };
   const isGood = entry.kind === "alert" && entry.text.includes(" is resolved: ");
   return (
     <li>

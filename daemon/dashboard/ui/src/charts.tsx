@@ -13,28 +13,32 @@ function newest(points: Points): number | null {
   return points?.slice(-LATE_POINTS).findLast((value) => value !== null) ?? null;
 }
 
-function last(points: Points): number | null {
-  return points?.findLast((value) => value !== null) ?? null;
+/** The value of a version when the canary got its last requests, so that both values are about the same time. */
+export function beforeRollback(pair: Pair | undefined, side: "canary" | "stable"): number | null {
+  const counted = pair?.beforeRollback?.[side];
+  if (counted) return counted.requests ? counted.failed / counted.requests : null;
+  return pair?.[side]?.[pair.canary?.findLastIndex((value) => value !== null) ?? -1] ?? null;
 }
 
 /**
  * A small chart of both versions with the newest values as text. `least` is the smallest value at the top.
- * `isPast`: the canary is rolled back. Its last value is about requests before that, because it gets no others.
+ * `isPast`: the canary is rolled back. Both values are then about the requests before that.
  */
 export function Sparkline({ label, pair, format, least, isPast }:
     { label: string; pair: Pair; format: (value: number) => string; least: number; isPast: boolean }) {
-  const canary = isPast ? last(pair.canary) : newest(pair.canary), stable = newest(pair.stable);
+  const value = (side: "canary" | "stable") => (isPast ? beforeRollback(pair, side) : newest(pair[side]));
+  const canary = value("canary"), stable = value("stable");
   if (canary === null && stable === null) return <div class="spark"><span class="name">{label}</span> <span class="quiet">no data</span></div>;
   const top = Math.max(least, ...[...(pair.canary ?? []), ...(pair.stable ?? [])].map((value) => value ?? 0));
   return (
     <div class="spark">
-      <span class="name">{label}</span>
+      <span class="name">{label}{isPast && " before the rollback"}</span>
       <svg viewBox={`0 0 ${WIDTH} ${HEIGHT}`} preserveAspectRatio="none" aria-hidden="true">
         <path class="stable" d={line(pair.stable, top)} />
         <path class="canary" d={line(pair.canary, top)} />
       </svg>
       <span class="values">
-        <span class={isPast ? "quiet" : "canary"}>Canary {canary === null ? "–" : format(canary)}{isPast && canary !== null && " before the rollback"}</span>
+        <span class="canary">Canary {canary === null ? "–" : format(canary)}</span>
         <span class="stable">Stable {stable === null ? "–" : format(stable)}</span>
       </span>
     </div>
@@ -62,6 +66,7 @@ export interface Line {
   points: Points;
   style?: keyof typeof DASHES;
   stepped?: boolean;
+  before?: number | null; // the value before the rollback
 }
 
 const DASHES = { solid: undefined, dashed: [6, 3], dotted: [2, 3] };
@@ -127,8 +132,8 @@ export function Chart({ title, times, lines, markers, format, height = 130, leas
     plot.current?.setData([times, ...lines.map((one) => one.points ?? times.map(() => null))] as uPlot.AlignedData);
   }, [times, lines]);
 
-  const value = ({ points, side }: Line) => {
-    const found = index !== null ? points?.[index] ?? null : isPast && side === "canary" ? last(points) : newest(points);
+  const value = ({ points, before }: Line) => {
+    const found = index !== null ? points?.[index] ?? null : isPast ? before ?? null : newest(points);
     return found === null ? "–" : format(found);
   };
   return (
@@ -141,9 +146,9 @@ export function Chart({ title, times, lines, markers, format, height = 130, leas
             {shown.length > 1 && SIDES[side]}
             {shown.map((one) => <span key={one.name} class={`line ${one.style ?? "solid"}`}>
               {shown.length > 1 ? one.name : `${SIDES[side]} ${one.name ?? ""}`} <b>{value(one)}</b></span>)}
-            {isPast && side === "canary" && index === null && <span class="quiet">before the rollback</span>}
           </span>;
         })}
+        {isPast && index === null && <span class="quiet">before the rollback</span>}
         {index !== null && times[index] !== undefined && <span class="quiet at">{clock(times[index] * 1000)}</span>}
       </figcaption>
       <div ref={holder} aria-hidden="true" />

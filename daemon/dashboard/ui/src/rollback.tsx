@@ -51,6 +51,8 @@ function Change({ rollback }: { rollback: RollbackDetails }) {
     <b class="change">{rollback.zeroed ? `${percent(before)} → 0%` : `${percent(before)}, not at 0% yet`}</b>
     {rollback.secondsToZero !== null &&
       <p>{duration(rollback.secondsToZero)} after {ORIGINS[rollback.trigger] ?? "the finding"}</p>}
+    {rollback.lastRequests &&
+      <p>{rollback.lastRequests.canary.failed} of its last {rollback.lastRequests.canary.requests} requests failed</p>}
     <p class="quiet">{withoutCode(rollback.message)}</p>
   </>;
 }
@@ -62,10 +64,17 @@ interface Step {
   note?: string;
 }
 
+/** Detection is faster than a scrape. Prometheus then knows only the time until which no request had failed. */
+function firstFailure({ firstFailure: latest, received, lastRequests }: RollbackDetails): Step {
+  const step = { label: "First failed request", by: "Prometheus" };
+  if (latest === null || Date.parse(latest) !== Date.parse(received)) return { ...step, time: latest, note: "at the latest" };
+  return { ...step, time: lastRequests && new Date(lastRequests.since * 1000).toISOString(), note: "at the earliest" };
+}
+
 /** Every moment of the rollback, each with a bar from the moment before it. */
 function Stopwatch({ rollback }: { rollback: RollbackDetails }) {
   const steps: Step[] = [
-    { label: "First failed request", time: rollback.firstFailure, by: "Prometheus", note: "at the latest" },
+    firstFailure(rollback),
     { label: "Alert fires", time: rollback.onset, by: "Prometheus" },
     { label: { Alert: "Webhook received", Manual: "Request received" }[rollback.trigger] ?? "Problem found", time: rollback.received, by: "Pullback" },
     { label: "Decided", time: rollback.decided, by: "Pullback" },

@@ -90,6 +90,7 @@ export interface Canary extends CanaryRow {
   now: string;
   kind: string;
   steps: number[];
+  stages: { weight: number; soak: number; state: "passed" | "current" | "failed" | "ahead" }[];
   gates: Record<string, GateAnswer & { answered: GateAnswer | null }>;
   paused: boolean;
   revisions: Revision[];
@@ -137,6 +138,7 @@ export interface RollbackDetails extends Rollback {
   cause: string;
   firstFailure: string | null;
   lastRequest: string | null;
+  lastRequests: LastRequests | null;
   alert: { name: string; labels: Record<string, string>; annotations: Record<string, string>; startsAt: string } | null;
   links: { name: string; url: string }[];
   commands: string[];
@@ -144,8 +146,20 @@ export interface RollbackDetails extends Rollback {
   health: Health | null;
 }
 
+export interface Pods {
+  pods: { name: string; role: "canary" | "stable"; state: string; ready: boolean; restarts: number; created: string }[];
+  problem: string | null;
+}
+
+/** Times are seconds since the epoch. */
+export interface LastRequests extends Record<"canary" | "stable", { requests: number; failed: number }> {
+  since: number;
+  until: number;
+}
+
 export type Points = (number | null)[] | null;
 export interface Pair {
+  beforeRollback?: LastRequests;
   canary: Points;
   stable: Points;
 }

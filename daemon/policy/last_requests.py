@@ -1,0 +1,35 @@
+"""Counts the last requests of a canary before its rollback, from the counters in Prometheus.
+
+A rate cannot show them. Before the rollback, its window has too few of the failures. Afterwards, it has only those.
+"""
+
+import dataclasses
+import itertools
+
+from daemon.model.measurements import Points
+
+
+@dataclasses.dataclass(frozen=True, slots=True)
+class Period:
+    """Positions in a series of points: the last reading without a new failure, and the reading of the last request."""
+
+    first: int
+    last: int
+
+    def count(self, counter: Points) -> float:
+        return sum(rise for position, rise in _find_rises(counter).items() if self.first < position <= self.last)
+
+
+def find_period(requests: Points, failures: Points) -> Period | None:
+    """None without requests."""
+    readings = _find_rises(requests)
+    if not readings:
+        return None
+    failed = min(_find_rises(failures), default=0)
+    return Period(max((one for one in readings if one < failed), default=0), max(readings))
+
+
+def _find_rises(counter: Points) -> dict[int, float]:
+    """A sum of counters falls when a pod ends."""
+    known = [(position, value) for position, value in enumerate(counter) if value is not None]
+    return {position: value - before for (_, before), (position, value) in itertools.pairwise(known) if value > before}

@@ -1,0 +1,1 @@
+../../../../../../config/alertmanager/alertmanager.yaml

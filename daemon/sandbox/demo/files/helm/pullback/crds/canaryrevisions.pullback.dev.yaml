@@ -1,0 +1,1 @@
+../../../../../../../helm/pullback/crds/canaryrevisions.pullback.dev.yaml

@@ -1,0 +1,1 @@
+../../../../../../../helm/pullback/crds/rollbacks.pullback.dev.yaml
