@@ -21,6 +21,8 @@ import yaml
 
 from daemon import checks, notifiers
 from daemon.checks.templates import VARIABLES
+from daemon.compat import names as old_names
+from daemon.compat.renames import Renames
 from daemon.model.alert import AlertSource
 from daemon.model.canary import CanaryPhase
 from daemon.model.decision import Reason, Verdict
@@ -98,6 +100,20 @@ def _modules(*, without: Sequence[str] = ()) -> Iterator[tuple[pathlib.Path, ast
 # -- configuration
 
 
+COMMON = {
+    "rollback.dry_run": "see what Pullback would do, without any change",
+    "alert_polling.alertmanager_urls": "get alerts from Alertmanager without a webhook, or if one is lost",
+    "notices.channels": "send messages to Slack, and open incidents",
+    "policy.rules": "choose which alerts roll back, pause or do nothing",
+    "policy.stages": "set the weights and soak times of a release with gates",
+    "policy.promotion.approval": "promote without the approval of a person",
+    "detection.mode": "roll back by the requests of the pods, before an alert fires",
+    "proof.prometheus_url": "prove 0% with metrics, and show charts",
+    "gates.checks": "test a revision before its weight rises",
+    "cleanup.policy": "keep the pods of a failed canary",
+}
+
+
 def configuration() -> str:
     """Every setting with its type, default and description."""
     groups = [_group(name, field.annotation) for name, field in Settings.model_fields.items()]
@@ -115,6 +131,8 @@ def configuration() -> str:
         expression in RE2 syntax. In the names of settings, `NAME` stands for a name that you choose, and `[]` for an
         entry of a list. A `-` in the column "Default" means that the setting is empty by default.
         """,
+        "## Common settings",
+        _table(("Setting", "Use it to"), [(f"[`{name}`](#{name.split('.')[0]})", use) for name, use in COMMON.items()]),
         *groups,
         _kinds(
             "Checks",
@@ -221,6 +239,38 @@ def _short(value: Any) -> Any:
     if isinstance(value, list):
         return [_short(one) for one in value]
     return int(value) if isinstance(value, float) and value.is_integer() else value
+
+
+# -- renamed names
+
+
+def renamed() -> str:
+    def rows(renames, path=""):
+        yield from ((f"`{path}{old}`", f"`{new}`") for old, new in renames.keys.items())
+        is_listed_below = renames.values == old_names.REASONS or old_names.EVENTS.items() < renames.values.items()
+        if not is_listed_below:
+            yield from ((f"`{path[:-1]}: {old}`", f"`{new}`") for old, new in renames.values.items())
+        for name, below in renames.below.items():
+            if name != "config":
+                yield from rows(below, f"{path}{name}.")
+
+    flags = {f"{command} {old}": new for command, found in old_names.FLAGS.items() for old, new in found.items()}
+    tables = {
+        "Settings": old_names.SETTINGS, "Chart values": old_names.CHART_VALUES, "Flags": Renames(flags),
+        "Metrics": Renames(old_names.METRICS), "Annotations": Renames(old_names.ANNOTATIONS),
+        "Rollback": old_names.ROLLBACK, "CanaryRevision": old_names.CANARY_REVISION,
+        "JSON of commands and of the API": old_names.OUTPUT, "JSON of doctor": old_names.DOCTOR_OUTPUT,
+        "JSON of drill": old_names.DRILL_OUTPUT, "Webhook notifications": old_names.WEBHOOK_OUTPUT,
+        "Reasons": Renames(old_names.REASONS), "Events of notifications": Renames(old_names.EVENTS),
+    }  # fmt: skip
+    return _page(
+        "Renamed names",
+        """
+        Pullback reads the old names, and prints renamed metrics and JSON fields under both names. It writes records,
+        reasons and events only with the new ones. See [Upgrade Pullback](../how-to/upgrade.md).
+        """,
+        *(f"## {title}\n\n{_table(('Old', 'New'), rows(renames))}" for title, renames in tables.items()),
+    )
 
 
 # -- custom resources
@@ -510,6 +560,7 @@ def _argument(one: argparse.Action) -> tuple[str, str]:
 
 
 PAGES: Mapping[str, Any] = {
+    "docs/reference/renamed.md": renamed,
     "docs/reference/configuration.md": configuration,
     "docs/reference/custom-resources.md": custom_resources,
     "docs/reference/metrics.md": metrics,

@@ -71,7 +71,11 @@ def build_alert_poller(
     # Alertmanager can have thousands of other alerts. They must not count for the size limit of an alert group.
     rules, polling = settings.rules, settings.alert_polling
     alerts = build_alert_query(
-        settings, session, lambda labels: find_rule(rules, labels) is not None, of_all_receivers=bool(polling.match)
+        settings,
+        session,
+        lambda labels: find_rule(rules, labels) is not None,
+        of_all_receivers=bool(polling.match),
+        with_probes=bool(polling.match),
     )
     if alerts is None:
         return None
@@ -95,6 +99,7 @@ def build_alert_query(
     is_selected: Callable[[Mapping[str, str]], bool],
     *,
     of_all_receivers: bool = False,
+    with_probes: bool = False,
 ) -> alertmanager.AlertmanagerAlerts | None:
     """Returns a query for the firing alerts with selected labels. ``None`` if no Alertmanager is configured.
 
@@ -107,7 +112,10 @@ def build_alert_query(
         session,
         urls=configured.alertmanager_urls,
         receiver="" if of_all_receivers else configured.receiver,
-        is_selected=lambda labels: not alert.is_drill(labels) and is_selected(labels),
+        is_selected=lambda labels: (
+            with_probes and alert.is_probe(labels) if alert.is_drill(labels) else is_selected(labels)
+        ),
+        with_probes=with_probes,
         bearer_token_file=configured.bearer_token_file,
         username=configured.username,
         password_file=configured.password_file,

@@ -272,7 +272,9 @@ class Daemon:
     def _build_queries(self) -> None:
         settings, dependencies, view, session = self._settings, self._dependencies, self._view, self._session
         self._queries = queries = build_query_service(dependencies, view, self._gates)
-        self._dashboard = build_dashboard(settings, dependencies, view, self._gates, queries, session)
+        self._dashboard = build_dashboard(
+            settings, dependencies, view, self._gates, queries, session, self._client.in_background(2)
+        )
         self._slack_sockets = build_slack_sockets(
             settings, dependencies, view, self._background, self._channels, session, queries, self._observer, self._logs
         )

@@ -2,6 +2,7 @@
 
 import contextlib
 import dataclasses
+import functools
 import ssl
 from collections import defaultdict
 from collections.abc import Callable, Mapping, Sequence
@@ -20,6 +21,7 @@ from daemon.controller.dashboard_service import DashboardService
 from daemon.controller.gate_service import GateService
 from daemon.controller.health_cache import ChangeFeed
 from daemon.controller.query_service import QueryService
+from daemon.kubernetes import pod_states
 from daemon.kubernetes.client import KubernetesClient
 from daemon.kubernetes.user_client import KubernetesUserClient
 from daemon.model import errors
@@ -153,6 +155,7 @@ def build_dashboard(
     gates: GateService,
     query_service: QueryService,
     session: aiohttp.ClientSession,
+    client: KubernetesClient | None = None,
 ) -> DashboardComponents:
     """Follows the changes of the store, so its event handlers must be there already."""
     changes = ChangeFeed()
@@ -177,6 +180,7 @@ def build_dashboard(
         queries=query_service,
         changes=changes,
         charts=charts,
+        list_pods=None if client is None else functools.partial(pod_states.list_pods, client),
         clock=dependencies.clock,
         summary_options=SummaryOptions(severity=settings.policy.severity, dashboard=settings.notices.dashboard_url),
     )

@@ -44,6 +44,7 @@ async def _pause(settings: Settings, ref: CanaryRef, reason: str) -> tuple[dict[
 
         async def plan() -> AnnotationChange:
             canary = await cluster.read_canary(settings, client, ref)
+            user_actions.require_gate_webhooks(canary)
             return AnnotationChange(canary, {} if canary.paused else dict(zip(_PAUSE, values, strict=True)))
 
         change, canary = await cluster.change_annotations(client, plan)
@@ -57,7 +58,9 @@ async def _pause(settings: Settings, ref: CanaryRef, reason: str) -> tuple[dict[
 def run_resume(options: argparse.Namespace) -> int:
     settings = cluster.load_daemon_settings(options)
     ref = arguments.read_canary_ref(options, settings)
-    document = asyncio.run(_resume(settings, ref, end_alert_pauses=options.alerts))
+    document = asyncio.run(
+        _resume(settings, ref, end_alert_pauses=options.alerts, reason=getattr(options, "reason", ""))
+    )
     lines = [f"{ref} {'resumed' if document['changed'] else 'was not paused'}"]
     if document["alerts"]:
         lines.append(f"  still paused by alerts: {text.to_single_line(messages.describe_alerts(document['alerts']))}")
@@ -68,7 +71,7 @@ def run_resume(options: argparse.Namespace) -> int:
     return 0
 
 
-async def _resume(settings: Settings, ref: CanaryRef, *, end_alert_pauses: bool) -> dict[str, Any]:
+async def _resume(settings: Settings, ref: CanaryRef, *, end_alert_pauses: bool, reason: str) -> dict[str, Any]:
     async with cluster.connect(settings) as client:
 
         async def plan() -> AnnotationChange:
@@ -76,7 +79,7 @@ async def _resume(settings: Settings, ref: CanaryRef, *, end_alert_pauses: bool)
             ended = [*_PAUSE] if canary.paused else []
             if end_alert_pauses:
                 ended += [annotations.ALERT_PAUSE_PREFIX + one.fingerprint for one in canary.alert_pauses]
-            return AnnotationChange(canary, dict.fromkeys(ended))
+            return AnnotationChange(canary, _with_reason(dict.fromkeys(ended), reason))
 
         change, canary = await cluster.change_annotations(client, plan)
     return {
@@ -88,20 +91,26 @@ async def _resume(settings: Settings, ref: CanaryRef, *, end_alert_pauses: bool)
     }  # fmt: skip
 
 
+def _with_reason(changes: dict[str, str | None], reason: str) -> dict[str, str | None]:
+    return changes and changes | {annotations.ACTION_REASON: annotations.limit_text(reason) or None}
+
+
 # -- promote
 
 
 def run_promote(options: argparse.Namespace) -> int:
     settings = cluster.load_daemon_settings(options)
     ref = arguments.read_canary_ref(options, settings)
-    document = asyncio.run(_promote(settings, ref, options.weight, options.revision))
+    document = asyncio.run(_promote(settings, ref, options.weight, options.revision, getattr(options, "reason", "")))
     is_manual = document["controller"] == NO_CONTROLLER.traits.name
     table = _format_weight_request(document) if is_manual else _format_advance(document)
     terminal.print_document(document, options.output, table=table)
     return 0
 
 
-async def _promote(settings: Settings, ref: CanaryRef, weight: float, revision: str | None) -> dict[str, Any]:
+async def _promote(
+    settings: Settings, ref: CanaryRef, weight: float, revision: str | None, reason: str
+) -> dict[str, Any]:
     async with cluster.connect(settings) as client:
         user = await cluster.read_user(client)
 
@@ -112,7 +121,9 @@ async def _promote(settings: Settings, ref: CanaryRef, weight: float, revision: 
             # After a conflict, the request is still for the revision of the first attempt.
             revision = user_actions.require_analysis(reading.status, revision)
             return AnnotationChange(
-                reading.status.canary, _plan_advance(reading.status, weight, revision, user), reading
+                reading.status.canary,
+                _with_reason(_plan_advance(reading.status, weight, revision, user), reason),
+                reading,
             )
 
         change, canary = await cluster.change_annotations(client, plan)

@@ -49,7 +49,7 @@ def run_demo(options: argparse.Namespace) -> int:
     try:
         from daemon.sandbox.demo import command  # noqa: PLC0415 - the image does not contain the sandbox
     except ModuleNotFoundError as error:
-        terminal.print_error(f"the demo is not installed ({error}): pip install 'pullback[demo]'")
+        terminal.print_error(f"the demo is not installed ({error}); in a checkout: pipx install --force '.[demo]'")
         return 1
     if not 0 < options.errors <= 1:
         terminal.print_error("--errors: expected a fraction above 0 and at most 1")

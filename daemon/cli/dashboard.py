@@ -206,7 +206,7 @@ def _build_command(action: str, asked: ActionRequest) -> list[str]:
         words += ["--weight", f"{asked.weight:g}"]
     if action in {"promote", "approve"} and asked.revision:
         words += ["--revision", asked.revision]
-    if action in {"pause", "approve", "rollback", "release"} and asked.reason:
+    if asked.reason:
         reason = text.to_single_line(asked.reason)
         # After a space, a text that begins with a dash would be taken for an option.
         words += [f"--reason={reason}"] if reason.startswith("-") else ["--reason", reason]
@@ -248,7 +248,7 @@ async def serving(settings: Settings, connection: Sequence[str], *, port: int = 
         informers = follow_cluster(settings, dependencies, view, client, lambda *_: None, lambda: None)
         gates = cluster.build_gate_service(view, settings)
         queries = build_query_service(dependencies, view, gates)
-        shown = build_dashboard(settings, dependencies, view, gates, queries, session)
+        shown = build_dashboard(settings, dependencies, view, gates, queries, session, client)
         access = LocalAccess(secrets.token_urlsafe(32))
         actions = DashboardActions(settings, view, queries, dependencies.clock, user, connection)
         about = {"user": user, "cluster": client.server, "actions": list(NAMES)}

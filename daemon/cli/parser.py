@@ -44,7 +44,8 @@ def build_parser() -> argparse.ArgumentParser:
     for add_command in (
         _add_status, _add_dashboard, _add_rollback, _add_release, _add_revert, _add_plan, _add_pause, _add_resume,
         _add_promote, _add_approve, _add_finish, _add_wait_command, _add_timeline, _add_history, _add_explain,
-        _add_doctor, _add_drill, _add_hooks, _add_check_config, _add_serve, _add_demo, _add_completion,
+        _add_protect, _add_unprotect, _add_doctor, _add_drill, _add_hooks, _add_check_config, _add_serve, _add_demo,
+        _add_completion,
     ):  # fmt: skip
         add_command(commands)
     return parser
@@ -84,6 +85,10 @@ def _add_wait(parser: argparse.ArgumentParser, seconds: int) -> None:
         "--wait", type=arguments.parse_duration, default=float(seconds), metavar="DURATION",
         help=f"how long to wait for the result (default {seconds}s); 0: do not wait",
     )  # fmt: skip
+
+
+def _add_reason(parser: argparse.ArgumentParser) -> None:
+    parser.add_argument("--reason", default="", help="shown in the timeline")
 
 
 def _add_yes(parser: argparse.ArgumentParser) -> None:
@@ -147,6 +152,7 @@ def _add_revert(commands: Commands) -> None:
         help="revision in the rollout history of the workload; default: the last good one",
     )  # fmt: skip
     _add_yes(parser)
+    _add_reason(parser)
     _add_wait(parser, 300)
     arguments.add_canary(parser)
     parser.set_defaults(run=_run("revert.run_revert"))
@@ -169,6 +175,7 @@ def _add_pause(commands: Commands) -> None:
 
 def _add_resume(commands: Commands) -> None:
     parser = _add_command(commands, "resume", "end a pause")
+    _add_reason(parser)
     parser.add_argument(
         "--alerts", action="store_true", help="also end pauses by alerts, until Alertmanager repeats these alerts"
     )
@@ -186,6 +193,7 @@ def _add_promote(commands: Commands) -> None:
         help="weight that the canary can reach without soak times",
     )  # fmt: skip
     _add_revision(parser)
+    _add_reason(parser)
     arguments.add_canary(parser)
     parser.set_defaults(run=_run("canary_commands.run_promote"))
 
@@ -328,6 +336,48 @@ def _parse_drill_timeout(text: str) -> float:
 # -- setup
 
 
+def _add_protect(commands: Commands) -> None:
+    parser = _add_command(
+        commands, "protect", "connect a canary, Prometheus and Alertmanager to Pullback, and verify it",
+        "Shows its changes and asks first. Exits with 0 if the canary is protected; else names what is missing.",
+    )  # fmt: skip
+    parser.add_argument("name", metavar="NAME", help="name of the canary, or NAMESPACE/NAME")
+    parser.add_argument(
+        "--gates", action="store_true", help="also let Flagger wait for soak times, checks, pauses and approvals"
+    )
+    for program in ("prometheus", "alertmanager"):
+        parser.add_argument(
+            f"--{program}", type=arguments.parse_url, metavar="URL",
+            help="its URL within the cluster; default: that in the configuration, else of its Service",
+        )  # fmt: skip
+    parser.add_argument("--url", type=arguments.parse_url, help="URL of Pullback for Flagger; default: its Service")
+    parser.add_argument(
+        "--timeout", type=_parse_drill_timeout, default=180.0, metavar="DURATION",
+        help="how long to wait for the test alert, and for the rules (default 3m)",
+    )  # fmt: skip
+    _add_change_options(parser)
+    parser.set_defaults(run=_run("protect.run_protect"))
+
+
+def _add_unprotect(commands: Commands) -> None:
+    parser = _add_command(
+        commands, "unprotect", "remove Pullback's webhooks and what protect has added",
+        "Run it with --all before you uninstall Pullback. Exits with 1 if Pullback must still restore something.",
+    )  # fmt: skip
+    parser.add_argument("name", metavar="NAME", nargs="?", help="name of the canary, or NAMESPACE/NAME")
+    parser.add_argument("--all", action="store_true", help="all canaries; with --namespace, those of this namespace")
+    _add_change_options(parser)
+    parser.set_defaults(run=_run("protect.run_unprotect"))
+
+
+def _add_change_options(parser: argparse.ArgumentParser) -> None:
+    arguments.add_namespace(parser, "namespace of the canary")
+    parser.add_argument("-o", "--output", choices=("yaml",), help="change nothing, and print the objects for Git")
+    _add_yes(parser)
+    arguments.add_installation(parser)
+    arguments.add_kubeconfig(parser)
+
+
 def _add_hooks(commands: Commands) -> None:
     parser = _add_command(
         commands, "hooks", "print the webhooks for the Flagger Canaries of a namespace, with their credentials",
@@ -372,7 +422,7 @@ def _add_serve(commands: Commands) -> None:
 
 def _add_demo(commands: Commands) -> None:
     parser = _add_command(commands, "demo", "run Envoy, Prometheus, Alertmanager and a failing canary on this computer")
-    parser.add_argument("--keep", action="store_true", help="keep everything running, and print the URLs")
+    parser.add_argument("--keep", action="store_true", help="keep everything running, and start your own releases")
     parser.add_argument("--no-alerting", action="store_true", help="send the alert without Prometheus and Alertmanager")
     parser.add_argument(
         "--errors", type=float, default=0.2, metavar="FRACTION",

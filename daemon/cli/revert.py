@@ -31,10 +31,11 @@ def run_revert(options: argparse.Namespace) -> int:
     long or is not confirmed, 2 if it cannot ask for confirmation."""
     settings = cluster.load_daemon_settings(options)
     ref = arguments.read_canary_ref(options, settings)
+    reason = getattr(options, "reason", "")
     plan = asyncio.run(_plan(settings, ref, options.to_revision))
     if plan is None:
         return rollback_commands.request_rollback(
-            settings, ref, reason="pullback revert: the revision is not promoted yet", dry_run=False,
+            settings, ref, reason=reason or "pullback revert: the revision is not promoted yet", dry_run=False,
             wait=min(options.wait, _MAX_ROLLBACK_WAIT), output=options.output,
         )  # fmt: skip
     if plan.choice is not None and not options.yes:
@@ -43,7 +44,7 @@ def run_revert(options: argparse.Namespace) -> int:
         if not terminal.confirm(_format_question(plan, plan.choice)):
             terminal.print_error("nothing is changed")
             return 1
-    document = asyncio.run(_execute(settings, plan, options.wait))
+    document = asyncio.run(_execute(settings, plan, options.wait, reason))
     if document["state"] == "finished" and options.to_revision is None and not plan.canary.has_controller:
         asyncio.run(_roll_back_canary(settings, ref))
     if document["state"] == "finished":
@@ -93,12 +94,12 @@ async def _roll_back_canary(settings: Settings, ref: CanaryRef) -> None:
     )
 
 
-async def _execute(settings: Settings, plan: PlannedRevert, wait: float) -> dict[str, Any]:
+async def _execute(settings: Settings, plan: PlannedRevert, wait: float, reason: str) -> dict[str, Any]:
     clock = Dependencies().clock
     async with cluster.connect(settings) as client:
         reverter = Reverter(_build_client(client), clock, replaces_flagger=True)
         if plan.choice is not None:
-            await reverter.begin(plan.canary, plan.state, plan.choice, await cluster.read_user_or_login(client))
+            await reverter.begin(plan.canary, plan.state, plan.choice, await cluster.read_user_or_login(client), reason)
         started_at, step = clock.now(), await reverter.advance(plan.canary)
         if wait > 0 and not isinstance(step, revert_steps.Finished | revert_steps.Failed):
             with ProgressLine(_describe_step(step)) as progress:

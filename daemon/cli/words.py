@@ -36,10 +36,10 @@ def split_name(parser: argparse.ArgumentParser, options: argparse.Namespace) -> 
     if getattr(options, "all_namespaces", False):
         options.namespace = None
     for argument in ("name", "canary"):
-        given = getattr(options, argument, None) or ""
-        namespace, slash, name = given.partition("/")
-        if not slash:
+        given = getattr(options, argument, None)
+        if not isinstance(given, str) or "/" not in given:
             continue
+        namespace, _, name = given.partition("/")
         if not namespace or not name or "/" in name:
             parser.error(f"expected NAME or NAMESPACE/NAME, got {given!r}")
         if options.namespace not in {None, namespace} and namespace not in _KINDS:

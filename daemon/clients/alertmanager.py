@@ -17,7 +17,7 @@ import pydantic
 from daemon import http_responses
 from daemon.clients.access import Access
 from daemon.model import errors, json_reader, strict_yaml
-from daemon.model.alert import Alert, AlertGroup, MalformedAlert
+from daemon.model.alert import Alert, AlertGroup, MalformedAlert, is_probe
 from daemon.model.alert_routing import list_mappings
 from daemon.model.text import ELLIPSIS, without_credentials
 
@@ -204,11 +204,13 @@ class AlertmanagerAlerts:
         username: str,
         password_file: pathlib.Path | None,
         timeout: float,
+        with_probes: bool = False,
     ) -> None:
         """``receiver`` is a regular expression for receivers, empty for all. ``is_selected`` filters alerts by labels.
 
-        ``timeout`` is the time limit for each peer in seconds.
+        ``timeout`` is the time limit for each peer in seconds. ``with_probes``: silenced probes count.
         """
+        self._with_probes = with_probes
         self._session = session
         self._urls = [url.rstrip("/") + _PATH for url in urls]
         self._receiver = receiver
@@ -246,6 +248,8 @@ class AlertmanagerAlerts:
 
     async def _read_peer(self, url: str) -> list[Any]:
         query = {"active": "true", "silenced": "false", "inhibited": "false", "unprocessed": "false"}
+        if self._with_probes:
+            query["silenced"] = "true"
         if self._receiver:
             query["receiver"] = self._receiver
         status, alerts = await self._get(url, query)
@@ -253,7 +257,7 @@ class AlertmanagerAlerts:
             raise errors.Rejected(f"{_describe(url)}: HTTP {status}")
         if not isinstance(alerts, list):
             raise errors.Rejected(f"{_describe(url)}: expected a list of alerts, got {type(alerts).__name__}")
-        return alerts
+        return [one for one in alerts if not _is_silenced(one)]
 
     async def read_configuration(self) -> Mapping[str, Any]:
         """The configuration of the first peer that shows it. Empty if access to it is refused.
@@ -301,6 +305,13 @@ class AlertmanagerAlerts:
         except (aiohttp.ClientError, OSError, TimeoutError, ValueError, RecursionError) as error:
             raise errors.Unavailable(f"{name}: {http_responses.describe(error)}") from error
         return status, document
+
+
+def _is_silenced(alert: Any) -> bool:
+    match alert:
+        case {"status": {"silencedBy": [_, *_]}, "labels": dict(labels)}:
+            return not is_probe(labels)
+    return False
 
 
 def _describe(url: str) -> str:

@@ -2,7 +2,7 @@
 
 import contextlib
 from collections import Counter
-from collections.abc import Iterator
+from collections.abc import Awaitable, Callable, Iterator
 from typing import Any
 
 from daemon import protocols
@@ -21,18 +21,21 @@ from daemon.controller.query_service import QueryService, rollback_document, tim
 from daemon.controller.reconcile_state import ReconcileState
 from daemon.controller.snapshot import SnapshotBuilder
 from daemon.controller.store import Store
-from daemon.model.canary import Canary, CanaryFilter, CanaryRef
+from daemon.model import errors
+from daemon.model.canary import Canary, CanaryFilter, CanaryRef, Workload
 from daemon.model.rollback import Rollback, RollbackFilter
-from daemon.policy import canary_health, messages, rollback_summary, timeline
-from daemon.policy.canary_health import CanaryHealth
+from daemon.policy import canary_health, messages, rollback_summary, stages, timeline
+from daemon.policy.canary_health import CanaryHealth, HealthState
 from daemon.time_slices import iterate_in_slices
 
 MAX_ROLLBACKS = 50
 """Rollbacks of one canary that its page shows."""
 
+ListPods = Callable[[Canary, tuple[Workload | None, Workload | None]], Awaitable[list[dict[str, Any]]]]
+
 
 class DashboardService:
-    """Reads memory only."""
+    """Reads memory only, except for charts and pods."""
 
     def __init__(
         self,
@@ -45,7 +48,9 @@ class DashboardService:
         charts: ChartService,
         clock: protocols.Clock,
         summary_options: rollback_summary.SummaryOptions,
+        list_pods: ListPods | None = None,
     ) -> None:
+        self._list_pods = list_pods
         self._store = store
         self._snapshots = snapshots
         self._context = gates.context
@@ -107,6 +112,7 @@ class DashboardService:
             "health": health_document(self._health.read(canary)),
             "weightBefore": self._weight_before(canary),
             "stable": self._store.stable_version(canary) or None,
+            "stages": self._list_stages(canary),
             "steps": list(canary.weight_steps),
             "rollbacks": [rollback_document(record) for record in records],
             "markers": [
@@ -120,6 +126,37 @@ class DashboardService:
                 for one in timeline.list_markers(self._store.revisions(ref))
             ],
         }
+
+    async def pods(self, ref: CanaryRef) -> dict[str, Any] | None:
+        """The pods of both versions. ``problem`` says why there are none."""
+        canary = self._store.canary(ref)
+        if canary is None or self._list_pods is None:
+            return None
+        try:
+            pods = await self._list_pods(canary, (self._store.workload(canary), self._store.stable_workload(canary)))
+        except errors.ExternalError as error:
+            return {"pods": [], "problem": str(error)}
+        return {"pods": pods, "problem": None}
+
+    def _list_stages(self, canary: Canary) -> list[dict[str, Any]]:
+        """Empty between releases."""
+        profile, state = self._context.profile(canary), self._health.read(canary).state
+        uses_profile = canary.has_gates and not canary.skips_gates
+        soaks = {one.weight: one.soak for one in profile.stages} if profile and uses_profile else {}
+        planned = canary.weight_steps or tuple(soaks)
+        has_failed = state is HealthState.ROLLED_BACK
+        record = self._context.record(canary)
+        weights = [one.weight for one in record.weights] if record is not None else []
+        reached = max(weights, default=self._weight_before(canary)) if has_failed else self._snapshots.weight(canary)
+        if not planned or reached is None or state is HealthState.IDLE:
+            return []
+        listed = sorted({0.0, *planned, stages.FULL_PERCENT})
+        current = max(one for one in listed if one <= reached or stages.is_same_weight(one, reached))
+        marked = {current: "failed" if has_failed else "current"}
+        return [
+            {"weight": one, "soak": soaks.get(one, 0), "state": marked.get(one, "passed" if one < current else "ahead")}
+            for one in listed
+        ]
 
     async def rollback(self, namespace: str, name: str) -> dict[str, Any] | None:
         """The record with its alert, links, and the commands that a person can run next."""
@@ -138,6 +175,7 @@ class DashboardService:
             "title": summary.title,
             "cause": canary_health.describe_cause(record),
             "firstFailure": timestamp(first_failure),
+            "lastRequests": await self._charts.count_last_requests(record),
             "lastRequest": timestamp(last_request),
             "alert": _alert_document(record),
             "links": [{"name": one.name, "url": one.url} for one in summary.links],

@@ -121,7 +121,7 @@ class GateContext:
     def stage(self, canary: Canary) -> dict[str, Any] | None:
         """Returns the stage and its soak time for the API. ``None`` if the revision is in no stage."""
         profile, record, weight = self.profile(canary), self.record(canary), self._snapshots.weight(canary)
-        uses_gates = controller_of(canary).traits.uses_gates
+        uses_gates = controller_of(canary).traits.uses_gates and not canary.skips_gates
         if not uses_gates or profile is None or record is None or weight is None or record.is_ended:
             return None
         soak = stages.find_soak(profile.stages, record.weights, weight, self._clock.now())

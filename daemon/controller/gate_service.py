@@ -104,6 +104,8 @@ class GateService:
         """Returns the answer that the known check results give. Runs no check, uses no approval, records nothing."""
         if webhook_type is WebhookType.ROLLBACK:
             return self._answer_rollback(None, canary)
+        if canary.skips_gates:
+            return open_gate(Reason.OPEN, "the Canary has no webhook for this gate")
         if canary.webhook_types and self._only_observes(canary):
             return _DRY_RUN
         return self._preview(webhook_type, canary, ours=True)

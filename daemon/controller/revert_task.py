@@ -46,13 +46,14 @@ class Reverter:
         self._clock = clock
         self._replaces_flagger = replaces_flagger
 
-    async def begin(self, canary: Canary, state: RevertState, choice: ChosenVersion, by: str) -> None:
+    async def begin(self, canary: Canary, state: RevertState, choice: ChosenVersion, by: str, reason: str = "") -> None:
         """Writes the pod template. Raises Conflict if the workload has another one than in ``state``."""
         revert = Revert(
             template_hash=choice.template.template_hash,
             replaced_template_hash=state.workload.template_hash,
             revision=state.canary.revision,
             by=by,
+            reason=reason,
             at=self._clock.now(),
         )
         skips_first = revert_plan.skips_analysis_first(state)

@@ -22,6 +22,15 @@ from daemon.rollouts.controllers import controller_of
 # -- preconditions
 
 
+def require_gate_webhooks(canary: Canary) -> None:
+    """Raises PullbackError if Flagger would not ask before it raises the weight."""
+    if canary.skips_gates:
+        raise errors.PullbackError(
+            f"{canary.ref}: Flagger asks Pullback only about rollbacks; to add the gates: "
+            f"pullback protect {canary.ref.name} -n {canary.ref.namespace} --gates"
+        )
+
+
 def require_gates(canary: Canary, *, allow_manual: bool) -> None:
     """Raises PullbackError if nothing would read the request.
 
@@ -34,6 +43,7 @@ def require_gates(canary: Canary, *, allow_manual: bool) -> None:
             f"{canary.ref}: {canary.controller} controls this canary and does not use Pullback's gates; use: "
             + controller.commands(canary).promote
         )
+    require_gate_webhooks(canary)
     if canary.is_removed:
         raise errors.PullbackError(f"{canary.ref}: the last release has removed the canary; deploy the next one first")
     if not canary.has_controller and not (canary.stage_driven or allow_manual):

@@ -9,6 +9,7 @@ from typing import Any
 from daemon.kubernetes.client import KubernetesClient
 from daemon.kubernetes.object_parser import object_parser
 from daemon.model import formats
+from daemon.model.annotations import limit_text
 from daemon.model.canary import CanaryRef, Revert, Workload
 from daemon.model.resources import DEPLOYMENTS
 from daemon.ownership import Actor
@@ -100,6 +101,7 @@ def write_revert(revert: Revert) -> str:
         "replacedTemplateHash": revert.replaced_template_hash,
         "revision": revert.revision,
         "by": revert.by,
+        **({"reason": revert.reason} if revert.reason else {}),
         "at": formats.format_time(revert.at),
     })  # fmt: skip
 
@@ -119,7 +121,14 @@ def _read_revert(metadata: Mapping[str, Any], current_template_hash: str) -> Rev
     replaced_hash, revision, by = (
         str(fields.get(name) or "")[:_MAX_TEXT_LENGTH] for name in ("replacedTemplateHash", "revision", "by")
     )
-    return Revert(current_template_hash, replaced_hash, revision, " ".join(by.split()), at)
+    return Revert(
+        current_template_hash,
+        replaced_hash,
+        revision,
+        " ".join(by.split()),
+        at,
+        limit_text(str(fields.get("reason") or "")),
+    )
 
 
 def _read_images(pod_spec: Mapping[str, Any], field: str) -> tuple[str, ...]:

@@ -40,17 +40,22 @@ class KubernetesPodClient:
         self._path = path
 
     async def find_pods(self, canary: Canary, workload: Workload | None, *, stable: bool) -> tuple[MeasuredPod, ...]:
-        labels = dict(workload.labels) if workload is not None else {}
-        if label := controller_of(canary).traits.revision_label:
-            # Both versions are pods of the same Rollout.
-            revision = canary.promoted_revision if stable else canary.revision
-            labels = {label: revision} if revision else {}
-        if not labels:
+        selector = select_pods(canary, workload, stable=stable)
+        if not selector:
             return ()
-        selector = ",".join(f"{key}={value}" for key, value in sorted(labels.items()))
         found, _ = await self._client.list(PODS, canary.workload_namespace, labels=selector, limit=_MAX_PODS)
         pods = parse_readable(lambda pod: read_pod(pod, self._port, self._path), found)
         return tuple(sorted((pod for pod in pods if pod is not None), key=lambda pod: pod.name))
+
+
+def select_pods(canary: Canary, workload: Workload | None, *, stable: bool) -> str:
+    """The label selector of one version. Empty if it is unknown."""
+    labels = dict(workload.labels) if workload is not None else {}
+    if label := controller_of(canary).traits.revision_label:
+        # Both versions are pods of the same Rollout.
+        revision = canary.promoted_revision if stable else canary.revision
+        labels = {label: revision} if revision else {}
+    return ",".join(f"{key}={value}" for key, value in sorted(labels.items()))
 
 
 async def find_gateways(client: KubernetesClient, gateways: Sequence[GatewayPods]) -> tuple[MeasuredPod, ...]:

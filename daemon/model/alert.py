@@ -177,6 +177,12 @@ DRILL_SEVERITY_LABEL = "drill_severity"
 
 DRILL_MODE_LABEL, DRILL_DRY_RUN_MODE = "drill_mode", "dry-run"
 """With this label the alert of a drill may name a real canary. Pullback then does everything except the writes."""
+DRILL_PROBE_MODE = "probe"
+"""The test alert of ``pullback protect``. It is silenced, so that it notifies nobody, and only causes an Event."""
+
+
+def is_probe(labels: Mapping[str, str]) -> bool:
+    return is_drill(labels) and labels.get(DRILL_MODE_LABEL) == DRILL_PROBE_MODE
 
 
 def is_drill(labels: Mapping[str, str]) -> bool:

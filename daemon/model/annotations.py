@@ -32,6 +32,8 @@ ADVANCE_TO = "pullback.dev/advance-to"
 ADVANCE_BY = "pullback.dev/advance-by"
 ADVANCE_REVISION = "pullback.dev/advance-revision"
 """The revision that ``advance-to`` applies to. Pullback adds it if it is missing."""
+ACTION_REASON = "pullback.dev/action-reason"
+"""Why a person has last resumed or advanced the canary."""
 FINISH = "pullback.dev/finish"
 """The revision that the stable version has taken over."""
 
@@ -61,6 +63,7 @@ class AnnotationFields(TypedDict):
     approval: Approval | None
     advance_request: AdvanceRequest | None
     finish_revision: str
+    action_reason: str
 
 
 def read(annotations: Mapping[str, str]) -> AnnotationFields:
@@ -76,6 +79,7 @@ def read(annotations: Mapping[str, str]) -> AnnotationFields:
         "profile": str(annotations.get(PROFILE) or ""),
         "approval": _read_approval(annotations),
         "advance_request": _read_advance_request(annotations),
+        "action_reason": _read_text(annotations, ACTION_REASON),
         "finish_revision": str(annotations.get(FINISH) or ""),
     }
 

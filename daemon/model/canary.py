@@ -155,6 +155,7 @@ class Revert:
     revision: str
     by: str
     at: datetime.datetime
+    reason: str = ""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
@@ -312,6 +313,7 @@ class Canary:
     """The stable pods, if no Deployment runs them. Its ``replicas`` are the pods that all requests need."""
     subset_label_names: frozenset[str] = frozenset()
     """Without a controller: the labels by which the subsets of its Services select pods."""
+    action_reason: str = ""
 
     @property
     def has_controller(self) -> bool:
@@ -334,6 +336,11 @@ class Canary:
             stable=frozenset({Backend(namespace, f"{self.service}-primary")}),
             shared=frozenset({(namespace, self.service)}),
         )
+
+    @property
+    def skips_gates(self) -> bool:
+        """Whether Flagger only asks Pullback about rollbacks. Pauses, soak times and approvals then have no effect."""
+        return bool(self.webhook_types) and self.webhook_types <= {"rollback", "event", "post-rollout"}
 
     @property
     def has_gates(self) -> bool:

@@ -122,16 +122,17 @@ def record_annotations(record: CanaryRevision, canary: Canary, now: datetime.dat
 
 def _describe_changes(before: AnnotationRecord, after: AnnotationRecord, canary: Canary) -> Iterator[tuple[str, str]]:
     """The key and the text of a timeline entry for each change."""
+    because = f": {canary.action_reason}" if canary.action_reason else ""
     if after.paused != before.paused:
         reason = f": {canary.paused_reason}" if canary.paused_reason else ""
         paused = f"paused by {canary.paused_by or 'a person'}{reason}"
-        yield ("paused", paused) if after.paused else ("resumed", "resumed by a person")
+        yield ("paused", paused) if after.paused else ("resumed", f"resumed by a person{because}")
     advance, approval = canary.advance_request, canary.approval
     is_for_revision = advance is not None and advance.revision in {"", canary.revision}
     is_new = after.advance not in {before.advance, after.stale_advance}
     if advance is not None and is_for_revision and is_new:
         person = advance.by or "an unnamed person"
-        yield f"advance {after.advance}", f"soak times up to {advance.weight:g}% skipped by {person}"
+        yield f"advance {after.advance}", f"soak times up to {advance.weight:g}% skipped by {person}{because}"
     is_approved = approval is not None and approval.revision == canary.revision
     if approval is not None and is_approved and after.approval != before.approval and after.approval:
         until = f" until {approval.expires_at:%Y-%m-%d %H:%M:%SZ}" if approval.expires_at is not None else ""

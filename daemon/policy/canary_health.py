@@ -255,8 +255,9 @@ def _release_health(canary: Canary, weight: float | None, gate: GateAnswer | Non
     alerts = canary.active_alert_pauses
     if alerts and canary.is_under_analysis:
         names, since = ", ".join(sorted({one.alertname for one in alerts})), min(one.starts_at for one in alerts)
+        effect = "Without gates, the weight still rises." if canary.skips_gates else "The weight does not rise."
         if weight:
-            why = f"{names} fires, and {weight:g}% of the requests go to the canary. The weight does not rise."
+            why = f"{names} fires, and {weight:g}% of the requests go to the canary. {effect}"
             return CanaryHealth(
                 HealthState.BLOCKED,
                 why,
@@ -267,11 +268,11 @@ def _release_health(canary: Canary, weight: float | None, gate: GateAnswer | Non
             )
         return CanaryHealth(
             HealthState.BLOCKED,
-            f"{names} fires. The weight does not rise.",
+            f"{names} fires. {effect}",
             since,
             "Correct the cause. The analysis continues when the alert ends.",
         )
-    if canary.paused:
+    if canary.paused and not canary.skips_gates:
         person = f"Paused by {canary.paused_by or 'a person'}"
         why = f"{person}: {canary.paused_reason}" if canary.paused_reason else person
         return CanaryHealth(

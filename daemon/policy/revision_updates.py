@@ -243,7 +243,7 @@ def _record_revert(record: CanaryRevision, observed: RevisionObservation) -> Can
     )
     if not is_replaced or (record.promoted_at is not None and record.promoted_at > revert.at):
         return record
-    text = f"reverted by {revert.by}: the previous version is restored"
+    text = f"reverted by {revert.by}: {revert.reason or 'the previous version is restored'}"
     return _change_phase(record, RevisionPhase.REVERTED, observed, text)
 
 

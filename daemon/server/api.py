@@ -63,6 +63,7 @@ class QueryApi:
             web.get("/api/v1/canaries", self._handler(self._canaries)),
             web.get("/api/v1/canaries/{namespace}/{name}", self._handler(self._canary)),
             web.get("/api/v1/canaries/{namespace}/{name}/charts", self._handler(self._canary_charts)),
+            web.get("/api/v1/canaries/{namespace}/{name}/pods", self._handler(self._pods)),
             web.get("/api/v1/rollbacks", self._handler(self._rollbacks)),
             web.get("/api/v1/rollbacks/{namespace}/{name}", self._handler(self._rollback)),
             web.get("/api/v1/charts", self._handler(self._charts)),
@@ -101,6 +102,10 @@ class QueryApi:
         read_parameters(request)
         ref = _ref(request)
         return _found(self._queries.dashboard.canary(ref), "canary", ref)
+
+    async def _pods(self, request: web.Request) -> web.Response:
+        read_parameters(request)
+        return _found(await self._queries.dashboard.pods(_ref(request)), "canary", _ref(request))
 
     async def _canary_charts(self, request: web.Request) -> web.Response:
         given = read_parameters(request, "since", "until")

@@ -1,5 +1,6 @@
 """Commands as people type them, users with few permissions, `pullback wait`, and the dry run."""
 
+import functools
 import io
 import json
 import sys
@@ -11,7 +12,7 @@ from daemon.cli.parser import build_parser
 from tests import builders
 from tests.canary_setup import CANARIES, DEPLOYMENTS
 from tests.cli_runner import exit_code, pullback
-from tests.daemon_runner import running
+from tests.daemon_runner import eventually, running
 
 __all__ = ["pullback"]
 
@@ -123,3 +124,16 @@ async def test_a_dry_run_holds_no_release_and_shows_the_harm(cluster, setup, pul
     _, out, err = await pullback("status", "--config", str(tmp_path / "dry.yaml"))
     assert ("1 affects users now" in out, "dry run" in err) == (True, True)
     assert "DryRun" in (await pullback("history"))[1]
+
+
+async def test_the_timeline_shows_why_a_person_has_acted(cluster, setup, pullback, tmp_path):
+    await setup.add_canary()
+    name = f"{setup.namespace}/podinfo"
+
+    async def shows(text):
+        return text in (await pullback("timeline", name))[1]
+
+    async with running(cluster, tmp_path):
+        for command in ("pause", "resume", "promote --weight 100%"):
+            assert (await pullback(*command.split(), name, "--reason", f"time to {command}"))[0] == 0
+            await eventually(functools.partial(shows, f"time to {command}"))

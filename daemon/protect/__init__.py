@@ -1,0 +1,1 @@
+"""``pullback protect`` and ``unprotect``: connect a canary, Prometheus and Alertmanager to an installed daemon."""

@@ -1,0 +1,68 @@
+"""Plans the removal of what ``protect`` has added. It also works after the daemon is uninstalled."""
+
+import dataclasses
+from collections.abc import Callable, Iterator
+
+from daemon.controller.store import Store
+from daemon.doctor.flagger_config import webhook_type
+from daemon.kubernetes.client import KubernetesClient
+from daemon.model.canary import Canary, CanaryRef
+from daemon.model.gate import WebhookType
+from daemon.model.resources import CANARIES
+from daemon.protect import changes, webhooks
+from daemon.protect.changes import Change
+from daemon.protect.installation import ADDED_FOR, Installation
+from daemon.protect.rules import PROMETHEUS_RULES
+
+
+@dataclasses.dataclass(slots=True)
+class Removal:
+    """``unfinished``: what the daemon must still restore before it is uninstalled."""
+
+    changes: list[Change] = dataclasses.field(default_factory=list)
+    unfinished: list[str] = dataclasses.field(default_factory=list)
+
+
+async def plan(
+    client: KubernetesClient,
+    store: Store,
+    installation: Installation | None,
+    daemon: str,
+    is_selected: Callable[[CanaryRef], bool],
+) -> Removal:
+    """``daemon`` is NAMESPACE/NAME of the installation, also if it no longer exists."""
+    namespace, name = daemon.split("/")
+    removal = Removal()
+    for canary in (one for one in store.canaries() if is_selected(one.ref)):
+        removal.unfinished += _describe_unfinished(canary, store)
+        if canary.object_kind.kind == CANARIES.kind:
+            document = await client.get(CANARIES, canary.ref.namespace, canary.ref.name)
+            # Without the rollback webhook, Flagger would raise the weight of the bad version again.
+            is_held = installation is not None and any(one.is_active for one in store.records(canary.ref))
+            kept = [
+                one for one in webhooks.read(document)
+                if not webhooks.is_own(one, f"{name}.{namespace}")
+                or (is_held and webhook_type(one) == WebhookType.ROLLBACK)
+            ]  # fmt: skip
+            removal.changes += webhooks.plan(client, document, kept)
+    if installation is not None:
+        if not all(map(is_selected, installation.protected)):
+            return removal
+        removal.changes += await installation.plan_removal()
+    added = await changes.find_all(client, PROMETHEUS_RULES, labels=f"{ADDED_FOR}={namespace}")
+    removal.changes += [changes.deletion(client, PROMETHEUS_RULES, one) for one in added]
+    return removal
+
+
+def _describe_unfinished(canary: Canary, store: Store) -> Iterator[str]:
+    ref = canary.ref
+    for record in store.records(ref):
+        is_paused = record.cleanup is not None and any(one.restored_at is None for one in record.cleanup.autoscalers)
+        if record.is_active:
+            yield f"{ref}: a rollback is active; wait, or run `pullback release {ref.name} -n {ref.namespace}`"
+        elif is_paused or record.needs_route_restore:
+            yield f"{ref}: Pullback restores the routes and autoscalers of {record.name} at the next release"
+    if canary.analysis_skipped is not None:
+        yield f"{ref}: a revert is in progress; wait for its end"
+    if not canary.has_gates and (canary.paused or canary.active_alert_pauses):
+        yield f"{ref}: Pullback has paused it; run `pullback resume {ref.name} -n {ref.namespace} --alerts`"

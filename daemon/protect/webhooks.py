@@ -1,0 +1,82 @@
+"""Adds and removes Pullback's webhooks in a Flagger ``Canary``. Other webhooks stay as they are."""
+
+import urllib.parse
+from collections.abc import Mapping, Sequence
+from typing import Any
+
+from daemon.doctor.flagger_config import webhook_type
+from daemon.kubernetes import flagger
+from daemon.kubernetes.client import KubernetesClient
+from daemon.model.gate import WebhookType
+from daemon.model.resources import CANARIES
+from daemon.model.route import PatchOperation
+from daemon.ownership import USER
+from daemon.protect.changes import Change
+
+Webhook = Mapping[str, Any]
+
+_DEPLOYMENT_TOOLS = {"toolkit.fluxcd.io/name": "Flux", "argocd.argoproj.io/": "Argo CD", "meta.helm.sh/": "Helm"}
+_STATE_ANNOTATIONS = ("kubectl.kubernetes.io/", "paused-by.pullback.dev/")
+
+
+def read(canary: Mapping[str, Any]) -> list[Webhook]:
+    return list((canary["spec"].get("analysis") or {}).get("webhooks") or ())
+
+
+def is_own(webhook: Webhook, service: str) -> bool:
+    """``service`` is NAME.NAMESPACE of the daemon. Other services also have short paths such as ``/rollback``."""
+    url = urllib.parse.urlsplit(str(webhook.get("url") or ""))
+    return flagger.WEBHOOK_PATH in url.path or f"{url.hostname}.".startswith(f"{service}.")
+
+
+def add(
+    present: Sequence[Webhook], service: str, url: str, namespace: str, password: str, *, gates: bool
+) -> list[Webhook]:
+    """Also gives Pullback's existing webhooks the current credentials."""
+    built = {one["type"]: one for one in flagger.build_webhooks(url, namespace, password, with_counted=True)}
+    for one in () if password else built.values():
+        one["url"] = one["url"].replace(f"{namespace}:@", "")
+    missing = built.keys() - flagger.COUNTED_WEBHOOKS if gates else {WebhookType.ROLLBACK.value}
+    webhooks = []
+    for webhook in present:
+        own = built.get(webhook_type(webhook)) if is_own(webhook, service) else None
+        if own is not None:
+            missing.discard(own["type"])
+        is_outdated = password and f"//{namespace}:{password}@" not in str(webhook.get("url"))
+        webhooks.append({**webhook, "url": own["url"]} if own is not None and is_outdated else webhook)
+    return [*webhooks, *(one for type_, one in built.items() if type_ in missing)]
+
+
+def plan(client: KubernetesClient, canary: Mapping[str, Any], wanted: Sequence[Webhook]) -> list[Change]:
+    present, metadata, analysis = read(canary), canary["metadata"], canary["spec"].get("analysis")
+    if list(wanted) == present:
+        return []
+    written = [webhook_type(one) for one in wanted if one not in present]
+    types = written or [webhook_type(one) for one in present if one not in wanted]
+    changed = {key: value for key, value in (analysis or {}).items() if key != "webhooks"}
+    changed |= {"webhooks": list(wanted)} if wanted else {}
+    namespace, name = metadata["namespace"], metadata["name"]
+
+    async def apply() -> None:
+        operations = [
+            PatchOperation("test", "/spec/analysis", analysis),
+            PatchOperation("add", "/spec/analysis", changed),
+        ]
+        patched = await client.patch(USER, CANARIES, namespace, name, operations)
+        await client.release_fields(USER, CANARIES, namespace, name, document=patched)
+
+    annotations = {
+        key: one for key, one in metadata.get("annotations", {}).items() if not key.startswith(_STATE_ANNOTATIONS)
+    }
+    kept = {"namespace": namespace, "name": name, "labels": metadata.get("labels"), "annotations": annotations}
+    manifest = {
+        "apiVersion": CANARIES.api_version,
+        "kind": CANARIES.kind,
+        "metadata": {key: value for key, value in kept.items() if value},
+        "spec": {**canary["spec"], "analysis": changed},
+    }
+    action = f"{'set' if written else 'remove'} the webhook{'s' if len(types) > 1 else ''} {', '.join(types)}"
+    keys = " ".join([*metadata.get("labels", {}), *annotations])
+    if tool := next((tool for part, tool in _DEPLOYMENT_TOOLS.items() if part in keys), ""):
+        action += f" ({tool} will undo this unless you also change its source; -o yaml prints it)"
+    return [Change(f"Canary {namespace}/{name}: {action}", apply, manifest)]
