@@ -295,7 +295,9 @@ def _configure(stack: Stack) -> None:
         "detection": {"mode": stack.load_profile.detection},
         # No stage or approval delays the increase of the weight.
         "policy": {"stages": [], "promotion": {"approval": "none"}},
-        "gates": {"profiles": {PLAYGROUND_PROFILE: {"stages": stages, "promotion": {"approval": "required"}}}},
+        "gates": {
+            "profiles": {"default": {}, PLAYGROUND_PROFILE: {"stages": stages, "promotion": {"approval": "required"}}}
+        },
         "log": {"format": "console"},
     }
     stack.configuration.write_text(yaml.safe_dump(document, sort_keys=False), "utf-8")
