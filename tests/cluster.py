@@ -21,6 +21,7 @@ from kubernetes_asyncio.config import load_kube_config
 
 from daemon.routing.kinds import ROUTE_KINDS
 from daemon.sandbox.kubernetes_api import KubernetesApi
+from tests import traffic_observer
 from tests.apiserver import ControlPlane
 
 ROOT = Path(__file__).parent.parent
@@ -99,6 +100,14 @@ async def namespace(cluster: Cluster) -> AsyncIterator[str]:
     """A new namespace."""
     async with new_namespace(cluster) as name:
         yield name
+
+
+@pytest.fixture
+def no_outage(cluster: Cluster, namespace: str) -> Iterator[None]:
+    """Fails the test if a write of Pullback has left a route without ready pods."""
+    yield
+    if cluster.emulator is not None:
+        traffic_observer.assert_no_outage_by_pullback(cluster.emulator, namespace)
 
 
 @contextlib.asynccontextmanager

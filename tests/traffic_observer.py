@@ -54,21 +54,28 @@ def find_outages(events, services=(), is_excused=lambda _type, _document: False)
     return outages
 
 
-def find_emulated_outages(api, namespace):
-    """``find_outages`` for all writes to the embedded API, except the statuses by which tests let pods fail."""
+def assert_no_outage_by_pullback(api, namespace):
+    """Checks every write to the embedded API. The tests themselves cause outages, so only those of Pullback count."""
     changes = sorted(
         (change.revision, kind, change)
         for kind, key in _RESOURCES.items()
         for change in api._storage.collection(key).history
         if change.key[0] == namespace
     )
-    same_spec = {
-        one.stored.value["metadata"]["resourceVersion"]
-        for *_, one in changes
-        if one.event_type == "MODIFIED" and one.previous.value.get("spec") == one.stored.value.get("spec")
-    }
+    own = {one.stored.value["metadata"]["resourceVersion"] for *_, one in changes if _is_by_pullback(one)}
     events = [(one.event_type, {"kind": kind, **one.stored.value}) for _, kind, one in changes]
-    return find_outages(events, is_excused=lambda _, document: document["metadata"]["resourceVersion"] in same_spec)
+    outages = find_outages(events, is_excused=lambda _, document: document["metadata"]["resourceVersion"] not in own)
+    assert not outages, outages
+
+
+def _is_by_pullback(change):
+    """A client's entry in ``managedFields`` grows or gets a new time only by its own writes."""
+    before, after = (
+        [(one.get("time", ""), len(str(one))) for one in entries if one["manager"] == "pullback"]
+        for stored in (change.previous, change.stored)
+        for entries in [stored.value["metadata"].get("managedFields", ()) if stored else ()]
+    )
+    return sorted(after, reverse=True) > sorted(before, reverse=True)
 
 
 def apply_event(objects, type_, document):
@@ -97,11 +104,12 @@ def _of_kind(objects, kind):
 
 
 def _ready_pods(objects):
-    """Labels and version. A simulation without Pod objects has only the status of its Deployments."""
+    """Labels and version. A simulation without Pod objects has only its Deployments, which are ready by default."""
     pods = _of_kind(objects, "Pod")
     ready = [pod for pod in pods if is_ready(pod) and not pod["metadata"].get("deletionTimestamp")]
     for one in () if pods else _of_kind(objects, "Deployment"):
-        count = min(one["spec"].get("replicas", 1), one.get("status", {}).get("readyReplicas") or 0)
+        replicas = one["spec"].get("replicas", 1)
+        count = min(replicas, one["status"].get("readyReplicas") or 0) if one.get("status") else replicas
         ready += [one["spec"]["template"]] * count
     return ((pod["metadata"].get("labels", {}), version_of(pod)) for pod in ready)
 
@@ -109,6 +117,8 @@ def _ready_pods(objects):
 def _selector(objects, service, subset):
     """None if the Service or the subset does not exist."""
     parts = [one["spec"].get("selector", {}) for one in _of_kind(objects, "Service") if _name(one) == service]
+    if subset and not _of_kind(objects, "Service"):
+        parts = [{}]  # a simulation without Services
     for rule in _of_kind(objects, "DestinationRule") if subset else ():
         if rule["spec"]["host"].partition(".")[0] == service:
             parts += [one.get("labels", {}) for one in rule["spec"].get("subsets", ()) if one["name"] == subset]

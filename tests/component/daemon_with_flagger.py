@@ -14,7 +14,7 @@ import pytest
 from daemon.sandbox.flagger.canary import Canary
 from daemon.sandbox.flagger.timeline import VIRTUAL_SERVICE, virtual_service_text
 from daemon.server.authentication import webhook_password
-from tests import builders
+from tests import builders, traffic_observer
 from tests.canary_setup import CanarySetup
 from tests.cluster import Cluster
 from tests.component.flagger_recordings import HOOKS, NAME, Step
@@ -237,6 +237,8 @@ async def run_with_flagger(
                 await simulator.replay_until(*until)
                 await system.wait_for_sync()
             yield system
+            if cluster.emulator is not None:
+                traffic_observer.assert_no_outage_by_pullback(cluster.emulator, setup.namespace)
         finally:
             await system.stop()
 

@@ -21,7 +21,7 @@ from daemon.sandbox.kubelet import FakeKubelet
 from daemon.sandbox.kubernetes_api import KubernetesApi, managed_fields
 from daemon.server.authentication import webhook_password
 from daemon.telemetry.logs import Logs, configure
-from tests import builders, daemon_runner, simulation
+from tests import builders, daemon_runner, simulation, traffic_observer
 from tests.cluster import CRDS
 from tests.component import discovered_canary
 from tests.component.flagger_recordings import NAME, canary_body, deployment_body
@@ -196,7 +196,9 @@ def _simulate(scenario: Scenario[Result], folder: Path, seed: int) -> Result:
                 kubelet.start()
                 release = Release(loop, api, folder)
                 release.http = http
-                return await scenario(release)
+                result = await scenario(release)
+                traffic_observer.assert_no_outage_by_pullback(api, NAMESPACE)
+                return result
 
     return simulation.run(main, seed)
 

@@ -25,6 +25,8 @@ from tests.component.notice_setup import NoticeServers, notice_servers
 from tests.component.staged_release_setup import REVISIONS, CheckServers, check_servers, settings, weights
 from tests.daemon_runner import Daemon, eventually, running
 
+pytestmark = pytest.mark.usefixtures("no_outage")
+
 STAGES = (0, 5, 25, 50)
 
 

@@ -26,6 +26,8 @@ from tests.component.discovered_canary import NAME, weights_by_rule
 from tests.component.staged_release_setup import REVISIONS
 from tests.daemon_runner import eventually, running
 
+pytestmark = pytest.mark.usefixtures("no_outage")
+
 STABLE, CANARY = f"{NAME}-stable", f"{NAME}-canary"
 AT_100 = {"x-canary": {"canary": 100}, "ordinary": {"stable": 0, "canary": 100}}
 AFTER_FINISH = {"x-canary": {"stable": 100}, "ordinary": {"stable": 100, "canary": 0}}

@@ -16,6 +16,8 @@ from tests.cluster import Cluster
 from tests.component.tenant_objects import HTTP_ROUTES
 from tests.daemon_runner import eventually, running
 
+pytestmark = pytest.mark.usefixtures("no_outage")
+
 CANARY = "summit-server"
 EMPLOYEES = "summit-internal-canary"
 COLLECTIONS = {

@@ -6,6 +6,8 @@ import asyncio
 import json
 from pathlib import Path
 
+import pytest
+
 from tests import builders
 from tests.canary_setup import DEPLOYMENTS, ROLLBACKS, ROUTES, CanarySetup
 from tests.cli_runner import Pullback, pullback
@@ -13,6 +15,8 @@ from tests.cluster import Cluster
 from tests.component import discovered_canary
 from tests.component.discovered_canary import NAME, weights_by_rule
 from tests.daemon_runner import eventually, running
+
+pytestmark = pytest.mark.usefixtures("no_outage")
 
 __all__ = ["pullback"]
 

@@ -30,6 +30,8 @@ from tests.component.test_against_flagger_promoting import STEEP
 from tests.component.test_finish import kubelet
 from tests.daemon_runner import eventually
 
+pytestmark = pytest.mark.usefixtures("no_outage")
+
 REPLICA_SETS = "/apis/apps/v1/namespaces/{}/replicasets"
 ANALYSIS_SKIPPED = "pullback.dev/analysis-skipped"
 

@@ -8,6 +8,7 @@ from daemon.server.authentication import webhook_password
 from tests.apiserver import free_port
 from tests.controllers.real_release import NAME
 from tests.daemon_runner import WEBHOOK_SECRET
+from tests.traffic_observer import is_ready
 
 ROLLOUT, ROUTE = f"Rollout/{NAME}", f"VirtualService/{NAME}"
 STABLE, CANARY = f"{NAME}-stable", f"{NAME}-canary"
@@ -177,7 +178,7 @@ class NoController:
 
     async def deploy(self, release, version):
         await release.patch(self.scaled, spec={"replicas": 2, "template": template(version, CANARY)})
-        await release.until(lambda: release.ready(version) == 2 == release.status(self.scaled).get("updatedReplicas"))
+        await release.until(lambda: sum(map(is_ready, release.pods(version))) == 2)
         await release.patch(ROUTE, spec=virtual_service(self.weight))
 
     async def promote(self, release):

@@ -77,7 +77,7 @@ class RealRelease:
         await self._daemon_stack.aclose()
         settings = {
             "web": {"port": self.port},
-            "kubernetes": {"namespaces": [self.namespace], "discovery_interval": 15},
+            "kubernetes": {"namespaces": [self.namespace], "discovery_interval": 15, "timeout": 10},
             "lease": {"namespace": self.namespace, "duration": 15, "renew_deadline": 10, "retry_period": 1},
             "proof": {"window": 1, "read_interval": 0.5},
             "detection": {"mode": "off"},
@@ -185,7 +185,8 @@ class RealRelease:
 
     def _ordered_events(self):
         """One etcd has all kinds, so their resource versions give the order of the writes."""
-        return sorted((one[1:] for one in self.events), key=lambda one: int(one[1]["metadata"]["resourceVersion"]))
+        events = (one[1:] for one in self.events if one[2]["kind"] != "Deployment")  # only real pods count
+        return sorted(events, key=lambda one: int(one[1]["metadata"]["resourceVersion"]))
 
     def _describe(self):
         (self._folder / "objects.json").write_text(json.dumps(self.objects, indent=1))

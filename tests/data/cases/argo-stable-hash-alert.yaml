@@ -1,17 +1,17 @@
 # Right result: an alert with the stable pods' pod_template_hash does not roll the canary back (docs/how-to/argo-rollouts.md: the label is compared with the revision).
-# Situation from: https://github.com/argoproj/argo-rollouts/issues/995
+# The status of the Rollout is from the recording rollback-argo-istio, without its conditions.
 objects:
 - apiVersion: argoproj.io/v1alpha1
   kind: Rollout
   metadata: {name: cart}
   spec:
-    replicas: 5
+    replicas: 4
     selector:
       matchLabels: {app: cart}
     strategy:
       canary:
         steps:
-        - {setWeight: 20}
+        - {setWeight: 25}
         - pause: {}
         canaryService: cart-canary
         stableService: cart-stable
@@ -24,8 +24,28 @@ objects:
       spec:
         containers:
         - {name: app, image: 'cart:2.0'}
-  status: {phase: Paused, observedGeneration: '1', currentPodHash: 7c9d8f6b5, stableRS: 5b6f4d9c8, replicas: 6, readyReplicas: 6, availableReplicas: 6,
-    updatedReplicas: 1}
+  status:
+    blueGreen: {}
+    canary:
+      weights:
+        canary: {podTemplateHash: 7c9d8f6b5, serviceName: cart-canary, weight: 25}
+        stable: {podTemplateHash: 5b6f4d9c8, serviceName: cart-stable, weight: 75}
+    currentPodHash: 7c9d8f6b5
+    currentStepHash: 77b4b4f4c6
+    currentStepIndex: 1
+    observedGeneration: '4'
+    phase: Paused
+    selector: app=cart
+    stableRS: 5b6f4d9c8
+    HPAReplicas: 5
+    availableReplicas: 5
+    readyReplicas: 5
+    replicas: 5
+    message: CanaryPauseStep
+    updatedReplicas: 1
+    controllerPause: true
+    pauseConditions:
+    - {reason: CanaryPauseStep, startTime: '2026-12-25T13:03:46Z'}
 - apiVersion: networking.istio.io/v1
   kind: VirtualService
   metadata: {name: cart}
@@ -34,9 +54,9 @@ objects:
     http:
     - route:
       - destination: {host: cart-stable}
-        weight: 80
+        weight: 75
       - destination: {host: cart-canary}
-        weight: 20
+        weight: 25
 alert:
   version: '4'
   status: firing
@@ -52,5 +72,6 @@ expect:
   in: [null, false]
 - object: VirtualService/cart
   path: spec.http.0.route.1.weight
-  in: [20]
-- {answer: reason, in: [names-stable]}
+  in: [25]
+- answer: reason
+  in: [names-stable]

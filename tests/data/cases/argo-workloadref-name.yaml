@@ -1,17 +1,17 @@
 # Right result: the Rollout is aborted. Its pods are named after the Rollout, so metrics name the Rollout, not the referenced Deployment (0 replicas).
-# Situation from: https://github.com/argoproj/argo-rollouts/blob/master/docs/migrating.md
+# The status of the Rollout is from the recording rollback-argo-workload-ref, without its conditions.
 objects:
 - apiVersion: argoproj.io/v1alpha1
   kind: Rollout
   metadata: {name: cart}
   spec:
-    replicas: 5
+    replicas: 4
     selector:
       matchLabels: {app: cart}
     strategy:
       canary:
         steps:
-        - {setWeight: 20}
+        - {setWeight: 25}
         - pause: {}
         canaryService: cart-canary
         stableService: cart-stable
@@ -19,8 +19,29 @@ objects:
           istio:
             virtualService: {name: cart}
     workloadRef: {apiVersion: apps/v1, kind: Deployment, name: cart-template}
-  status: {phase: Paused, observedGeneration: '1', currentPodHash: 7c9d8f6b5, stableRS: 5b6f4d9c8, replicas: 6, readyReplicas: 6, availableReplicas: 6,
-    updatedReplicas: 1}
+  status:
+    blueGreen: {}
+    canary:
+      weights:
+        canary: {podTemplateHash: 7c9d8f6b5, serviceName: cart-canary, weight: 25}
+        stable: {podTemplateHash: 5b6f4d9c8, serviceName: cart-stable, weight: 75}
+    currentPodHash: 7c9d8f6b5
+    currentStepHash: 77b4b4f4c6
+    currentStepIndex: 1
+    observedGeneration: '1'
+    phase: Paused
+    selector: app=cart
+    stableRS: 5b6f4d9c8
+    workloadObservedGeneration: '2'
+    HPAReplicas: 5
+    availableReplicas: 5
+    readyReplicas: 5
+    replicas: 5
+    message: CanaryPauseStep
+    updatedReplicas: 1
+    controllerPause: true
+    pauseConditions:
+    - {reason: CanaryPauseStep, startTime: '2026-12-25T13:05:43Z'}
 - apiVersion: apps/v1
   kind: Deployment
   metadata: {name: cart-template}
@@ -43,9 +64,9 @@ objects:
     http:
     - route:
       - destination: {host: cart-stable}
-        weight: 80
+        weight: 75
       - destination: {host: cart-canary}
-        weight: 20
+        weight: 25
 alert:
   version: '4'
   status: firing

@@ -1,0 +1,75 @@
+# Right result: Pullback aborts the Rollout and sets cart-pong (the canary, since stablePingPong is ping) to 0, as for any VirtualService.
+# The status of the Rollout is from the recording rollback-argo-ping-pong, without its conditions.
+objects:
+- apiVersion: argoproj.io/v1alpha1
+  kind: Rollout
+  metadata: {name: cart}
+  spec:
+    replicas: 4
+    selector:
+      matchLabels: {app: cart}
+    strategy:
+      canary:
+        steps:
+        - {setWeight: 25}
+        - pause: {}
+        pingPong: {pingService: cart-ping, pongService: cart-pong}
+        trafficRouting:
+          istio:
+            virtualService: {name: cart}
+    template:
+      metadata:
+        labels: {app: cart}
+      spec:
+        containers:
+        - {name: app, image: 'cart:2.0'}
+  status:
+    blueGreen: {}
+    canary:
+      stablePingPong: ping
+      weights:
+        canary: {podTemplateHash: 7c9d8f6b5, weight: 25}
+        stable: {podTemplateHash: 5b6f4d9c8, weight: 75}
+    currentPodHash: 7c9d8f6b5
+    currentStepHash: 77b4b4f4c6
+    currentStepIndex: 1
+    observedGeneration: '4'
+    phase: Paused
+    selector: app=cart
+    stableRS: 5b6f4d9c8
+    HPAReplicas: 5
+    availableReplicas: 5
+    readyReplicas: 5
+    replicas: 5
+    message: CanaryPauseStep
+    updatedReplicas: 1
+    controllerPause: true
+    pauseConditions:
+    - {reason: CanaryPauseStep, startTime: '2026-12-25T13:11:15Z'}
+- apiVersion: networking.istio.io/v1
+  kind: VirtualService
+  metadata: {name: cart}
+  spec:
+    hosts: [cart]
+    http:
+    - route:
+      - destination: {host: cart-ping}
+        weight: 75
+      - destination: {host: cart-pong}
+        weight: 25
+alert:
+  version: '4'
+  status: firing
+  receiver: pullback
+  alerts:
+  - status: firing
+    labels: {alertname: CanaryErrors, severity: critical, namespace: shop, canary: cart}
+    startsAt: ${now}
+    fingerprint: 66e056ac0250161c
+expect:
+- object: Rollout/cart
+  path: status.abort
+  in: [true]
+- object: VirtualService/cart
+  path: spec.http.0.route.1.weight
+  in: [0, null]
