@@ -3,9 +3,11 @@
 If there is no data, or too few requests, the result is undecided.
 """
 
+import contextlib
 import dataclasses
 import math
 import pathlib
+import re
 from collections.abc import Mapping
 from typing import Any, Self
 
@@ -29,13 +31,19 @@ from daemon.checks.templates import QueryTemplate, fill_query
 from daemon.clients.access import ANONYMOUS, Access, Headers
 from daemon.clients.prometheus_api import PrometheusApi
 from daemon.model import errors
-from daemon.model.gate import CheckResult, CheckTarget
+from daemon.model.formats import duration_or_default
+from daemon.model.gate import CheckResult, CheckState, CheckTarget
 from daemon.model.measurements import CriterionQuery
 from daemon.options import HttpUrl, KindOptions, SecretFile
 
 KIND = "promql"
 
 _CHARTED_OPTIONS = ("query", "stable", "ratio", "min", "max")
+_RANGE = re.compile(r"\[\s*(\d+[smh]\w*)\s*[:\]]")
+_MAX_RANGE_SECONDS = 300.0
+"""A longer range delays a rollback only by this time."""
+_SCRAPE_SECONDS = 20.0
+"""The errors of one burst can reach Prometheus in two scrapes."""
 _SMALLEST_VALUE = 1e-12
 """Smaller values count as 0."""
 
@@ -133,6 +141,7 @@ class PromqlCheck:
 
     def __init__(self, options: Options, dependencies: CheckDependencies) -> None:
         self._options = options
+        self._clock = dependencies.clock
         url = (options.url or dependencies.prometheus_url).rstrip("/")
         shared = dependencies.prometheus_access if url == dependencies.prometheus_url.rstrip("/") else ANONYMOUS
         login = Access(None, options.username, options.password_file) if options.password_file else shared
@@ -145,18 +154,34 @@ class PromqlCheck:
 
     async def run(self, target: CheckTarget) -> CheckResult:
         async with time_limit(self._options.timeout, self._prometheus.name):
-            return await self._evaluate(target)
+            result = await self._evaluate(target)
+        if result.state is not CheckState.FAILED or result.no_data:
+            return result
+        return dataclasses.replace(result, window=await self._burst_window(target))
 
-    async def _evaluate(self, target: CheckTarget) -> CheckResult:
+    async def _burst_window(self, target: CheckTarget) -> float:
+        """For how long one burst can make the check fail. 0 if it already failed that long ago."""
+        ranges = _RANGE.findall(fill_query(self._options.query, target))
+        longest = max((duration_or_default(one, 0.0) for one in ranges), default=0.0)
+        window = min(longest, _MAX_RANGE_SECONDS) + min(longest, _SCRAPE_SECONDS)
+        if window:
+            with contextlib.suppress(errors.ExternalError):
+                async with time_limit(TIMEOUT_MARGIN_SECONDS / 2, self._prometheus.name):
+                    earlier = await self._evaluate(target, self._clock.now().timestamp() - window)
+                if earlier.state is CheckState.FAILED and not earlier.no_data:
+                    return 0.0
+        return window
+
+    async def _evaluate(self, target: CheckTarget, at: float | None = None) -> CheckResult:
         options = self._options
         if options.sample is not None:
-            requests = await self._query(options.sample.query, target)
+            requests = await self._query(options.sample.query, target, at)
             if requests is None or requests < options.sample.min:
                 got = "no requests" if requests is None else f"{requests:g} requests"
                 return without_data(
                     options.too_few, f"not enough traffic yet: {got}, expected at least {options.sample.min:g}"
                 )
-        canary = await self._query(options.query, target)
+        canary = await self._query(options.query, target, at)
         if canary is None:
             hint = "if no series means 0, add `or 0 * …` to the query"
             return without_data(options.no_data, f"expected {self._expected()}, got no data; {hint}")
@@ -164,7 +189,7 @@ class PromqlCheck:
             return failed(f"expected {limit}, got {canary:.4g}")
         if options.stable is None or options.ratio is None:
             return passed(f"{canary:.4g}, expected {self._expected()}")
-        stable = await self._query(options.stable, target)
+        stable = await self._query(options.stable, target, at)
         if stable is None or math.isinf(stable):  # no ratio to infinity is meaningful
             got = "no data" if stable is None else f"{stable:g}"
             return without_data(
@@ -179,8 +204,8 @@ class PromqlCheck:
             limits.append(f"{_describe_limits(options.ratio.min, options.ratio.max)} times stable")
         return " and ".join(limits)
 
-    async def _query(self, template: str, target: CheckTarget) -> float | None:
-        value = await self._prometheus.query(fill_query(template, target))
+    async def _query(self, template: str, target: CheckTarget, at: float | None) -> float | None:
+        value = await self._prometheus.query(fill_query(template, target), at)
         return None if value is None or math.isnan(value) else value
 
 
@@ -195,10 +220,10 @@ class PrometheusClient:
         self._api = PrometheusApi(session, url, dataclasses.replace(access, bearer_token_file=token_file))
         self.name = self._api.name
 
-    async def query(self, query: str) -> float | None:
+    async def query(self, query: str, at: float | None = None) -> float | None:
         """None if there is no series. Raises Rejected for an invalid query or result, and Unavailable."""
         # POST, because a query can be longer than a URL.
-        data = await self._api.read("POST", "query", {"query": query})
+        data = await self._api.read("POST", "query", {"query": query} | ({} if at is None else {"time": f"{at:.3f}"}))
         try:
             return _parse_number(data)
         except (AttributeError, IndexError, KeyError, TypeError, ValueError) as error:

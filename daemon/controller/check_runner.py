@@ -25,10 +25,6 @@ _LONG_CHECK_SECONDS = 90.0
 """Checks with a longer timeout mostly wait, so they do not count for ``_CONCURRENCY``."""
 _MAX_LATE_RESULT_AGE = 600.0
 """Seconds for which a result that came after its webhook was answered is kept for the next webhook."""
-_MAX_WINDOW_SECONDS = 300.0
-"""A longer window delays a rollback only by this time."""
-_SCRAPE_SECONDS = 20.0
-"""The errors of one burst can reach Prometheus in two scrapes."""
 _MAX_RESULTS = 100_000
 """The oldest results are removed first."""
 
@@ -59,12 +55,11 @@ class _Entry:
         """One burst of errors fails every run whose window contains it. Only the first of them counts as failed."""
         if result.state is CheckState.PASSED:
             self.failing_since = None
-        elif result.state is CheckState.FAILED and self.failing_since is None:
-            self.failing_since = now
-        elif result.state is CheckState.FAILED and self.failing_since is not None:
-            window = min(result.window, _MAX_WINDOW_SECONDS) + min(result.window, _SCRAPE_SECONDS)
-            if now - self.failing_since < window:
-                note = f"counts again if it lasts longer than {describe_duration(window)}"
+        elif result.state is CheckState.FAILED:
+            if self.failing_since is None:
+                self.failing_since = now
+            elif now - self.failing_since < result.window:
+                note = f"counts again if it lasts longer than {describe_duration(result.window)}"
                 return CheckResult(CheckState.UNDECIDED, f"{result.detail}; {note}")
         return result
 

@@ -346,8 +346,9 @@ class PodReader:
         if self._pods is None:
             return
         now = asyncio.get_running_loop().time()
-        # A Rollout has no workload. Its own status changes with its pods.
-        versions = tuple(one.resource_version if one is not None else canary.resource_version for one in workloads)
+        versions = tuple(one.resource_version if one is not None else "" for one in workloads)
+        if canary.own_workload is not None or not all(versions):
+            versions += (canary.resource_version,)  # the status of a Rollout changes with its pods
         if versions != self._listed_for:
             self._changed_at = now
         if self._listing is None and now - self._listed_at >= self._list_pause(now, is_watched=all(workloads)):

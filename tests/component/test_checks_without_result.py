@@ -1,10 +1,12 @@
 """Flagger does not count a check that could not run, and one burst of errors counts once."""
 
 import pytest
+from aiohttp import web
 
 from daemon.sandbox.programs.processes import free_port
 from tests import builders
 from tests.canary_setup import CANARIES
+from tests.check_setup import run, serving
 from tests.daemon_runner import eventually, running
 
 
@@ -28,3 +30,21 @@ async def test_pre_rollout_leaves_an_undecided_check_to_the_first_increase(
 
         assert await eventually(lambda: undecided("pre-rollout")) == expected
         assert await undecided(gate) == 403
+
+
+@pytest.mark.parametrize(
+    ("query", "earlier", "window"),
+    [
+        ("rate(a[$window])", "0", 110),
+        ("rate(a[$window])", "2", 0),
+        ("max_over_time(a[2m:5s])", "NaN", 140),
+        ("a", "0", 0),
+    ],
+)
+async def test_a_new_failure_of_a_query_can_be_one_burst(query, earlier, window):
+    async def answer(request):
+        value = earlier if "time" in await request.post() else "2"
+        return web.json_response({"status": "success", "data": {"resultType": "scalar", "result": [0, value]}})
+
+    async with serving(answer) as url:
+        assert (await run({"kind": "promql", "query": query, "max": 1, "url": url})).window == window

@@ -379,7 +379,7 @@ def test_slow_checks_of_one_namespace_do_not_delay_those_of_another() -> None:
 
 @pytest.mark.parametrize(("seconds", "failures"), [(75, 1), (105, 4)])
 def test_failures_whose_windows_overlap_count_once(seconds, failures):
-    results = [dataclasses.replace(FAILED, window=60) if at < seconds else PASSED for at in range(0, 120, 10)]
+    results = [dataclasses.replace(FAILED, window=80) if at < seconds else PASSED for at in range(0, 120, 10)]
     simulation = Simulation(errors=FakeCheck(once=False, result=return_in_turn(*results)))
     states = [simulation.run_checks("errors", gate="rollout", wait=10)[1]["errors"] for _ in results]
     assert states.count(CheckState.FAILED) == failures
