@@ -52,6 +52,7 @@ from daemon.kubernetes.event_recorder import EventRecorder
 from daemon.kubernetes.rollback_client import KubernetesRollbackClient
 from daemon.model import errors
 from daemon.model.canary import Canary
+from daemon.policy.canary_identity import describe_pods
 from daemon.server.authentication import Authenticators
 from daemon.server.dependencies import HealthStatus, ServerDependencies
 from daemon.server.http_server import Server
@@ -285,7 +286,7 @@ class Daemon:
             gates=self._gates,
             queries=self._dashboard.queries,
             health=self,
-            metrics=PrometheusExporter(self._metrics, self, self._read_versions),
+            metrics=PrometheusExporter(self._metrics, self, self._describe_pods),
             authenticators=authenticators,
             observer=self._observer,
             clock=self._dependencies.clock,
@@ -350,8 +351,8 @@ class Daemon:
             warning="; ".join(filter(None, warnings)),
         )
 
-    def _read_versions(self, canary: Canary) -> tuple[str, str]:
-        return self._view.store.version(canary), self._view.store.stable_version(canary)
+    def _describe_pods(self, canary: Canary) -> tuple[str, ...]:
+        return describe_pods(canary, self._view.store.version(canary), self._view.store.stable_version(canary))
 
     def weights(self) -> AsyncIterator[tuple[Canary, float]]:
         return self._queries.weights()

@@ -24,7 +24,6 @@ from daemon.model.revision import MissedAlert
 from daemon.model.rollback import Rollback, RollbackPhase, Timeline, Trigger
 from daemon.model.route import RouteStatus
 from daemon.model.steps import StepResult
-from daemon.policy.canary_identity import describe_pods
 from daemon.protocols import Observer
 
 _ROLLBACK_BUCKETS = (0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10, 20, 30, 60, 90, 120)
@@ -288,10 +287,10 @@ class PrometheusExporter:
     """Renders all metrics in the Prometheus text format 0.0.4."""
 
     def __init__(
-        self, metrics: Metrics, source: GaugeSource, versions: Callable[[Canary], tuple[str, str]] | None = None
+        self, metrics: Metrics, source: GaugeSource, describe_pods: Callable[[Canary], Sequence[str]] | None = None
     ) -> None:
-        """``versions`` returns the versions of the canary pods and of the stable pods."""
-        self._versions = versions
+        """``describe_pods`` returns the label values of ``pullback_canary_active`` that identify the pods."""
+        self._describe_pods = describe_pods
         self._metrics = metrics
         self._source = source
 
@@ -302,8 +301,8 @@ class PrometheusExporter:
         async for canary, weight in self._source.weights():
             weights.add(canary.ref.namespace, canary.ref.name, weight)
             phases.add(canary.ref.namespace, canary.ref.name, canary.phase.value or "None", 1)
-            if self._versions is not None:
-                pods = describe_pods(canary, *self._versions(canary))
+            if self._describe_pods is not None:
+                pods = self._describe_pods(canary)
                 active.add(canary.workload_namespace, canary.ref.name, *pods, canary.is_under_analysis)
         gauges = [weights, phases, active, *_build_gauges(await self._source.read_gauges())]
         return add_old_metrics(counters + b"".join(gauge.render() for gauge in gauges))
