@@ -20,6 +20,8 @@ from aiohttp import web
 
 BEHAVIOUR_PATH = "/sandbox/behaviour"
 VERSION_HEADER = "x-app-version"
+PODS = 2
+"""One process stands for the pods of a version. Each request counts for one of them, at random."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -45,7 +47,7 @@ class Application:
     version: str
     behaviour: Behaviour = field(default_factory=Behaviour)
     _error_sum: float = 0.0
-    _responses: Counter[int] = field(default_factory=Counter)
+    _responses: Counter[tuple[str, int]] = field(default_factory=Counter)
 
     def _must_fail(self) -> bool:
         """Return whether this request fails. Evenly distributed errors of 0.05: each twentieth request fails."""
@@ -61,13 +63,15 @@ class Application:
         must_fail = self._must_fail()
         if self.behaviour.latency_seconds:
             await asyncio.sleep(self.behaviour.latency_seconds)
-        self._responses[500 if must_fail else 200] += 1
+        self._responses[str(random.randrange(PODS)), 500 if must_fail else 200] += 1
         body = {"version": self.version, **({"error": "configured error"} if must_fail else {})}
         return web.json_response(body, status=500 if must_fail else 200, headers={VERSION_HEADER: self.version})
 
-    async def show_metrics(self, _request: web.Request) -> web.Response:
-        """Return the requests by status in the text format of Prometheus."""
-        lines = [f'http_requests_total{{status="{status}"}} {self._responses[status]}' for status in (200, 500)]
+    async def show_metrics(self, request: web.Request) -> web.Response:
+        """Return the requests by status in the text format of Prometheus. ``?pod=0`` selects one pod."""
+        pods = request.query.getall("pod", [str(number) for number in range(PODS)])
+        counts = {status: sum(self._responses[pod, status] for pod in pods) for status in (200, 500)}
+        lines = [f'http_requests_total{{status="{status}"}} {count}' for status, count in counts.items()]
         return web.Response(text="\n".join(["# TYPE http_requests_total counter", *lines, ""]))
 
     async def show_behaviour(self, _request: web.Request) -> web.Response:

@@ -81,7 +81,14 @@ class Playground:
             self._running[workload] = version
             behaviour = application.Behaviour(error_ratio=self._errors.get(version, 0.0))
             await application.set_behaviour(stack.session, port, behaviour, version)
-            stack.api.patch("pods", pod["name"], NAMESPACE, {"metadata": {"labels": pod["labels"]}}, manager="kubelet")
+            for number in range(application.PODS):
+                stack.api.patch(
+                    "pods",
+                    f"{workload}-{number}",
+                    NAMESPACE,
+                    {"metadata": {"labels": pod["labels"]}},
+                    manager="kubelet",
+                )
 
 
 async def _read_lines() -> AsyncIterator[str]:

@@ -43,15 +43,15 @@ def deployment(version: str) -> Json:
     }
 
 
-def pod(workload: Json, port: int) -> Json:
-    """The only pod of a Deployment. Its metrics are on this port of this machine."""
+def pod(workload: Json, port: int, number: int = 0) -> Json:
+    """One pod of a Deployment. Its metrics are on this port of this machine."""
     name, labels = workload["metadata"]["name"], workload["spec"]["template"]["metadata"]["labels"]
     return {
         "apiVersion": "v1",
         "kind": "Pod",
         "metadata": {
-            "namespace": NAMESPACE, "name": f"{name}-0", "labels": labels,
-            "annotations": {"prometheus.io/port": str(port)},
+            "namespace": NAMESPACE, "name": f"{name}-{number}", "labels": labels,
+            "annotations": {"prometheus.io/port": str(port), "prometheus.io/path": f"/metrics?pod={number}"},
         },
         "spec": {"containers": [{"name": NAME, "image": f"registry.example/{NAME}"}]},
         "status": {"phase": "Running", "podIP": "127.0.0.1", "conditions": [{"type": "Ready", "status": "True"}]},

@@ -250,7 +250,8 @@ async def _release_canary(stack: Stack, report: Reporter) -> None:
     release = {"spec": {"template": shop.template(shop.NEW)}}
     api.patch("deployments", NAME, NAMESPACE, release, manager="kubectl")
     for workload, port in ((STABLE, stack.stable_port), (NAME, stack.canary_port)):
-        api.create(shop.pod(api.read("deployments", workload, NAMESPACE) or {}, port), manager="kubelet")
+        for number in range(application.PODS):
+            api.create(shop.pod(api.read("deployments", workload, NAMESPACE) or {}, port, number), manager="kubelet")
     weight = stack.load_profile.weight
     await stack.until(lambda: stack.weight() >= weight, f"Flagger to bring the canary to {weight}%")
     pause = {"metadata": {"annotations": {"pullback.dev/paused": "true"}}}
