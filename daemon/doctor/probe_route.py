@@ -4,7 +4,7 @@ import dataclasses
 from collections.abc import Mapping
 from typing import Any
 
-from daemon.policy import alert_delivery
+from daemon.model import alert_delivery
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
