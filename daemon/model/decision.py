@@ -31,7 +31,8 @@ class Reason(enum.StrEnum):
     ROLLBACK_REQUESTED = "rollback-requested"
     """A ``Rollback`` object requests the rollback, for example one that a person has created."""
     CANARY_IS_WORSE = "canary-is-worse"
-    """More requests fail, or take long, on the canary than on the stable version, and ``detection.mode`` is ``act``."""
+    """The canary fails, rejects or delays more requests than the stable version, or crashes, and
+    ``detection.mode`` is ``act``."""
     ALREADY_ROLLING_BACK = "already-rolling-back"
     """A rollback of this revision is active."""
     ROLLBACK_ACTIVE = "rollback-active"
@@ -116,7 +117,8 @@ class Reason(enum.StrEnum):
     CHECK_RUNNING = "check-running"
     """A check of this gate has not finished."""
     CHECK_UNDECIDED = "check-undecided"
-    """A check cannot decide: there are too few requests or no data, or its source does not answer."""
+    """A check cannot decide: there are too few requests or no data, or its source does not answer. Or the detection
+    holds the weight."""
     SOAKING = "soaking"
     """The soak time of the stage is not over."""
     WEIGHT_IS_NO_STEP = "weight-is-no-step"

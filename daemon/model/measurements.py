@@ -153,7 +153,7 @@ class GatewayPods:
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class MeasurementState:
-    """``evidence``: 1000 means that the probability of a false alarm is 1 in 1000. ``age``: seconds since the last
+    """``evidence``: that of the strongest sequential test. ``age``: seconds since the last
     measurement."""
 
     canary: CanaryRef

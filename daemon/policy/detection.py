@@ -151,7 +151,9 @@ def add_interval(
         failed, _failures(stable), seconds, _failure_allowance(canary, limits), _threshold(limits, _FAILURES_PART)
     )
     completions, scales = Completions(), (1.0, 1.0)
-    if split is not None and 0 < split.weight < 100 and limits.min_share and (gateway or (canary and stable)):
+    # A gateway that has never counted the canary may know it by another name.
+    is_counted = (canary and stable) or (gateway and before.total.canary)
+    if split is not None and 0 < split.weight < 100 and limits.min_share and is_counted:
         scales = scales if gateway else (split.canary_pods / len(canary), split.stable_pods / len(stable))
         completions = before.completions.add(
             served.requests * scales[0], baseline.requests * scales[1], seconds, split.weight

@@ -185,7 +185,8 @@ class GateSettings(Group):
     recheck_interval: Annotated[Seconds, pydantic.Field(gt=0)] = 5.0
     """How long Pullback uses the result of a success criterion before it runs the check again."""
     closed_notice_after: Annotated[Seconds, pydantic.Field(gt=0)] = 4 * 3600.0
-    """If a gate is closed for longer than this, not counting soak times, Pullback sends one notification."""
+    """If a gate is closed for longer than this, not counting soak times, Pullback sends one notification. For an
+    undecided check, it waits 15 minutes at most."""
 
     stage_driver_interval: Annotated[Seconds, pydantic.Field(gt=0)] = 10.0
     """How often Pullback evaluates a canary without a controller."""

@@ -250,7 +250,7 @@ GAUGES: Mapping[str, tuple[Sequence[str], str]] = {
     ),
     "pullback_detection_evidence": (
         _CANARY,
-        "Evidence that the canary is worse than stable. 1000: the probability of a false alarm is 1 in 1000.",
+        "Evidence that the canary is worse than stable. By default, a finding needs 1000, and must persist.",
     ),
     "pullback_detection_age_seconds": (_CANARY, "Seconds since the requests of the canary were last measured."),
     "pullback_detection_unreadable_pods": (_CANARY, "Pods whose request metrics cannot be read."),

@@ -5,6 +5,7 @@ import statistics
 
 import pytest
 
+from daemon.model.measurements import GatewayInterval, RequestCounters, TrafficSplit
 from daemon.policy import detection
 from tests.traffic_models import FAULTS, LIMITS, MODELS, Traffic, delay, false_rollback
 
@@ -70,3 +71,12 @@ def test_the_estimate_follows_the_sampling_rate():
 @pytest.mark.parametrize(("model", "seed"), [("retries", 513), ("retries", 1102), ("scanner", 69)])
 def test_clusters_that_only_a_canary_with_little_traffic_meets(model, seed):
     assert false_rollback(model, seed) == ""
+
+
+@pytest.mark.parametrize("at_first", [0, 50])
+def test_a_gateway_alone_shows_a_hang_only_if_it_has_counted_the_canary(at_first):
+    comparison = detection.Comparison()
+    for second in range(30):
+        gateway = GatewayInterval(RequestCounters(at_first if second < 10 else 0), RequestCounters(450))
+        comparison = detection.add_interval(comparison, (), (), 1.0, LIMITS, gateway, split=TrafficSplit(10, 0, 0))
+    assert bool(detection.find_fault(comparison, LIMITS)) is bool(at_first)
