@@ -28,6 +28,7 @@ DAEMON: Permissions = {
     "referencegrants.gateway.networking.k8s.io": READ,
     "rollouts.argoproj.io": READ | {"patch"},  # argo_rollouts.py, canary_client.py
     "rollouts/status.argoproj.io": {"patch"},
+    "replicasets.apps": {"list", "watch"},  # a watch; pod_templates.py
     "deployments.apps": READ,  # a watch; evidence/, checks/
     "deployments/scale.apps": {"patch"},  # workload_client.py
     "rollbacks.pullback.dev": READ | {"create", "delete"},  # rollback_client.py
@@ -43,7 +44,7 @@ DAEMON: Permissions = {
 }
 JOBS: Permissions = {"jobs.batch": {"get", "create"}}  # checks/job.py
 REDIRECT: Permissions = {"services": {"get", "patch"}}  # workload_client.py
-REVERTS: Permissions = {"deployments.apps": READ | {"patch"}, "replicasets.apps": {"list"}}  # revert_client.py
+REVERTS: Permissions = {"deployments.apps": READ | {"patch"}}  # revert_client.py
 
 EVIDENCE: Permissions = {"configmaps": {"get"}}
 """The ClusterRole `view` of Kubernetes contains it. People who click on "Show evidence" need it."""
@@ -57,10 +58,12 @@ PEOPLE: dict[str, Permissions] = {
         "rollbacks.pullback.dev": READ | {"create"},
         "canaryrevisions.pullback.dev": READ,
         "canaries.flagger.app": READ | {"patch"},
-        **dict.fromkeys(ANNOTATED, READ),
+        **dict.fromkeys(ROUTES, READ),
+        "rollouts.argoproj.io": READ | {"patch"},  # `pullback pause`
         "destinationrules.networking.istio.io": READ,
         "referencegrants.gateway.networking.k8s.io": READ,
         "deployments.apps": READ,
+        "replicasets.apps": READ,
         "events": READ,  # for rejected webhooks
     },
     "approver": {
@@ -71,6 +74,7 @@ PEOPLE: dict[str, Permissions] = {
         "destinationrules.networking.istio.io": READ,
         "referencegrants.gateway.networking.k8s.io": READ,
         "deployments.apps": READ,
+        "replicasets.apps": READ,
         "events": READ,  # for rejected webhooks
     },
 }

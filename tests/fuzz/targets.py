@@ -67,6 +67,7 @@ from daemon.routing.kinds import ROUTE_KINDS, gateway_api, istio
 from daemon.server import webhooks
 from tests import builders, check_setup, route_samples
 from tests.component import argo_rollout_setup, discovered_canary
+from tests.controller_recordings import objects_at
 from tests.unit import samples
 from tests.unit.policy import test_correlation
 
@@ -400,6 +401,9 @@ SETTINGS: Any = {
 }  # fmt: skip
 
 _ROLLOUT = argo_rollout_setup.rollout("shop", argo_rollout_setup.BY_SUBSETS) | {"status": argo_rollout_setup.status()}
+_REPLICA_SET = next(
+    one for one in objects_at("rollback-argo-istio", "released").values() if one["kind"] == "ReplicaSet"
+)
 
 _SLACK_TARGET: Any = {"namespace": "shop", "canary": "podinfo", "key": "pullback/shop/podinfo-1/u-1"}
 SLACK_MESSAGE: Any = {"metadata": {"event_type": slack.EVENT_TYPE, "event_payload": {"dedup_key": "a", "key": "b"}}}
@@ -457,6 +461,7 @@ TARGETS: dict[str, Target] = {
         (BadRequestError,),
     ),
     "canary": _object(flagger.read_canary, builders.canary("shop") | {"status": builders.canary_status()}),
+    "replica-set": _object(argo_rollouts.read_replica_set, _REPLICA_SET),
     "rollout": _object(lambda one: argo_rollouts.read_rollout(one, lambda *_: None), _ROLLOUT),
     "rollout-workload": _object(argo_rollouts.read_workload, _ROLLOUT),
     "deployment": _object(workload_client.read_deployment, builders.deployment("shop")),

@@ -133,7 +133,7 @@ spec:
                   description: A hash of its ConfigMaps and Secrets.
                   type: string
                 stableTemplateHash:
-                  description: The pod template of the stable Deployment at the start of the analysis. Only without a controller.
+                  description: The pod template of the stable version at the start of the analysis. Empty with Flagger.
                   type: string
                 routeAnnotations:
                   description: The canary in annotations of Pullback, for the time after the release has removed it. Only without a controller.
