@@ -12,6 +12,7 @@ from daemon.app.gates import build_query_service
 from daemon.cli import cluster
 from daemon.controller.health_cache import ChangeFeed, HealthCache, HealthReader, health_document
 from daemon.controller.query_service import rollback_document
+from daemon.controller.rollback_tracking import track_rollback
 from daemon.kubernetes.event_recorder import WebhookRejection
 from daemon.model import errors, formats
 from daemon.model.canary import Canary, CanaryRef
@@ -138,4 +139,4 @@ class StatusReader:
             state.end_rollback()
         for rollback in self._view.store.all_records():
             if not rollback.is_finished:
-                self._view.snapshots.build(rollback.canary, states.get_or_create(rollback.canary))
+                track_rollback(states.get_or_create(rollback.canary), self._view.snapshots.observe(rollback.canary))
