@@ -30,13 +30,13 @@ class HttpResponse:
     is_complete: bool
 
     def json(self, service: str) -> Any:
-        """The decoded body. Raises Unavailable if it is not JSON."""
+        """The decoded body. Raises Unreadable if it is not JSON."""
         try:
             if self.is_complete:
                 return json_reader.loads(self.body)
         except (ValueError, RecursionError) as error:
-            raise errors.Unavailable(f"{service}: the answer is not JSON") from error
-        raise errors.Unavailable(f"{service}: the answer is larger than {len(self.body)} bytes")
+            raise errors.Unreadable(f"{service}: the answer is not JSON") from error
+        raise errors.Unreadable(f"{service}: the answer is larger than {len(self.body)} bytes")
 
 
 async def send(

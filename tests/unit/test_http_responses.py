@@ -47,7 +47,7 @@ def test_errors_of_tls_without_aiohttp_are_described() -> None:
 
 @pytest.mark.parametrize("body", [b'{"a":' * 5000, b"[" * 900 + b"]" * 900, b"x" * 2**21, b"hunter2"])
 def test_an_invalid_response_of_prometheus_causes_an_error_without_its_text(body: bytes) -> None:
-    session = cast("Any", SimpleNamespace(get=lambda *_, **__: Response(body)))
+    session = cast("Any", SimpleNamespace(request=lambda *_, **__: Response(body)))
     probe = PrometheusTrafficMetrics(session, url="http://somebody:hunter2@prometheus:9090", query="up", timeout=1)
     with pytest.raises(errors.Unreadable, match="http://prometheus:9090") as caught:
         asyncio.run(probe.read_canary_rate(samples.canary()))
