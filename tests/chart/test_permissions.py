@@ -44,7 +44,7 @@ DAEMON: Permissions = {
 }
 JOBS: Permissions = {"jobs.batch": {"get", "create"}}  # checks/job.py
 REDIRECT: Permissions = {"services": {"get", "patch"}}  # workload_client.py
-REVERTS: Permissions = {"deployments.apps": READ | {"patch"}}  # revert_client.py
+REVERTS: Permissions = {"deployments.apps": READ | {"patch"}, "services": {"list"}}  # revert_client.py
 
 EVIDENCE: Permissions = {"configmaps": {"get"}}
 """The ClusterRole `view` of Kubernetes contains it. People who click on "Show evidence" need it."""
@@ -232,13 +232,15 @@ def calls(path: Path) -> Iterator[tuple[str, str]]:
         resource = getattr(resources, kind.id, None)
         if isinstance(resource, Resource):
             inner = [word.value for word in node.keywords if word.arg == "subresource"]
-            subresource = f"/{ast.literal_eval(inner[0])}" if inner else ""
-            yield f"{resource.plural}{subresource}.{resource.group}".rstrip("."), VERBS[verb]
+            is_variable = inner and not isinstance(inner[0], ast.Constant)
+            for subresource in ("", "/status") if is_variable else [f"/{inner[0].value}" if inner else ""]:
+                yield f"{resource.plural}{subresource}.{resource.group}".rstrip("."), VERBS[verb]
 
 
 def test_every_call_of_the_daemon_is_allowed() -> None:
     """The chart must allow every call. A missing permission would only be visible in a real cluster."""
-    may = DAEMON | JOBS | REDIRECT | REVERTS | {"leases.coordination.k8s.io": {"get", "create", "update"}}
+    may = DAEMON | JOBS | REVERTS | {"leases.coordination.k8s.io": {"get", "create", "update"}}
+    may["services"] = REDIRECT["services"] | REVERTS["services"]
     made: Permissions = {}
     clients = ("kubernetes", "checks", "notifiers", "evidence")
     for path in (path for name in clients for path in (ROOT / "daemon" / name).rglob("*.py")):

@@ -82,6 +82,10 @@ There are no wildcards. A new kind of route, check or cleanup that sends a new r
 - apiGroups: [apps]
   resources: [deployments]
   verbs: [patch]
+# A revert keeps the labels by which Services select the pods.
+- apiGroups: [""]
+  resources: [services]
+  verbs: [list]
 {{- end }}
 {{- if include "pullback.runsJobs" . }}
 # For checks of kind `job`. This permission allows to run any program in the namespace, with its Secrets.
