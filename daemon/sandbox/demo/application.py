@@ -67,9 +67,15 @@ class Application:
         body = {"version": self.version, **({"error": "configured error"} if must_fail else {})}
         return web.json_response(body, status=500 if must_fail else 200, headers={VERSION_HEADER: self.version})
 
-    async def show_metrics(self, request: web.Request) -> web.Response:
-        """Return the requests by status in the text format of Prometheus. ``?pod=0`` selects one pod."""
-        pods = request.query.getall("pod", [str(number) for number in range(PODS)])
+    async def show_metrics(self, _request: web.Request) -> web.Response:
+        """Return the requests by status in the text format of Prometheus."""
+        return self._format_metrics([str(number) for number in range(PODS)])
+
+    async def show_pod_metrics(self, request: web.Request) -> web.Response:
+        """Return the same for the requests of one pod."""
+        return self._format_metrics([request.match_info["pod"]])
+
+    def _format_metrics(self, pods: list[str]) -> web.Response:
         counts = {status: sum(self._responses[pod, status] for pod in pods) for status in (200, 500)}
         lines = [f'http_requests_total{{status="{status}"}} {count}' for status, count in counts.items()]
         return web.Response(text="\n".join(["# TYPE http_requests_total counter", *lines, ""]))
@@ -91,6 +97,7 @@ class Application:
     def routes(self) -> web.Application:
         application = web.Application()
         application.router.add_get("/metrics", self.show_metrics)
+        application.router.add_get("/metrics/{pod}", self.show_pod_metrics)
         application.router.add_get(BEHAVIOUR_PATH, self.show_behaviour)
         application.router.add_put(BEHAVIOUR_PATH, self.change_behaviour)
         application.router.add_route("*", "/{path:.*}", self.serve)

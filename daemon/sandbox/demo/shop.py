@@ -51,7 +51,7 @@ def pod(workload: Json, port: int, number: int = 0) -> Json:
         "kind": "Pod",
         "metadata": {
             "namespace": NAMESPACE, "name": f"{name}-{number}", "labels": labels,
-            "annotations": {"prometheus.io/port": str(port), "prometheus.io/path": f"/metrics?pod={number}"},
+            "annotations": {"prometheus.io/port": str(port), "prometheus.io/path": f"/metrics/{number}"},
         },
         "spec": {"containers": [{"name": NAME, "image": f"registry.example/{NAME}"}]},
         "status": {"phase": "Running", "podIP": "127.0.0.1", "conditions": [{"type": "Ready", "status": "True"}]},
