@@ -381,7 +381,9 @@ async def test_files_are_examined_without_a_cluster(pullback: Pullback) -> None:
         "doctor", "--kubeconfig", "/nonexistent", "--canary", *files, "-o", "json", with_kubeconfig=False
     )
     assert (code, err) == (1, "")
-    assert json.loads(out)["summary"]["fail"] >= 18
+    report = json.loads(out)
+    assert report["summary"]["fail"] == 16
+    assert "rules/no-correlation" not in problem_ids(report), "the matchers of the expressions name the version"
 
 
 @pytest.mark.parametrize(

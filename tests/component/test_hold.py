@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+import datetime
 import json
 import shlex
 from collections.abc import AsyncIterator
@@ -11,6 +12,7 @@ from pathlib import Path
 import aiohttp
 import pytest
 
+from daemon.policy import correction_rate
 from daemon.sandbox.kubernetes_api import KubernetesApi
 from tests import builders
 from tests.canary_setup import ROLLBACKS, ROUTES, CanarySetup
@@ -42,9 +44,10 @@ async def wait_for_zero(setup: CanarySetup, *, every: float = 0.02) -> None:
 
 
 async def test_each_increase_by_a_persistent_writer_is_corrected_and_counted(
-    cluster: Cluster, setup: CanarySetup, tmp_path: Path
+    cluster: Cluster, setup: CanarySetup, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     """``tests/bench`` measures how long the canary stays above zero."""
+    monkeypatch.setattr(correction_rate, "_INTERVAL", datetime.timedelta(seconds=0.1))
     await setup.add_canary(weight=25)
     async with running(cluster, tmp_path) as daemon:
         await roll_back(daemon, setup)

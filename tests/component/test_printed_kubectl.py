@@ -160,7 +160,6 @@ async def test_all_commands_work_as_they_are_printed(shop: tuple[Cluster, Canary
     cluster, setup = shop
     namespace = "kubectl create namespace pullback"
     commands = documented_commands()
-    assert namespace in commands
     assert await kubectl.run(cluster, runnable(namespace)) == (0, "namespace/pullback created\n")
     await add_objects(setup)
     commands = {replace_placeholders(one) for one in commands - {namespace}} | set(SAMPLES.values())

@@ -19,6 +19,7 @@ from daemon.kubernetes.workload_client import REVERTED, read_deployment, write_r
 from daemon.model import errors
 from daemon.model.canary import Revert
 from daemon.policy import revert_plan
+from daemon.rollouts.controllers import flagger
 from tests.builders import Json
 from tests.canary_setup import CANARIES, DEPLOYMENTS, CanarySetup
 from tests.cli_runner import Pullback
@@ -28,7 +29,7 @@ from tests.component.daemon_with_flagger import AT_5, DaemonWithFlagger, run_wit
 from tests.component.flagger_setup import START
 from tests.component.test_against_flagger_promoting import STEEP
 from tests.component.test_finish import kubelet
-from tests.daemon_runner import eventually
+from tests.daemon_runner import eventually, running
 
 pytestmark = pytest.mark.usefixtures("no_outage")
 
@@ -346,7 +347,7 @@ async def test_without_a_daemon_the_command_deploys_the_version_to_the_primary(
 
         async def skip_delay_in_phase_waiting() -> None:
             await system.simulator.timeline.next(lambda line: "phase=Waiting " in line.text, within=60)
-            monkeypatch.setattr(revert_plan, "STALLED_AFTER", datetime.timedelta(0))
+            monkeypatch.setattr(flagger, "STALLED_AFTER", datetime.timedelta(0))
 
         before = (await system.simulator.canary())["spec"]
         await system.stop()
@@ -368,7 +369,7 @@ async def test_without_a_daemon_the_command_deploys_the_version_to_the_primary(
 async def test_flagger_completes_a_revert_if_it_starts_much_later(
     cluster: Cluster, setup: CanarySetup, tmp_path: Path, pullback: Pullback, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(revert_plan, "STALLED_AFTER", datetime.timedelta(0))
+    monkeypatch.setattr(flagger, "STALLED_AFTER", datetime.timedelta(0))
     monkeypatch.setattr(revert_plan, "MAX_REVERT_DURATION", datetime.timedelta(seconds=1))
     async with promoted(cluster, setup, tmp_path) as system:
         command = asyncio.ensure_future(pullback("revert", "podinfo", "-n", setup.namespace, "--yes"))
@@ -431,12 +432,12 @@ async def test_a_new_version_during_a_revert_is_analysed(
 
 
 async def test_revert_restores_the_previous_template_of_a_plain_deployment(
-    cluster: Cluster, setup: CanarySetup, pullback: Pullback
+    cluster: Cluster, setup: CanarySetup, pullback: Pullback, tmp_path: Path
 ) -> None:
     await discovered_canary.create_release(setup, weight=0)
     stable = f"{discovered_canary.NAME}-stable"
     old = (await setup.get(DEPLOYMENTS, stable))["spec"]["template"]
-    async with kubelet(cluster, setup):
+    async with kubelet(cluster, setup), running(cluster, tmp_path):
         new_template = discovered_canary.workload(setup.namespace, "stable", "v4")["spec"]["template"]
         await setup.merge(DEPLOYMENTS, stable, {"spec": {"template": new_template}})
         await eventually(lambda: _has_revision_number(setup, stable, "2"))
@@ -446,6 +447,7 @@ async def test_revert_restores_the_previous_template_of_a_plain_deployment(
         code, out, err = await pullback(*command, "--yes")
         assert code == 0, (out, err)
         assert (await setup.get(DEPLOYMENTS, stable))["spec"]["template"] == old
+        assert (await discovered_canary.weights_by_rule(setup))["x-canary"] == {"stable": 100}
         assert (await pullback(*command, "--yes"))[0] == 0
         assert (await setup.get(DEPLOYMENTS, stable))["spec"]["template"] == old
 

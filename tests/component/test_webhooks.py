@@ -901,4 +901,4 @@ async def test_if_the_routes_cannot_be_written_the_response_names_the_next_recon
         await setup.merge(DEPLOYMENTS, "podinfo/status", {"status": no_pods})
         await setup.set_status(phase="Failed", weight=0)
         record = await setup.record("Completed")
-        assert any("has had no pods" in one for one in record["status"]["proof"])
+        assert any("the canary has no pods" in one for one in record["status"]["proof"])

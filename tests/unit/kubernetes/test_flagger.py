@@ -136,13 +136,14 @@ def test_an_approval_from_before_the_analysis_does_not_count(by: str) -> None:
 # -- advances
 
 
-def test_all_fields_of_an_advance_request() -> None:
-    result = canary(advance_to="25", advance_by="ann", advance_revision="rev2").advance_request
+@pytest.mark.parametrize("to", ["25", "25%"])
+def test_all_fields_of_an_advance_request(to: str) -> None:
+    result = canary(advance_to=to, advance_by="ann", advance_revision="rev2").advance_request
     assert result is not None
-    assert (result.weight, result.by, result.revision, result.raw) == (25, "ann", "rev2", "25")
+    assert (result.weight, result.by, result.revision, result.raw) == (25, "ann", "rev2", to)
 
 
-@pytest.mark.parametrize("to", ["", "all", "nan", "inf", "-1", "100.5", "1e9", "25%"])
+@pytest.mark.parametrize("to", ["", "all", "nan", "inf", "-1", "100.5", "1e9", "%", "101%"])
 def test_an_advance_request_needs_a_valid_percentage(to: str) -> None:
     assert canary(advance_to=to, advance_by="ann").advance_request is None
     assert canary(advance_by="ann").advance_request is None

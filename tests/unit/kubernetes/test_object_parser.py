@@ -20,6 +20,6 @@ def test_an_unreadable_object_does_not_affect_the_others() -> None:
 def test_the_error_for_an_unexpected_form_does_not_quote_the_object() -> None:
     document = builders.deployment("shop")
     document["spec"]["replicas"] = "hunter2"
-    with pytest.raises(errors.Unreadable, match="Deployment: ValueError in workload_client") as caught:
+    with pytest.raises(errors.Unreadable, match="Deployment: ValueError in deployments") as caught:
         workload_client.read_deployment(document)
     assert "hunter2" not in str(caught.value)

@@ -46,7 +46,8 @@ CASES: dict[str, tuple[Canary, Rollback | None, float, GateAnswer | None, Health
     "an active rollback": (samples.canary(), record(RollbackPhase.PROVED), 0, OPEN, HealthState.ROLLED_BACK),
     "a rollback that ended": (FAILED, record(RollbackPhase.COMPLETED), 0, None, HealthState.ROLLED_BACK),
     "an escalated rollback": (samples.canary(), record(RollbackPhase.ESCALATED), 10, OPEN, HealthState.ACTION_REQUIRED),
-    "a dry run": (samples.canary(), record(RollbackPhase.DRY_RUN, dry_run=True), 10, OPEN, HealthState.PROGRESSING),
+    "a dry run": (
+        samples.canary(), record(RollbackPhase.DRY_RUN, dry_run=True), 10, OPEN, HealthState.ACTION_REQUIRED),
     "a rollback that a person ended": (
         samples.canary(), record(RollbackPhase.COMPLETED, released_by="ann"), 0, OPEN, HealthState.PROGRESSING),
     "a failure without a rollback": (FAILED, None, 0, None, HealthState.ROLLED_BACK),
@@ -109,7 +110,7 @@ def test_canaries_that_affect_users_are_first_and_the_newest_problem_within_a_st
     names = sorted(healths, key=lambda name: healths[name].rank)
 
     assert [name for name in names if healths[name].affects_users] == [
-        "an escalated rollback", "a rollback before its write", "an alert that pauses",
+        "an escalated rollback", "a dry run", "a rollback before its write", "an alert that pauses",
     ]  # fmt: skip
     assert names.index("an alert that pauses") < names.index("an active rollback") < names.index("a failed check")
     old, new = (dataclasses.replace(healths["an analysis"], since=samples.after(seconds)) for seconds in (1, 2))

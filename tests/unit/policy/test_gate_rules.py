@@ -47,7 +47,7 @@ CASES: dict[str, tuple[Gate, GateSnapshot, bool, Reason, str]] = {
         confirm_rollout, gate_snapshot(results=(dataclasses.replace(RUNNING, started_at=samples.after(2670)),)), False,
         Reason.CHECK_RUNNING, "errors: running for 30 s"),
     "confirm-rollout with a check that has not started": (
-        confirm_rollout, gate_snapshot(results=(RUNNING,)), False, Reason.CHECK_RUNNING, "errors: running"),
+        confirm_rollout, gate_snapshot(results=(RUNNING,)), False, Reason.CHECK_RUNNING, "errors: no result yet"),
     "confirm-rollout with a failed check": (
         confirm_rollout, gate_snapshot(results=(FAILED,)), False, Reason.CHECK_FAILED, "errors: 5% <= 1%"),
     "confirm-rollout with an undecided check": (
@@ -57,7 +57,8 @@ CASES: dict[str, tuple[Gate, GateSnapshot, bool, Reason, str]] = {
         confirm_rollout, gate_snapshot(results=(UNDECIDED, RUNNING, FAILED)), False, Reason.CHECK_FAILED,
         "errors: 5% <= 1%"),
     "a running check comes before an undecided one": (
-        confirm_rollout, gate_snapshot(results=(UNDECIDED, RUNNING)), False, Reason.CHECK_RUNNING, "errors: running"),
+        confirm_rollout, gate_snapshot(results=(UNDECIDED, RUNNING)), False, Reason.CHECK_RUNNING,
+        "errors: no result yet"),
     "confirm-rollout during a rollback": (
         confirm_rollout, gate_snapshot(rollback="podinfo-rev2"), False, Reason.ROLLBACK_ACTIVE,
         "Rollback podinfo-rev2 of revision rev2 is active; to end it: pullback release podinfo -n shop"),

@@ -106,7 +106,7 @@ def test_only_url_and_token_file_of_alertmanager_change() -> None:
 
 def test_the_route_to_pullback_has_no_delay() -> None:
     shipped = yaml.safe_load((CONFIG / "alertmanager" / "alertmanager.yaml").read_text("utf-8"))
-    route, watchdog, _drill = shipped["route"]["routes"]
+    route, watchdog, _drill, _default = shipped["route"]["routes"]
     assert route["group_wait"] == watchdog["group_wait"] == "0s"
     assert (route["group_interval"], route["repeat_interval"]) == ("5s", "1m")
     assert route["group_by"] == ["..."]
