@@ -187,10 +187,13 @@ class FakeKubelet:
             counts = {"replicas": replicas, "updated": replicas, "ready": ready}
             complete = ready == replicas or (pods.template == template and pods.complete and replicas > 0)
             self._pods[uid] = _Pods(template, replicas, since, complete)
+        conditions = self._conditions(body, counts["ready"], replicas, since, complete=complete)
+        if complete and pods.template != template:
+            conditions[0]["lastUpdateTime"] = self._timestamp()  # a whole rollout has happened since the last status
         return {
             "observedGeneration": int(body["metadata"].get("generation", 0)),
             **dict(zip(_COUNTERS, _counters(counts, replicas), strict=True)),
-            "conditions": self._conditions(body, counts["ready"], replicas, since, complete=complete),
+            "conditions": conditions,
         }
 
     def _broken(self, body: Json, template: str, replicas: int) -> int:
