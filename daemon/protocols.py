@@ -9,7 +9,7 @@ from collections.abc import Sequence
 from typing import Protocol
 
 from daemon.model.alert import Alert, AlertGroup, AlertSource, MalformedAlert
-from daemon.model.canary import AlertPause, Approval, Canary, CanaryRef, Revert, Workload
+from daemon.model.canary import AlertPause, Approval, Canary, CanaryRef, ResolvedAlert, Revert, Workload
 from daemon.model.decision import Decision, Reason, RollbackRequest
 from daemon.model.errors import ExternalError
 from daemon.model.gate import CheckResult, CheckStatus, CheckTarget, FlaggerWebhook, RejectedWebhook
@@ -102,6 +102,12 @@ class CanaryClient(Protocol):
     async def add_alert_pause(self, canary: CanaryRef, pause: AlertPause) -> Canary: ...
 
     async def remove_alert_pauses(self, canary: CanaryRef, fingerprints: Sequence[str]) -> Canary: ...
+
+    async def resolve_alert(self, canary: CanaryRef, resolved: ResolvedAlert, pauses: Sequence[str]) -> Canary:
+        """Stores the end of an alert, and removes the pauses with these fingerprints by the same write."""
+        ...
+
+    async def forget_resolved_alerts(self, canary: CanaryRef, fingerprints: Sequence[str]) -> Canary: ...
 
     async def shorten_deadline(self, canary: CanaryRef, original: int | None, seconds: int) -> Canary:
         """Shortens the progress deadline, and saves ``original`` (None: absent) in an annotation by the same write.

@@ -67,4 +67,6 @@ class EventHandlers:
         if any(not record.is_finished for record in self._store.records(ref)):
             return True
         canary = self._store.canary(ref)
-        return canary is not None and len(canary.alert_pauses) > len(canary.active_alert_pauses)
+        if canary is None:
+            return False
+        return bool(canary.resolved_alerts) or len(canary.alert_pauses) > len(canary.active_alert_pauses)

@@ -16,6 +16,7 @@ from daemon.model.steps import (
     AbortRollout,
     AddAlertPause,
     CreateRollback,
+    ForgetResolvedAlerts,
     Plan,
     PlanResult,
     RedirectService,
@@ -136,8 +137,14 @@ class Executor:
                 self._store.put_record(await self._update_record(record, status_patch))
             case AddAlertPause(canary, pause):
                 self._store.put_canary(await self._canaries.add_alert_pause(canary, pause))
-            case RemoveAlertPause(canary, fingerprints):
-                self._store.put_canary(await self._canaries.remove_alert_pauses(canary, fingerprints))
+            case RemoveAlertPause(canary, fingerprints, resolved):
+                self._store.put_canary(
+                    await self._canaries.remove_alert_pauses(canary, fingerprints)
+                    if resolved is None
+                    else await self._canaries.resolve_alert(canary, resolved, fingerprints)
+                )
+            case ForgetResolvedAlerts(canary, fingerprints):
+                self._store.put_canary(await self._canaries.forget_resolved_alerts(canary, fingerprints))
             case _:
                 assert_never(step)
 

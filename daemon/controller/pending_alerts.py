@@ -15,7 +15,7 @@ from daemon.model.canary import CanaryRef
 from daemon.model.decision import CanarySnapshot, Decision, Reason, RollbackRequest, Verdict
 from daemon.model.rollback import AlertRecord, Trigger
 from daemon.model.steps import AddAlertPause, CreateRollback, RemoveAlertPause, Step, StepResult
-from daemon.policy import evaluation, preconditions, rollback_plan
+from daemon.policy import evaluation, preconditions, resolved_alerts, rollback_plan
 
 REQUESTED_BY = "alertmanager"
 
@@ -127,10 +127,8 @@ class AlertEvaluator:
                 functools.partial(self._observer.alert_evaluated, pending.source, decision, state.ref, pending.alert)
             )
             match decision.verdict:
-                case Verdict.IGNORE:
-                    pending.reply(decision)
-                case Verdict.PAUSE | Verdict.RESUME:
-                    step = _gate_step(snapshot, pending.alert, decision)
+                case Verdict.IGNORE | Verdict.PAUSE | Verdict.RESUME:
+                    step = _gate_step(snapshot, pending, decision)
                     if step is None:
                         pending.reply(decision)
                     else:
@@ -197,15 +195,16 @@ def _alert_record(alert: Alert, matched_by: str) -> AlertRecord:
     )
 
 
-def _gate_step(snapshot: CanarySnapshot, alert: Alert, decision: Decision) -> Step | None:
+def _gate_step(snapshot: CanarySnapshot, pending: PendingAlert, decision: Decision) -> Step | None:
     """Returns the step that pauses or resumes the canary. ``None`` if nothing has to be written."""
-    canary = snapshot.canary
-    assert canary is not None  # noqa: S101 - evaluate_alert() ignores alerts without a canary
-    if decision.verdict is Verdict.RESUME:
-        return RemoveAlertPause(canary.ref, (alert.fingerprint,))
+    canary, alert = snapshot.canary, pending.alert
+    if not alert.firing:
+        return resolved_alerts.plan_resolution(snapshot, alert, pending.rule, decision)
+    if canary is None or decision.verdict is Verdict.IGNORE:
+        return None
     if len(canary.alert_pauses) >= _MAX_ALERT_PAUSES:
         return None  # the gate is closed already
     pause = evaluation.build_pause(canary, alert, decision)
-    if pause in canary.alert_pauses:
+    if pause in canary.active_alert_pauses:
         return None
     return AddAlertPause(canary.ref, pause)

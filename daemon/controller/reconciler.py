@@ -37,6 +37,7 @@ from daemon.policy import (
     gitops_follow_up,
     messages,
     preconditions,
+    resolved_alerts,
     rollback_plan,
     rollback_progress,
 )
@@ -94,16 +95,19 @@ class Reconciler:
         state = self._states.get_or_create(ref)
         snapshot = self._build_snapshot(ref, state)
         if snapshot.canary is not None:
-            state.forget_written_pauses(snapshot.canary.alert_pauses)
+            ended = filter(snapshot.canary.has_resolved, tuple(state.pending_alert_pauses.values()))
+            state.forget_written_pauses((*snapshot.canary.alert_pauses, *ended))
         replies = self._alert_evaluator.evaluate(pending_alerts, state, snapshot)
         if pending_alerts:
             snapshot = self._build_snapshot(ref, state)  # an alert may have started a rollback
         decision = self._decide(state, snapshot)
-        steps = [
-            *(replies.for_gate or self._plan_late_pauses(state, snapshot)),  # both can concern the same annotation
+        # These can concern the same annotations as the alerts, so they wait for the next pass.
+        tidying = () if replies.for_gate else (
+            *self._plan_late_pauses(state, snapshot),
             *rollback_plan.plan_alert_pauses(snapshot),
-            *rollback_plan.plan_superseded_records(snapshot),
-        ]
+            *resolved_alerts.plan_expiry(snapshot),
+        )  # fmt: skip
+        steps = [*replies.for_gate, *tidying, *rollback_plan.plan_superseded_records(snapshot)]
         if decision is not None:
             planned = rollback_plan.plan_rollback(snapshot, decision, self._fallback).steps
             steps += [self._with_guard(step) for step in planned] if state.was_zero else planned
@@ -349,6 +353,7 @@ class Reconciler:
             preconditions.remaining_hold_seconds(snapshot),
             rollback_progress.drift_update_delay(snapshot),
             rollback_progress.calm_delay(snapshot),
+            resolved_alerts.expiry_delay(snapshot),
         ]
         if state.request is not None and snapshot.awaits_proof and not state.escalated:
             left = snapshot.limits.deadline - (snapshot.now - state.request.received_at).total_seconds()

@@ -29,9 +29,10 @@ from daemon.model.revision import (
     TimelineEntry,
 )
 from daemon.model.rollback import Rollback, RollbackPhase
-from daemon.model.route import RouteStatus
+from daemon.model.route import OriginalValue, RouteStatus
 from daemon.policy import approvals, revision_updates, timeline
 from daemon.policy.revision_updates import RevisionObservation
+from daemon.policy.rollback_records import limit_originals
 from daemon.policy.timeline import PendingEntries
 from daemon.protocols import Observer
 
@@ -148,7 +149,14 @@ class RevisionRecorder:
             version=highest,
             known_as=self._store.version(canary),
             stable=self._store.stable_workload(canary) if not canary.has_controller else None,
+            opt_in_rules=self._find_opt_in_rules(canary),
         )
+
+    def _find_opt_in_rules(self, canary: Canary) -> tuple[OriginalValue, ...] | None:
+        patches = [status.zero for status in self._snapshots.route_statuses(canary) if status.zero is not None]
+        if not patches or any(record.is_active for record in self._store.records(canary.ref)):
+            return None
+        return limit_originals(original for patch in patches for original in patch.originals)
 
     # -- writes
 

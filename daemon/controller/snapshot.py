@@ -68,6 +68,7 @@ class SnapshotBuilder:
                 now, None, None, (), routes_known=False, records=records, dry_run=self._dry_run, limits=self._limits
             )
         unread, promotion = self._store.unread_paths(canary), self._find_promotion(canary)
+        revisions = self._store.revisions(ref)
         return CanarySnapshot(
             now=now,
             canary=canary,
@@ -84,6 +85,8 @@ class SnapshotBuilder:
             promoted_at=promotion.at if promotion else None,
             bake_started_at=promotion.alerts_since if promotion else None,
             is_finishing=self.is_finishing(canary),
+            traffic_ended_at=revision_updates.find_traffic_end(revisions, canary, now),
+            opt_in_rules={one.revision: one.opt_in_rules for one in revisions if one.opt_in_rules},
             revert_command=messages.pullback_command("revert", canary.ref),
             limits=self._limits,
         )

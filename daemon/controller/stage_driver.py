@@ -33,6 +33,7 @@ from daemon.policy.stage_plan import (
     StageInput,
     StartRollback,
 )
+from daemon.policy.stages import is_same_weight
 from daemon.policy.timeline import PendingEntries
 from daemon.routing import routes
 
@@ -159,6 +160,8 @@ class StageDriver:
         )
         known = self._increases.get(canary.ref)
         increase = known[1] if known is not None and known[0] is leadership else None
+        if canary.staged_weight is not None and is_same_weight(canary.staged_weight[1], weight or 0.0):
+            increase = canary.staged_weight
         restarts = stage_plan.must_restart(state, self._store.revisions(canary.ref), stable, increase)
         return dataclasses.replace(state, restarts=restarts)
 
@@ -215,7 +218,8 @@ class StageDriver:
         if self._dry_run:
             return
         for patch in planned:
-            self._store.put_route(await self._routes.write(patch, latest.backends))
+            marked = stage_plan.add_staged_weight(patch, latest, weight)
+            self._store.put_route(await self._routes.write(marked, latest.backends))
 
     async def _start_rollback(self, canary: Canary, detail: str) -> None:
         """Creates the record. Every replica observes it and sets the routes to zero."""

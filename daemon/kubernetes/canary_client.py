@@ -15,7 +15,7 @@ from daemon.kubernetes.client import KubernetesClient
 from daemon.kubernetes.flagger import ABSENT, SAVED_DEADLINE, read_canary
 from daemon.model import annotations as model_annotations
 from daemon.model import errors, formats
-from daemon.model.canary import AlertPause, Approval, Canary, CanaryRef
+from daemon.model.canary import AlertPause, Approval, Canary, CanaryRef, ResolvedAlert
 from daemon.model.resources import CANARIES
 from daemon.ownership import Actor
 
@@ -37,10 +37,24 @@ class KubernetesCanaryClient:
 
     async def add_alert_pause(self, canary: CanaryRef, pause: AlertPause) -> Canary:
         value = f"{pause.revision} {formats.format_time(pause.starts_at)} {pause.alertname[:_MAX_ALERTNAME_LENGTH]}"
-        return await self._annotate(canary, {_pause_annotation(pause.fingerprint): value})
+        annotations: dict[str, str | None] = {_pause_annotation(pause.fingerprint): value}
+        known = self._find_canary(canary)
+        if known is not None and known.has_resolved(pause):
+            # Alertmanager also resolves an alert while Prometheus is unreachable. It returns with the same start.
+            annotations[model_annotations.RESOLVED_ALERT_PREFIX + pause.fingerprint] = None
+        return await self._annotate(canary, annotations)
 
     async def remove_alert_pauses(self, canary: CanaryRef, fingerprints: Sequence[str]) -> Canary:
         return await self._annotate(canary, {_pause_annotation(fingerprint): None for fingerprint in fingerprints})
+
+    async def resolve_alert(self, canary: CanaryRef, resolved: ResolvedAlert, pauses: Sequence[str]) -> Canary:
+        value = f"{formats.format_time(resolved.starts_at)} {formats.format_time(resolved.resolved_at)}"
+        key = _pause_annotation(resolved.fingerprint, model_annotations.RESOLVED_ALERT_PREFIX)
+        return await self._annotate(canary, {key: value, **dict.fromkeys(map(_pause_annotation, pauses))})
+
+    async def forget_resolved_alerts(self, canary: CanaryRef, fingerprints: Sequence[str]) -> Canary:
+        keys = (model_annotations.RESOLVED_ALERT_PREFIX + fingerprint for fingerprint in fingerprints)
+        return await self._annotate(canary, dict.fromkeys(keys))
 
     async def mark_approval_used(
         self, canary: CanaryRef, approval: Approval, analysis_started_at: datetime.datetime
@@ -121,8 +135,8 @@ class KubernetesCanaryClient:
         return self._adapter(known).read_response(document, current)
 
 
-def _pause_annotation(fingerprint: str) -> str:
+def _pause_annotation(fingerprint: str, prefix: str = model_annotations.ALERT_PAUSE_PREFIX) -> str:
     # Fingerprints of Alertmanager are valid. The webhook parser replaces those of other senders.
     if not _FINGERPRINT.fullmatch(fingerprint):
         raise ValueError(f"{fingerprint!r} is not allowed in the name of an annotation")
-    return model_annotations.ALERT_PAUSE_PREFIX + fingerprint
+    return prefix + fingerprint

@@ -193,6 +193,8 @@ _STATUS_FIELDS: Mapping[str, tuple[str, Callable[[Any], Any]]] = {
     "timeline": ("timeline", _write_each(_write_entry)),
     "dropped_entries": ("droppedEntries", int),
     "missed_alerts": ("missedAlerts", _write_each(_write_missed_alert)),
+    "opt_in_rules": ("optInRules", rollback_client.write_originals),
+    "opt_in_version": ("optInVersion", str),
     "finish": ("finish", _write_finish),
     "notices": ("notices", _write_each(status_fields.write_notice)),
 }
@@ -246,6 +248,8 @@ def read_revision(document: Mapping[str, Any]) -> CanaryRevision:
             if (image := status_fields.read_text(item, "image"))
         ),
         missed_alerts=tuple(_read_missed_alert(item, at) for item, at in _read_items(status, "missedAlerts")),
+        opt_in_rules=rollback_client.read_originals({"originals": status_fields.read_list(status, "optInRules")}),
+        opt_in_version=status_fields.read_text(status, "optInVersion"),
         gates=tuple(_read_gate(item, at) for item, at in _read_items(status, "gates")),
         annotations=_read_annotations(status_fields.read_mapping(status, "annotations")),
         timeline=tuple(_read_entry(item, at) for item, at in _read_items(status, "timeline")),

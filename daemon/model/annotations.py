@@ -5,11 +5,12 @@ They have the same names on every kind of object that can describe a canary.
 
 import dataclasses
 import datetime
-from collections.abc import Callable, Mapping
+import itertools
+from collections.abc import Callable, Iterator, Mapping
 from typing import TypedDict
 
 from daemon.model import formats, text
-from daemon.model.canary import AdvanceRequest, AlertPause, Approval
+from daemon.model.canary import AdvanceRequest, AlertPause, Approval, ResolvedAlert
 
 PAUSED = "pullback.dev/paused"
 PAUSED_BY = "pullback.dev/paused-by"
@@ -19,6 +20,11 @@ PAUSED_WEIGHT = "pullback.dev/paused-weight"
 ALERT_PAUSE_PREFIX = "paused-by.pullback.dev/"
 """Written by Pullback: one annotation per alert that pauses the canary. The value holds the revision, startsAt and
 alertname. Replicas do not overwrite each other's pauses, because each pause has its own key in a merge patch."""
+RESOLVED_ALERT_PREFIX = "resolved.pullback.dev/"
+"""Written by Pullback: one annotation per alert that has just ended, with startsAt and the time of the end."""
+MAX_RESOLVED_ALERTS = 20
+STAGED_WEIGHT = "pullback.dev/staged-weight"
+"""Written by the stage driver together with a weight: the revision that it was meant for, and the weight."""
 
 PROFILE = "pullback.dev/profile"
 APPROVED = "pullback.dev/approved"
@@ -64,6 +70,8 @@ class AnnotationFields(TypedDict):
     advance_request: AdvanceRequest | None
     finish_revision: str
     action_reason: str
+    resolved_alerts: tuple[ResolvedAlert, ...]
+    staged_weight: tuple[str, float] | None
 
 
 def read(annotations: Mapping[str, str]) -> AnnotationFields:
@@ -76,6 +84,8 @@ def read(annotations: Mapping[str, str]) -> AnnotationFields:
         "paused_by": _read_text(annotations, PAUSED_BY) if paused else "",
         "paused_reason": _read_text(annotations, PAUSED_REASON) if paused else "",
         "alert_pauses": tuple(_read_alert_pauses(annotations)),
+        "resolved_alerts": tuple(itertools.islice(_read_resolved_alerts(annotations), 2 * MAX_RESOLVED_ALERTS)),
+        "staged_weight": _read_staged_weight(annotations),
         "profile": str(annotations.get(PROFILE) or ""),
         "approval": _read_approval(annotations),
         "advance_request": _read_advance_request(annotations),
@@ -152,3 +162,17 @@ def _read_alert_pauses(annotations: Mapping[str, str]) -> list[AlertPause]:
         if starts_at is not None:
             pauses.append(AlertPause(key.removeprefix(ALERT_PAUSE_PREFIX), starts_at, revision, alertname))
     return pauses
+
+
+def _read_resolved_alerts(annotations: Mapping[str, str]) -> Iterator[ResolvedAlert]:
+    for key, value in annotations.items():
+        if key.startswith(RESOLVED_ALERT_PREFIX):
+            starts_at, resolved_at = map(formats.parse_time, str(value).partition(" ")[::2])
+            if starts_at is not None and resolved_at is not None:
+                yield ResolvedAlert(key.removeprefix(RESOLVED_ALERT_PREFIX), starts_at, resolved_at)
+
+
+def _read_staged_weight(annotations: Mapping[str, str]) -> tuple[str, float] | None:
+    revision, _, value = str(annotations.get(STAGED_WEIGHT) or "").partition(" ")
+    weight = _parse_percent(value) if revision else None
+    return None if weight is None else (revision, weight)

@@ -76,6 +76,21 @@ class AlertPause:
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
+class ResolvedAlert:
+    """The end of an alert, which an annotation of the canary object stores for some minutes.
+
+    Another replica can still write the pause of this alert. That pause has no effect.
+    """
+
+    fingerprint: str
+    starts_at: datetime.datetime
+    resolved_at: datetime.datetime
+
+    def ends(self, pause: AlertPause) -> bool:
+        return pause.fingerprint == self.fingerprint and pause.starts_at <= self.starts_at
+
+
+@dataclasses.dataclass(frozen=True, slots=True)
 class Approval:
     """The consent of people to the promotion of one revision (``pullback.dev/approved`` and related annotations).
 
@@ -314,6 +329,9 @@ class Canary:
     subset_label_names: frozenset[str] = frozenset()
     """Without a controller: the labels by which the subsets of its Services select pods."""
     action_reason: str = ""
+    resolved_alerts: tuple[ResolvedAlert, ...] = ()
+    staged_weight: tuple[str, float] | None = None
+    """The revision for which the stage driver has last set a weight, and that weight."""
 
     @property
     def has_controller(self) -> bool:
@@ -381,7 +399,11 @@ class Canary:
     @property
     def active_alert_pauses(self) -> tuple[AlertPause, ...]:
         """The alerts that keep the traffic-increase gate closed for the current revision."""
-        return tuple(pause for pause in self.alert_pauses if pause.revision in {self.revision, ANY_REVISION})
+        current = (pause for pause in self.alert_pauses if pause.revision in {self.revision, ANY_REVISION})
+        return tuple(pause for pause in current if not self.has_resolved(pause))
+
+    def has_resolved(self, pause: AlertPause) -> bool:
+        return any(one.ends(pause) for one in self.resolved_alerts)
 
     @property
     def promotion_failed(self) -> bool:

@@ -3,6 +3,7 @@
 import dataclasses
 import datetime
 import enum
+from collections.abc import Mapping
 
 from daemon.model.canary import AlertPause, Canary, CanaryRef, Workload
 from daemon.model.gate import CheckStatus, GateProfile
@@ -306,6 +307,10 @@ class CanarySnapshot:
     """Seconds until Pullback may set a raised weight back to zero again."""
     aborted_at: datetime.datetime | None = None
     """When this replica last sent the abort."""
+    traffic_ended_at: datetime.datetime | None = None
+    """Without a controller: when the routes of an unfinished release went to zero."""
+    opt_in_rules: Mapping[str, tuple[OriginalValue, ...]] = dataclasses.field(default_factory=dict)
+    """By revision: what its record says that a rollback would replace."""
 
     @property
     def routes_at_zero(self) -> bool:

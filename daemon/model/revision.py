@@ -213,6 +213,10 @@ class CanaryRevision:
     finish: Finish | None = None
     """Set after ``pullback finish`` until the next revision has its routes and pods back."""
     missed_alerts: tuple[MissedAlert, ...] = ()
+    opt_in_rules: tuple[OriginalValue, ...] = ()
+    """What a rollback would replace. The replica that replaces it can stop before it has written the ``Rollback``."""
+    opt_in_version: str = ""
+    """The highest resource version of the routes when ``opt_in_rules`` were read."""
 
     @property
     def is_ended(self) -> bool:

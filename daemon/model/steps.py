@@ -6,7 +6,7 @@ import enum
 from collections.abc import Mapping
 from typing import Any
 
-from daemon.model.canary import AlertPause, CanaryRef, Workload
+from daemon.model.canary import AlertPause, CanaryRef, ResolvedAlert, Workload
 from daemon.model.errors import ExternalError
 from daemon.model.rollback import NewRollback, Rollback, StatusPatch
 from daemon.model.route import CanaryBackends, RoutePatch
@@ -108,10 +108,20 @@ class RemoveAlertPause:
 
     canary: CanaryRef
     fingerprints: tuple[str, ...]
+    resolved: ResolvedAlert | None = None
+    """The same write stores the end of this alert."""
+
+
+@dataclasses.dataclass(frozen=True, slots=True)
+class ForgetResolvedAlerts:
+    """Remove the annotations of alerts that have ended some time ago."""
+
+    canary: CanaryRef
+    fingerprints: tuple[str, ...]
 
 
 Step = (SetRouteToZero | RestoreRoute | AbortRollout | RedirectService | ScaleCanaryToZero | CreateRollback
-        | UpdateRollback | AddAlertPause | RemoveAlertPause)  # fmt: skip
+        | UpdateRollback | AddAlertPause | RemoveAlertPause | ForgetResolvedAlerts)  # fmt: skip
 
 
 @dataclasses.dataclass(frozen=True, slots=True)

@@ -25,8 +25,9 @@ def evaluate_alert(snapshot: CanarySnapshot, alert: Alert, rule: PolicyRule, lab
         return _evaluate_drill(snapshot, alert, rule, labels)
     if rule.action is AlertAction.ROLLBACK and snapshot.bake_ends_at is not None:
         return _evaluate_after_promotion(snapshot, alert, labels)
+    is_interrupted = rule.action is AlertAction.ROLLBACK and preconditions.is_zero_without_record(snapshot, alert)
     failed = (
-        preconditions.check_canary_active(snapshot)
+        (None if is_interrupted else preconditions.check_canary_active(snapshot))
         or preconditions.check_no_revert(snapshot)
         or preconditions.check_alert_start(snapshot, alert)
         or preconditions.check_alert_version(snapshot, alert, labels)
@@ -203,7 +204,8 @@ def has_unrecorded_failure(
     if revision.started_at is None or not _has_failed_recently(revision, now):
         return False
     since = revision.started_at - _CLOCK_TOLERANCE
-    return not any(one.revision == canary.revision and one.started_at >= since for one in rollbacks)
+    # The record of a person has no revision until its first status is written.
+    return not any(one.revision in {canary.revision, ""} and one.started_at >= since for one in rollbacks)
 
 
 def _has_failed_recently(revision: CanaryRevision, now: datetime.datetime) -> bool:

@@ -18,6 +18,8 @@ DELETED_CANARY_HOLD_SECONDS = 300.0
 ``kubectl replace --force``, a new Helm installation and some GitOps controllers delete an object and create it again
 with its old weights. This takes less time. Without this time, the same revision would get traffic again (invariant 6).
 """
+_MAX_REDELIVERY = datetime.timedelta(minutes=10)
+"""Twice the default ``group_interval``, after which Alertmanager repeats a webhook that has failed."""
 
 
 # -- the alert
@@ -122,6 +124,18 @@ def check_canary_active(snapshot: CanarySnapshot) -> Decision | None:
     if canary.phase is CanaryPhase.FAILED and (is_raised or is_unread):
         return None
     return Decision(Verdict.IGNORE, Reason.NO_ACTIVE_CANARY, f"phase {canary.phase or 'not set'}")
+
+
+def is_zero_without_record(snapshot: CanarySnapshot, alert: Alert) -> bool:
+    """Whether the routes went to 0 after the alert began, and no rollback keeps them there.
+
+    A replica can write the routes and stop before it has stored the record. Alertmanager then repeats the alert.
+    """
+    canary, ended_at = snapshot.canary, snapshot.traffic_ended_at
+    if canary is None or ended_at is None or snapshot.is_finishing:
+        return False
+    has_record = any(one.revision == canary.revision and not one.dry_run for one in snapshot.records)
+    return not has_record and alert.starts_at <= ended_at and snapshot.now - ended_at < _MAX_REDELIVERY
 
 
 def check_no_revert(snapshot: CanarySnapshot) -> Decision | None:

@@ -21,6 +21,7 @@ from daemon.model.revision import (
     WeightRecord,
 )
 from daemon.model.rollback_status import shorten_name
+from daemon.model.route import OriginalValue
 from daemon.policy import approvals, discovery, missed_alerts, stages, timeline
 from daemon.policy.timeline import PendingEntries
 from daemon.rollouts.controllers import controller_of
@@ -49,6 +50,8 @@ class RevisionObservation:
     version: str = ""
     known_as: str = ""
     stable: Workload | None = None
+    opt_in_rules: tuple[OriginalValue, ...] | None = None
+    """What a rollback would replace. ``None`` if one can have begun."""
 
 
 # -- which record
@@ -95,6 +98,16 @@ def find_current(records: Iterable[CanaryRevision], canary: Canary) -> CanaryRev
     return None if latest is None or _is_new_run(latest, canary) else latest
 
 
+def find_traffic_end(
+    records: Iterable[CanaryRevision], canary: Canary, now: datetime.datetime
+) -> datetime.datetime | None:
+    """When a release that has had traffic, and has not ended, went to zero. ``now`` if that is not recorded yet."""
+    record = find_current(records, canary) if canary.phase is CanaryPhase.AT_ZERO and not canary.is_removed else None
+    if record is None or record.is_ended or record.finish is not None or not any(one.weight for one in record.weights):
+        return None
+    return now if record.weights[-1].weight else record.weights[-1].since
+
+
 # -- the next state
 
 
@@ -102,7 +115,7 @@ def update_record(
     record: CanaryRevision, records: Iterable[CanaryRevision], observed: RevisionObservation, pending: PendingEntries
 ) -> CanaryRevision:
     updated = _start_analysis(_return_to_pending(record, observed), tuple(records), observed)
-    updated = _record_weight(updated, observed)
+    updated = _record_opt_in_rules(_record_weight(updated, observed), observed)
     updated = _record_revert(_end_revision(updated, observed), observed)
     updated = approvals.record_annotations(updated, observed.canary, observed.now)
     return _add_pending(updated, pending)
@@ -149,7 +162,7 @@ def _start_analysis(
         revision=canary.revision,
         phase=RevisionPhase.ANALYSING,
         attempt=record.attempt + 1,
-        started_at=canary.analysis_started_at or observed.now,
+        started_at=_find_start(record, records, observed),
         promoted_at=None,
         config_hash=canary.config_hash,
         workload_revision=workload.revision_number,
@@ -162,6 +175,16 @@ def _start_analysis(
     attempt = f" (attempt {started.attempt})" if record.attempt else ""
     text = f"analysis of revision {canary.revision} started{attempt}"
     return timeline.add_entry(started, TimelineEntry(observed.now, EntryKind.PHASE, f"run {started.attempt}", text))
+
+
+def _find_start(
+    record: CanaryRevision, records: tuple[CanaryRevision, ...], observed: RevisionObservation
+) -> datetime.datetime:
+    """A controller can keep the start time of the analysis that this one replaces."""
+    started_at = observed.canary.analysis_started_at or observed.now
+    deployed_at = observed.workload.template_changed_at if observed.workload is not None else None
+    is_inherited = any(one.name != record.name and one.started_at and one.started_at >= started_at for one in records)
+    return max(started_at, deployed_at) if is_inherited and deployed_at is not None else started_at
 
 
 def _reset_annotations(record: CanaryRevision, canary: Canary) -> AnnotationRecord:
@@ -278,6 +301,16 @@ def _record_weight(record: CanaryRevision, observed: RevisionObservation) -> Can
     previous = f"{last.weight:g}% -> " if last is not None else ""
     entry = TimelineEntry(observed.now, EntryKind.STAGE, f"{weight:g}", f"{previous}{weight:g}% of traffic")
     return timeline.add_entry(dataclasses.replace(record, weights=weights), entry)
+
+
+def _record_opt_in_rules(record: CanaryRevision, observed: RevisionObservation) -> CanaryRevision:
+    """Replicas with different caches must not overwrite each other, so outdated routes do not count."""
+    rules = observed.opt_in_rules
+    is_current = record.phase is RevisionPhase.ANALYSING and record.revision == observed.canary.revision
+    is_newer = observed.version != record.opt_in_version and not _is_older(observed.version, record.opt_in_version)
+    if rules is None or rules == record.opt_in_rules or not (is_current and is_newer):
+        return record
+    return dataclasses.replace(record, opt_in_rules=rules, opt_in_version=observed.version)
 
 
 def _is_older(version: str, other: str) -> bool:

@@ -134,7 +134,8 @@ def plan_alert_pauses(snapshot: CanarySnapshot) -> tuple[Step, ...]:
     if outdated:
         steps.append(RemoveAlertPause(canary.ref, outdated))
     if not snapshot.awaits_proof:
-        missing = [pause for pause in snapshot.pending_alert_pauses if pause not in canary.alert_pauses]
+        pending = (pause for pause in snapshot.pending_alert_pauses if not canary.has_resolved(pause))
+        missing = [pause for pause in pending if pause not in canary.alert_pauses]
         free = max(0, _MAX_ALERT_PAUSES - len(canary.alert_pauses))
         steps += [AddAlertPause(canary.ref, pause) for pause in missing[:free]]
     return tuple(steps)

@@ -15,6 +15,7 @@ from daemon.model.rollback import (
 )
 from daemon.model.route import describe_shared_paths
 from daemon.policy import correction_rate, preconditions
+from daemon.policy.rollback_records import merge_originals
 
 _FAILED_ENDINGS = frozenset({Reason.REVISION_PROMOTED, Reason.NO_ACTIVE_CANARY})
 """Reasons with which a rollback ends although the canary did not stay at 0."""
@@ -115,6 +116,10 @@ def _build_patch(
     is_first = record.timeline.started_at is None
     if is_first:
         timeline = dataclasses.replace(timeline, started_at=request.received_at, decided_at=request.decided_at)
+    # The replica that has written the routes can have stopped before it recorded what it had replaced.
+    recorded = snapshot.opt_in_rules.get(request.revision, ()) if timeline.zeroed_at or timeline.proved_at else ()
+    is_complete = not recorded and request.originals in (record.originals, ())
+    originals = record.originals if is_complete else merge_originals(record.originals, request.originals, recorded)
     seconds = (timeline.zeroed_at - request.received_at).total_seconds() if timeline.zeroed_at else None
     return StatusPatch(
         phase=progress.phase if progress.phase is not record.phase else None,
@@ -125,7 +130,7 @@ def _build_patch(
         checksum=snapshot.checksum if snapshot.checksum and snapshot.checksum != record.checksum else None,
         drift_corrections=snapshot.drift_corrections if _is_drift_due(snapshot, record, progress) else None,
         weights=request.weights if is_first or len(request.weights) > len(record.weights) else None,
-        originals=request.originals if is_first or len(request.originals) > len(record.originals) else None,
+        originals=originals if is_first or len(originals) > len(record.originals) else None,
         proof=snapshot.proof.statements if timeline.proved_at is not None and snapshot.proof else None,
         conditions=conditions if conditions != record.conditions else None,
         message=progress.message,
@@ -199,6 +204,7 @@ def build_superseded_patch(snapshot: CanarySnapshot, record: Rollback, canary: C
             completed_at=snapshot.now,
             next_revision_began_at=None if is_same_revision else canary.analysis_started_at,
         ),
+        originals=None if record.originals or record.dry_run else snapshot.opt_in_rules.get(record.revision),
         conditions=(*record.conditions, condition),
         message=message,
     )

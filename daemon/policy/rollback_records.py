@@ -75,6 +75,14 @@ def add_route_changes(request: RollbackRequest, snapshot: CanarySnapshot) -> Rol
     )
 
 
+def merge_originals(*sources: Iterable[OriginalValue]) -> tuple[OriginalValue, ...]:
+    """The first value of each field counts."""
+    merged: dict[object, OriginalValue] = {}
+    for original in (one for source in sources for one in source):
+        merged.setdefault(_original_key(original), original)
+    return limit_originals(merged.values())
+
+
 def _original_key(original: OriginalValue) -> tuple[RouteRef, str, int, str, int]:
     return original.route, original.section, original.rule, original.field, original.index
 

@@ -8,9 +8,11 @@ import dataclasses
 import datetime
 from collections.abc import Iterable, Mapping, Sequence
 
+from daemon.model import annotations
 from daemon.model.canary import Canary, Workload
 from daemon.model.gate import CheckState, CheckStatus, GateProfile, WebhookType
 from daemon.model.revision import CanaryRevision, Finish, RevisionPhase, newest
+from daemon.model.route import PatchOperation, RoutePatch, RouteRef
 from daemon.model.steps import RestoreReplicas, ScaleCanaryToZero, Wait
 from daemon.policy import approvals, stages
 from daemon.policy.stages import FULL_PERCENT, is_same_weight
@@ -145,7 +147,7 @@ def must_restart(
 ) -> bool:
     """Whether a new revision still has the weight of the unfinished release that it has replaced.
 
-    ``increase`` is the revision and the weight of this leader's last increase. That write can complete after the new
+    ``increase`` is the revision and the weight of the last increase, if known. That write can complete after the new
     revision is deployed. Without ready stable pods, the stages do not restart (invariant 9).
     """
     canary, record = state.canary, state.record
@@ -165,6 +167,16 @@ def must_restart(
     last = previous.weights[-1].weight if previous.weights else 0.0
     following = next_stage_weight([stage.weight for stage in state.profile.stages], last) if state.profile else last
     return any(is_same_weight(record.weights[0].weight, weight) for weight in (last, following))
+
+
+def add_staged_weight(patch: RoutePatch, canary: Canary, weight: float) -> RoutePatch:
+    """Names the revision in the same write as its weight, so that every later leader can tell whose weight it is."""
+    if not canary.stage_driven or patch.route != RouteRef(
+        canary.object_kind.kind, canary.ref.namespace, canary.ref.name
+    ):
+        return patch
+    mark = PatchOperation("add", annotations.json_pointer(annotations.STAGED_WEIGHT), f"{canary.revision} {weight:g}")
+    return dataclasses.replace(patch, operations=(*patch.operations, mark))
 
 
 def plan_stage(state: StageInput) -> StageStep:

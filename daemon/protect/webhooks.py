@@ -16,7 +16,7 @@ from daemon.protect.changes import Change
 Webhook = Mapping[str, Any]
 
 _DEPLOYMENT_TOOLS = {"toolkit.fluxcd.io/name": "Flux", "argocd.argoproj.io/": "Argo CD", "meta.helm.sh/": "Helm"}
-_STATE_ANNOTATIONS = ("kubectl.kubernetes.io/", "paused-by.pullback.dev/")
+_STATE_ANNOTATIONS = ("kubectl.kubernetes.io/", "paused-by.pullback.dev/", "resolved.pullback.dev/")
 
 
 def read(canary: Mapping[str, Any]) -> list[Webhook]:

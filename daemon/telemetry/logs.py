@@ -22,6 +22,7 @@ from daemon.model.steps import (
     AbortRollout,
     AddAlertPause,
     CreateRollback,
+    ForgetResolvedAlerts,
     RedirectService,
     RemoveAlertPause,
     RestoreRoute,
@@ -296,3 +297,5 @@ def _describe_step(step: Step) -> tuple[str, str]:
             return "add-alert-pause", str(canary)
         case RemoveAlertPause(canary):
             return "remove-alert-pause", str(canary)
+        case ForgetResolvedAlerts(canary):
+            return "forget-resolved-alerts", str(canary)

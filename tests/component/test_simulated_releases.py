@@ -228,10 +228,11 @@ def test_an_alert_that_is_resolved_at_another_replica_before_the_proof_leaves_no
                 started_at = release.loop.now()
                 release.api.faults.fail(503, user_agent="pullback", verb="patch", resource="canaries", times=1_000)
                 assert await release.alert(started_at, port=first) == 200
-                assert await release.alert(started_at, status="resolved", port=second) == 200
+                assert await release.alert(started_at, status="resolved", port=second) == 503, "the end is not stored"
                 await asyncio.sleep(pause_delay)
                 assert (release.rollbacks == ["Completed"]) is (pause_delay > 0)
                 release.api.faults.clear()
+                assert await release.alert(started_at, status="resolved", port=second) == 200
                 await asyncio.sleep(70)
                 assert not release.is_paused_by_alert
                 release.deploy("3")
@@ -240,6 +241,28 @@ def test_an_alert_that_is_resolved_at_another_replica_before_the_proof_leaves_no
                 assert await release.alert(started_at, port=first) == 200
                 await asyncio.sleep(20)
                 assert release.is_paused_by_alert
+
+    simulated_release.run(scenario, tmp_path, seed=0)
+
+
+def test_the_end_of_an_alert_outlives_the_replica_that_has_received_it(tmp_path: Path) -> None:
+    async def scenario(release: Release) -> None:
+        def annotations() -> list[str]:
+            return list(release._read("canaries.flagger.app")["metadata"].get("annotations", ()))
+
+        async with release.daemon() as leader:
+            release.deploy("2")
+            await release.wait_for(lambda: release.weight > 0, within=120)
+            started_at = release.loop.now()
+            release.api.faults.freeze_watches("canaries")  # the leader does not observe the end in time
+            async with release.replica() as follower:
+                await asyncio.sleep(1)
+                assert await release.alert(started_at, port=leader) == 200
+                assert await release.alert(started_at, status="resolved", port=follower) == 200
+            await release.wait_for(lambda: release.is_paused_by_alert, within=20, every=0.001)
+            await release.wait_for(lambda: not release.is_paused_by_alert, within=1)
+            assert annotations() == ["resolved.pullback.dev/a790beef2dcf050a"]
+            await release.wait_for(lambda: not annotations(), within=310, every=5)
 
     simulated_release.run(scenario, tmp_path, seed=0)
 

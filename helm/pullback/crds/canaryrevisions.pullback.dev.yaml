@@ -330,6 +330,16 @@ spec:
                   description: Number of entries that were deleted because there were too many.
                   type: integer
                   minimum: 0
+                optInRules:
+                  description: The rules that a rollback would change, in the form of status.finish.originals.
+                  type: array
+                  items:
+                    description: One field of a rule.
+                    type: object
+                    x-kubernetes-preserve-unknown-fields: true
+                optInVersion:
+                  description: The highest resource version of the routes when optInRules were read.
+                  type: string
                 finish:
                   description: Set when the stable Deployment runs this revision.
                   type: object

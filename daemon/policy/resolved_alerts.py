@@ -1,0 +1,52 @@
+"""Stores the end of an alert on the canary object, so that no pause outlives its alert.
+
+The replica that receives the end cannot know all pauses. Another replica writes that of a critical alert only after the
+proof, a write can be slow, and a watch can be late. Every replica removes a pause whose end is stored.
+"""
+
+from daemon.model.alert import Alert, AlertAction, PolicyRule
+from daemon.model.annotations import MAX_RESOLVED_ALERTS
+from daemon.model.canary import ResolvedAlert
+from daemon.model.decision import CanarySnapshot, Decision, Verdict
+from daemon.model.steps import ForgetResolvedAlerts, RemoveAlertPause, Step
+
+_KEEP_SECONDS = 300.0
+"""Longer than a write can be on its way, and than a replica can act on an outdated cache."""
+
+
+def plan_resolution(
+    snapshot: CanarySnapshot, alert: Alert, rule: PolicyRule, decision: Decision
+) -> RemoveAlertPause | None:
+    """The write that the answer to a resolved alert waits for. ``None`` if the alert cannot have a pause."""
+    canary = snapshot.canary
+    if canary is None:
+        return None
+    pauses = (alert.fingerprint,) if decision.verdict is Verdict.RESUME else ()
+    has_rollback = snapshot.request is not None or any(one.revision == canary.revision for one in snapshot.records)
+    can_be_paused = (canary.is_under_analysis or has_rollback) and rule.action is not AlertAction.IGNORE
+    is_stored = any((one.fingerprint, one.starts_at) == alert.key for one in canary.resolved_alerts)
+    is_full = len(canary.resolved_alerts) >= MAX_RESOLVED_ALERTS
+    if can_be_paused and not (snapshot.dry_run or alert.is_drill or is_stored or is_full):
+        return RemoveAlertPause(canary.ref, pauses, ResolvedAlert(alert.fingerprint, alert.starts_at, snapshot.now))
+    return RemoveAlertPause(canary.ref, pauses) if pauses else None
+
+
+def plan_expiry(snapshot: CanarySnapshot) -> tuple[Step, ...]:
+    """An end stays for as long as a pause that it has ended."""
+    canary = snapshot.canary
+    if canary is None:
+        return ()
+    old = (one for one in canary.resolved_alerts if not _seconds_left(snapshot, one))
+    expired = tuple(one.fingerprint for one in old if not any(map(one.ends, canary.alert_pauses)))
+    return (ForgetResolvedAlerts(canary.ref, expired),) if expired else ()
+
+
+def expiry_delay(snapshot: CanarySnapshot) -> float | None:
+    """Seconds until ``plan_expiry`` has a step."""
+    stored = snapshot.canary.resolved_alerts if snapshot.canary is not None else ()
+    return min((_seconds_left(snapshot, one) for one in stored), default=None)
+
+
+def _seconds_left(snapshot: CanarySnapshot, resolved: ResolvedAlert) -> float:
+    """A time far in the future counts as expired, too."""
+    return max(0.0, _KEEP_SECONDS - abs((snapshot.now - resolved.resolved_at).total_seconds()))
