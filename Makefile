@@ -7,7 +7,7 @@ PYTEST := $(BIN)/python -m pytest
 # The tests start many Python processes. Without the bytecode, each of them compiles all modules.
 export PYTHONDONTWRITEBYTECODE :=
 
-.PHONY: help demo test test-quick coverage test-slow test-real test-apiserver test-controllers fuzz lint types bench image generate ui docs lock clean
+.PHONY: help demo test test-quick coverage test-slow test-real test-apiserver test-controllers simulate fuzz lint types bench image generate ui docs lock clean
 
 help:                   ## this list
 	@grep -hE '^[a-z-]+: .*##' $(MAKEFILE_LIST) | sed -E 's/: .*## /\t/' | expand -t 18
@@ -47,6 +47,9 @@ test-apiserver: $(VENV)/installed  ## component and chart tests with a real kube
 test-controllers: $(VENV)/installed  ## releases with real Flagger and Argo Rollouts; needs CONTROLLER_ASSETS
 	@test -n "$$CONTROLLER_ASSETS" || { echo "CONTROLLER_ASSETS must be a directory with flagger, rollouts-controller and crds/; see CONTRIBUTING.md"; exit 2; }
 	$(PYTEST) tests/controllers -n 2 --dist worksteal $(ARGS)
+
+simulate: $(VENV)/installed  ## releases with crashes and faults in virtual time; SEEDS (1-500), SECONDS (default 300)
+	PYTHONHASHSEED=0 $(BIN)/python -m tests.histories --seeds $(or $(SEEDS),0-) --seconds $(or $(SECONDS),300) $(ARGS)
 
 fuzz: $(VENV)/installed  ## random input for every parser; FUZZ_SECONDS sets the duration (default 120)
 	$(BIN)/python -m tests.fuzz --seconds $(or $(FUZZ_SECONDS),120) $(ARGS)

@@ -7,6 +7,7 @@ delay of each message. Runs with the same seed are equal, and other seeds lead t
 from __future__ import annotations
 
 import asyncio
+import contextvars
 import datetime
 import itertools
 import random
@@ -33,6 +34,24 @@ def run(main: Callable[[SimulatedLoop], Coroutine[Any, Any, Result]], seed: int)
         loop = runner.get_loop()
         assert isinstance(loop, SimulatedLoop)
         return runner.run(main(loop))
+
+
+class Process:
+    """The tasks whose ``PROCESS`` is this object. A server handles a request in the process of its client."""
+
+    def __init__(self, name: str) -> None:
+        self.name = name
+        self.has_crashed = False
+        self.connections: dict[SimulatedTransport, None] = {}
+
+    def crash(self) -> None:
+        """Cuts the process off the network for good. What it has sent before still arrives."""
+        self.has_crashed = True
+        for connection in tuple(self.connections):
+            connection.abort()
+
+
+PROCESS: contextvars.ContextVar[Process | None] = contextvars.ContextVar("process", default=None)
 
 
 class _Numbered:
@@ -63,6 +82,7 @@ class SimulatedLoop(asyncio.BaseEventLoop):
         self._selector: Any = self
         self._servers: dict[Address, Callable[[SimulatedTransport], None]] = {}
         self._accepted: dict[Address, asyncio.Queue[SimulatedTransport]] = {}
+        self._services: dict[Address, Callable[[], Address | None]] = {}
         self._connecting: dict[socket.socket, Address] = {}
         self.set_task_factory(lambda _, coroutine, **options: _Task(coroutine, loop=self, **options))
 
@@ -139,9 +159,17 @@ class SimulatedLoop(asyncio.BaseEventLoop):
         sock.open(protocol)
         return sock, protocol
 
+    def add_service(self, address: Address, choose: Callable[[], Address | None]) -> None:
+        """Each connection to this address leads to the server that ``choose`` returns."""
+        self._services[address] = choose
+
     # -- clients
 
     async def sock_connect(self, sock: socket.socket, address: Any) -> None:
+        address = self._services[address]() if address in self._services else address
+        process = PROCESS.get()
+        if address is None or (process is not None and process.has_crashed):
+            raise ConnectionRefusedError(111, "Connection refused")
         if address not in self._servers:
             with socket.create_connection(address):  # raises an error if no server of this process listens
                 self._listen(address)
@@ -184,6 +212,7 @@ class SimulatedTransport(asyncio.Transport):
         super().__init__({"peername": peername, "sockname": ("127.0.0.1", 0)})
         self._loop = loop
         self._protocol: Any = None
+        self._process: Process | None = None
         self._received: deque[Message] = deque()
         self._arrives_at = 0.0
         self._is_reading = True
@@ -192,8 +221,12 @@ class SimulatedTransport(asyncio.Transport):
         self._sent = 0
 
     def open(self, protocol: Any) -> None:
-        self._protocol = protocol
+        self._protocol, self._process = protocol, PROCESS.get()
         protocol.connection_made(self)
+        if self._process is not None:
+            self._process.connections[self] = None
+            if self._process.has_crashed:
+                self.abort()
         self._deliver()
 
     # -- receiving
@@ -292,6 +325,8 @@ class SimulatedTransport(asyncio.Transport):
         if self._is_closing:
             return
         self._is_closing = True
+        if self._process is not None:
+            del self._process.connections[self]
         if self._protocol is not None:
             self._loop.call_soon(self._protocol.connection_lost, error)
 

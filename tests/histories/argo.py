@@ -1,0 +1,123 @@
+"""A model of Argo Rollouts with Istio. Its objects and statuses come from a recording of the real controller.
+
+It restores the weight of its step at once, accepts an abort, keeps the pods of an aborted revision for 30 seconds or
+during a pause, and starts no revision during a pause. It can be down, and it can miss an event.
+"""
+
+import functools
+import json
+
+from tests import controller_recordings
+
+ROLLOUTS, REPLICA_SETS = "rollouts.argoproj.io", "replicasets.apps"
+ROUTES = "virtualservices.networking.istio.io"
+NAME, WEIGHT, MANAGER = "cart", 25, "rollouts-controller"
+_SCALE_DOWN_SECONDS = 30
+
+
+@functools.cache
+def _recorded(mark):
+    objects = controller_recordings.objects_at("rollback-argo-istio", mark)
+    status = objects[f"Rollout/{NAME}"]["status"]
+    text = json.dumps(objects).replace(status["currentPodHash"], "hash-v2").replace(status["stableRS"], "hash-v1")
+    return text.replace('"shop"', '"NAMESPACE"')
+
+
+def recorded(mark, key, namespace, version="v2"):
+    """The object of the recording, with this version in the place of the new one."""
+    text = _recorded(mark).replace("-v2", f"-{version}").replace(":v2", f":{version}")
+    document = json.loads(text.replace("NAMESPACE", namespace))[key]
+    kept = ("name", "namespace", "labels", "ownerReferences")
+    return document | {"metadata": {name: value for name, value in document["metadata"].items() if name in kept}}
+
+
+class ArgoRollouts:
+    """Manages the Rollout of one namespace."""
+
+    def __init__(self, loop, api, namespace):
+        self._loop, self._api, self._namespace = loop, api, namespace
+        self._version, self._is_ready, self._aborted_at, self._is_queued = "", False, None, False
+        self._released_at = None
+        self.down_until = 0.0
+
+    def install(self):
+        """Creates the Rollout with its stable pods. The first release starts with the next pass."""
+        rollout = recorded("released", f"Rollout/{NAME}", self._namespace)
+        del rollout["status"]
+        self._uid = self._api.create(rollout, manager="pipeline")["metadata"]["uid"]
+        self._create_replica_set("v1", ready=True)
+
+    def notice_change(self):
+        if not self._is_queued:
+            self._is_queued = True
+            delay = max(0, self.down_until - self._loop.time()) + self._loop.random.uniform(0.01, 0.25)
+            self._loop.call_later(delay, self._reconcile)
+
+    def _reconcile(self):
+        self._is_queued = False
+        rollout = self._api.read(ROLLOUTS, NAME, self._namespace)
+        version = rollout["spec"]["template"]["spec"]["containers"][0]["image"].rpartition(":")[2]
+        is_paused, status = rollout["spec"].get("paused"), rollout.get("status", {})
+        if version != self._version:
+            if not is_paused:
+                self._start(version, status)
+        elif status.get("abort"):
+            if self._aborted_at is None and self._loop.random.random() < 0.1:
+                return  # the abort has arrived during a pass
+            self._abort(status, is_paused)
+        else:
+            self._set_weight(WEIGHT if self._is_ready else 0)
+
+    def _start(self, version, status):
+        self._set_weight(0)
+        if self._version:
+            self._set_pods(self._version, 0)
+        self._version, self._is_ready, self._aborted_at = version, False, None
+        self._released_at = self._released_at or self._loop.now().strftime("%Y-%m-%dT%H:%M:%SZ")
+        self._create_replica_set(version, ready=False)
+        self._write_status("released", status)
+        self._loop.call_later(self._loop.random.uniform(2, 6), self._finish_start, version)
+
+    def _finish_start(self, version):
+        if version == self._version and self._aborted_at is None:
+            self._set_pods(version, 1)
+            self._is_ready = True
+
+    def _abort(self, status, is_paused):
+        self._set_weight(0)
+        if self._aborted_at is None:
+            self._aborted_at = self._loop.time()
+            self._write_status("rolled back", status)
+            self._loop.call_later(_SCALE_DOWN_SECONDS, self.notice_change)
+        elif not is_paused and self._loop.time() >= self._aborted_at + _SCALE_DOWN_SECONDS:
+            self._set_pods(self._version, 0)
+
+    def _write_status(self, mark, before):
+        status = recorded(mark, f"Rollout/{NAME}", self._namespace, self._version)["status"]
+        for condition in status["conditions"]:
+            condition["lastTransitionTime"] = condition["lastUpdateTime"] = self._released_at
+        patch = {"status": dict.fromkeys(before) | status}
+        self._api.patch(ROLLOUTS, NAME, self._namespace, patch, subresource="status", manager=MANAGER)
+
+    def _create_replica_set(self, version, *, ready):
+        document = recorded(
+            "released", f"ReplicaSet/{NAME}-hash-{version}", self._namespace, version if not ready else "v2"
+        )
+        document["metadata"]["ownerReferences"][0]["uid"] = self._uid
+        document["status"] = document["status"] if ready else {"replicas": 1}
+        self._api.create(document, manager=MANAGER)
+
+    def _set_pods(self, version, count):
+        name, status = f"{NAME}-hash-{version}", {"replicas": count, "readyReplicas": count, "availableReplicas": count}
+        self._api.patch(REPLICA_SETS, name, self._namespace, {"spec": {"replicas": count}}, manager=MANAGER)
+        self._api.patch(REPLICA_SETS, name, self._namespace, {"status": status}, subresource="status", manager=MANAGER)
+
+    def _set_weight(self, weight):
+        stable, canary = self._api.read(ROUTES, NAME, self._namespace)["spec"]["http"][-1]["route"]
+        if (stable.get("weight", 0), canary.get("weight", 0)) != (100 - weight, weight):
+            self._api.patch(ROUTES, NAME, self._namespace, weight_patch(0, weight), manager=MANAGER)
+
+
+def weight_patch(rule, weight):
+    path = f"/spec/http/{rule}/route/{{}}/weight"
+    return [{"op": "add", "path": path.format(side), "value": one} for side, one in enumerate((100 - weight, weight))]

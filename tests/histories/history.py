@@ -1,0 +1,200 @@
+"""The story of one release: what people, alerts and other clients do, and what must be true in the end."""
+
+import asyncio
+import contextlib
+import datetime
+
+import aiohttp
+
+from tests import builders, daemon_runner
+from tests.histories import faults
+from tests.histories.applications import ROUTES, WithArgoRollouts
+from tests.histories.observer import Observer, shares
+
+RECOVERY_SECONDS = 120
+"""After the last fault, Pullback has this time to finish its work."""
+
+
+class History:
+    def __init__(self, run, application):
+        self._run, self._random, self._loop = run, run.loop.random, run.loop
+        self.application, self.observer = application, Observer(run, application)
+        self._firing = {}
+        self._has_route_faults = self._random.random() < 0.7
+        self.story = self._random.choice([self._fail, self._fail, self._fail, self._fail, self._replace, self._succeed])
+
+    def __str__(self):
+        return f"{self.application.namespace} ({type(self.application).__name__}, {self.story.__name__[1:]})"
+
+    async def play(self):
+        application, resources = self.application, faults.RECORDS
+        if self._has_route_faults:
+            resources += (ROUTES, ROUTES, application.holder, application.holder, "deployments")
+        disturbing = self._run.start_for(
+            application, faults.disturb_namespace(self._run, application.namespace, resources)
+        )
+        self._run.on_calm(disturbing.cancel)
+        await self._sleep(0, 10)
+        application.deploy("v2")
+        await self._expect(5, lambda: self._weight() > 0, "the release starts")
+        await self._sleep(0, 40)
+        await self.story()
+
+    # Stories
+
+    async def _succeed(self):
+        """A warning comes and goes."""
+        await self._fire("warning")
+        await self._sleep(0, 30)
+        await self._resolve_all()
+        await self._expect(5, lambda: not self.application.pauses(), "the pause ends")
+
+    async def _replace(self):
+        """The next version arrives during the release, and an alert about the earlier one arrives after it."""
+        application, started_at = self.application, self._loop.now() - datetime.timedelta(seconds=15)
+        if application.is_staged and self._random.random() < 0.7:
+            where = {"namespace": application.namespace, "verb": "patch", "resource": ROUTES}
+            increase = self._run.api.faults.slow(self._random.uniform(0, 5), **where)
+            await self._run.poll(lambda: increase.hits, 30, every=0.1)
+        application.deploy("v3")
+        if application.is_staged and self._weight():
+            restarted = len(self.observer.writes)
+            await self._expect(1, lambda: self._was_at_zero(restarted), "the new version starts at 0%")
+        await self._run.calm.wait()
+        await self._sleep(25, 30)
+        await self._fire("critical", started_at)
+        await self._resolve_all()
+        await self._expect(5, lambda: self._weight() > 0 and not application.pauses(), "the new version continues")
+
+    async def _fail(self):
+        application, observer = self.application, self.observer
+        if self._random.random() < 0.3:
+            await self._fire("warning")
+            await self._sleep(0, 5)
+        if isinstance(application, WithArgoRollouts) and self._random.random() < 0.3:
+            application.controller.down_until = self._loop.time() + self._random.uniform(0, 40)
+        if self._random.random() < 0.15:
+            self._run.start_for(application, self._break_stable())
+            await self._sleep(0, 15)
+        await self._ask_for_rollback()
+        await asyncio.gather(self._interfere(), self._repeat_and_resolve())
+        await self._expect(5, self._has_ended, "the rollback ends at 0%")
+        await self._sleep(0, 10)
+        if any(shares(application.read(ROUTES))):
+            observer.report(6, "the canary has traffic after its rollback")
+        await self._resolve_all()
+        await self._expect(5, lambda: not application.pauses(), "the pauses end")
+        observer.may_roll_back, observer.acknowledged_at = False, None
+        application.deploy("v3")
+        self._run.start_for(application, application.raise_weight_later())
+        await self._expect(6, lambda: all(shares(application.read(ROUTES))), "the next version gets traffic")
+        await self._expect(5, lambda: self._phases() == ["Completed"], "one record is completed")
+
+    # Their parts
+
+    async def _ask_for_rollback(self):
+        application, observer, sent_at = self.application, self.observer, self._loop.time()
+        observer.may_roll_back = True
+        if not self._has_route_faults:
+            self._run.start_for(application, self._check_speed(sent_at))
+        if self._random.random() < 0.15:
+            reference = {"name": application.name}
+            metadata = {"namespace": application.namespace, "name": "by-hand"}
+            spec = {"canaryRef": reference, "reason": "errors"}
+            self._run.api.create(
+                {"apiVersion": "pullback.dev/v1alpha1", "kind": "Rollback", "metadata": metadata, "spec": spec}
+            )
+        else:
+            result = await self._fire("critical")
+            if not application.rollbacks() and not application.has_failed():
+                observer.report(3, f"the alert is acknowledged without a record: {result}")
+        observer.acknowledged_at = self._loop.time()
+
+    async def _check_speed(self, sent_at):
+        """Only records are slow in this namespace."""
+        await asyncio.sleep(1)
+        was_undisturbed = self._run.is_known(sent_at - self._run.SETTLE_SECONDS) and not self._stable_has_failed
+        has_lowered = any(
+            not any(shares(one.stored.value))
+            for at, _, kind, one in self.observer.writes
+            if kind == ROUTES and at >= sent_at
+        )
+        if was_undisturbed and self.observer.raised_at is not None and not has_lowered:
+            self.observer.report(2, "the canary has traffic one second after the request")
+
+    _stable_has_failed = False
+
+    async def _break_stable(self):
+        self._stable_has_failed, self.observer.stable_down_at = True, self._loop.time()
+        self.application.set_stable_ready(ready=False)
+        await self._sleep(10, 40)
+        self.observer.stable_down_at = None
+        self.application.set_stable_ready(ready=True)
+
+    async def _interfere(self):
+        """Another client raises the weight, as long as the rollback must hold it."""
+        for _ in range(self._random.choice([0, 0, 1, 3])):
+            await self._sleep(0, 10)
+            if not self.application.has_failed():
+                self.application.set_weight(self._random.randint(1, 50), "helm")
+
+    async def _repeat_and_resolve(self):
+        if "critical" in self._firing and self._random.random() < 0.5:
+            await self._sleep(0, 10)
+            await self._send("critical", "firing")
+        if self._random.random() < 0.5:
+            await self._sleep(0, 15)
+            await self._resolve_all()
+
+    async def _fire(self, severity, started_at=None):
+        self._firing[severity] = started_at or self._loop.now()
+        return await self._send(severity, "firing")
+
+    async def _resolve_all(self):
+        for severity in list(self._firing):
+            await self._send(severity, "resolved")
+            del self._firing[severity]
+
+    async def _send(self, severity, status):
+        """Repeats the webhook until the answer is 200, as Alertmanager does. Returns the result for the alert."""
+        application, url = self.application, f"http://127.0.0.1:{self._run.replicas.port}/webhooks/alertmanager"
+        fields = {"starts_at": self._firing[severity].isoformat(), "fingerprint": severity[0].encode().hex() * 8}
+        body = builders.webhook(
+            builders.alert(application.namespace, application.name, status=status, severity=severity, **fields)
+        )
+        headers = {"Authorization": f"Bearer {daemon_runner.TOKEN}", "Connection": "close"}
+        for _ in range(300):
+            with contextlib.suppress(aiohttp.ClientError, TimeoutError):
+                async with asyncio.timeout(10), self._run.http.post(url, json=body, headers=headers) as response:
+                    if response.status == 200:
+                        result = (await response.json())["alerts"][0]
+                        self.observer.writes.append(
+                            (self._loop.time(), "", "alert", f"{severity} {status}: {result['reason']}")
+                        )
+                        return result
+            await self._sleep(0.5, 1.5)
+        raise AssertionError(f"no replica accepts the {status} {severity} alert")
+
+    # What has happened
+
+    def _weight(self):
+        return (shares(self.application.read(ROUTES)) or [0])[-1]
+
+    def _was_at_zero(self, since):
+        routes = (change.stored.value for _, _, resource, change in self.observer.writes[since:] if resource == ROUTES)
+        return any(shares(route)[-1] == 0 for route in routes)
+
+    def _phases(self):
+        return [one.get("status", {}).get("phase") for one in self.application.rollbacks()]
+
+    def _has_ended(self):
+        expected = ["Completed" if self.application.has_controller else "Proved"]
+        return self._phases() == expected and not any(shares(self.application.read(ROUTES)))
+
+    async def _expect(self, invariant, condition, what):
+        """The condition becomes true, at the latest some time after the faults."""
+        await self._run.poll(lambda: self._run.calm.is_set() or condition(), within=3600)
+        await self._run.until(condition, RECOVERY_SECONDS, f"invariant {invariant}: {what}")
+
+    async def _sleep(self, low, high):
+        await asyncio.sleep(self._random.uniform(low, high))

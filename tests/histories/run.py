@@ -1,0 +1,188 @@
+"""One run: a cluster with an application for each history."""
+
+import asyncio
+import contextlib
+import contextvars
+import dataclasses
+import functools
+import json
+import random
+import uuid
+
+import aiohttp
+import pytest
+
+from daemon.sandbox.flagger import Flagger
+from daemon.sandbox.kubelet import FakeKubelet
+from daemon.sandbox.kubernetes_api import KubernetesApi, managed_fields
+from tests import simulation
+from tests.cluster import CRDS
+from tests.histories import applications, faults
+from tests.histories.applications import CANARIES, DEPLOYMENTS, REPLICA_SETS, ROLLBACKS, ROLLOUTS, ROUTES
+from tests.histories.history import History
+from tests.histories.observer import shares
+from tests.histories.replicas import Replicas
+
+HISTORIES = 40
+FAULT_SECONDS = 80
+
+
+@dataclasses.dataclass(frozen=True)
+class Failure:
+    history: str
+    problems: list[str]
+    trace: list[str]
+
+
+def simulate(seed, folder, histories=HISTORIES):
+    """Returns the failures of the run."""
+
+    async def main(loop):
+        namespaces = [f"team-{number}" for number in range(histories)]
+        async with (
+            KubernetesApi(CRDS, namespaces) as api,
+            aiohttp.ClientSession() as http,
+            Flagger(api.url, now=loop.now) as flagger,
+        ):
+            return await Run(loop, api, flagger, http, Replicas(loop, api, folder)).play(namespaces)
+
+    random.seed(seed)
+    with pytest.MonkeyPatch.context() as patched:
+        patched.setattr(uuid, "uuid4", lambda: uuid.UUID(int=random.getrandbits(128)))
+        patched.setattr(managed_fields, "now", lambda: asyncio.get_running_loop().now())
+        return simulation.run(main, seed)
+
+
+class _OrderedSet(dict):
+    """The order of a set of objects depends on their addresses, which differ between runs."""
+
+    def add(self, one):
+        self[one] = None
+
+    def discard(self, one):
+        self.pop(one, None)
+
+
+class Run:
+    SETTLE_SECONDS = 10
+    """After a fault of the cluster, the replicas need this time to observe everything again."""
+
+    def __init__(self, loop, api, flagger, http, replicas):
+        self.loop, self.api, self.flagger, self.http, self.replicas = loop, api, flagger, http, replicas
+        self.calm = asyncio.Event()
+        """Set when the faults have ended."""
+        self._kubelet = FakeKubelet(api.url, namespaces=(), now=loop.now)
+        self._histories, self._tasks, self._on_calm = {}, {}, []
+        self._disturbed_until, self._last_writer = 0.0, None
+        self._outside = contextvars.copy_context()
+        self.collections = {}
+        api.faults.watches.open = _OrderedSet()
+        for collection in api._storage._collections.values():
+            collection.listeners = _OrderedSet()
+        for resource in (ROUTES, ROLLBACKS, DEPLOYMENTS, CANARIES, ROLLOUTS, REPLICA_SETS):
+            self.collections[resource] = api._storage.collection(api._resource(resource).key)
+            self.collections[resource].listeners.add(functools.partial(self._handle_write, resource))
+
+    async def play(self, namespaces):
+        for number, namespace in enumerate(namespaces):
+            application = applications.KINDS[number % len(applications.KINDS)](self, namespace)
+            self._histories[namespace], self._tasks[namespace] = History(self, application), []
+        self.replicas.start()
+        self.replicas.start()
+        await asyncio.gather(*(one.application.install() for one in self._histories.values()))
+        playing = asyncio.gather(*map(self._play_history, self._histories.values()))
+        await faults.disturb_cluster(self, FAULT_SECONDS)
+        for callback in self._on_calm:
+            callback()
+        self.api.faults.clear()
+        self.calm.set()
+        await playing
+        await self.replicas.close()
+        failures = [
+            Failure(str(one), one.observer.violations, [_describe(*write) for write in one.observer.writes])
+            for one in self._histories.values()
+            if one.observer.violations
+        ]
+        return failures + ([Failure("the daemon", self.replicas.problems, [])] if self.replicas.problems else [])
+
+    async def _play_history(self, history):
+        try:
+            await history.play()
+        except AssertionError as error:
+            history.observer.violations.append(f"at {self.loop.time():.2f} s: {error}")
+        tasks = self._tasks[history.application.namespace]
+        for task in tasks:
+            task.cancel()
+        results = await asyncio.gather(*tasks, return_exceptions=True)
+        assert [one for one in results if isinstance(one, Exception)] == []
+
+    def _handle_write(self, resource, change):
+        history = self._histories[change.key[0]]
+        history.observer.check_write(resource, change)
+        if self._last_writer is not None and simulation.PROCESS.get() is self._last_writer[0]:
+            self._last_writer[1].set()
+        # Other clients react later, and not as a part of the process that has written.
+        self.loop.call_soon(history.application.notice_change, context=self._outside)
+        generation = change.stored.value["metadata"].get("generation")
+        if resource == DEPLOYMENTS and generation != (
+            change.previous and change.previous.value["metadata"]["generation"]
+        ):
+            self.loop.call_later(self.loop.random.uniform(1, 6), self._start_pods, change.key, context=self._outside)
+
+    def _start_pods(self, key):
+        status = self._kubelet._status(self.api.read(DEPLOYMENTS, key[1], key[0]))
+        self.api.patch(DEPLOYMENTS, key[1], key[0], {"status": status}, subresource="status", manager="kubelet")
+
+    # For histories and faults
+
+    def start_for(self, application, work):
+        """Starts a task that ends with the history of the application."""
+        self._tasks[application.namespace].append(task := asyncio.create_task(work))
+        return task
+
+    def on_calm(self, callback):
+        self._on_calm.append(callback)
+
+    @contextlib.contextmanager
+    def disturbed(self):
+        self._disturbed_until = float("inf")
+        yield
+        self._disturbed_until = self.loop.time()
+
+    def is_known(self, since):
+        """Whether every replica has observed what is true since this time."""
+        return since is not None and self.loop.time() >= max(since, self._disturbed_until) + self.SETTLE_SECONDS
+
+    async def next_write(self, process, within):
+        self._last_writer = process, asyncio.Event()
+        with contextlib.suppress(TimeoutError):
+            await asyncio.wait_for(self._last_writer[1].wait(), within)
+
+    async def poll(self, condition, within, every=0.5):
+        """Returns whether the condition has become true."""
+        deadline = self.loop.time() + within
+        while not condition() and self.loop.time() < deadline:  # noqa: ASYNC110 - the time is virtual
+            await asyncio.sleep(every)
+        return condition()
+
+    async def until(self, condition, within, what):
+        assert await self.poll(condition, within), f"not within {within} s: {what}"
+
+
+def _describe(at, writer, resource, change):
+    if isinstance(change, str):
+        return f"{at:7.2f} {resource} {change}"
+    value = change.stored.value
+    status, annotations = value.get("status", {}), value["metadata"].get("annotations", {})
+    facts = {
+        "shares": shares(value) if resource == ROUTES else None,
+        "image": value.get("spec", {}).get("template", {}).get("spec", {}).get("containers", [{}])[0].get("image"),
+        **{name: value["spec"].get(name) for name in ("replicas", "paused")},
+        **{name: status.get(name) for name in ("phase", "abort", "readyReplicas")},
+        "pauses": [name[-4:] for name in annotations if name.startswith("paused-by.")] or None,
+        "reason": status["conditions"][-1].get("reason")
+        if resource == ROLLBACKS and status.get("conditions")
+        else None,
+    }
+    shown = json.dumps({name: one for name, one in facts.items() if one is not None})
+    return f"{at:7.2f} {writer or 'another client':14} {resource.partition('.')[0]}/{change.key[1]} {shown}"
