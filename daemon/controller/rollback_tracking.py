@@ -1,5 +1,7 @@
 """Updates the reconcile state from an observation: which rollback is active, and since when the canary is at zero."""
 
+import dataclasses
+
 from daemon.controller.reconcile_state import ReconcileState
 from daemon.model.canary import Canary
 from daemon.model.decision import CanarySnapshot, RollbackRequest
@@ -13,6 +15,7 @@ def track_rollback(state: ReconcileState, observed: CanarySnapshot) -> None:
     if state.request is None:
         state.canary_missing_since = None
         return
+    state.request = _with_revision(state.request, observed.canary)
     state.canary_missing_since = (state.canary_missing_since or observed.now) if observed.canary is None else None
     if observed.receives_no_traffic:
         state.zero_since, state.was_zero = state.zero_since or observed.now, True
@@ -49,6 +52,14 @@ def _adopt_record(state: ReconcileState, observed: CanarySnapshot) -> None:
     state.begin_rollback(_request_of(record, canary), durable=True, accepted=accepted)
     state.was_zero = record.timeline.zeroed_at is not None
     state.escalated = record.timeline.escalated_at is not None
+
+
+def _with_revision(request: RollbackRequest, canary: Canary | None) -> RollbackRequest:
+    """A rollback can begin before the workload is known. A revision that is older than the rollback is not new."""
+    if request.revision or canary is None or canary.analysis_started_at is None:
+        return request
+    is_older = canary.analysis_started_at <= request.received_at
+    return dataclasses.replace(request, revision=canary.revision) if is_older and canary.revision else request
 
 
 def _request_of(record: Rollback, canary: Canary | None) -> RollbackRequest:

@@ -123,7 +123,7 @@ def _build_patch(
     seconds = (timeline.zeroed_at - request.received_at).total_seconds() if timeline.zeroed_at else None
     return StatusPatch(
         phase=progress.phase if progress.phase is not record.phase else None,
-        revision=request.revision if is_first else None,
+        revision=request.revision if is_first or (request.revision and not record.revision) else None,
         version=snapshot.version or None if is_first else None,
         timeline=timeline,
         seconds_to_zero=None if seconds is None else round(max(0.0, seconds), 6),
