@@ -136,7 +136,9 @@ def follow_cluster(
 ) -> Informers:
     """Informers for the daemon and for ``pullback dashboard``. ``report_state`` gets resource, namespace and state."""
     timing = informer.InformerTiming(
-        watch_seconds=settings.kubernetes.watch_timeout, discovery_interval=settings.kubernetes.discovery_interval
+        watch_seconds=settings.kubernetes.watch_timeout,
+        discovery_interval=settings.kubernetes.discovery_interval,
+        unused_watch_seconds=min(1.6 * settings.kubernetes.watch_timeout, 0.72 * settings.kubernetes.stale_after),
     )
 
     def report(served: Resource, namespace: str | None, state: str) -> None:

@@ -222,7 +222,9 @@ def build_work_queues(
         prover.start(ref)
         return requeue_after
 
-    queues = WorkQueues(reconcile=reconcile, observer=observer, capacity=settings.rollback.queue_size)
+    queues = WorkQueues(
+        reconcile=reconcile, observer=observer, capacity=settings.rollback.queue_size, burst=view.store.burst
+    )
     prover = ZeroProver(
         store=view.store,
         states=view.states,

@@ -1,6 +1,7 @@
 """Reconciles one canary: snapshot, evaluate, plan, execute. Each pass does only the missing steps."""
 
 import dataclasses
+import functools
 from collections.abc import Mapping, Sequence
 
 from daemon import backoff, protocols
@@ -14,6 +15,7 @@ from daemon.model import errors
 from daemon.model.canary import CanaryRef
 from daemon.model.decision import ENDING_REASONS, NO_TRAFFIC_CHANGE_REASONS, CanarySnapshot, Decision, Reason, Verdict
 from daemon.model.gitops import WeightDrift
+from daemon.model.rollback import RollbackPhase
 from daemon.model.route import RouteRef, RouteStatus
 from daemon.model.steps import (
     AbortRollout,
@@ -113,6 +115,9 @@ class Reconciler:
             steps += [self._with_guard(step) for step in planned] if state.was_zero else planned
         if state.durable:
             replies.answer_recorded()
+        if self._store.burst.is_active and not pending_alerts and steps and all(map(_is_progress, steps)):
+            self._store.burst.defer(ref, functools.partial(self._store.notify, ref))
+            return None
 
         def handle_result(step_result: StepResult) -> None:
             if isinstance(step_result.step, CreateRollback):
@@ -359,3 +364,8 @@ class Reconciler:
             left = snapshot.limits.deadline - (snapshot.now - state.request.received_at).total_seconds()
             delays.append(None if left <= 0 and any(delays) else max(0.01, left))
         return min(filter(None, delays), default=None)
+
+
+def _is_progress(step: Step) -> bool:
+    """Whether the step only records a success. An escalation notifies a person, so it does not wait."""
+    return isinstance(step, UpdateRollback) and step.patch.phase in {None, RollbackPhase.ZEROED, RollbackPhase.PROVED}

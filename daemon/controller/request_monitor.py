@@ -67,6 +67,10 @@ class _Measured:
     reported_at: float = float("-inf")
     reported_problem: str = ""
     task: asyncio.Task[None] | None = None
+    idle_until: float = float("-inf")
+    """Before this time, it is certain that no measurement is due."""
+    observed: tuple[Canary | None, int] = (None, 0)
+    """The canary and the number of route changes from which ``weight`` was computed."""
 
 
 class RequestMonitor:
@@ -196,6 +200,7 @@ class RequestMonitor:
 
     async def _find_canaries(self) -> None:
         while True:
+            await self._store.burst.wait()
             found: set[CanaryRef] = set()
             now = asyncio.get_running_loop().time()
             self._asked_at = {ref: at for ref, at in self._asked_at.items() if now - at < _CHECK_MEMORY_SECONDS}
@@ -218,6 +223,9 @@ class RequestMonitor:
             await asyncio.sleep(_FIND_CANARIES_SECONDS * self._slowdown)
 
     def _observe_traffic(self, canary: Canary, measured: _Measured) -> None:
+        if measured.observed[0] is canary and measured.observed[1] == self._store.route_changes:
+            return
+        measured.observed, measured.idle_until = (canary, self._store.route_changes), float("-inf")
         had_traffic, had_weight = measured.has_traffic, measured.weight != 0
         measured.weight = self._snapshots.weight(canary)
         measured.has_traffic = measured.weight != 0 or not all(
@@ -250,11 +258,14 @@ class RequestMonitor:
         await measured.reader.stop()
 
     def _start_measurements(self, now: float) -> None:
+        if self._budget.reads <= 0 or self._store.burst.is_active:
+            return
         max_pods = self._budget.max_pods(len(self._measured))
         candidates = (
             Candidate(ref, waited, max(1, one.reader.count(max_pods)), one.comparison.is_suspicious)
             for ref, one in self._measured.items()
-            if one.task is None and (waited := (now - one.measured_at) / self._interval(one)) >= 1
+            if now >= one.idle_until and one.task is None
+            and (waited := (now - one.measured_at) / self._interval(one)) >= 1
         )  # fmt: skip
         chosen, self._budget = detection.choose_canaries(candidates, self._budget)
         for ref in chosen:
@@ -284,6 +295,7 @@ class RequestMonitor:
             measured.measured_at += _IDLE_INTERVAL_SECONDS
         finally:
             measured.task = None
+            measured.idle_until = measured.measured_at + min(self._interval(measured), _FIND_CANARIES_SECONDS)
 
     def _add(self, measured: _Measured, found: Measurement) -> None:
         ready = [sum(pod.is_ready for pod in pods) for pods in measured.reader.pods]
@@ -328,6 +340,8 @@ class RequestMonitor:
             return
         if not measured.comparison.seconds and not problem:
             return
+        if problem and problem == measured.reported_problem and not measured.suspicion and measured.finding is None:
+            return  # the record says this already
         measured.reported_at, measured.reported_problem = now, problem
         if measured.finding is not None:
             self._observer.requests_compared(canary.ref, CheckResult(CheckState.FAILED, measured.finding.text))

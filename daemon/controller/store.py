@@ -12,6 +12,7 @@ from typing import Protocol
 
 from daemon import ownership, protocols
 from daemon.controller.alert_correlator import AlertCorrelator
+from daemon.controller.burst import AlertBurst
 from daemon.controller.cache import ClusterCache
 from daemon.controller.canary_discovery import CanaryDiscovery
 from daemon.controller.indexes import discard
@@ -72,6 +73,7 @@ class Store(ClusterCache):
         self._canaries_by_workload: defaultdict[tuple[str, str], set[CanaryRef]] = defaultdict(set)
         self._revision_canaries: dict[tuple[str, str], CanaryRef] = {}
         self._throttles = weakref.WeakValueDictionary[str, asyncio.Lock]()
+        self.burst = AlertBurst()
         self.updates = UpdateQueue()
         self.discovery = CanaryDiscovery(self, self.updates)
         self.listeners: list[StoreListener] = []
@@ -252,6 +254,7 @@ class Store(ClusterCache):
         """
         canary = self.canary(ref)
         async with self._throttles.setdefault(canary.workload_namespace if canary else ref.namespace, asyncio.Lock()):
+            await self.burst.wait()
             await asyncio.sleep(0)
             await self.wait_for_updates(ref)
 

@@ -8,6 +8,7 @@ import asyncio
 from collections.abc import Awaitable, Callable, Sequence
 
 from daemon import backoff, protocols
+from daemon.controller.burst import AlertBurst
 from daemon.controller.pending_alerts import PendingAlert
 from daemon.model import errors
 from daemon.model.canary import CanaryRef
@@ -97,7 +98,10 @@ class WorkQueue:
 class WorkQueues:
     """The work queues of all canaries. They are created on demand."""
 
-    def __init__(self, *, reconcile: Reconcile, observer: protocols.Observer, capacity: int) -> None:
+    def __init__(
+        self, *, reconcile: Reconcile, observer: protocols.Observer, capacity: int, burst: AlertBurst | None = None
+    ) -> None:
+        self._burst = burst or AlertBurst()
         self._reconcile = reconcile
         self._observer = observer
         self._capacity = capacity
@@ -114,6 +118,7 @@ class WorkQueues:
         if self._closing:
             raise errors.NotPersisted("shutting down")
         self._get_or_create(ref).enqueue_alert(pending)
+        self._burst.add(ref, pending.answer)
 
     async def drain(self, seconds: float) -> None:
         """Accepts no more work, waits up to ``seconds`` for running passes, and cancels the rest."""

@@ -109,6 +109,7 @@ class ZeroProver:
             await asyncio.sleep(
                 self._timing.read_interval_after_proof if proved else self._seconds_until_next_read(state)
             )
+            await self._store.burst.wait()
             if await self._read_routes(canary, state) and not proved and self._leader.is_leading:
                 await self._prove(ref, canary, state)
 

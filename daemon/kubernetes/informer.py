@@ -19,7 +19,7 @@ from daemon import protocols
 from daemon.kubernetes.client import PAGE_SIZE, KubernetesClient
 from daemon.kubernetes.responses import Page, ReceivedObject, WatchEvent
 from daemon.model import errors
-from daemon.model.resources import Resource
+from daemon.model.resources import ROLLBACKS, Resource
 from daemon.time_slices import iterate_in_slices
 
 
@@ -60,6 +60,8 @@ class InformerTiming:
     forget_after: float = 60.0
     """Time after which the objects of a removed kind count as deleted. A starting API server returns 404 for custom
     resources until it has read their definitions."""
+    unused_watch_seconds: float = 0.0
+    """A longer duration for kinds without objects. A cluster uses few of the kinds that Pullback watches."""
 
 
 EventHandler = Callable[[Event, ReceivedObject], None]
@@ -187,7 +189,9 @@ class Informer:
                 await asyncio.sleep(self._backoff(error))
 
     async def _watch_once(self, version: str) -> str:
-        seconds = self._timing.watch_seconds * self._random_source.between(0.8, 1.2)
+        is_unused = not self._known_versions and self.resource != ROLLBACKS  # a person can create one at any moment
+        usual = max(self._timing.watch_seconds, self._timing.unused_watch_seconds if is_unused else 0.0)
+        seconds = usual * self._random_source.between(0.8, 1.2)
         events = self._client.watch(
             self.resource, self.namespace, version, seconds=seconds, idle_timeout=seconds + self._timing.grace
         )

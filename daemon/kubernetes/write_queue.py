@@ -1,7 +1,7 @@
 """Orders the writes of simultaneous rollbacks, so that the API server works on their routes first (invariant 2).
 
 An API server that gets hundreds of writes at once finishes all of them late, and each needs a connection of its own.
-A few writes never wait here.
+Even one record slows a route write down if the API server works on both.
 """
 
 import asyncio
@@ -25,13 +25,17 @@ _MAX_IN_PROGRESS = {Rank.TRAFFIC: 40, Rank.INTENT: 24, Rank.PROGRESS: 8}
 """A write is sent if fewer writes are in progress. The differences keep places free for the lower ranks."""
 _HOLD_SECONDS = 0.25
 """After this time, a write without an answer gives up its place, so that writes that hang block no others."""
+_YIELD_SECONDS = 1.0
+"""For at most this time, other writes wait until no write of the rank TRAFFIC is left."""
 
 
 class WriteQueue:
     """Within one rank, the namespaces take turns."""
 
     def __init__(self) -> None:
-        self._in_progress: set[asyncio.Future[None]] = set()
+        self._in_progress: dict[asyncio.Future[None], Rank] = {}
+        self._traffic_since: float | None = None
+        """Since when writes of the rank TRAFFIC are in progress without a break."""
         self._waiting: dict[Rank, dict[str, collections.deque[asyncio.Future[None]]]] = {rank: {} for rank in Rank}
 
     @contextlib.asynccontextmanager
@@ -51,11 +55,13 @@ class WriteQueue:
             self._release(place)
 
     def _release(self, place: "asyncio.Future[None]") -> None:
-        self._in_progress.discard(place)
+        self._in_progress.pop(place, None)
         self._admit()
 
     def _admit(self) -> None:
         for rank, namespaces in self._waiting.items():
+            if rank is not Rank.TRAFFIC and self._must_yield():
+                return
             while namespaces and len(self._in_progress) < _MAX_IN_PROGRESS[rank]:
                 namespace = next(iter(namespaces))
                 places = namespaces.pop(namespace)
@@ -63,5 +69,14 @@ class WriteQueue:
                 if places:
                     namespaces[namespace] = places
                 if not place.cancelled():
-                    self._in_progress.add(place)
+                    self._in_progress[place] = rank
                     place.set_result(None)
+
+    def _must_yield(self) -> bool:
+        """Each write of the rank TRAFFIC ends or gives up its place soon, and this is asked again then."""
+        if Rank.TRAFFIC not in self._in_progress.values():
+            self._traffic_since = None
+            return False
+        now = asyncio.get_running_loop().time()
+        self._traffic_since = now if self._traffic_since is None else self._traffic_since
+        return now - self._traffic_since < _YIELD_SECONDS

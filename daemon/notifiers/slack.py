@@ -8,14 +8,11 @@ or ``groups:history`` for a private channel. See docs.slack.dev/reference/method
 import asyncio
 import logging
 from collections.abc import Awaitable, Callable, Mapping
-from typing import Annotated, Any
+from typing import TYPE_CHECKING, Annotated, Any
 
 import aiohttp
 import pydantic
 import yarl
-from slack_sdk.errors import SlackApiError
-from slack_sdk.web.async_client import AsyncWebClient
-from slack_sdk.web.async_slack_response import AsyncSlackResponse
 
 from daemon import http_responses
 from daemon.model import errors
@@ -23,6 +20,10 @@ from daemon.model.notice import ChannelStyle, Notice, NoticeAction, RollbackStat
 from daemon.notifiers import NotifierDependencies, NotifierOptions, Timeout, slack_blocks
 from daemon.options import Group, HttpUrl, Secret, SecretFile
 from daemon.routing.kind import mapping, sequence
+
+if TYPE_CHECKING:
+    from slack_sdk.errors import SlackApiError
+    from slack_sdk.web.async_slack_response import AsyncSlackResponse
 
 KIND = "slack"
 
@@ -89,7 +90,7 @@ class Options(NotifierOptions):
     channel: Annotated[str, pydantic.Field(min_length=1, max_length=80, pattern=r"^\S+$")]
     """The id of the channel (``C0123456789``). With a name instead, Pullback can post a message twice if the response
     of Slack is lost."""
-    api_url: HttpUrl = AsyncWebClient.BASE_URL
+    api_url: HttpUrl = "https://slack.com/api/"
     """The URL of the API. Change it for GovSlack or a proxy."""
     timeout: Timeout = 10.0
     """Time limit of one request."""
@@ -217,14 +218,20 @@ class SlackClient:
         # The SDK writes complete requests to its debug log.
         logger = logging.getLogger(__name__)
         logger.setLevel(logging.WARNING)
+        from slack_sdk.web.async_client import AsyncWebClient  # noqa: PLC0415 - it needs 4 MB, so only if configured
+
         self.api = AsyncWebClient(
             base_url=options.api_url, session=dependencies.session, logger=logger, retry_handlers=[]
         )
         # The SDK ignores NO_PROXY. The session uses all proxy variables.
         self.api.proxy = None
 
-    async def call(self, method: Callable[..., Awaitable[AsyncSlackResponse]], **arguments: Any) -> AsyncSlackResponse:
+    async def call(
+        self, method: Callable[..., Awaitable["AsyncSlackResponse"]], **arguments: Any
+    ) -> "AsyncSlackResponse":
         """Raises NotFound if the message does not exist any more, and the errors of ``protocols.Notifier``."""
+        from slack_sdk.errors import SlackApiError  # noqa: PLC0415
+
         self.api.token = self._token.read()
         try:
             # The SDK sets no timeout for a session of the caller.
@@ -242,7 +249,7 @@ class SlackClient:
             raise errors.Unavailable(f"{self._name}: expected a JSON object in the answer") from error
 
     async def search(
-        self, method: Callable[..., Awaitable[AsyncSlackResponse]], is_match: Callable[[dict[str, Any]], bool],
+        self, method: Callable[..., Awaitable["AsyncSlackResponse"]], is_match: Callable[[dict[str, Any]], bool],
         **arguments: Any,
     ) -> str:  # fmt: skip
         """The ``ts`` of the first message that matches. Empty if there is none, or without the permission to search."""
@@ -263,7 +270,7 @@ class SlackClient:
                 break
         return ""
 
-    def _map_error(self, error: SlackApiError) -> errors.ExternalError:
+    def _map_error(self, error: "SlackApiError") -> errors.ExternalError:
         response = error.response
         status = int(getattr(response, "status_code", 0) or getattr(response, "status", 0))
         data = getattr(response, "data", None)

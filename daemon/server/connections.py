@@ -210,6 +210,7 @@ class Connections:
         self._burst: FairLimit[Connection] = FairLimit(half, half)
         self._webhooks: FairLimit[Connection] = FairLimit(total, max(1, total // 4))
         self._unread: FairLimit[Connection] = FairLimit(_MAX_UNREAD, _MAX_UNREAD_PER_ADDRESS)
+        self._knows_caller = False
         self.make_http = make_http
         self.buffer = memoryview(bytearray(READ_BUFFER_BYTES))
         """All connections share it, because the data is copied immediately."""
@@ -259,13 +260,17 @@ class Connections:
         self._burst.remove(connection)
         connection.cancel_eviction()
         if namespace is None:
+            self._knows_caller = True
             _close(self._authenticated.add(connection, connection.address))
         else:
             _close(self._webhooks.add(connection, namespace))
 
     def add_to_burst(self, connection: Connection) -> bool:
-        """Returns False if no caller with valid credentials has the address of the connection."""
-        if not self._authenticated.has_owner(connection.address):
+        """Returns False if no caller with valid credentials has the address of the connection.
+
+        Directly after a start, no caller is known yet, so any address can be that of Alertmanager.
+        """
+        if self._knows_caller and not self._authenticated.has_owner(connection.address):
             return False
         _close(self._burst.add(connection, connection.address))
         return True

@@ -140,13 +140,16 @@ async def running(folder, *, canaries, storm):
         yield bench, daemon, bench.sender(session, daemon), raw
 
 
-async def measure_storm(bench, alert, count, raw, name, min_rate):
+async def measure_storm(bench, daemon, alert, count, raw, name, min_rate):
+    """The daemon has one thread. So its CPU time is the least time that all answers can take."""
     bench.answers.clear()
+    cpu = daemon.cpu_seconds()
     seconds = await bench.time_to_zero(alert, numbered("app", count))
     failed = bench.answers.total() - bench.answers[200]
     return [
         Figure(BENCH, f"{name}: all routes at 0", seconds, "s", raw, "raw PATCH requests", round(1 / min_rate, 2)),
         Figure(BENCH, f"{name}: 503 or closed", failed, "webhooks", count, "alerts", 0),
+        Figure(BENCH, f"{name}: CPU of the daemon", daemon.cpu_seconds() - cpu, "s", raw, "raw PATCH requests"),
     ]
 
 
@@ -185,18 +188,18 @@ async def measure(folder):
     async with running(folder / "idle", canaries=260, storm=200) as (bench, daemon, alert, raw):
         idle, figures = await measure_idle(bench, daemon)
         figures += await measure_single(bench, alert, idle)
-        figures += await measure_storm(bench, alert, 200, raw, "200 alerts", 0.8)
+        figures += await measure_storm(bench, daemon, alert, 200, raw, "200 alerts", 0.8)
         await asyncio.sleep(WINDOW_SECONDS)
         figures.append(Figure(BENCH, "memory after them", daemon.resident() / MEGABYTE, "MiB", 128, "the chart", 1))
     return figures
 
 
 async def measure_start(folder):
-    async with running(folder, canaries=260, storm=200) as (bench, _, alert, raw):
-        return await measure_storm(bench, alert, 200, raw, "200 alerts after a start", 0.8)
+    async with running(folder, canaries=260, storm=200) as (bench, daemon, alert, raw):
+        return await measure_storm(bench, daemon, alert, 200, raw, "200 alerts after a start", 0.8)
 
 
 async def measure_large(folder):
     async with running(folder, canaries=2600, storm=1000) as (bench, daemon, alert, raw):
         await daemon.wait_until_idle(2, attempts=60)
-        return await measure_storm(bench, alert, 1000, raw, "1,000 alerts, 2,600 canaries", 0.7)
+        return await measure_storm(bench, daemon, alert, 1000, raw, "1,000 alerts, 2,600 canaries", 0.7)
