@@ -165,6 +165,7 @@ def build_monitor(
         limits=configured.limits,
         timing=MonitorTiming(configured.interval, configured.cpu_share),
         holds_weight=configured.mode is DetectionMode.ACT and not settings.rollback.dry_run,
+        burst=view.store.burst,
     )
 
 
@@ -238,6 +239,7 @@ def build_work_queues(
             settings.proof.window, settings.proof.read_interval, settings.proof.read_interval_after_proof
         ),
         namespaces=settings.kubernetes.namespaces,
+        burst=view.store.burst,
     )
     return queues, prover
 

@@ -62,10 +62,11 @@ class PrometheusApi:
         if not isinstance(document, dict):
             expected = "an instant vector or a scalar" if path == "query" else "an object"
             raise errors.Rejected(f"{self.name}: expected {expected}")
+        if allows_partial and "data" in document:
+            return document["data"]
         if document.get("status") != "success":
             raise errors.Rejected(f"{self.name}: {_read_error(answer)}")
-        problem = describe_missing_data(document)
-        if problem and not (allows_partial and "data" in document):
+        if problem := describe_missing_data(document):
             raise errors.Unavailable(f"{self.name}: {problem}")
         return document.get("data")
 

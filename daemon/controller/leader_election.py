@@ -350,7 +350,7 @@ class LeaderElector:
             sent_at = await self._claim.acquire_or_renew(leadership.until)
             if sent_at is not None:
                 leadership.extend(sent_at + self._config.renew_deadline)
-                renew_at = sent_at + max(self._claim.retry_delay(), self._config.renew_deadline / 3)
+                renew_at = sent_at + self._claim.retry_delay()
             elif self._claim.is_held_by_other:
                 leadership.end()
                 return f"{self._claim.holder} holds the lease"

@@ -210,6 +210,7 @@ class Reconciler:
     def _decide(self, state: ReconcileState, snapshot: CanarySnapshot) -> Decision | None:
         if state.request is None:
             return None
+        state.accepted |= snapshot.record is not None and snapshot.record.is_accepted  # by another replica
         if state.accepted:
             return evaluation.evaluate_active(snapshot)
         # A person created the record, and this is its first pass.

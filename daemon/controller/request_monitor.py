@@ -9,6 +9,7 @@ import dataclasses
 from collections.abc import Callable, Iterable
 
 from daemon import protocols
+from daemon.controller.burst import AlertBurst
 from daemon.controller.reconcile_state import ReconcileStates
 from daemon.controller.request_readers import GatewayReader, Measurement, PodReader, has_foreign_routes
 from daemon.controller.snapshot import SnapshotBuilder
@@ -69,8 +70,8 @@ class _Measured:
     task: asyncio.Task[None] | None = None
     idle_until: float = float("-inf")
     """Before this time, it is certain that no measurement is due."""
-    observed: tuple[Canary | None, int] = (None, 0)
-    """The canary and the number of route changes from which ``weight`` was computed."""
+    observed_at: float = float("-inf")
+    """When ``weight`` was computed."""
 
 
 class RequestMonitor:
@@ -91,10 +92,12 @@ class RequestMonitor:
         timing: MonitorTiming,
         gateways: GatewayReader | None = None,
         holds_weight: bool = False,
+        burst: AlertBurst | None = None,
     ) -> None:
         """``pods`` is None if only gateways are read. ``cpu_time`` returns the CPU seconds that the event loop's thread
         has used. With ``holds_weight``, a suspicion closes the gates of the canary."""
         self._holds_weight = holds_weight
+        self._burst = burst or AlertBurst()
         self._store = store
         self._states = states
         self._snapshots = snapshots
@@ -200,7 +203,7 @@ class RequestMonitor:
 
     async def _find_canaries(self) -> None:
         while True:
-            await self._store.burst.wait()
+            await self._burst.wait()
             found: set[CanaryRef] = set()
             now = asyncio.get_running_loop().time()
             self._asked_at = {ref: at for ref, at in self._asked_at.items() if now - at < _CHECK_MEMORY_SECONDS}
@@ -223,9 +226,10 @@ class RequestMonitor:
             await asyncio.sleep(_FIND_CANARIES_SECONDS * self._slowdown)
 
     def _observe_traffic(self, canary: Canary, measured: _Measured) -> None:
-        if measured.observed[0] is canary and measured.observed[1] == self._store.route_changes:
+        now, has_source = asyncio.get_running_loop().time(), self._gateways is not None or measured.reader.knows_pods
+        if not has_source and now - measured.observed_at < _IDLE_INTERVAL_SECONDS:
             return
-        measured.observed, measured.idle_until = (canary, self._store.route_changes), float("-inf")
+        measured.observed_at, measured.idle_until = now, float("-inf")
         had_traffic, had_weight = measured.has_traffic, measured.weight != 0
         measured.weight = self._snapshots.weight(canary)
         measured.has_traffic = measured.weight != 0 or not all(
@@ -258,7 +262,7 @@ class RequestMonitor:
         await measured.reader.stop()
 
     def _start_measurements(self, now: float) -> None:
-        if self._budget.reads <= 0 or self._store.burst.is_active:
+        if self._budget.reads <= 0 or self._burst.is_active:
             return
         max_pods = self._budget.max_pods(len(self._measured))
         candidates = (

@@ -5,6 +5,7 @@ change of the leader. A write fails if a route has changed since it was read, fo
 """
 
 import dataclasses
+import datetime
 
 from daemon import protocols
 from daemon.controller.gate_context import GateContext, check_names
@@ -88,6 +89,8 @@ class StageDriver:
         """A revision, and the acceptance gates that have opened for it."""
         self._increases: dict[CanaryRef, tuple[Leadership, tuple[str, float]]] = {}
         """The revision and the weight of the last increase. An entry is valid only during the same leadership."""
+        self._zeroed: dict[CanaryRef, tuple[str, datetime.datetime]] = {}
+        """A revision whose routes another replica has set to 0, and since when its record is missing."""
 
     def concerns(self, ref: CanaryRef) -> bool:
         canary = self._store.canary(ref)
@@ -95,6 +98,7 @@ class StageDriver:
             self._failures.pop(ref, None)
             self._accepted.pop(ref, None)
             self._increases.pop(ref, None)
+            self._zeroed.pop(ref, None)
         return canary is not None and stage_plan.is_relevant(canary, self._gates_with_checks(canary))
 
     async def work(self, ref: CanaryRef, leadership: Leadership) -> float | None:
@@ -136,6 +140,18 @@ class StageDriver:
                     return None  # the next change of the canary starts this task again
         return self._timing.interval
 
+    def _awaits_record(self, canary: Canary, weight: float | None) -> bool:
+        ref, now, records = canary.ref, self._clock.now(), self._store.records(canary.ref)
+        revision, since = self._zeroed.pop(ref, (canary.revision, None))
+        if weight != 0 or revision != canary.revision or any(one.is_active for one in records):
+            return False
+        if since is None and not stage_plan.is_zeroed_by_other_replica(
+            canary, self._store.routes(canary), records, now
+        ):
+            return False
+        self._zeroed[ref] = revision, since or now
+        return now - (since or now) < stage_plan.RECORD_PATIENCE
+
     def _gates_with_checks(self, canary: Canary) -> frozenset[WebhookType]:
         profile = self._context.profile(canary)
         return frozenset(
@@ -152,7 +168,7 @@ class StageDriver:
             record=record,
             rollback=self._context.active_rollback(canary),
             workload=self._store.workload(canary),
-            fresh=self._context.is_current(canary),
+            fresh=not self._awaits_record(canary, weight) and self._context.is_current(canary),
             failed=failures.describe(self._timing.failure_threshold),
             checked=self._gates_with_checks(canary),
             accepted=self._accepted_gates(canary),

@@ -11,6 +11,7 @@ import datetime
 from collections.abc import Callable, Sequence
 
 from daemon import protocols
+from daemon.controller.burst import AlertBurst
 from daemon.controller.reconcile_state import ReconcileState, ReconcileStates
 from daemon.controller.snapshot import SnapshotBuilder
 from daemon.controller.store import Store
@@ -64,6 +65,7 @@ class ZeroProver:
         leader: protocols.LeaderStatus,
         timing: ProofTiming,
         namespaces: Sequence[str] = (),
+        burst: AlertBurst | None = None,
     ) -> None:
         """``enqueue`` requests a pass, which writes the proof. ``namespaces``: those with informers; empty for all."""
         self._store = store
@@ -75,6 +77,7 @@ class ZeroProver:
         self._enqueue = enqueue
         self._leader = leader
         self._timing = timing
+        self._burst = burst or AlertBurst()
         self._namespaces = tuple(namespaces)
         self._tasks: dict[CanaryRef, asyncio.Task[None]] = {}
         self._zero_observed: dict[CanaryRef, tuple[datetime.datetime, float]] = {}
@@ -109,7 +112,7 @@ class ZeroProver:
             await asyncio.sleep(
                 self._timing.read_interval_after_proof if proved else self._seconds_until_next_read(state)
             )
-            await self._store.burst.wait()
+            await self._burst.wait()
             if await self._read_routes(canary, state) and not proved and self._leader.is_leading:
                 await self._prove(ref, canary, state)
 

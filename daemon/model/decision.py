@@ -308,7 +308,7 @@ class CanarySnapshot:
     aborted_at: datetime.datetime | None = None
     """When this replica last sent the abort."""
     traffic_ended_at: datetime.datetime | None = None
-    """Without a controller: when the routes of an unfinished release went to zero."""
+    """When the controller has failed the release. Without one: when the routes of an unfinished release went to 0."""
     opt_in_rules: Mapping[str, tuple[OriginalValue, ...]] = dataclasses.field(default_factory=dict)
     """By revision: what its record says that a rollback would replace."""
 

@@ -151,7 +151,7 @@ def evaluate_request(snapshot: CanarySnapshot) -> Decision:
         or preconditions.check_same_revision(snapshot)
         or preconditions.check_no_promotion(snapshot)
         or preconditions.check_stable_ready(snapshot)
-        or preconditions.check_canary_active(snapshot)
+        or (None if preconditions.has_request_taken_effect(snapshot) else preconditions.check_canary_active(snapshot))
         or preconditions.check_not_dry_run(snapshot)
         or Decision(Verdict.ROLL_BACK, _request_reason(request), request.reason if request else "")
     )

@@ -132,10 +132,16 @@ def is_zero_without_record(snapshot: CanarySnapshot, alert: Alert) -> bool:
     A replica can write the routes and stop before it has stored the record. Alertmanager then repeats the alert.
     """
     canary, ended_at = snapshot.canary, snapshot.traffic_ended_at
-    if canary is None or ended_at is None or snapshot.is_finishing:
+    if canary is None or canary.has_controller or ended_at is None or snapshot.is_finishing:
         return False
     has_record = any(one.revision == canary.revision and not one.dry_run for one in snapshot.records)
     return not has_record and alert.starts_at <= ended_at and snapshot.now - ended_at < _MAX_REDELIVERY
+
+
+def has_request_taken_effect(snapshot: CanarySnapshot) -> bool:
+    """Whether the traffic has ended after the request. Another replica can have acted before this one evaluates it."""
+    request, ended_at = snapshot.request, snapshot.traffic_ended_at
+    return request is not None and ended_at is not None and request.received_at <= ended_at and not request.dry_run
 
 
 def check_no_revert(snapshot: CanarySnapshot) -> Decision | None:

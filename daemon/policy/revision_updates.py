@@ -101,9 +101,15 @@ def find_current(records: Iterable[CanaryRevision], canary: Canary) -> CanaryRev
 def find_traffic_end(
     records: Iterable[CanaryRevision], canary: Canary, now: datetime.datetime
 ) -> datetime.datetime | None:
-    """When a release that has had traffic, and has not ended, went to zero. ``now`` if that is not recorded yet."""
-    record = find_current(records, canary) if canary.phase is CanaryPhase.AT_ZERO and not canary.is_removed else None
-    if record is None or record.is_ended or record.finish is not None or not any(one.weight for one in record.weights):
+    """When the release has failed, or has lost its traffic without an end. ``now`` if that is not recorded yet."""
+    is_stopped = canary.phase in {CanaryPhase.AT_ZERO, CanaryPhase.FAILED} and not canary.is_removed
+    record = find_current(records, canary) if is_stopped else None
+    if record is None or record.finish is not None:
+        return None
+    if canary.phase is CanaryPhase.FAILED:
+        failures = (one for one in record.timeline if (one.kind, one.key) == (EntryKind.PHASE, RevisionPhase.FAILED))
+        return max((one.last_at or one.at for one in failures), default=None) if record.is_ended else now
+    if record.is_ended or not any(one.weight for one in record.weights):
         return None
     return now if record.weights[-1].weight else record.weights[-1].since
 

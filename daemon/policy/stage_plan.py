@@ -11,14 +11,18 @@ from collections.abc import Iterable, Mapping, Sequence
 from daemon.model import annotations
 from daemon.model.canary import Canary, Workload
 from daemon.model.gate import CheckState, CheckStatus, GateProfile, WebhookType
+from daemon.model.resources import FIELD_MANAGER
 from daemon.model.revision import CanaryRevision, Finish, RevisionPhase, newest
-from daemon.model.route import PatchOperation, RoutePatch, RouteRef
+from daemon.model.rollback import Rollback
+from daemon.model.route import PatchOperation, Route, RoutePatch, RouteRef
 from daemon.model.steps import RestoreReplicas, ScaleCanaryToZero, Wait
 from daemon.policy import approvals, stages
 from daemon.policy.stages import FULL_PERCENT, is_same_weight
 
 ACCEPTANCE_GATES = (WebhookType.CONFIRM_ROLLOUT, WebhookType.PRE_ROLLOUT)
 """Gates that a revision passes once, before it gets requests."""
+RECORD_PATIENCE = datetime.timedelta(minutes=2)
+"""For this time, the stage driver waits for the record of a rollback that has written the routes."""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
@@ -167,6 +171,20 @@ def must_restart(
     last = previous.weights[-1].weight if previous.weights else 0.0
     following = next_stage_weight([stage.weight for stage in state.profile.stages], last) if state.profile else last
     return any(is_same_weight(record.weights[0].weight, weight) for weight in (last, following))
+
+
+def is_zeroed_by_other_replica(
+    canary: Canary, routes: Iterable[Route], records: Iterable[Rollback], now: datetime.datetime
+) -> bool:
+    """Whether Pullback, but not the stage driver, has written the weight 0, and no record explains that.
+
+    A replica writes the routes of a rollback first. Its record can follow much later.
+    """
+    revision, staged = canary.staged_weight or ("", 0.0)
+    if revision != canary.revision or not staged or not any(FIELD_MANAGER in one.writers[:1] for one in routes):
+        return False
+    ends = (one.timeline.completed_at or now for one in records if one.revision == revision and not one.dry_run)
+    return all(now - end > RECORD_PATIENCE for end in ends)
 
 
 def add_staged_weight(patch: RoutePatch, canary: Canary, weight: float) -> RoutePatch:

@@ -87,3 +87,60 @@ def test_a_write_that_cannot_succeed_is_escalated_with_its_cause(add_fault, with
         await release.wait_for(lambda: release.rollbacks == ["Proved"], within=20)
 
     run(scenario, tmp_path)
+
+
+def test_the_stage_driver_does_not_undo_the_zero_of_a_replica_whose_record_is_slow(tmp_path):
+    async def scenario(release, _):
+        async with release.replica() as follower:
+            await asyncio.sleep(2)
+            fault = release.api.faults.fail(503, verb="create", resource="rollbacks", times=None)
+            assert await release.alert(release.loop.now(), port=follower) == 503
+            await asyncio.sleep(60)
+            writes = release.api.requests.matching(verb="patch", resource="virtualservices")
+            assert release.weight == 0
+            assert len(writes) < 6, "an increase, the rollback, and the release of their fields"
+            release.api.faults.remove(fault)
+            await release.wait_for(lambda: release.rollbacks == ["Proved"], within=20)
+
+    run(scenario, tmp_path)
+
+
+@pytest.mark.parametrize("late", ["rollbacks", "virtualservices"])
+def test_a_replica_that_learns_of_a_request_late_does_not_end_its_rollback(late, tmp_path):
+    async def scenario(release):
+        annotations = {"metadata": {"annotations": {"pullback.dev/stage-driver": None}}}
+        release.api.patch("virtualservices", release.name, NAMESPACE, annotations)
+        release.set_weight(25)
+        async with release.daemon():
+            await asyncio.sleep(5)
+            release.api.faults.freeze_watches(late)
+            async with release.replica():
+                await asyncio.sleep(2)
+                release.api.faults.slow(1.5, verb="patch", resource="rollbacks", times=1)
+                record = {"apiVersion": "pullback.dev/v1alpha1", "kind": "Rollback"}
+                spec = {"canaryRef": {"name": release.name}, "reason": "errors"}
+                release.api.create(record | {"metadata": {"namespace": NAMESPACE, "name": "by-hand"}, "spec": spec})
+                await asyncio.sleep(0.5)
+                release.api.faults.thaw_watches()
+                await release.wait_for(lambda: release.rollbacks == ["Proved"], within=20)
+
+    simulated_release.run_staged(scenario, tmp_path, seed=0)
+
+
+def test_a_repeated_alert_completes_a_rollback_that_has_only_written_the_routes(tmp_path):
+    async def scenario(release):
+        annotations = {"metadata": {"annotations": {"pullback.dev/stage-driver": None}}}
+        release.api.patch("virtualservices", release.name, NAMESPACE, annotations)
+        release.set_weight(25)
+        async with release.daemon():
+            await asyncio.sleep(5)
+            release.api.faults.fail(503, verb="create", resource="rollbacks", times=None)
+            started_at = release.loop.now()
+            assert (await release.alert(started_at), release.weight) == (503, 0)
+        release.api.faults.clear()
+        async with release.daemon():
+            await asyncio.sleep(5)
+            assert await release.alert(started_at) == 200
+            await release.wait_for(lambda: release.rollbacks == ["Proved"], within=20)
+
+    simulated_release.run_staged(scenario, tmp_path, seed=0)

@@ -126,6 +126,7 @@ class WithPipeline(Application):
         for track in ("stable", "canary"):
             workload = discovered_canary.workload(self.namespace, track, "v1")
             del workload["spec"]["template"]["metadata"]["labels"]["version"]
+            workload["spec"]["template"]["spec"]["containers"][0]["image"] = f"{self.name}:v1"
             self.api.create(workload)
         self.api.create(discovered_canary.destination_rule(self.namespace))
         self.api.create(route)

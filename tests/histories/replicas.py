@@ -21,6 +21,7 @@ SETTINGS = {
     "proof": {"window": 6, "read_interval": 3, "read_interval_after_proof": 30},
     "evidence": {"timeout": 5},
     "detection": {"mode": "off"},
+    "notices": {"channels": {}},
 }
 
 

@@ -14,7 +14,7 @@ import pytest
 
 from daemon.sandbox.flagger import Flagger
 from daemon.sandbox.kubelet import FakeKubelet
-from daemon.sandbox.kubernetes_api import KubernetesApi, managed_fields
+from daemon.sandbox.kubernetes_api import KubernetesApi, managed_fields, schemas
 from tests import simulation
 from tests.cluster import CRDS
 from tests.histories import applications, faults
@@ -48,6 +48,7 @@ def simulate(seed, folder, histories=HISTORIES):
 
     random.seed(seed)
     with pytest.MonkeyPatch.context() as patched:
+        patched.setattr(schemas, "validation_errors", lambda *_: ())  # it is slow, and other tests check the schemas
         patched.setattr(uuid, "uuid4", lambda: uuid.UUID(int=random.getrandbits(128)))
         patched.setattr(managed_fields, "now", lambda: asyncio.get_running_loop().now())
         return simulation.run(main, seed)

@@ -63,6 +63,8 @@ FULL = dataclasses.replace(
         TimelineEntry(samples.after(7), EntryKind.HOOK, "soaking", "19 min left", 12, samples.after(8)),
     ),
     dropped_entries=3,
+    opt_in_rules=(OriginalValue(samples.ROUTE, "http", 1, "", "backend", 0, {"c": 1}, {"d": 2}),),
+    opt_in_version="17",
     finish=Finish(
         samples.after(8), (OriginalValue(samples.ROUTE, "http", 0, "", "backend", 0, {"a": 1}, {"b": 2}),), 3
     ),
