@@ -38,6 +38,8 @@ from daemon.protocols import Observer
 
 _BATCH_SECONDS = 0.02
 """Changes within this time are written together."""
+_RECHECK_SECONDS = 2.0
+"""While entries wait for their record. A change of the canary ends the wait."""
 _COUNT_INTERVAL_SECONDS = 60.0
 """Between two writes that only increase the count of a repeated entry."""
 _BACKOFF_INITIAL_SECONDS, _BACKOFF_MAX_SECONDS = 0.2, 30.0
@@ -186,7 +188,7 @@ class RevisionRecorder:
                     return
                 if not has_more:
                     return
-                await backoff.sleep(max(_BATCH_SECONDS, next_count_at - loop.time()), wakeup)
+                await backoff.sleep(max(_RECHECK_SECONDS, next_count_at - loop.time()), wakeup)
         finally:
             # Without an await since the last check of the pending entries, so that no change is lost between two tasks.
             self._tasks.pop(ref, None)

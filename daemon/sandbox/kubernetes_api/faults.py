@@ -67,6 +67,8 @@ class Fault:
             raise ValueError(f"unknown action {self.action!r}, not one of {', '.join(ACTIONS)}")
 
     def matches(self, call: Call) -> bool:
+        if self.namespace is not None and self.namespace != call.namespace:
+            return False  # the usual case if many namespaces have faults
         expected = (self.verb, self.namespace, self.name, self.subresource)
         actual = (call.verb, call.namespace, call.name, call.subresource)
         equal = all(w is None or w == g for w, g in zip(expected, actual, strict=True))
