@@ -37,7 +37,7 @@ test-slow: $(VENV)/installed   ## tests that take 30 seconds or more
 WITH_API_SERVER := assets=$$($(BIN)/python -m tests.real_programs) && KUBEBUILDER_ASSETS=$$assets
 
 test-real: $(VENV)/installed  ## tests with real Helm, kubectl, Traefik and cosign; installs them with micromamba
-	$(WITH_API_SERVER) $(PYTEST) -m real $(ARGS)
+	$(WITH_API_SERVER) $(PYTEST) -m real -n 2 --dist loadfile $(ARGS)
 
 TESTS ?= tests/component tests/chart
 

@@ -33,6 +33,12 @@ REVISIONS = "/apis/pullback.dev/v1alpha1/namespaces/{}/canaryrevisions"
 INITIALIZED = ("full-life", "Initialization done!")
 
 
+def _set_event() -> asyncio.Event:
+    event = asyncio.Event()
+    event.set()
+    return event
+
+
 @dataclasses.dataclass(slots=True)
 class CheckServers:
     """The servers that checks call: a smoke test, a load generator, and a Prometheus that returns one value."""
@@ -43,7 +49,7 @@ class CheckServers:
     error_rate: float | None = 0.0
     """The error rate in percent, or None for no data."""
     prometheus_down: bool = False
-    delay: float = 0.0
+    answering: asyncio.Event = dataclasses.field(default_factory=_set_event)
     smoke_revisions: list[str] = dataclasses.field(default_factory=list)
     """The revisions in the requests for the smoke test."""
     request_counts: dict[str, int] = dataclasses.field(default_factory=dict)
@@ -57,7 +63,7 @@ class CheckServers:
         self.running[kind] = self.running.get(kind, 0) + 1
         self.max_running[kind] = max(self.max_running.get(kind, 0), self.running[kind])
         try:
-            await asyncio.sleep(self.delay)
+            await self.answering.wait()
             return self._answer(kind)
         finally:
             self.running[kind] -= 1

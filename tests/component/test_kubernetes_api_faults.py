@@ -15,6 +15,7 @@ import pytest
 
 from daemon.sandbox.kubernetes_api import Fault, KubernetesApi
 from tests.cluster import CRDS, ROOT
+from tests.daemon_runner import eventually
 from tests.kubernetes_calls import (
     JSON_PATCH,
     MERGE,
@@ -124,12 +125,16 @@ class TestConnectionFaults:
     async def test_a_hanging_request_ends_when_the_fault_is_removed(
         self, emulator: KubernetesApi, http: aiohttp.ClientSession
     ) -> None:
-        emulator.faults.hang(verb="patch", times=None)
+        fault = emulator.faults.hang(verb="patch", times=None)
+        hanging = asyncio.create_task(call(http, "PATCH", PATH, ZERO, JSON_PATCH))
+
+        async def has_arrived() -> bool:
+            return fault.hits == 1
+
+        await eventually(has_arrived)
         with pytest.raises(TimeoutError):
             async with asyncio.timeout(0.1):
                 await call(http, "PATCH", PATH, ZERO, JSON_PATCH)
-        hanging = asyncio.create_task(call(http, "PATCH", PATH, ZERO, JSON_PATCH))
-        await asyncio.sleep(0.05)
         assert not hanging.done()
         emulator.faults.clear()
         with pytest.raises(aiohttp.ClientError):

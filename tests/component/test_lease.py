@@ -287,7 +287,11 @@ async def test_a_missing_permission_is_reported_once_and_the_lease_is_acquired_l
 ) -> None:
     emulator.faults.fail(403, resource="leases", times=None)
     async with member(emulator_kubeconfig, TEST_NAMESPACE, "a") as a:
-        await asyncio.sleep(1.0)
+
+        async def has_tried_three_times() -> bool:
+            return len(emulator.requests.matching(resource="leases", status=403)) >= 3
+
+        await eventually(has_tried_three_times)
         assert [event for event, _ in a.events] == ["failing"]
         assert "403" in a.events[0][1]
         emulator.faults.clear()

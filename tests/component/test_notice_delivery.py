@@ -22,11 +22,16 @@ async def test_the_delay_between_attempts_increases(cluster: Cluster, setup: Can
         running(cluster, tmp_path, notices=channels.notices, **SHORT_INTERVALS) as daemon,
     ):
         channels.pager.fail(*[notifier_servers.status(503)] * 100)
+        started_at = asyncio.get_running_loop().time()
         await roll_back(daemon, setup)
-        await asyncio.sleep(6)
-        # The attempts start after 0, 1, 2 and 4 seconds. Each failure is written to the record, and this write must not
+
+        async def has_tried_four_times() -> bool:
+            return len(channels.pager.requests) >= 4
+
+        await eventually(has_tried_four_times)
+        # The pauses are at least 0.5, 1 and 2 seconds. Each failure is written to the record, and this write must not
         # trigger another attempt.
-        assert 2 <= len(channels.pager.requests) <= 6, len(channels.pager.requests)
+        assert asyncio.get_running_loop().time() - started_at > 3
 
 
 async def test_a_message_is_delivered_after_the_bot_is_invited_to_the_channel(

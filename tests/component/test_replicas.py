@@ -99,11 +99,10 @@ async def test_a_rollback_does_not_need_the_leader_and_the_follower_replaces_a_d
         run_replicas(cluster, tmp_path, channels, lease=long_lease) as (leader, follower, proxy),
     ):
         proxy.set_mode(Mode.BLACK_HOLE)
-        started_at = asyncio.get_running_loop().time()
         status, _ = await follower.alert(builders.webhook(builders.alert(setup.namespace)))
         assert status == 200
         assert await setup.weights() == [100, 0]
-        assert asyncio.get_running_loop().time() - started_at < 3, "the rollback does not wait for the leader election"
+        assert not await is_leader(follower), "the rollback does not wait for the leader election"
         # The disconnected replica cannot store the request, and returns an error.
         status, _ = await leader.alert(builders.webhook(builders.alert(setup.namespace)))
         assert status == 503
@@ -124,15 +123,11 @@ async def test_a_rollback_does_not_need_the_leader_and_the_follower_replaces_a_d
 async def test_after_an_ordinary_stop_the_next_leader_starts_immediately(
     cluster: Cluster, setup: CanarySetup, tmp_path: Path
 ) -> None:
-    lease: Any = {"duration": 10, "renew_deadline": 8}
+    lease: Any = {"duration": 600, "renew_deadline": 500}
     async with running(cluster, tmp_path, lease=lease) as first:
         await eventually(lambda: is_leader(first))
-    started_at = asyncio.get_running_loop().time()
     async with running(cluster, tmp_path, lease=lease) as second:
-        await eventually(lambda: is_leader(second))
-        assert asyncio.get_running_loop().time() - started_at < 8, (
-            "the next leader does not wait until the lease expires"
-        )
+        await eventually(lambda: is_leader(second), within=60)  # long before the lease expires
     lease = await setup.get("/apis/coordination.k8s.io/v1/namespaces/default/leases", "pullback")
     assert lease["spec"]["leaseTransitions"] >= 1
     assert not lease["spec"].get("holderIdentity")

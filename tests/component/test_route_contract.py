@@ -247,3 +247,13 @@ async def test_a_new_weight_applies_only_to_the_route_that_was_read(route_object
     assert (await route_object.inspect(ref))[1].weight == 25
     route, _ = await route_object.inspect(ref)
     assert routes.plan_weight(route, route_object.backends, 25) is None
+
+
+async def test_a_patch_for_the_canary_of_another_namespace_is_not_sent(route_object: RouteObject) -> None:
+    route, status = await route_object.inspect((await route_object.create()).ref)
+    before = await route_object.document(route.ref)
+
+    with pytest.raises(errors.Rejected, match="not part of this canary"):
+        await route_object.client.write(status.zero, backends("intruder"))
+
+    assert await route_object.document(route.ref) == before

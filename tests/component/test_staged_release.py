@@ -671,15 +671,13 @@ async def test_a_gate_that_stays_closed_is_reported_once(cluster: Cluster, setup
 async def test_a_slow_check_does_not_delay_the_webhook(cluster: Cluster, setup: CanarySetup, tmp_path: Path) -> None:
     async with run_staged_release(cluster, setup, tmp_path) as release:
         await release.tick_until_weight(5)
-        release.stub.delay = 1.5
-        await asyncio.sleep(0.06)
-        loop = asyncio.get_running_loop()
-        started_at = loop.time()
+        release.stub.answering.clear()
+        await asyncio.sleep(0.06)  # the last result is old enough for a new run
         status, text = await release.call_webhook("rollout")
-        assert loop.time() - started_at < 1.0
+        release.stub.answering.set()
         assert status == 200
         assert "error-rate" in text
-        await asyncio.sleep(1.5)  # until the check has ended
+        assert "no result:" not in text, "the webhook has not waited for the timeout of the check"
 
 
 async def test_checks_of_an_unknown_workload_are_undecided(

@@ -38,7 +38,7 @@ async def test_the_pages_show_what_the_clients_have_counted(tmp_path, alerting_b
         requests = int(counts.split()[4])
         least, most = (tally.responded_after(first_error - lead, shop.NEW) for lead in (0, 2 * SCRAPE_SECONDS))
         assert least <= requests <= most
-        await expect(page.get_by_role("row", name="Decided")).not_to_contain_text("+0.000 s")
+        await expect(page.get_by_role("row", name="Decided Pullback")).not_to_contain_text("+0.000 s")
         await expect(page.locator(".waterfall td:last-child span").last).to_be_visible()
 
         for path, figure in (("", ".spark .values .canary"), ("canaries/shop/podinfo", ".chart:has-text('Errors') b")):

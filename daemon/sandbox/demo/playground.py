@@ -31,7 +31,6 @@ class Playground:
         self._report = report
         self._errors = {shop.OLD: 0.0, shop.NEW: error_share}
         self._running = {STABLE: shop.OLD, NAME: shop.NEW}
-        self._alerted = {shop.NEW}
 
     async def follow_input(self) -> None:
         async for line in _read_lines():
@@ -64,9 +63,9 @@ class Playground:
             await self._update_pod(STABLE, stack.stable_port)
             await self._update_pod(NAME, stack.canary_port)
             version, state = self._running[NAME], (stack.phase(), stack.weight())
-            if stack.prometheus is None and version not in self._alerted and stack.load.tally.first_error_at(version):
-                self._alerted.add(version)
-                await stack.post_alert(version)
+            is_failing = version != shop.NEW and state[1] > 0 and stack.load.tally.first_error_at(version)
+            if stack.prometheus is None and is_failing and state == reported:
+                await stack.post_alert(version)  # again and again, as Alertmanager does
             if reported not in {None, state}:
                 hint = "; type approve" if state[0] == "WaitingPromotion" else ""
                 self._report(f"{state[0]}: canary {version} at {state[1]}%, stable {self._running[STABLE]}{hint}")
