@@ -5,6 +5,8 @@ import functools
 
 import pytest
 
+from daemon.kubernetes import workload_client
+from tests import builders
 from tests.component import simulated_release
 from tests.component.simulated_release import NAMESPACE
 
@@ -144,3 +146,31 @@ def test_a_repeated_alert_completes_a_rollback_that_has_only_written_the_routes(
             await release.wait_for(lambda: release.rollbacks == ["Proved"], within=20)
 
     simulated_release.run_staged(scenario, tmp_path, seed=0)
+
+
+def test_the_stage_driver_raises_nothing_during_a_rollback(tmp_path):
+    async def scenario(release, _):
+        release.api.faults.fail(403, verb="patch", resource="deployments", times=None)  # the canary keeps its pods
+        await release.send_alert()
+        await release.send_alert(status="resolved")
+        await asyncio.sleep(30)
+        release.api.requests.clear()
+        await asyncio.sleep(120)
+        assert (release.weight, release.api.requests.matching(verb="patch", resource="virtualservices")) == (0, [])
+
+    run(scenario, tmp_path)
+
+
+def test_an_object_whose_parser_fails_does_not_end_the_watch_of_its_kind(tmp_path, monkeypatch):
+    read_deployment = workload_client.read_deployment
+
+    def fail_for_odd(document):
+        return read_deployment(document) if document["metadata"]["name"] != "odd" else 1 / 0
+
+    async def scenario(release, _):
+        release.api.create(builders.deployment(NAMESPACE, "odd"))
+        release.deploy("v5")
+        await release.wait_for(lambda: release.weight == 0, within=1)
+
+    monkeypatch.setattr(workload_client, "read_deployment", fail_for_odd)
+    run(scenario, tmp_path)

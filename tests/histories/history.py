@@ -75,7 +75,7 @@ class History:
             application.controller.down_until = self._loop.time() + self._random.uniform(0, 40)
         if self._random.random() < 0.15:
             self._run.start_for(application, self._break_stable())
-            await self._sleep(0, 15)
+            await self._sleep(0, 25)
         await self._ask_for_rollback()
         await asyncio.gather(self._interfere(), self._repeat_and_resolve())
         await self._expect(5, self._has_ended, "the rollback ends at 0%")
@@ -127,7 +127,7 @@ class History:
     async def _break_stable(self):
         self._stable_has_failed, self.observer.stable_down_at = True, self._loop.time()
         self.application.set_stable_ready(ready=False)
-        await self._sleep(10, 40)
+        await self._sleep(15, 45)
         self.observer.stable_down_at = None
         self.application.set_stable_ready(ready=True)
 
