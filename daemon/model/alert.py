@@ -153,12 +153,14 @@ class LabelNames:
     host: tuple[str, ...] = ("host", "destination_service", "authority", "server_name", "server_address", "http_host")
     template_version: tuple[str, ...] = ("version", "app.kubernetes.io/version")
     """Labels of a pod template that hold its version."""
-    pod: tuple[str, ...] = ("pod", "pod_name", "kubernetes_pod_name", "dst_pod", "k8s_pod_name")
+    pod: tuple[str, ...] = (
+        "pod", "pod_name", "kubernetes_pod_name", "dst_pod", "k8s_pod_name", "replicaset", "k8s_replicaset_name",
+    )  # fmt: skip
     route: tuple[str, ...] = ("ingress", "httproute", "virtualservice")
     infrastructure_namespaces: tuple[str, ...] = (
-        "envoy-gateway-system", "flagger-system", "argo-rollouts", "ingress-nginx", "istio-ingress", "istio-system",
-        "kube-system", "linkerd", "linkerd-viz", "monitoring", "nginx-ingress", "observability", "opentelemetry",
-        "projectcontour", "prometheus", "traefik", "traefik-system",
+        "envoy-gateway-system", "flagger-system", "argo-rollouts", "ingress-nginx", "istio-gateway", "istio-ingress",
+        "istio-system", "kong", "kube-prometheus-stack", "kube-system", "linkerd", "linkerd-viz", "monitoring",
+        "nginx-ingress", "observability", "opentelemetry", "projectcontour", "prometheus", "traefik", "traefik-system",
     )  # fmt: skip
 
     def find_namespace(self, labels: Mapping[str, str]) -> str:

@@ -24,8 +24,10 @@ _GENERIC_JOBS = frozenset({"kubernetes-pods", "kubernetes-service-endpoints", "k
                            "envoy-stats"})  # fmt: skip
 _SIDE_LABELS = ("track", "role", "subset", "variant", "version", "destination_subset", "destination_version")
 _OTHER_OBJECT = re.compile(
-    r"(?:.*_)?(?:app|component|container|cronjob|database|deployment|envoy_cluster|horizontalpodautoscaler|instance|"
-    r"job|node|persistentvolumeclaim|pod|queue|replicaset|router|service|svc|target|topic|url|workload)(?:_name)?"
+    r"(?:.*_)?(?:app|application|backend|component|container|created_by|cronjob|daemonset|database|deployment|domain|"
+    r"envoy_cluster|function|horizontalpodautoscaler|host|hostname|image|ingress|instance|job|namespace|node|ns|"
+    r"persistentvolumeclaim|pod|queue|replicaset|rollout|router|service|statefulset|svc|target|topic|upstream|url|"
+    r"vhost|workload)(?:_name)?|owner_name"
 )
 """Labels that are not configured, but name an object. Others, such as ``team`` and ``cluster``, fit any canary."""
 
@@ -34,6 +36,9 @@ _TRUNCATED_POD = re.compile(r"(?=.{63}$)(.+)-([4-9bcdf]{1,10})[a-z0-9]{5}")
 """Kubernetes truncates the name of the ReplicaSet to 58 characters before it adds the random suffix."""
 _BACKEND = re.compile(r"(.{1,127}?)(?:-(?:https?|grpc|h2c|tcp))?-[a-z0-9]+(?:@kubernetes\w*)?")
 """``NAMESPACE-SERVICE-PORT`` of ingress-nginx. Traefik adds its provider."""
+_CONTOUR_CLUSTER = re.compile(r"([a-z0-9-]{1,63})_([a-z0-9-]{1,63})_[a-z0-9-]{1,15}")
+_ISTIO_CLUSTER = re.compile(r"outbound\|\d+\|([^|]*)\|([^|]+)")
+_ENVOY_CLUSTER_LABELS = frozenset({"envoy_cluster_name", "cluster_name"})
 
 
 class Kind(enum.StrEnum):
@@ -110,7 +115,8 @@ class LabelReader:
 
     def kind(self, label: str) -> Kind | None:
         label = normalise_label(label)
-        return self._kinds.get(label) or (Kind.OTHER if _OTHER_OBJECT.fullmatch(label) else None)
+        is_other = _OTHER_OBJECT.fullmatch(label) and not self.is_namespace(label) and label != "service_namespace"
+        return self._kinds.get(label) or (Kind.OTHER if is_other else None)
 
     def is_namespace(self, label: str) -> bool:
         return normalise_label(label) in self._namespace_labels
@@ -139,6 +145,12 @@ class LabelReader:
 
     def _find_kind(self, label: str, value: str) -> Kind | None:
         kind = self.kind(label)
+        if label in _ENVOY_CLUSTER_LABELS and (cluster := _ISTIO_CLUSTER.fullmatch(value)):
+            return Kind.OTHER if cluster[1] else Kind.HOST  # with a subset, it can be either version
+        if label == "envoy_cluster_name" and _CONTOUR_CLUSTER.fullmatch(value):
+            return Kind.BACKEND
+        if label in {"instance", "target", "url"} and value.startswith(("http://", "https://")):
+            return Kind.HOST  # the target of a blackbox probe
         is_flag = (kind is Kind.CANARY and value.lower() in _FLAGS) or (kind is Kind.SERVICE and value in _GENERIC_JOBS)
         return None if is_flag or value in UNKNOWN_VALUES else kind
 
@@ -179,10 +191,14 @@ def _parse(kind: Kind, label: str, value: str, scope: str, wide_scope: str) -> I
         if is_traefik:
             return
     name, pod_hash = value, ""
-    if kind is Kind.POD and (pod := _POD.fullmatch(value) or _TRUNCATED_POD.fullmatch(value)):
+    pod_name = f"{value}-xxxxx" if "replicaset" in label else value
+    if kind is Kind.BACKEND and (cluster := _CONTOUR_CLUSTER.fullmatch(value)):
+        name, scope = f"{cluster[1]}-{cluster[2]}", wide_scope
+    elif kind is Kind.POD and (pod := _POD.fullmatch(pod_name) or _TRUNCATED_POD.fullmatch(value)):
         name, pod_hash = pod[1], pod[2] or ""
     elif kind is Kind.HOST:
-        name, scope = value.rpartition("://")[2].partition("/")[0].partition(":")[0].rstrip(".").lower(), wide_scope
+        authority = value.partition("://")[2 if "://" in value else 0].partition("/")[0].rpartition("|")[2]
+        name, scope = authority.partition(":")[0].rstrip(".").lower(), wide_scope
     elif kind is Kind.VERSION:
         name, pod_hash = without_prefix(value), value if label.endswith("pod_template_hash") else ""
     elif kind is Kind.SERVICE and "/" in value:
