@@ -8,6 +8,7 @@ import datetime
 from daemon.model.alert import Alert, LabelNames
 from daemon.model.canary import PRIMARY_CHANGING, Canary, CanaryPhase
 from daemon.model.decision import UNKNOWN_PREFIX, CanarySnapshot, Decision, Reason, Verdict, has_no_pods
+from daemon.model.resources import FIELD_MANAGER
 from daemon.model.rollback import RollbackPhase
 from daemon.policy import revert_plan, versions
 from daemon.rollouts.controllers import controller_of, is_controller_kind
@@ -131,8 +132,13 @@ def is_zero_without_record(snapshot: CanarySnapshot, alert: Alert) -> bool:
 
     A replica can write the routes and stop before it has stored the record. Alertmanager then repeats the alert.
     """
-    canary, ended_at = snapshot.canary, snapshot.traffic_ended_at
-    if canary is None or canary.has_controller or ended_at is None or snapshot.is_finishing:
+    canary = snapshot.canary
+    if canary is None or canary.has_controller or canary.is_removed or snapshot.is_finishing:
+        return False
+    # The record of the revision can lack the weights, too. Pullback owns the fields that it has just written.
+    is_own_zero = any(FIELD_MANAGER in route.writers[:1] for route in snapshot.routes)
+    ended_at = snapshot.traffic_ended_at or (snapshot.now if is_own_zero else None)
+    if ended_at is None:
         return False
     has_record = any(one.revision == canary.revision and not one.dry_run for one in snapshot.records)
     return not has_record and alert.starts_at <= ended_at and snapshot.now - ended_at < _MAX_REDELIVERY
