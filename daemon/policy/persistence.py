@@ -204,6 +204,8 @@ class _Window:
     def is_significant(self, needed: float, lifetime: Counts) -> bool:
         # The canary can meet a cluster before stable does.
         own = max(self._own_cluster(0.0), self._own_cluster(_RETRY_SECONDS))
+        if len(self._sum.canary) >= _MIN_BLOCKS:
+            own = max(own, cluster_size(self._sum.canary.values()) or 1.0)  # retries stay on their pod
         if own >= MIN_CLUSTER:
             needed *= max(1.0, min(whole_cluster(own), MAX_CLUSTER) / self._cluster)
         warm_up = self._allowance.warm_up

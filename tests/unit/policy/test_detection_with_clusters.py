@@ -68,7 +68,7 @@ def test_the_estimate_follows_the_sampling_rate():
     assert detection.seconds_to_detection(50, 450, LIMITS, interval=7.5) >= 30
 
 
-@pytest.mark.parametrize(("model", "seed"), [("retries", 513), ("retries", 1102), ("scanner", 69)])
+@pytest.mark.parametrize(("model", "seed"), [("retries", 513), ("retries", 1102), ("retries", 10958), ("scanner", 69)])
 def test_clusters_that_only_a_canary_with_little_traffic_meets(model, seed):
     assert false_rollback(model, seed) == ""
 
