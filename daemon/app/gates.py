@@ -111,6 +111,7 @@ def build_gate_service(
         clock=dependencies.clock,
         observer=observer,
         limits=limits,
+        routes=view.routes,
     )
 
 

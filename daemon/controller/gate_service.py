@@ -48,6 +48,10 @@ _RULES: Mapping[WebhookType, Callable[[GateSnapshot], GateAnswer]] = {
     WebhookType.CONFIRM_PROMOTION: gate_rules.promotion,
 }
 
+_INCREASES = frozenset({WebhookType.CONFIRM_TRAFFIC_INCREASE, WebhookType.CONFIRM_PROMOTION})
+_MAX_READ_ROUTES = 2
+"""Before an increase. A controller sets the same weight in all of its routes, and the answer must not take long."""
+
 _ANALYSIS_PHASES = PRIMARY_CHANGING | {CanaryPhase.PROGRESSING, CanaryPhase.WAITING_PROMOTION}
 """Phases in which Flagger's status has the revision that it releases."""
 
@@ -69,8 +73,10 @@ class GateService:
         clock: protocols.Clock,
         observer: protocols.Observer,
         limits: GateLimits,
+        routes: protocols.RouteClient | None = None,
     ) -> None:
         """Without ``check_runner`` and ``canaries``, only ``preview`` works. It uses recorded check results."""
+        self._routes = routes
         self._store = store
         self._states = states
         self.context = context
@@ -81,7 +87,7 @@ class GateService:
         self._limits = limits
 
     async def answer(self, hook: FlaggerWebhook) -> GateAnswer:
-        """Answers within the timeouts of ``GateLimits``, and one call of the API server if an approval is used."""
+        """Answers within the timeouts of ``GateLimits``, and a few calls of the API server if a gate opens."""
         canary = self._store.canary(hook.canary)
         if canary is None:
             answer = _DRY_RUN if self._limits.dry_run and hook.type in _RULES else _answer_without_canary(hook)
@@ -171,6 +177,8 @@ class GateService:
         # A rollback can have started while the checks ran.
         canary = self._store.canary(canary.ref) or canary
         answer = _RULES[webhook_type](self.context.build_snapshot(webhook_type, canary, results, ours=True))
+        if answer.opened and webhook_type in _INCREASES and canary.has_controller:
+            answer = await self._check_routes(canary) or answer
         if answer.decision.reason is Reason.APPROVED and answer.opened:
             answer = await self._use_approval(canary, results)
         return dataclasses.replace(
@@ -208,6 +216,18 @@ class GateService:
             and gate_rules.find_blocker(self.context.build_snapshot(webhook_type, canary, GateResults(), ours=True))
             is not None
         )
+
+    async def _check_routes(self, canary: Canary) -> GateAnswer | None:
+        """A watch can be late without an error. The soak time of an earlier weight must not open the gate."""
+        weight = self.context.weight(canary)
+        routes = sorted(self._store.own_routes(canary), key=lambda route: not route.controller_owner)
+        try:
+            for known in routes[:_MAX_READ_ROUTES]:
+                if self._routes is not None and (fresh := await self._routes.read(known.ref)) is not None:
+                    self._store.put_route(fresh)
+        except errors.ExternalError as error:
+            return closed_as_unknown(f"the current weight is unknown: {error}")
+        return None if self.context.weight(canary) == weight else closed_as_unknown("the weight has just changed")
 
     async def _use_approval(self, canary: Canary, results: GateResults) -> GateAnswer:
         record, approval = self.context.record(canary), canary.approval

@@ -174,3 +174,17 @@ def test_an_object_whose_parser_fails_does_not_end_the_watch_of_its_kind(tmp_pat
 
     monkeypatch.setattr(workload_client, "read_deployment", fail_for_odd)
     run(scenario, tmp_path)
+
+
+def test_a_late_watch_does_not_let_flagger_skip_a_soak_time(tmp_path):
+    async def scenario(release):
+        async with release.daemon():
+            release.deploy("2")
+            await release.wait_for(lambda: release.weight == 5, within=120)
+            await asyncio.sleep(55)
+            release.api.faults.freeze_watches("virtualservices")
+            await release.wait_for(lambda: release.weight == 25, within=20)
+            await asyncio.sleep(45)
+            assert release.weight == 25
+
+    simulated_release.run(scenario, tmp_path, seed=0)
