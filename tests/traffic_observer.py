@@ -141,6 +141,9 @@ def _rules(route, objects):
                 yield [(one["name"], None, one.get("weight", 1)) for one in rule.get("backendRefs", ())]
         case "TraefikService":
             yield [(one["name"], None, one.get("weight", 1)) for one in spec["weighted"]["services"]]
+        case "HTTPProxy":
+            for rule in spec.get("routes", ()):
+                yield [(one["name"], None, one.get("weight", 0)) for one in rule["services"]]
         case "TrafficSplit":
             yield [(one["service"], None, int(one.get("weight", 0))) for one in spec["backends"]]
         case "Ingress" if _canary_weight(route) is None:

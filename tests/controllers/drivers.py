@@ -125,8 +125,8 @@ class Flagger:
 
     program, weight, entry_services, scaled = "flagger", 25, (), f"Deployment/{NAME}"
 
-    def __init__(self, provider="istio"):
-        self.provider = provider
+    def __init__(self, provider="istio", **analysis):
+        self.provider, self._analysis = provider, analysis or {"stepWeights": [self.weight]}
 
     def flags(self):
         return [
@@ -140,11 +140,13 @@ class Flagger:
         spec = {
             "targetRef": {"apiVersion": "apps/v1", "kind": "Deployment", "name": NAME},
             "service": {"port": 80},
-            "analysis": {"interval": "10s", "threshold": 5, "stepWeights": [self.weight], "webhooks": webhooks},
+            "analysis": {"interval": "10s", "threshold": 5, "webhooks": webhooks, **self._analysis},
         }
         if self.provider == "nginx":
             await release.create("Ingress", NAME, ingress(NAME))
             spec["ingressRef"] = {"apiVersion": "networking.k8s.io/v1", "kind": "Ingress", "name": NAME}
+        if self.provider == "gatewayapi:v1":
+            spec["service"] |= {"hosts": ["cart.example"], "gatewayRefs": [{"name": "public"}]}
         await release.create("Deployment", NAME, workload(replicas=2))
         await release.create("Canary", NAME, spec)
 
@@ -210,6 +212,8 @@ DRIVERS = {
     "flagger-istio": Flagger(),
     "flagger-nginx": Flagger("nginx"),
     "flagger-traefik": Flagger("traefik"),
+    "flagger-gateway-api": Flagger("gatewayapi:v1"),
+    "flagger-contour": Flagger("contour"),
     "flagger-smi": Flagger("smi:v1alpha2"),
     "none-istio": NoController(),
 }

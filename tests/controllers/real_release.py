@@ -24,6 +24,8 @@ API_VERSIONS = {
     "DestinationRule": "networking.istio.io/v1",
     "Ingress": "networking.k8s.io/v1",
     "TraefikService": "traefik.io/v1alpha1",
+    "HTTPRoute": "gateway.networking.k8s.io/v1",
+    "HTTPProxy": "projectcontour.io/v1",
     "TrafficSplit": "split.smi-spec.io/v1alpha2",
     "Rollback": "pullback.dev/v1alpha1",
     "CanaryRevision": "pullback.dev/v1alpha1",
@@ -33,7 +35,7 @@ WAIT_SECONDS = 90
 
 def collection(kind):
     version = API_VERSIONS[kind]
-    plural = {"Canary": "canaries", "Ingress": "ingresses"}.get(kind, f"{kind.lower()}s")
+    plural = {"Canary": "canaries", "Ingress": "ingresses", "HTTPProxy": "httpproxies"}.get(kind, f"{kind.lower()}s")
     return f"/{'apis' if '/' in version else 'api'}/{version}/namespaces/{{}}/{plural}"
 
 
@@ -217,7 +219,24 @@ class RealRelease:
                     path = f"{collection('Pod').format(self.namespace)}/{pod['metadata']['name']}/status"
                     async with self._setup.http.patch(path, json={"status": status}, headers=headers) as response:
                         assert response.status in {200, 404}, await response.text()
+            for route in self.of_kind("HTTPRoute") + self.of_kind("HTTPProxy"):
+                await self._accept_route(route, headers)
             await asyncio.sleep(0.1)
+
+    async def _accept_route(self, route, headers):
+        """No gateway runs, so this writes its report."""
+        condition = {"status": "True", "message": "", "lastTransitionTime": route["metadata"]["creationTimestamp"]}
+        condition["observedGeneration"] = route["metadata"]["generation"]
+        if route["kind"] == "HTTPProxy":
+            status = {"conditions": [condition | {"type": "Valid", "reason": "Valid"}]}
+        else:
+            accepted = [condition | {"type": name, "reason": name} for name in ("Accepted", "ResolvedRefs")]
+            parent = {"parentRef": route["spec"]["parentRefs"][0], "controllerName": "example.com/gateway"}
+            status = {"parents": [parent | {"conditions": accepted}]}
+        if route.get("status") != status:
+            path = f"{collection(route['kind']).format(self.namespace)}/{route['metadata']['name']}/status"
+            async with self._setup.http.patch(path, json={"status": status}, headers=headers) as response:
+                assert response.status in {200, 404}, await response.text()
 
 
 async def _cancel(tasks):
