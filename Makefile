@@ -22,11 +22,11 @@ demo: $(VENV)/installed  ## a rollback of a failing canary with real traffic
 	$(BIN)/pullback demo $(ARGS)
 
 test: lint types test-quick  ## lint, types and all tests except the slow ones
-	$(PYTEST) tests/e2e -n 2 --dist loadfile $(ARGS)
+	$(PYTEST) tests/e2e -n 3 --dist loadfile $(ARGS)
 
 # The tests wait for most of their time, so more processes than cores are faster.
 test-quick: $(VENV)/installed  ## unit and component tests
-	$(PYTEST) -n 5 --dist worksteal -m 'not slow and not e2e and not real' $(ARGS)
+	$(PYTEST) -n 6 --dist worksteal -m 'not slow and not e2e and not real' $(ARGS)
 
 coverage: $(VENV)/installed  ## which lines the unit and component tests run
 	$(MAKE) test-quick ARGS='--cov --cov-report=term --cov-report=xml'

@@ -97,16 +97,16 @@ correlation:
   fallback: auto
   clock_tolerance: 5s               # the largest difference between the clocks of Prometheus and the cluster
   # Namespaces of gateways and monitoring. Only their metrics may describe other namespaces.
-  infrastructure_namespaces: [envoy-gateway-system, flagger-system, argo-rollouts, ingress-nginx, istio-ingress, istio-system,
-    kube-system, linkerd, linkerd-viz, monitoring, nginx-ingress, observability, opentelemetry, projectcontour, prometheus, traefik,
-    traefik-system]
+  infrastructure_namespaces: [envoy-gateway-system, flagger-system, argo-rollouts, ingress-nginx, istio-gateway,
+    istio-ingress, istio-system, kong, kube-prometheus-stack, kube-system, linkerd, linkerd-viz, monitoring, nginx-ingress,
+    observability, opentelemetry, projectcontour, prometheus, traefik, traefik-system]
   # Names of alert labels. Except for namespace, each name also counts with the prefix exported_.
   labels:
     namespace: [namespace, destination_workload_namespace, destination_service_namespace, exported_namespace, kubernetes_namespace,
       dst_namespace, k8s_namespace_name]
     canary: [canary, name]
     workload: [deployment, workload, destination_workload, rollout, daemonset, statefulset, dst_deployment, k8s_deployment_name]
-    pod: [pod, pod_name, kubernetes_pod_name, dst_pod, k8s_pod_name]
+    pod: [pod, pod_name, kubernetes_pod_name, dst_pod, k8s_pod_name, replicaset, k8s_replicaset_name]
     application: [app, service, destination_service_name, job, application, app_kubernetes_io_name, destination_app,
       destination_canonical_service, dst_service, service_name]
     route: [ingress, httproute, virtualservice]

@@ -22,6 +22,9 @@ from daemon.model import errors
 from daemon.model.resources import ROLLBACKS, Resource
 from daemon.time_slices import iterate_in_slices
 
+_PROBE_SECONDS = 2.0
+"""Duration of the first watch after a failure."""
+
 
 class Event(enum.Enum):
     """What happened to an object."""
@@ -191,6 +194,8 @@ class Informer:
     async def _watch_once(self, version: str) -> str:
         is_unused = not self._known_versions and self.resource != ROLLBACKS  # a person can create one at any moment
         usual = max(self._timing.watch_seconds, self._timing.unused_watch_seconds if is_unused else 0.0)
+        # Without changes, only the end of a watch shows that it works.
+        usual = min(usual, _PROBE_SECONDS) if self._failures else usual
         seconds = usual * self._random_source.between(0.8, 1.2)
         events = self._client.watch(
             self.resource, self.namespace, version, seconds=seconds, idle_timeout=seconds + self._timing.grace
