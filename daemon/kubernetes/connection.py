@@ -8,7 +8,6 @@ with status 201.
 import asyncio
 import contextlib
 import copy
-import json
 import os
 import pathlib
 import ssl
@@ -19,7 +18,7 @@ import aiohttp
 
 from daemon.kubernetes import credentials, library, proxies
 from daemon.kubernetes import kubeconfig as kubeconfigs
-from daemon.model import errors
+from daemon.model import errors, json_writer
 from daemon.model.resources import FIELD_MANAGER
 
 _MAX_CONNECTIONS = 0
@@ -89,7 +88,7 @@ class ApiConnection:
             headers["Content-Type"] = content_type or "application/json"
         options = {
             "params": query or None,
-            "data": None if body is None else json.dumps(body).encode(),
+            "data": None if body is None else json_writer.dumps_as_go(body).encode(errors="backslashreplace"),
             "timeout": timeout,
         }
         response = await self._request(method, path, headers, options)

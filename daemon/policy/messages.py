@@ -6,6 +6,7 @@ import shlex
 from collections.abc import Iterable, Mapping, Sequence
 from typing import Any
 
+from daemon.model import json_writer
 from daemon.model.canary import CanaryRef
 from daemon.model.decision import CanarySnapshot
 from daemon.model.formats import describe_duration
@@ -42,7 +43,10 @@ def zero_commands(snapshot: CanarySnapshot) -> Sequence[str]:
 
 
 def patch_command(patch: RoutePatch) -> str:
-    document = json.dumps([operation.as_json() for operation in patch.operations], separators=(",", ":"))
+    operations = [operation.as_json() for operation in patch.operations]
+    document = json_writer.dumps_as_go(operations)
+    if not document.isprintable():
+        document = json.dumps(operations, separators=(",", ":"))
     # Pullback gives up the fields of its own manager. Those of another manager would block the next Helm upgrade.
     manager = f"--field-manager={FIELD_MANAGER}"
     return f"kubectl patch {_kubectl_name(patch.route)} --type=json {manager} -p {shlex.quote(document)}"

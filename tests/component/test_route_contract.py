@@ -12,10 +12,14 @@ import pytest
 
 from daemon.kubernetes.client import KubernetesClient
 from daemon.model import errors
-from daemon.model.route import CanaryBackends, Route, RoutePatch, RouteRef, RouteStatus
+from daemon.model.route import CanaryBackends, PatchOperation, Route, RoutePatch, RouteRef, RouteStatus
+from daemon.ownership import USER
 from daemon.routing import routes
 from daemon.routing.kinds import ROUTE_KINDS
+from daemon.routing.kinds.istio import VIRTUAL_SERVICES_V1
+from tests import builders
 from tests.backends import RouteWriter, parse
+from tests.canary_setup import ROUTES, CanarySetup
 from tests.cluster import Cluster
 from tests.route_samples import NAME, SAMPLES, Json, Sample, backends, collection
 
@@ -257,3 +261,17 @@ async def test_a_patch_for_the_canary_of_another_namespace_is_not_sent(route_obj
         await route_object.client.write(status.zero, backends("intruder"))
 
     assert await route_object.document(route.ref) == before
+
+
+@pytest.mark.parametrize("value", ["a&&b", "<a>", "größe=日本", "😀", 'a\\.b"\n', "\u2028"], ids=ascii)
+async def test_a_patch_can_test_any_text(value: str, cluster: Cluster, setup: CanarySetup) -> None:
+    """A real API server compares the texts of a ``test`` operation as they are encoded."""
+    document = builders.virtual_service(setup.namespace)
+    match = document["spec"]["http"][0]["match"] = [{"headers": {"cookie": {"regex": value}}}]
+    await setup.create(ROUTES, document)
+    operations = [PatchOperation("test", "/spec/http/0/match", match), PatchOperation("add", "/spec/hosts", ["new"])]
+
+    async with await KubernetesClient.connect(kubeconfig=cluster.kubeconfig, context=None, timeout=5.0) as client:
+        written = await client.patch(USER, VIRTUAL_SERVICES_V1, setup.namespace, "podinfo", operations)
+
+    assert (written["spec"]["hosts"], written["spec"]["http"][0]["match"]) == (["new"], match)
