@@ -64,7 +64,12 @@ class PendingReplies:
     def answer_step(self, result: StepResult, *, durable: bool) -> None:
         """Answers the alerts that waited for this step. ``durable``: whether the record of the rollback exists."""
         if isinstance(result.step, AddAlertPause | RemoveAlertPause):
-            _answer(self.for_gate.get(result.step, []), stored=result.error is None, problem=str(result.error))
+            # An object that refuses all annotations has no pause, so the end of an alert needs no write there.
+            is_optional = isinstance(result.step, RemoveAlertPause) and not result.step.fingerprints
+            stored = result.error is None or (
+                is_optional and isinstance(result.error, errors.Rejected | errors.NotFound)
+            )
+            _answer(self.for_gate.get(result.step, []), stored=stored, problem=str(result.error))
         elif isinstance(result.step, CreateRollback):
             problem = str(result.error or "the record belongs to another rollback")
             _answer(self.for_record, stored=durable, problem=problem)

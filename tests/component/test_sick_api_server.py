@@ -28,6 +28,12 @@ def run(scenario, folder):
     simulated_release.run_staged(with_daemon, folder, seed=0)
 
 
+def release_by_hand(release):
+    annotations = {"metadata": {"annotations": {"pullback.dev/stage-driver": None}}}
+    release.api.patch("virtualservices", release.name, NAMESPACE, annotations)
+    release.set_weight(25)
+
+
 def status(release):
     return next(iter(release.api.list("rollbacks.pullback.dev", NAMESPACE)), {}).get("status", {})
 
@@ -110,9 +116,7 @@ def test_the_stage_driver_does_not_undo_the_zero_of_a_replica_whose_record_is_sl
 @pytest.mark.parametrize("late", ["rollbacks", "virtualservices"])
 def test_a_replica_that_learns_of_a_request_late_does_not_end_its_rollback(late, tmp_path):
     async def scenario(release):
-        annotations = {"metadata": {"annotations": {"pullback.dev/stage-driver": None}}}
-        release.api.patch("virtualservices", release.name, NAMESPACE, annotations)
-        release.set_weight(25)
+        release_by_hand(release)
         async with release.daemon():
             await asyncio.sleep(5)
             release.api.faults.freeze_watches(late)
@@ -131,9 +135,7 @@ def test_a_replica_that_learns_of_a_request_late_does_not_end_its_rollback(late,
 
 def test_a_repeated_alert_completes_a_rollback_that_has_only_written_the_routes(tmp_path):
     async def scenario(release):
-        annotations = {"metadata": {"annotations": {"pullback.dev/stage-driver": None}}}
-        release.api.patch("virtualservices", release.name, NAMESPACE, annotations)
-        release.set_weight(25)
+        release_by_hand(release)
         async with release.daemon():
             await asyncio.sleep(5)
             release.api.faults.fail(503, verb="create", resource="rollbacks", times=None)
@@ -188,3 +190,12 @@ def test_a_late_watch_does_not_let_flagger_skip_a_soak_time(tmp_path):
             assert release.weight == 25
 
     simulated_release.run(scenario, tmp_path, seed=0)
+
+
+@pytest.mark.parametrize(("code", "answer"), [(503, 503), (403, 200)])
+def test_the_end_of_an_alert_is_repeated_only_if_it_can_be_stored_later(code, answer, tmp_path):
+    async def scenario(release, _):
+        release.api.faults.fail(code, **ROUTE_WRITES, times=None)
+        assert await release.alert(release.loop.now(), status="resolved") == answer
+
+    run(scenario, tmp_path)

@@ -100,9 +100,7 @@ class ArgoRollouts:
         self._api.patch(ROLLOUTS, NAME, self._namespace, patch, subresource="status", manager=MANAGER)
 
     def _create_replica_set(self, version, *, ready):
-        document = recorded(
-            "released", f"ReplicaSet/{NAME}-hash-{version}", self._namespace, version if not ready else "v2"
-        )
+        document = recorded("released", f"ReplicaSet/{NAME}-hash-{version}", self._namespace, self._version or "v2")
         document["metadata"]["ownerReferences"][0]["uid"] = self._uid
         document["status"] = document["status"] if ready else {"replicas": 1}
         self._api.create(document, manager=MANAGER)

@@ -19,7 +19,7 @@ class History:
     def __init__(self, run, application):
         self._run, self._random, self._loop = run, run.loop.random, run.loop
         self.application, self.observer = application, Observer(run, application)
-        self._firing = {}
+        self._firing, self._stable_has_failed = {}, False
         self._has_route_faults = self._random.random() < 0.7
         self.story = self._random.choice([self._fail, self._fail, self._fail, self._fail, self._replace, self._succeed])
 
@@ -121,8 +121,6 @@ class History:
         )
         if was_undisturbed and self.observer.raised_at is not None and not has_lowered:
             self.observer.report(2, "the canary has traffic one second after the request")
-
-    _stable_has_failed = False
 
     async def _break_stable(self):
         self._stable_has_failed, self.observer.stable_down_at = True, self._loop.time()
