@@ -75,6 +75,13 @@ def check_alert_not_handled(snapshot: CanarySnapshot, alert: Alert) -> Decision 
         is_dry_run = record.phase is RollbackPhase.DRY_RUN and not (snapshot.dry_run or record.is_drill)
         if not record.is_finished or is_dry_run or record.alert is None:
             continue
+        # With a late watch, the rollback can have been for a revision that was replaced before the alert began.
+        replaced_at = record.timeline.next_revision_began_at
+        if (
+            replaced_at is not None
+            and (alert.starts_at - replaced_at).total_seconds() > snapshot.limits.clock_tolerance
+        ):
+            continue
         if (record.alert.fingerprint, record.alert.starts_at) == alert.key:
             return Decision(
                 Verdict.IGNORE, Reason.ALREADY_HANDLED,

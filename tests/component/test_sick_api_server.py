@@ -199,3 +199,24 @@ def test_the_end_of_an_alert_is_repeated_only_if_it_can_be_stored_later(code, an
         assert await release.alert(release.loop.now(), status="resolved") == answer
 
     run(scenario, tmp_path)
+
+
+def test_a_repeated_alert_rolls_back_the_revision_that_a_late_watch_had_hidden(tmp_path):
+    async def scenario(release):
+        release_by_hand(release)
+        async with release.daemon():
+            await asyncio.sleep(5)
+            release.api.faults.freeze_watches("deployments")
+            release.deploy("v5")
+            await asyncio.sleep(8)
+            started_at = release.loop.now()
+            assert await release.alert(started_at) == 200
+            release.api.faults.thaw_watches()
+            await asyncio.sleep(20)
+            release.set_weight(25)
+            await asyncio.sleep(1)
+            assert await release.alert(started_at) == 200
+            assert release.weight == 0
+            await release.wait_for(lambda: "Proved" in release.rollbacks, within=20)
+
+    simulated_release.run_staged(scenario, tmp_path, seed=0)

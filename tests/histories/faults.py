@@ -1,6 +1,7 @@
 """What goes wrong in a run: requests of the daemon, its watches, and its processes."""
 
 import asyncio
+import math
 
 from tests.histories.applications import ROUTES
 
@@ -67,11 +68,13 @@ async def _lose_events(run):
     random, faults = run.loop.random, run.api.faults
     resource = random.choice([ROUTES, "rollbacks", "deployments", "canaries", "rollouts", "canaryrevisions", None])
     faults.freeze_watches(resource)
+    run.hidden_since = run.loop.time() if resource in {"deployments", None} else math.inf
     await asyncio.sleep(random.uniform(0, 20))
     if random.random() < 0.5:
         run.api.compact()
         faults.cut_watches(resource)
     faults.thaw_watches()
+    run.hidden_since = math.inf
 
 
 async def _break_lease(run):

@@ -36,8 +36,13 @@ class History:
         self._run.on_calm(disturbing.cancel)
         await self._sleep(0, 10)
         application.deploy("v2")
+        deployed_at = self._loop.time()
         await self._expect(5, lambda: self._weight() > 0, "the release starts")
         await self._sleep(0, 40)
+        if not application.has_controller and self._run.hidden_since <= deployed_at:
+            # A known limit: the rollback would be for the previous revision, until Alertmanager repeats the alert.
+            await self._run.poll(lambda: self._run.hidden_since > deployed_at, within=60)
+            await asyncio.sleep(6)
         await self.story()
 
     # Stories

@@ -72,6 +72,8 @@ class Run:
         self.loop, self.api, self.flagger, self.http, self.replicas = loop, api, flagger, http, replicas
         self.calm = asyncio.Event()
         """Set when the faults have ended."""
+        self.hidden_since = float("inf")
+        """No replica learns of deployments after this time, until its watch works again."""
         self._kubelet = FakeKubelet(api.url, namespaces=(), now=loop.now)
         self._histories, self._tasks, self._on_calm = {}, {}, []
         self._disturbed_until, self._last_writer = 0.0, None
