@@ -44,7 +44,7 @@ def zero_commands(snapshot: CanarySnapshot) -> Sequence[str]:
 
 def patch_command(patch: RoutePatch) -> str:
     operations = [operation.as_json() for operation in patch.operations]
-    document = json_writer.dumps_as_go(operations)
+    document = json_writer.dumps_as_go(operations, separators=(",", ":"))
     if not document.isprintable():
         document = json.dumps(operations, separators=(",", ":"))
     # Pullback gives up the fields of its own manager. Those of another manager would block the next Helm upgrade.
