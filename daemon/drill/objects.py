@@ -91,6 +91,16 @@ class TestCanary:
         status = {"status": build_canary_status(phase, revision, now)}
         await self._client.merge(USER, CANARIES, self._namespace, NAME, status, subresource="status")
 
+    async def restore_phase(self, now: datetime.datetime) -> bool:
+        """Flagger sets a new Canary to ``Initializing`` once, even over a newer status. Returns whether it had."""
+        if not self._identity:
+            return False
+        canaries, _ = await self._client.list(CANARIES, self._namespace, labels=f"{LABEL}=true")
+        if not any((one.get("status") or {}).get("phase") == "Initializing" for one in canaries):
+            return False
+        await self.write_phase("Progressing", self._identity, now)
+        return True
+
     async def read_weight(self) -> float:
         """Percent, from the route."""
         return weight_of(await self._client.get(self._routes, self._namespace, NAME))

@@ -202,11 +202,13 @@ class ProgressTracker:
         self._client = client
         self._run = run
 
-    async def wait_until_observed(self, revision: str) -> None:
+    async def wait_until_observed(self, revision: str, prepare: Callable[[], Awaitable[object]] | None = None) -> None:
         """Waits for the CanaryRevision: the daemon ignores alerts about a canary that it has not observed."""
         run = self._run
 
         async def is_recorded() -> bool:
+            if prepare is not None:
+                await prepare()
             items, _ = await self._client.list(CANARY_REVISIONS, run.namespace)
             records = object_parser.parse_readable(revision_client.read_revision, items)
             return any(one.canary.name == run.canary and one.revision == revision for one in records)

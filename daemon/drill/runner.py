@@ -245,8 +245,10 @@ class Drill:
         self._report("Preparing the canary")
         revision = await self._prepare_canary()
         self._report("Waiting until the daemon has observed the canary")
-        await progress.wait_until_observed(revision)
+        await progress.wait_until_observed(revision, lambda: self._canary.restore_phase(self._clock.now()))
         await asyncio.sleep(_REPLICATION_SECONDS)
+        if await self._canary.restore_phase(self._clock.now()):
+            await asyncio.sleep(_REPLICATION_SECONDS)
         now = self._clock.now()
         await self._alert.fire(now, run.timeout)
         run.alert_sent_at = now

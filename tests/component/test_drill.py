@@ -13,6 +13,7 @@ from typing import Any
 import pytest
 
 from daemon.drill import objects
+from daemon.drill.progress import ProgressTracker
 from daemon.drill.runner import DrillOptions, run_drill
 from tests import builders, notifier_servers
 from tests.builders import Json
@@ -83,6 +84,34 @@ async def daemon_for(drill_setup: DrillSetup, tmp_path: Path, **groups: Any) -> 
 
 
 # -- drills that pass
+
+
+@pytest.mark.parametrize("is_observed_first", [False, True])
+async def test_a_drill_passes_when_flagger_initializes_the_test_canary_late(
+    drill_setup: DrillSetup, tmp_path: Path, monkeypatch: pytest.MonkeyPatch, is_observed_first: bool
+) -> None:
+    wait_until_observed = ProgressTracker.wait_until_observed
+    loop = asyncio.get_running_loop()  # the command runs in another thread
+
+    async def initialize():
+        async with drill_setup.setup.http.patch(
+            f"{CANARIES.format(drill_setup.setup.namespace)}/{objects.NAME}/status",
+            data=json.dumps({"status": {"phase": "Initializing", "canaryWeight": 0}}),
+            headers={"Content-Type": "application/merge-patch+json"},
+        ) as response:
+            assert response.status == 200
+
+    async def wait_with_late_flagger(self, *arguments):
+        if is_observed_first:
+            await wait_until_observed(self, *arguments)
+        await asyncio.wrap_future(asyncio.run_coroutine_threadsafe(initialize(), loop))
+        if not is_observed_first:
+            await wait_until_observed(self, *arguments)
+
+    monkeypatch.setattr(ProgressTracker, "wait_until_observed", wait_with_late_flagger)
+    async with daemon_for(drill_setup, tmp_path):
+        code, result, _ = await drill_setup.drill()
+    assert (code, result["outcome"]) == (0, "passed"), result
 
 
 async def test_a_drill_completes_all_steps_and_leaves_only_its_record(drill_setup: DrillSetup, tmp_path: Path) -> None:
