@@ -138,6 +138,7 @@ def follow_cluster(
     timing = informer.InformerTiming(
         watch_seconds=settings.kubernetes.watch_timeout,
         discovery_interval=settings.kubernetes.discovery_interval,
+        # With the informer's jitter of 20%, such a watch still ends before its objects count as outdated.
         unused_watch_seconds=min(1.6 * settings.kubernetes.watch_timeout, 0.72 * settings.kubernetes.stale_after),
     )
 

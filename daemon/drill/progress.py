@@ -203,7 +203,10 @@ class ProgressTracker:
         self._run = run
 
     async def wait_until_observed(self, revision: str, prepare: Callable[[], Awaitable[object]] | None = None) -> None:
-        """Waits for the CanaryRevision: the daemon ignores alerts about a canary that it has not observed."""
+        """Waits for the CanaryRevision: the daemon ignores alerts about a canary that it has not observed.
+
+        ``prepare`` runs before each look at the records.
+        """
         run = self._run
 
         async def is_recorded() -> bool:
