@@ -67,9 +67,9 @@ class Application:
         body = {"version": self.version, **({"error": "configured error"} if must_fail else {})}
         return web.json_response(body, status=500 if must_fail else 200, headers={VERSION_HEADER: self.version})
 
-    async def show_metrics(self, request: web.Request) -> web.Response:
-        """Return the requests by status in the text format of Prometheus. ``?pod=0`` selects one pod."""
-        return self._format_metrics(request.query.getall("pod", [str(number) for number in range(PODS)]))
+    async def show_metrics(self, _request: web.Request) -> web.Response:
+        """Return the requests by status in the text format of Prometheus."""
+        return self._format_metrics([str(number) for number in range(PODS)])
 
     async def show_pod_metrics(self, request: web.Request) -> web.Response:
         """Return the same for the requests of one pod."""
