@@ -43,6 +43,7 @@ BENCHES: dict[str, Callable[[Path], Awaitable[list[Figure]]]] = {
     "api-server": bench_api_server.measure,
     "api-server-start": bench_api_server.measure_start,
     "api-server-large": bench_api_server.measure_large,
+    "api-server-relay": bench_api_server.measure_relay,
 }
 RESULTS = Path("bench-results/bench.json")
 MAX_SECONDS = 480.0

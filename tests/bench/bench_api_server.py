@@ -14,7 +14,8 @@ from prometheus_client.parser import text_string_to_metric_families
 
 from tests import builders
 from tests.apiserver import ControlPlane
-from tests.bench.processes import NAMESPACE, launch
+from tests.bench.processes import NAMESPACE, Launcher, launch
+from tests.bench.relay_server import set_to_zero
 from tests.bench.results import Figure, median
 from tests.canary_setup import DEPLOYMENTS, ROUTES, CanarySetup
 from tests.cluster import CRDS
@@ -58,12 +59,7 @@ class Bench:
                     zero_at.set_result(time.perf_counter())
 
     async def patch(self, name):
-        path = "/spec/http/0/route/{}/weight"
-        body = [{"op": "add", "path": path.format(index), "value": value} for index, value in enumerate((100, 0))]
-        headers = {"Content-Type": "application/json-patch+json"}
-        async with self.http.patch(f"{ROUTES.format(NAMESPACE)}/{name}", json=body, headers=headers) as response:
-            assert response.status == 200, await response.text()
-            await response.read()
+        await set_to_zero(self.http, name)
 
     def sender(self, session, daemon):
         async def alert(name):
@@ -116,7 +112,7 @@ def numbered(prefix, stop, start=0):
 
 
 @contextlib.asynccontextmanager
-async def running(folder, *, canaries, storm):
+async def running(folder, *, canaries, storm, start=Launcher.daemon):
     """Yields the benchmark, the daemon, its sender of alerts, and the time for ``storm`` raw requests."""
     await asyncio.to_thread(folder.mkdir, parents=True)
     async with contextlib.AsyncExitStack() as stack:
@@ -135,7 +131,7 @@ async def running(folder, *, canaries, storm):
         others = numbered("raw", storm) + numbered("single", SINGLE_ROLLBACKS)
         await for_each(lambda name: bench.create(name, is_canary=False), others, CONNECTIONS)
         raw = await bench.time_to_zero(bench.patch, numbered("raw", storm))
-        daemon = await (await stack.enter_async_context(launch(folder))).daemon()
+        daemon = await start(await stack.enter_async_context(launch(folder)))
         session = await stack.enter_async_context(aiohttp.ClientSession(connector=aiohttp.TCPConnector(limit=0)))
         yield bench, daemon, bench.sender(session, daemon), raw
 
@@ -149,7 +145,7 @@ async def measure_storm(bench, daemon, alert, count, raw, name, min_rate):
     return [
         Figure(BENCH, f"{name}: all routes at 0", seconds, "s", raw, "raw PATCH requests", round(1 / min_rate, 2)),
         Figure(BENCH, f"{name}: 503 or closed", failed, "webhooks", count, "alerts", 0),
-        Figure(BENCH, f"{name}: CPU of the daemon", daemon.cpu_seconds() - cpu, "s", raw, "raw PATCH requests"),
+        Figure(BENCH, f"{name}: CPU of the server", daemon.cpu_seconds() - cpu, "s", raw, "raw PATCH requests"),
     ]
 
 
@@ -173,15 +169,19 @@ async def measure_single(bench, alert, idle):
     after = await bench.requests() - before - idle
     used = {key: count for key, count in after.items() if not key.startswith("WATCH") and not key.endswith("leases")}
     print("requests of one rollback:", used)
+    return [
+        await measure_latency(bench, alert, "webhook sent → route at 0, p50"),
+        Figure(BENCH, "API requests of one rollback in 30 s", sum(used.values()), "requests", 25, "budget", 1),
+    ]
+
+
+async def measure_latency(bench, alert, title):
     own, raw = [], []
     for number in range(SINGLE_ROLLBACKS):
         for times, send, name in ((own, alert, f"app{200 + number}"), (raw, bench.patch, f"single{number}")):
             times.append(1000 * await bench.time_to_zero(send, [name]))
             await asyncio.sleep(0.2)
-    return [
-        Figure(BENCH, "webhook sent → route at 0, p50", median(own), "ms", median(raw), "raw PATCH", 1.2),
-        Figure(BENCH, "API requests of one rollback in 30 s", sum(used.values()), "requests", 25, "budget", 1),
-    ]
+    return Figure(BENCH, title, median(own), "ms", median(raw), "raw PATCH", 1.2)
 
 
 async def measure(folder):
@@ -203,3 +203,12 @@ async def measure_large(folder):
     async with running(folder, canaries=2600, storm=1000) as (bench, daemon, alert, raw):
         await daemon.wait_until_idle(2, attempts=60)
         return await measure_storm(bench, daemon, alert, 1000, raw, "1,000 alerts, 2,600 canaries", 0.7)
+
+
+async def measure_relay(folder):
+    """The same alerts for a server that only writes. Its results are the limit for the daemon."""
+    async with running(folder / "small", canaries=260, storm=200, start=Launcher.relay) as (bench, relay, alert, raw):
+        figures = [await measure_latency(bench, alert, "relay: webhook sent → route at 0, p50")]
+        figures += await measure_storm(bench, relay, alert, 200, raw, "relay: 200 alerts", 0.8)
+    async with running(folder / "big", canaries=2600, storm=1000, start=Launcher.relay) as (bench, relay, alert, raw):
+        return figures + await measure_storm(bench, relay, alert, 1000, raw, "relay: 1,000 alerts", 0.7)

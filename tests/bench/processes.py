@@ -109,9 +109,16 @@ class Launcher:
 
     async def baseline(self) -> Process:
         """Start the reference server for alert intake."""
+        return await self._reference("baseline")
+
+    async def relay(self) -> Process:
+        """Start the reference server for rollbacks."""
+        return await self._reference("relay", self.folder / "api.kubeconfig")
+
+    async def _reference(self, name: str, *arguments: Path) -> Process:
         (port,) = free_ports(1)
         child = await self.children.start(
-            "baseline", [sys.executable, "-m", "tests.bench.baseline_server", str(port)], folder=ROOT
+            name, [sys.executable, "-m", f"tests.bench.{name}_server", str(port), *arguments], folder=ROOT
         )
         url = f"http://127.0.0.1:{port}"
         await wait_until_ready(child, f"{url}/readyz", self.http)
