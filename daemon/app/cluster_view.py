@@ -261,8 +261,12 @@ def build_event_handlers(view: ClusterView) -> list[tuple[Sequence[Resource], in
 
 def _route_handlers(view: ClusterView) -> list[tuple[Sequence[Resource], Put, Drop]]:
     def put(kind: str, document: Mapping[str, Any]) -> str:
-        route = routes.parse(kind, document, view.cluster_domain)
-        view.store.put_route(route)
+        metadata = document.get("metadata", {})
+        route = view.store.route(RouteRef(kind, metadata.get("namespace", ""), metadata.get("name", "")))
+        # The store has the answers to Pullback's own writes already.
+        if route is None or route.resource_version != metadata.get("resourceVersion"):
+            route = routes.parse(kind, document, view.cluster_domain)
+            view.store.put_route(route)
         return route.problem and f"{route.problem}, so only a part of it was read"
 
     def drop(kind: str) -> Drop:

@@ -65,8 +65,8 @@ class KubernetesRouteClient:
 
     async def _parse(self, ref: RouteRef, document: Mapping[str, Any]) -> Route:
         known = self._cache.route(ref)
+        if known is not None and known.resource_version == document.get("metadata", {}).get("resourceVersion"):
+            return known
         if known is None or not known.is_large:
             return routes.parse(ref.kind, document, self._cluster_domain)
-        if known.resource_version == document.get("metadata", {}).get("resourceVersion"):
-            return known
         return await asyncio.to_thread(routes.parse, ref.kind, document, self._cluster_domain)

@@ -25,6 +25,9 @@ _MAX_IN_PROGRESS = {Rank.TRAFFIC: 40, Rank.INTENT: 24, Rank.PROGRESS: 8}
 """A write is sent if fewer writes are in progress. The differences keep places free for the lower ranks."""
 _HOLD_SECONDS = 0.25
 """After this time, a write without an answer gives up its place, so that writes that hang block no others."""
+_HOLD_STEPS = 10
+"""Each step of that time takes an iteration of the event loop at least. Otherwise a busy daemon, which reads the
+answers late, would open further connections. Their handshakes would make it even busier."""
 _YIELD_SECONDS = 1.0
 """For at most this time, other writes wait until no write of the rank TRAFFIC is left."""
 
@@ -40,19 +43,21 @@ class WriteQueue:
 
     @contextlib.asynccontextmanager
     async def turn(self, rank: Rank, namespace: str) -> AsyncIterator[None]:
-        loop = asyncio.get_running_loop()
-        place: asyncio.Future[None] = loop.create_future()
+        place: asyncio.Future[None] = asyncio.get_running_loop().create_future()
         self._waiting[rank].setdefault(namespace, collections.deque()).append(place)
         self._admit()
-        timer = None
         try:
             await place
-            timer = loop.call_later(_HOLD_SECONDS, self._release, place)
+            self._hold(place, _HOLD_STEPS)
             yield
         finally:
-            if timer is not None:
-                timer.cancel()
             self._release(place)
+
+    def _hold(self, place: "asyncio.Future[None]", steps: int) -> None:
+        if not steps:
+            self._release(place)
+        elif place in self._in_progress:
+            place.get_loop().call_later(_HOLD_SECONDS / _HOLD_STEPS, self._hold, place, steps - 1)
 
     def _release(self, place: "asyncio.Future[None]") -> None:
         self._in_progress.pop(place, None)

@@ -36,7 +36,7 @@ def loads(raw: bytes | bytearray | str | msgspec.Raw, *, depth: int = MAX_DEPTH,
         raise MalformedJsonError(f"nested deeper than {depth} levels") from None
     except msgspec.MsgspecError as error:
         raise MalformedJsonError(f"not JSON: {error}") from None
-    if _is_deeper(found, depth):
+    if _count_filled_containers(data) >= depth and _is_deeper(found, depth):
         raise MalformedJsonError(f"nested deeper than {depth} levels")
     return found
 
@@ -74,6 +74,11 @@ def _has_more_values(data: bytes, limit: int) -> bool:
 
 def _separators(data: bytes) -> int:
     return data.count(b",") + data.count(b"{") + data.count(b"[")
+
+
+def _count_filled_containers(data: bytes) -> int:
+    """At least the depth minus one. Most objects have too few of them to be too deep."""
+    return data.count(b"{") + data.count(b"[") - data.count(b"{}")
 
 
 def _is_deeper(value: Any, limit: int) -> bool:

@@ -64,7 +64,7 @@ def read_metadata(kind: str, document: Mapping[str, Any], *, managed_field: str 
 
 def mapping(value: object) -> Mapping[str, Any]:
     """The value if it is an object, else an empty one."""
-    return value if isinstance(value, Mapping) else {}
+    return value if type(value) is dict or isinstance(value, Mapping) else {}
 
 
 def sequence(value: object) -> list[Any]:

@@ -61,3 +61,23 @@ def test_a_record_is_sent_after_the_answer_to_a_route_write_unless_that_hangs():
         return sent_at
 
     assert simulation.run(main, seed=0) == [0, 0.1, 0.1, 0.35]
+
+
+def test_writes_keep_their_places_while_the_daemon_is_too_busy_to_read_their_answers():
+    async def main(loop):
+        queue, open_writes, most = WriteQueue(), set(), 0
+
+        async def write(number):
+            nonlocal most
+            async with queue.turn(Rank.TRAFFIC, "shop"):
+                open_writes.add(number)
+                most = max(most, len(open_writes))
+                for _ in range(6):
+                    await asyncio.sleep(0)
+                    loop.select(0.01)  # work that blocks the loop
+                open_writes.remove(number)
+
+        await asyncio.gather(*map(write, range(200)))
+        return most
+
+    assert simulation.run(main, seed=0) == 40
