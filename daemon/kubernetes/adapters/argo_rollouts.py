@@ -24,6 +24,7 @@ REQUEST_REPEATED = "pullback.dev/request-repeated"
 misses a request that has arrived in between."""
 _PAUSE_ANNOTATIONS = (model_annotations.PAUSED, model_annotations.PAUSED_BY, model_annotations.PAUSED_REASON)
 _END_PAUSE: Json = {"metadata": {"annotations": dict.fromkeys(_PAUSE_ANNOTATIONS)}, "spec": {"paused": None}}
+_REVISION_FIELDS = ("revision", "promoted_revision", "phase", "version_labels", "own_workload")
 _Key = tuple[str, str]
 """Namespace and name."""
 
@@ -93,7 +94,12 @@ class ArgoRolloutsAdapter:
         return ROLLOUTS
 
     def read_response(self, document: Json, current: Canary | None) -> Canary:
-        return update_known(document, current, **argo_rollouts.read_control_fields(document))
+        """An abort belongs to its revision. With a late watch, the response can be about the next one."""
+        fields: dict[str, Any] = dict(argo_rollouts.read_control_fields(document))
+        rollout = argo_rollouts.parse_rollout(document)
+        if rollout is not None and current is not None and rollout.canary.revision != current.revision:
+            fields |= {name: getattr(rollout.canary, name) for name in _REVISION_FIELDS}
+        return update_known(document, current, **fields)
 
     async def annotate(self, canary: Canary, metadata: Json) -> Json:
         pause = _plan_pause(canary, metadata["annotations"])
