@@ -13,6 +13,9 @@ from tests.histories.observer import Observer, shares
 
 RECOVERY_SECONDS = 120
 """After the last fault, Pullback has this time to finish its work."""
+STAGE_DRIVER_PATIENCE_SECONDS = 120
+"""A replica with a late watch can undo the first stage of the next version. The stage driver cannot tell that from a
+new rollback, and waits this long for its record."""
 
 
 class History:
@@ -92,7 +95,8 @@ class History:
         observer.may_roll_back, observer.acknowledged_at = False, None
         application.deploy("v3")
         self._run.start_for(application, application.raise_weight_later())
-        await self._expect(6, lambda: all(shares(application.read(ROUTES))), "the next version gets traffic")
+        patience = STAGE_DRIVER_PATIENCE_SECONDS if application.is_staged else 0
+        await self._expect(6, lambda: all(shares(application.read(ROUTES))), "the next version gets traffic", patience)
         await self._expect(5, lambda: self._phases() == ["Completed"], "one record is completed")
 
     # Their parts
@@ -194,10 +198,10 @@ class History:
         expected = ["Completed" if self.application.has_controller else "Proved"]
         return self._phases() == expected and not any(shares(self.application.read(ROUTES)))
 
-    async def _expect(self, invariant, condition, what):
+    async def _expect(self, invariant, condition, what, patience=0):
         """The condition becomes true, at the latest some time after the faults."""
         await self._run.poll(lambda: self._run.calm.is_set() or condition(), within=3600)
-        await self._run.until(condition, RECOVERY_SECONDS, f"invariant {invariant}: {what}")
+        await self._run.until(condition, RECOVERY_SECONDS + patience, f"invariant {invariant}: {what}")
 
     async def _sleep(self, low, high):
         await asyncio.sleep(self._random.uniform(low, high))
