@@ -146,11 +146,16 @@ class StageDriver:
         if weight != 0 or revision != canary.revision or any(one.is_active for one in records):
             return False
         if since is None and not stage_plan.is_zeroed_by_other_replica(
-            canary, self._store.routes(canary), records, now
+            canary, self._store.routes(canary), records, now, has_lost_opt_in=self._has_lost_opt_in(canary)
         ):
             return False
         self._zeroed[ref] = revision, since or now
         return now - (since or now) < stage_plan.RECORD_PATIENCE
+
+    def _has_lost_opt_in(self, canary: Canary) -> bool:
+        record = self._context.record(canary)
+        is_closed = all(status.at_zero for status in self._snapshots.route_statuses(canary))
+        return is_closed and record is not None and bool(record.opt_in_rules)
 
     def _gates_with_checks(self, canary: Canary) -> frozenset[WebhookType]:
         profile = self._context.profile(canary)

@@ -7,6 +7,7 @@ import functools
 from collections.abc import Iterable, Iterator, Mapping
 from typing import Any
 
+from daemon.model.resources import FIELD_MANAGER
 from daemon.model.weights import WeightSemantics
 
 Service = tuple[str, str]
@@ -398,3 +399,8 @@ def percent(routes: Iterable[RouteStatus]) -> float:
     paths = [path for route in routes for path in route.paths]
     weighted = [path.fraction for path in paths if path.weighted]
     return round(100 * max(weighted or [path.fraction for path in paths], default=0.0), 4)
+
+
+def is_last_writer(routes: Iterable[Route | RouteStatus]) -> bool:
+    """Whether Pullback has made the latest change to the rules of one of these objects."""
+    return any(FIELD_MANAGER in route.writers[:1] for route in routes)

@@ -8,8 +8,8 @@ import datetime
 from daemon.model.alert import Alert, LabelNames
 from daemon.model.canary import PRIMARY_CHANGING, Canary, CanaryPhase
 from daemon.model.decision import UNKNOWN_PREFIX, CanarySnapshot, Decision, Reason, Verdict, has_no_pods
-from daemon.model.resources import FIELD_MANAGER
 from daemon.model.rollback import RollbackPhase
+from daemon.model.route import is_last_writer
 from daemon.policy import revert_plan, versions
 from daemon.rollouts.controllers import controller_of, is_controller_kind
 
@@ -143,8 +143,7 @@ def is_zero_without_record(snapshot: CanarySnapshot, alert: Alert) -> bool:
     if canary is None or canary.has_controller or canary.is_removed or snapshot.is_finishing:
         return False
     # The record of the revision can lack the weights, too. Pullback owns the fields that it has just written.
-    is_own_zero = any(FIELD_MANAGER in route.writers[:1] for route in snapshot.routes)
-    ended_at = snapshot.traffic_ended_at or (snapshot.now if is_own_zero else None)
+    ended_at = snapshot.traffic_ended_at or (snapshot.now if is_last_writer(snapshot.routes) else None)
     if ended_at is None:
         return False
     has_record = any(one.revision == canary.revision and not one.dry_run for one in snapshot.records)

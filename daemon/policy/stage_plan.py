@@ -11,10 +11,9 @@ from collections.abc import Iterable, Mapping, Sequence
 from daemon.model import annotations
 from daemon.model.canary import Canary, Workload
 from daemon.model.gate import CheckState, CheckStatus, GateProfile, WebhookType
-from daemon.model.resources import FIELD_MANAGER
 from daemon.model.revision import CanaryRevision, Finish, RevisionPhase, newest
 from daemon.model.rollback import Rollback
-from daemon.model.route import PatchOperation, Route, RoutePatch, RouteRef
+from daemon.model.route import PatchOperation, Route, RoutePatch, RouteRef, is_last_writer
 from daemon.model.steps import RestoreReplicas, ScaleCanaryToZero, Wait
 from daemon.policy import approvals, stages
 from daemon.policy.stages import FULL_PERCENT, is_same_weight
@@ -174,16 +173,23 @@ def must_restart(
 
 
 def is_zeroed_by_other_replica(
-    canary: Canary, routes: Iterable[Route], records: Iterable[Rollback], now: datetime.datetime
+    canary: Canary,
+    routes: Iterable[Route],
+    records: Iterable[Rollback],
+    now: datetime.datetime,
+    *,
+    has_lost_opt_in: bool = False,
 ) -> bool:
-    """Whether Pullback, but not the stage driver, has written the weight 0, and no record explains that.
+    """Whether Pullback, but not the stage driver, has removed the canary's traffic, and no record explains that.
 
-    A replica writes the routes of a rollback first. Its record can follow much later.
+    A replica writes the routes of a rollback first. Its record can follow much later. Before the first stage, only
+    ``has_lost_opt_in`` shows this write: the revision had opt-in rules, and has none now.
     """
     revision, staged = canary.staged_weight or ("", 0.0)
-    if revision != canary.revision or not staged or not any(FIELD_MANAGER in one.writers[:1] for one in routes):
+    had_traffic = has_lost_opt_in or (revision == canary.revision and staged)
+    if not had_traffic or not is_last_writer(routes):
         return False
-    ends = (one.timeline.completed_at or now for one in records if one.revision == revision and not one.dry_run)
+    ends = (one.timeline.completed_at or now for one in records if one.revision == canary.revision and not one.dry_run)
     return all(now - end > RECORD_PATIENCE for end in ends)
 
 

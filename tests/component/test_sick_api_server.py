@@ -7,7 +7,7 @@ import pytest
 
 from daemon.kubernetes import workload_client
 from tests import builders
-from tests.component import simulated_release
+from tests.component import discovered_canary, simulated_release
 from tests.component.simulated_release import NAMESPACE
 
 ROUTE_WRITES = {"verb": "patch", "resource": "virtualservices", "user_agent": "pullback"}
@@ -218,5 +218,28 @@ def test_a_repeated_alert_rolls_back_the_revision_that_a_late_watch_had_hidden(t
             assert await release.alert(started_at) == 200
             assert release.weight == 0
             await release.wait_for(lambda: "Proved" in release.rollbacks, within=20)
+
+    simulated_release.run_staged(scenario, tmp_path, seed=0)
+
+
+def test_the_first_stage_waits_for_the_record_of_a_replica_that_has_only_closed_the_opt_in_rule(tmp_path):
+    async def scenario(release):
+        def write_route(operation, manager):
+            release.api.patch("virtualservices", release.name, NAMESPACE, [operation], manager=manager)
+
+        opt_in = discovered_canary.routes(NAMESPACE, 0)["spec"]["http"][0]
+        write_route({"op": "add", "path": "/spec/http/0", "value": opt_in}, "helm")
+        starting = {"status": {"observedGeneration": 1, "replicas": 2, "readyReplicas": 0}}
+        release.api.patch("deployments.apps", release.deployment, NAMESPACE, starting, subresource="status")
+        async with release.daemon():
+            await asyncio.sleep(2)
+            started_at = release.loop.now()
+            write_route({"op": "add", "path": "/spec/http/0/route/0/destination/subset", "value": "stable"}, "pullback")
+            await asyncio.sleep(30)
+            rules = release.api.read("virtualservices", release.name, NAMESPACE)["spec"]["http"]
+            assert rules[1]["route"][1]["weight"] == 0
+            assert await release.alert(started_at) == 200
+            await asyncio.sleep(1)
+            assert len(status(release)["originals"]) == 1
 
     simulated_release.run_staged(scenario, tmp_path, seed=0)
