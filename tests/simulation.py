@@ -9,6 +9,7 @@ from __future__ import annotations
 import asyncio
 import contextvars
 import datetime
+import functools
 import itertools
 import random
 import socket
@@ -34,6 +35,16 @@ def run(main: Callable[[SimulatedLoop], Coroutine[Any, Any, Result]], seed: int)
         loop = runner.get_loop()
         assert isinstance(loop, SimulatedLoop)
         return runner.run(main(loop))
+
+
+def in_virtual_time(test):
+    """Decorates an asynchronous test that needs no asynchronous fixture. A busy machine cannot change its result."""
+
+    @functools.wraps(test)
+    def run_test(*args, **fixtures):
+        run(lambda _: test(*args, **fixtures), seed=0)
+
+    return run_test
 
 
 class Process:

@@ -81,8 +81,8 @@ class CheckServers:
 
 
 @contextlib.asynccontextmanager
-async def check_servers() -> AsyncIterator[CheckServers]:
-    stub = CheckServers()
+async def check_servers(**answers) -> AsyncIterator[CheckServers]:
+    stub = CheckServers(**answers)
     async with serving(stub.handle) as stub.url:
         yield stub
 

@@ -37,6 +37,7 @@ class Command:
 
     process: asyncio.subprocess.Process
     output: bytearray = field(default_factory=bytearray)
+    output_ended: asyncio.Event = field(default_factory=asyncio.Event)
 
     async def wait_for(self, text: str, *, after: int = 0) -> int:
         """Waits until the text is printed, and returns the length of the output."""
@@ -76,6 +77,7 @@ async def started(kubeconfig: Path, *words: str, terminal: bool = False) -> Asyn
         command.output.extend(received)
         if not received:
             asyncio.get_running_loop().remove_reader(reading)
+            command.output_ended.set()
 
     asyncio.get_running_loop().add_reader(reading, receive)
     try:
@@ -184,7 +186,7 @@ async def test_a_waiting_command_shows_progress_on_a_terminal_only(
     words = ("rollback", "podinfo", "-n", setup.namespace, "--reason", "slow", "--wait", "2")
     async with started(cluster.kubeconfig, *words, terminal=terminal) as command:
         assert await command.process.wait() == 1  # no daemon runs
-        await asyncio.sleep(0.1)
+        await command.output_ended.wait()
     output = command.output.decode()
     progress = f"\r\x1b[KRollback {setup.namespace}/podinfo-7b8cb8dc5d: Pending"
     assert (progress in output) is terminal

@@ -284,3 +284,22 @@ def test_a_failing_canary_is_set_to_zero_despite_any_faults(seed: int, tmp_path:
 def test_the_stage_driver_and_rollbacks_work_despite_any_faults(seed: int, tmp_path: Path) -> None:
     simulated_release.run_staged(promote_by_stages, tmp_path, seed)
     simulated_release.run_staged(fail_in_a_stage, tmp_path, seed)
+
+
+@pytest.mark.parametrize("weight", [5, 25])
+@pytest.mark.parametrize("has_flagger", [True, False])
+def test_a_restart_does_not_extend_a_stage(has_flagger, weight, tmp_path):
+    async def scenario(release):
+        async with release.daemon():
+            if has_flagger:
+                release.deploy("2")
+            await release.wait_for(lambda: release.weight == weight, within=300)
+            began = release.loop.time()
+            await asyncio.sleep(40)
+        async with release.daemon():
+            await release.wait_for(lambda: release.weight > weight, within=300)
+        return release.loop.time() - began
+
+    seconds = (simulated_release.run if has_flagger else simulated_release.run_staged)(scenario, tmp_path, seed=0)
+
+    assert 54 <= seconds < 75, "the stage takes 60 seconds, and 100 if it starts again"

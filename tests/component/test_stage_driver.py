@@ -36,6 +36,13 @@ async def wait_for_weight(setup: CanarySetup, expected: int, *, within: float = 
     await eventually(has_weight, within=within)
 
 
+async def wait_for_reason(daemon, setup, reason):
+    async def is_shown():
+        return reason in (await daemon.get(f"/api/v1/canaries/{setup.namespace}/{NAME}"))[1]
+
+    await eventually(is_shown)
+
+
 async def create_staged_canary(setup: CanarySetup, **annotations: str) -> None:
     """Create a canary at 0% for the stage driver."""
     await discovered_canary.create_release(setup, weight=0, stage_driver="true", **annotations)
@@ -78,10 +85,9 @@ async def test_the_stage_driver_raises_the_weight_by_stages_and_waits_for_an_app
     await create_staged_canary(setup)
     async with check_servers() as stub, running(cluster, tmp_path, **configured(stub)) as daemon:
         await wait_for_weight(setup, 50)
-        await asyncio.sleep(0.8)  # longer than the soak time at 50%: only the approval is missing
+        await wait_for_reason(daemon, setup, "approval-missing")
+        await asyncio.sleep(0.8)  # several passes
         assert await weight(setup) == 50
-        _, canary = await daemon.get(f"/api/v1/canaries/{setup.namespace}/{NAME}")
-        assert "approval-missing" in canary
         approval = {"approved": await revision(setup), "approved_by": "alice", "approved_until": "2099-01-01T00:00:00Z"}
         await setup.merge(ROUTES, NAME, {"metadata": {"annotations": pullback_annotations(**approval)}})
         await wait_for_weight(setup, 100)
@@ -274,13 +280,11 @@ async def test_a_dry_run_creates_one_record(cluster: Cluster, setup: CanarySetup
 async def test_criteria_do_not_apply_at_a_weight_of_zero(cluster: Cluster, setup: CanarySetup, tmp_path: Path) -> None:
     """At 0%, Prometheus has no data about the canary. From 5% on, data is required."""
     await create_staged_canary(setup)
-    async with check_servers() as stub, running(cluster, tmp_path, **configured(stub)) as daemon:
-        stub.error_rate = None
+    async with check_servers(error_rate=None) as stub, running(cluster, tmp_path, **configured(stub)) as daemon:
         await wait_for_weight(setup, 5)
+        await wait_for_reason(daemon, setup, "got no data")
         await asyncio.sleep(0.8)
         assert await weight(setup) == 5
-        _, canary = await daemon.get(f"/api/v1/canaries/{setup.namespace}/{NAME}")
-        assert "got no data" in canary
         stub.error_rate = 0.0
         await wait_for_weight(setup, 50)
 
@@ -289,7 +293,6 @@ async def test_without_prometheus_the_weight_stays_at_zero(
     cluster: Cluster, setup: CanarySetup, tmp_path: Path
 ) -> None:
     await create_staged_canary(setup)
-    async with check_servers() as stub, running(cluster, tmp_path, **configured(stub)):
-        stub.prometheus_down = True
+    async with check_servers(prometheus_down=True) as stub, running(cluster, tmp_path, **configured(stub)):
         await asyncio.sleep(1.0)
         assert await weight(setup) == 0

@@ -86,7 +86,11 @@ async def test_an_alert_that_matches_two_canaries_is_ambiguous(
     daemon: Daemon, shop: tuple[Cluster, CanarySetup, KubernetesApi]
 ) -> None:
     await shop[1].add_canary("other", weight=25, version="v2")
-    await asyncio.sleep(0.1)
+
+    async def knows_version() -> bool:
+        return '"v2"' in (await daemon.get("/api/v1/canaries/shop/other"))[1]
+
+    await eventually(knows_version)
 
     status, answer = await daemon.alert(builders.webhook(labels(version="v2")))
 

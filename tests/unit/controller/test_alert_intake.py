@@ -12,6 +12,7 @@ from daemon.controller.alert_intake import AlertIntake, WatchdogMonitor
 from daemon.model.alert import Alert, AlertGroup, AlertSource
 from daemon.model.decision import Reason
 from daemon.protocols import Observer
+from tests.simulation import in_virtual_time
 from tests.unit import samples
 
 WATCHDOG = dataclasses.replace(samples.alert(), labels={"alertname": "Watchdog"})
@@ -60,6 +61,7 @@ async def test_a_resolved_watchdog_alert_is_not_recorded() -> None:
     assert await receive(dataclasses.replace(WATCHDOG, firing=False)) == (0, Reason.WATCHDOG)
 
 
+@in_virtual_time
 async def test_the_warning_appears_after_the_timeout() -> None:
     watchdog = WatchdogMonitor(alertname="Watchdog", timeout=0.2)
     assert watchdog.warning() == ""

@@ -20,6 +20,7 @@ from daemon.model.canary import Canary, CanaryRef, Workload
 from daemon.model.gate import CheckResult
 from daemon.model.measurements import DetectionLimits, MeasuredPod, RequestCounters
 from tests.daemon_runner import eventually
+from tests.simulation import in_virtual_time
 from tests.unit import samples
 
 
@@ -87,6 +88,7 @@ async def _running(pods: _Pods, replica: Any) -> AsyncIterator[RequestMonitor]:
         await asyncio.gather(task, return_exceptions=True)
 
 
+@in_virtual_time
 async def test_only_the_leader_measures_unless_a_check_asks(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(request_monitor, "_FIND_CANARIES_SECONDS", 0.01)
     pods, replica = _Pods(), _Replica(is_leading=False)
@@ -109,6 +111,7 @@ async def test_only_the_leader_measures_unless_a_check_asks(monkeypatch: pytest.
         await eventually(measured)
 
 
+@in_virtual_time
 async def test_a_canary_with_an_active_rollback_is_not_measured(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(request_monitor, "_FIND_CANARIES_SECONDS", 0.01)
     pods = _Pods()
@@ -141,6 +144,7 @@ async def test_a_problem_that_has_changed_is_reported_soon(monkeypatch: pytest.M
         assert reports[1] == "no pod of canary can be read: no metrics"
 
 
+@in_virtual_time
 async def test_a_failed_list_does_not_pause_the_measurement_of_known_pods(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(request_monitor, "_FIND_CANARIES_SECONDS", 0.01)
     monkeypatch.setattr(request_readers, "_LIST_AGAIN_SECONDS", 0.01)

@@ -24,6 +24,7 @@ from daemon.model.rollback_status import DrillOutcome, DrillResult
 from daemon.policy import evaluation, notice_plan, rollback_plan, rollback_summary
 from daemon.settings.endpoints import KubernetesSettings
 from tests import builders
+from tests.simulation import in_virtual_time
 from tests.unit import samples
 
 REAL: Any = {"alertname": "PullbackDrill", "drill": "d1"}
@@ -179,6 +180,7 @@ class Clock:
         return samples.after(1)
 
 
+@in_virtual_time
 async def test_only_firing_drill_alerts_without_effect_are_reported() -> None:
     reporter = Reporter(failures=1)
     observer = DrillObserver(reporter, Clock())

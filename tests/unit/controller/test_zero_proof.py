@@ -14,6 +14,7 @@ from daemon.controller.reconcile_state import ReconcileState, ReconcileStates
 from daemon.controller.zero_proof import ProofTiming, ZeroProver
 from daemon.model.canary import Canary, CanaryRef
 from tests.daemon_runner import eventually
+from tests.simulation import in_virtual_time
 from tests.unit import samples
 
 
@@ -82,6 +83,7 @@ class CanaryAtZero:
 
 
 @pytest.mark.parametrize("loses_lease", [False, True])
+@in_virtual_time
 async def test_a_replica_that_loses_the_lease_during_a_query_writes_no_proof(loses_lease: bool) -> None:
     canary = CanaryAtZero(loses_lease)
     prover, state = canary.start_prover()
