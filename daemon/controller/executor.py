@@ -140,7 +140,8 @@ class Executor:
             case RemoveAlertPause(canary, fingerprints, resolved):
                 self._store.put_canary(
                     await self._canaries.remove_alert_pauses(canary, fingerprints)
-                    if resolved is None
+                    # An implementation for an earlier release cannot store the end of an alert.
+                    if resolved is None or not hasattr(self._canaries, "resolve_alert")
                     else await self._canaries.resolve_alert(canary, resolved, fingerprints)
                 )
             case ForgetResolvedAlerts(canary, fingerprints):

@@ -4,12 +4,14 @@ from __future__ import annotations
 
 from types import SimpleNamespace
 from typing import Any
+from unittest.mock import AsyncMock
 
 from daemon.controller.executor import Executor
 from daemon.model import errors
+from daemon.model.canary import ResolvedAlert
 from daemon.model.rollback import Rollback, RollbackPhase, StatusPatch, Timeline
 from daemon.model.rollback_status import EvidenceRecord
-from daemon.model.steps import Plan, StepResult, UpdateRollback
+from daemon.model.steps import Plan, RemoveAlertPause, StepResult, UpdateRollback
 from tests.unit import samples
 
 PLANNED = samples.record(RollbackPhase.PROVED)
@@ -61,3 +63,21 @@ async def test_evidence_written_by_the_leader_does_not_prevent_an_update() -> No
     evidence = EvidenceRecord("podinfo-evidence", samples.after(80), 1, ())
     versions, step = await execute(samples.record(RollbackPhase.PROVED, resource_version="12", evidence=evidence))
     assert (versions, step.error) == (["12"], None)
+
+
+async def test_a_canary_client_of_an_earlier_release_still_removes_the_pause_of_a_resolved_alert():
+    canaries = SimpleNamespace(remove_alert_pauses=AsyncMock(return_value=samples.canary()))
+    executor = Executor(
+        store=SimpleNamespace(put_canary=lambda _: None),
+        rollback_client=None,
+        clock=SimpleNamespace(now=lambda: samples.after(90)),
+        routes=None,
+        canaries=canaries,
+        fallback_client=None,
+    )
+    step = RemoveAlertPause(samples.REF, ("a1",), ResolvedAlert("a1", samples.after(0), samples.after(80)))
+
+    result = await executor.execute(Plan((step,)), lambda _: None)
+
+    assert not result.errors
+    canaries.remove_alert_pauses.assert_awaited_once_with(samples.REF, ("a1",))
