@@ -13,6 +13,7 @@ from daemon.clients.prometheus import PrometheusTrafficMetrics
 from daemon.clients.request_families import build_family
 from daemon.controller.alert_intake import AlertIntake, WatchdogMonitor
 from daemon.controller.alert_poller import AlertPoller, RoutingFilter, StalePauseRemover
+from daemon.controller.cache_check import CacheCheck
 from daemon.controller.executor import Executor
 from daemon.controller.leader_tasks import LeaderTask
 from daemon.controller.pending_alerts import AlertEvaluator, PendingAlert
@@ -44,6 +45,7 @@ def build_alert_intake(
     informers: Informers,
     watchdog: WatchdogMonitor,
     observer: protocols.Observer,
+    cache_check: CacheCheck | None = None,
 ) -> AlertIntake:
     return AlertIntake(
         snapshots=view.snapshots,
@@ -54,6 +56,7 @@ def build_alert_intake(
         cache=informers,
         labels=settings.label_names,
         response_timeout=settings.web.response_timeout,
+        cache_check=cache_check,
     )
 
 

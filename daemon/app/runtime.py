@@ -39,12 +39,14 @@ from daemon.app.server import (
     build_tls_context,
 )
 from daemon.controller.alert_intake import WatchdogMonitor
+from daemon.controller.cache_check import CacheCheck
 from daemon.controller.event_handlers import EventHandlers
 from daemon.controller.leader_tasks import LeaderTask
 from daemon.controller.record_updater import RecordUpdater
 from daemon.controller.return_guard import ReturnGuard
 from daemon.controller.revision_recorder import TimelineObserver
 from daemon.controller.setup_observers import DrillObserver, RejectedWebhookObserver, last_drills
+from daemon.controller.unrecorded_rollbacks import UnrecordedRollbacks
 from daemon.controller.zero_proof import MetricCheck
 from daemon.kubernetes.canary_client import KubernetesCanaryClient
 from daemon.kubernetes.client import KubernetesClient
@@ -203,9 +205,23 @@ class Daemon:
         self._drills = DrillObserver(EventRecorder(client), clock)
         records = RecordUpdater(store=view.store, rollback_client=KubernetesRollbackClient(client))
         self._rejected_webhooks = RejectedWebhookObserver(EventRecorder(client), records, view.store, clock)
-        self._observer = observers.combine(
-            self._metrics, self._logs, timeline, self._drills, self._drift_recorder, self._rejected_webhooks
+        self._channels = notifiers.build(
+            settings.notices.channels,
+            notifiers.NotifierDependencies(session=self._session, client=self._background, clock=dependencies.clock),
         )
+        self._unrecorded = UnrecordedRollbacks(
+            store=view.store,
+            states=view.states,
+            snapshots=view.snapshots,
+            channels=self._channels,
+            observer=telemetry,
+            random_source=dependencies.random_source,
+            severity=settings.policy.severity,
+        )
+        self._observer = observers.combine(
+            self._metrics, self._logs, timeline, self._drills, self._drift_recorder, self._rejected_webhooks,
+            self._unrecorded,
+        )  # fmt: skip
 
     def _build_elector(self) -> None:
         # The lease has a connection of its own, so that no other task delays its renewal.
@@ -234,10 +250,6 @@ class Daemon:
             build_stage_driver(settings, dependencies, view, client, self._gates, self._revision_recorder),
             build_finish_task(settings, dependencies, view, client, self._gates),
             *build_detection_tasks(settings, dependencies, view, client, self._monitor),
-        )
-        self._channels = notifiers.build(
-            settings.notices.channels,
-            notifiers.NotifierDependencies(session=self._session, client=self._background, clock=dependencies.clock),
         )
         task_client = client.in_background(_BACKGROUND_CONNECTIONS)
         self._task_runner = build_leader_task_runner(
@@ -270,7 +282,11 @@ class Daemon:
         self._watchdog = WatchdogMonitor(
             alertname=settings.policy.watchdog_alertname, timeout=settings.policy.watchdog_timeout
         )
-        self._intake = build_alert_intake(settings, view, self._queues, self._informers, self._watchdog, observer)
+        canaries = KubernetesCanaryClient(proof_client, view.store.canary)
+        cache_check = CacheCheck(view.store, view.routes.using(proof_client), canaries.read)
+        self._intake = build_alert_intake(
+            settings, view, self._queues, self._informers, self._watchdog, observer, cache_check
+        )
         self._poller = build_alert_poller(
             settings, dependencies, view, self._session, self._intake, self._informers, self._canaries, observer
         )
@@ -307,6 +323,7 @@ class Daemon:
         start("definition check", self._definitions.run())
         start("drill observer", self._drills.run())
         start("rejected webhooks", self._rejected_webhooks.run())
+        start("unrecorded rollbacks", self._unrecorded.run())
         start("leader election", self._run_after_sync(functools.partial(self._elector.run, self._task_runner.run)))
         for socket in self._slack_sockets:
             start("slack buttons", self._run_after_sync(socket.run))

@@ -6,6 +6,7 @@ import datetime
 import functools
 
 from daemon import protocols
+from daemon.controller.cache_check import CacheCheck
 from daemon.controller.pending_alerts import PendingAlert
 from daemon.controller.snapshot import SnapshotBuilder
 from daemon.controller.workqueue import WorkQueues
@@ -87,6 +88,7 @@ class AlertIntake:
         cache: protocols.CacheStatus,
         labels: LabelNames,
         response_timeout: float,
+        cache_check: CacheCheck | None = None,
     ) -> None:
         """``response_timeout``: seconds until every webhook is answered. Alertmanager has no timeout of its own, and
         sends nothing else of the group in the meantime.
@@ -99,6 +101,7 @@ class AlertIntake:
         self._cache = cache
         self._labels = labels
         self._response_timeout = response_timeout
+        self._cache_check = cache_check
         self.alerts_missing = asyncio.Event()
         """Set when Alertmanager has truncated a webhook. The next poll clears it."""
         self.senders: set[str] = set()
@@ -119,11 +122,26 @@ class AlertIntake:
         waiting = {pending.answer for _, pending in accepted if isinstance(pending, PendingAlert)}
         if waiting:
             await asyncio.wait(waiting, timeout=self._response_timeout)
-        answers = (
+        answers = [
             self._require_current_canaries(alert, one if isinstance(one, AlertAnswer) else _collect_answer(one))
             for alert, one in accepted
-        )
+        ]
+        if source is AlertSource.ALERTMANAGER:  # the next poll repeats its alerts in any case
+            answers = await self._confirm_inactive_canaries(answers)
         return GroupAnswer(tuple(answers), group.truncated)
+
+    async def _confirm_inactive_canaries(self, answers: list[AlertAnswer]) -> list[AlertAnswer]:
+        """Alertmanager repeats an acknowledged alert only after hours, so a late watch must not hide its release."""
+        inactive = {
+            one.canary: None for one in answers if one.canary and one.decision.reason is Reason.NO_ACTIVE_CANARY
+        }
+        if not inactive or self._cache_check is None:
+            return answers
+        outdated = await self._cache_check.find_outdated(inactive)
+        return [
+            _as_outdated(one) if one.canary in outdated and one.decision.reason is Reason.NO_ACTIVE_CANARY else one
+            for one in answers
+        ]
 
     @functools.cached_property
     def _reader(self) -> LabelReader:
@@ -134,8 +152,7 @@ class AlertIntake:
             return answer
         if self._cache.is_kind_current(CANARIES.kind, self._reader.read(alert.labels).namespace):
             return answer
-        detail = f"the known canaries are not up to date: {answer.decision.detail}"
-        return dataclasses.replace(answer, decision=Decision(Verdict.IGNORE, Reason.STATE_UNKNOWN, detail), retry=True)
+        return _as_outdated(answer)
 
     def _accept(
         self, alert: Alert | MalformedAlert, received_at: datetime.datetime, source: AlertSource
@@ -190,6 +207,11 @@ class AlertIntake:
         decision = Decision(Verdict.IGNORE, reason, detail)
         self._observer.alert_evaluated(source, decision, None, alert)
         return AlertAnswer(alert.fingerprint, decision)
+
+
+def _as_outdated(answer: AlertAnswer) -> AlertAnswer:
+    detail = f"the known canaries are not up to date: {answer.decision.detail}"
+    return dataclasses.replace(answer, decision=Decision(Verdict.IGNORE, Reason.STATE_UNKNOWN, detail), retry=True)
 
 
 def _collect_answer(pending: PendingAlert) -> AlertAnswer:

@@ -59,7 +59,7 @@ class KubernetesCanaryClient:
     async def mark_approval_used(
         self, canary: CanaryRef, approval: Approval, analysis_started_at: datetime.datetime
     ) -> Canary:
-        current = await self._read(canary)
+        current = await self.read(canary)
         if current.approval is None or current.approval.key != approval.key:
             raise errors.Conflict(f"the approval on {current.object_kind.kind} {canary} has changed")
         use = f"{approval.key} {formats.format_time(analysis_started_at)}"
@@ -106,7 +106,8 @@ class KubernetesCanaryClient:
         known = await self._find_known(canary)
         return self._to_canary(known, await self._adapter(known).abort(known))
 
-    async def _read(self, ref: CanaryRef) -> Canary:
+    async def read(self, ref: CanaryRef) -> Canary:
+        """The canary with its object from the API server, not from the cache."""
         known = await self._find_known(ref)
         document = await self._client.get(self._adapter(known).find_resource(known), ref.namespace, ref.name)
         return self._to_canary(known, document)

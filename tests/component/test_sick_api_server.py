@@ -243,3 +243,25 @@ def test_the_first_stage_waits_for_the_record_of_a_replica_that_has_only_closed_
             assert len(status(release)["originals"]) == 1
 
     simulated_release.run_staged(scenario, tmp_path, seed=0)
+
+
+@pytest.mark.parametrize("has_flagger", [True, False])
+def test_an_alert_is_not_acknowledged_while_a_late_watch_hides_its_release(has_flagger, tmp_path):
+    async def scenario(release):
+        if not has_flagger:
+            release_by_hand(release)
+            release.set_weight(0)
+        async with release.daemon():
+            await asyncio.sleep(5)
+            assert await release.alert(release.loop.now()) == 200
+            release.api.faults.freeze_watches()
+            if has_flagger:
+                analysis = {"status": {"phase": "Progressing", "lastAppliedSpec": "next"}}
+                release.api.patch("canaries.flagger.app", release.name, NAMESPACE, analysis, subresource="status")
+            release.set_weight(25)
+            assert await release.alert(release.loop.now()) == 503
+            release.api.faults.thaw_watches()
+            await release.send_alert()
+            assert release.weight == 0
+
+    (simulated_release.run if has_flagger else simulated_release.run_staged)(scenario, tmp_path, seed=0)

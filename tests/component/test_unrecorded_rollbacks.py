@@ -1,0 +1,95 @@
+"""People hear of a rollback although the API server stores no record, in virtual time."""
+
+import asyncio
+
+import pytest
+
+from tests import notifier_servers
+from tests.component import simulated_release
+from tests.component.notice_setup import notice_servers
+
+KYVERNO = 'Internal error occurred: failed calling webhook "validate.kyverno.svc-fail": connection refused'
+FULL = "etcdserver: mvcc: database space exceeded"
+
+
+@pytest.fixture
+def run(tmp_path, monkeypatch):
+    def run_scenario(scenario):
+        async def with_channels(release):
+            async with notice_servers(tmp_path) as channels:
+                monkeypatch.setitem(simulated_release.TIMES, "notices", channels.notices)
+                async with release.daemon():
+                    await release.wait_for(lambda: release.weight > 0, within=60)
+                    await asyncio.sleep(5)
+                    await scenario(release, channels)
+                    release.api.faults.clear()
+
+        simulated_release.run_staged(with_channels, tmp_path, seed=0)
+
+    return run_scenario
+
+
+def refuse_writes(release, message, **where):
+    for verb in ("create", "patch", "update"):
+        release.api.faults.fail(500, message, verb=verb, user_agent="pullback", times=None, **where)
+
+
+@pytest.mark.parametrize("message", [KYVERNO, FULL])
+def test_a_fault_that_blocks_every_write_is_named_to_a_person_once(message, run):
+    async def scenario(release, channels):
+        refuse_writes(release, message)
+        started_at = release.loop.now()
+        assert await release.alert(started_at) == 503
+        await release.wait_for(lambda: channels.pager.events and channels.slack.cards, within=10)
+        for _ in range(30):  # the replica also loses the lease
+            await asyncio.sleep(10)
+            assert await release.alert(started_at) == 503
+
+        (event,), (request,) = channels.pager.events, channels.webhook.requests
+        assert len(channels.slack.messages) == 1
+        assert "can still get traffic" in event["payload"]["summary"]
+        assert message in request.json["summary"]
+        assert request.json["commands"][0].startswith("kubectl patch virtualservice")
+        release.api.faults.clear()
+        await release.wait_for(lambda: release.rollbacks == ["Proved"], within=60)
+
+    run(scenario)
+
+
+def test_a_fault_without_any_answer_is_reported_too(run):
+    async def scenario(release, channels):
+        for verb in ("create", "patch"):
+            release.api.faults.hang(verb=verb, user_agent="pullback", times=None)
+        sending = asyncio.create_task(release.alert(release.loop.now()))
+        await release.wait_for(lambda: channels.pager.events, within=10)
+        assert await sending == 503
+
+    run(scenario)
+
+
+def test_a_rollback_that_works_is_reported_without_its_record(run):
+    async def scenario(release, channels):
+        refuse_writes(release, KYVERNO, resource="rollbacks")
+        channels.pager.fail(notifier_servers.status(500))
+        assert await release.alert(release.loop.now()) == 503
+        await asyncio.sleep(120)
+
+        (event,), (request,) = channels.pager.events, channels.webhook.requests
+        assert "has its routes at 0%" in event["payload"]["summary"]
+        assert (release.weight, request.json["commands"]) == (0, [])
+
+    run(scenario)
+
+
+def test_a_short_fault_causes_no_second_incident(run):
+    async def scenario(release, channels):
+        refuse_writes(release, KYVERNO, resource="rollbacks")
+        assert await release.alert(release.loop.now()) == 503
+        await asyncio.sleep(10)
+        release.api.faults.clear()
+        await asyncio.sleep(120)
+
+        (event,) = channels.pager.events
+        assert "unrecorded" not in event["dedup_key"]
+
+    run(scenario)
