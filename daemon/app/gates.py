@@ -155,6 +155,7 @@ def build_stage_driver(
 
     return StageDriver(
         store=view.store,
+        states=view.states,
         snapshots=view.snapshots,
         gates=gates,
         routes=view.routes,

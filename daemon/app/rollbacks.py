@@ -185,6 +185,7 @@ def build_detection_tasks(
     return (
         DetectionTask(
             store=view.store,
+            states=view.states,
             monitor=monitor,
             rollback_client=KubernetesRollbackClient(client),
             clock=dependencies.clock,

@@ -4,7 +4,9 @@ import asyncio
 
 from daemon import protocols
 from daemon.controller.leader_election import Leadership
+from daemon.controller.reconcile_state import ReconcileStates
 from daemon.controller.request_monitor import RequestMonitor
+from daemon.controller.rollback_start import start_rollback
 from daemon.controller.store import Store
 from daemon.model.canary import Canary, CanaryRef
 from daemon.model.decision import Reason
@@ -30,7 +32,9 @@ class DetectionTask:
         rollback_client: protocols.RollbackClient,
         clock: protocols.Clock,
         dry_run: bool,
+        states: ReconcileStates | None = None,
     ) -> None:
+        self._states = states
         self._store = store
         self._monitor = monitor
         self._rollback_client = rollback_client
@@ -63,7 +67,7 @@ class DetectionTask:
             is_drill=canary.is_drill,
             canary_kind=canary.object_kind,
         )
-        self._store.put_record(await self._rollback_client.create(record))
+        await start_rollback(record, self._rollback_client, self._store, self._states)
         return None
 
     def _due(self, canary: Canary) -> RequestFinding | None:

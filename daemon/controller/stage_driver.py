@@ -11,8 +11,10 @@ from daemon import protocols
 from daemon.controller.gate_context import GateContext, check_names
 from daemon.controller.gate_service import GateService
 from daemon.controller.leader_election import Leadership
+from daemon.controller.reconcile_state import ReconcileStates
 from daemon.controller.record_updater import RevisionUpdater
 from daemon.controller.revision_recorder import CURRENT_REVISION, RevisionRecorder
+from daemon.controller.rollback_start import start_rollback
 from daemon.controller.snapshot import SnapshotBuilder
 from daemon.controller.store import Store
 from daemon.model import errors, steps
@@ -71,7 +73,9 @@ class StageDriver:
         clock: protocols.Clock,
         dry_run: bool,
         timing: StageDriverTiming,
+        states: ReconcileStates | None = None,
     ) -> None:
+        self._states = states
         self._store = store
         self._snapshots = snapshots
         self._gates = gates
@@ -243,7 +247,6 @@ class StageDriver:
             self._store.put_route(await self._routes.write(marked, latest.backends))
 
     async def _start_rollback(self, canary: Canary, detail: str) -> None:
-        """Creates the record. Every replica observes it and sets the routes to zero."""
         # If a person releases the rollback, the count starts again.
         self._failures.pop(canary.ref, None)
         records = self._store.records(canary.ref)
@@ -264,7 +267,7 @@ class StageDriver:
             decided_at=now,
             canary_kind=canary.object_kind,
         )
-        self._store.put_record(await self._rollback_client.create(record))
+        await start_rollback(record, self._rollback_client, self._store, self._states)
 
 
 def _is_same_dry_run(record: Rollback, revision: str) -> bool:

@@ -6,10 +6,13 @@ import asyncio
 from pathlib import Path
 from typing import Any
 
+import aiohttp
+
+from daemon.sandbox.kubernetes_api import KubernetesApi
 from tests import builders
 from tests.builders import pullback_annotations
 from tests.canary_setup import DEPLOYMENTS, ROLLBACKS, ROUTES, CanarySetup
-from tests.cluster import Cluster
+from tests.cluster import CRDS, Cluster
 from tests.component import discovered_canary
 from tests.component.discovered_canary import NAME, weights_by_rule
 from tests.component.staged_release_setup import REVISIONS, CheckServers, check_servers, settings
@@ -108,6 +111,21 @@ async def test_failed_criteria_cause_a_rollback(cluster: Cluster, setup: CanaryS
         assert "3 times in a row at 25%" in record["spec"]["reason"]
         await asyncio.sleep(0.6)
         assert await weight(setup) == 0
+
+
+async def test_failed_criteria_cause_a_rollback_although_its_record_is_refused(tmp_path):
+    async with KubernetesApi(CRDS, ["shop"]) as api, aiohttp.ClientSession(api.url) as http:
+        cluster, setup = Cluster(api.kubeconfig(tmp_path / "kubeconfig"), api.url, api), CanarySetup(http, "shop")
+        refusal = api.faults.fail(403, "exceeded quota", verb="create", resource="rollbacks", times=None)
+        await create_staged_canary(setup)
+        async with check_servers() as stub, running(cluster, tmp_path, **configured(stub)):
+            await wait_for_weight(setup, 50)
+            stub.error_rate = 2.5
+            await wait_for_weight(setup, 0)
+            api.faults.remove(refusal)
+            record = await setup.record("Proved")
+            assert (record["spec"]["trigger"], await weight(setup)) == ("Criteria", 0)
+            assert [one["before"] for one in record["status"]["weights"]] == [50]
 
 
 async def test_without_data_of_prometheus_the_weight_does_not_change(
