@@ -189,7 +189,14 @@ def _find_start(
     """A controller can keep the start time of the analysis that this one replaces."""
     started_at = observed.canary.analysis_started_at or observed.now
     deployed_at = observed.workload.template_changed_at if observed.workload is not None else None
-    is_inherited = any(one.name != record.name and one.started_at and one.started_at >= started_at for one in records)
+    is_inherited = any(
+        one.started_at >= started_at
+        if one.started_at is not None
+        # The status of the earlier record was never written.
+        else started_at - _MIN_RUN_INTERVAL <= one.created_at <= record.created_at
+        for one in records
+        if one.name != record.name
+    )
     return max(started_at, deployed_at) if is_inherited and deployed_at is not None else started_at
 
 

@@ -265,3 +265,23 @@ def test_an_alert_is_not_acknowledged_while_a_late_watch_hides_its_release(has_f
             assert release.weight == 0
 
     (simulated_release.run if has_flagger else simulated_release.run_staged)(scenario, tmp_path, seed=0)
+
+
+def test_an_alert_about_a_replaced_revision_whose_record_has_no_status_is_ignored_after_a_restart(tmp_path):
+    async def scenario(release):
+        async with release.daemon():
+            release.api.faults.fail(503, verb="patch", resource="canaryrevisions", times=None)
+            release.deploy("2")
+            await release.wait_for(lambda: release.phase == "Progressing", within=60)
+            await asyncio.sleep(20)
+            started_at = release.loop.now()
+        await asyncio.sleep(20)
+        release.deploy("3")
+        await asyncio.sleep(30)
+        release.api.faults.clear()
+        async with release.daemon():
+            await release.wait_for(lambda: release.weight > 0, within=120)
+            assert await release.alert(started_at) == 200
+            assert release.rollbacks == []
+
+    simulated_release.run(scenario, tmp_path, seed=0)
