@@ -27,6 +27,9 @@ MAX_DELAY = 0.002
 """Of one message, in seconds."""
 HIGH_WATER = 65_536
 """Bytes on their way in one direction. More of them pause the sender."""
+MAX_BUSY_ITERATIONS = 1_000_000
+"""Iterations of the event loop in a row in which a task has work."""
+_ITERATIONS_PER_TICK = 10_000
 
 
 def run(main: Callable[[SimulatedLoop], Coroutine[Any, Any, Result]], seed: int) -> Result:
@@ -90,6 +93,7 @@ class SimulatedLoop(asyncio.BaseEventLoop):
         self.random = random.Random(seed)
         self.numbers = itertools.count()
         self._now = 0.0
+        self._busy_iterations = 0
         self._selector: Any = self
         self._servers: dict[Address, Callable[[SimulatedTransport], None]] = {}
         self._accepted: dict[Address, asyncio.Queue[SimulatedTransport]] = {}
@@ -116,6 +120,10 @@ class SimulatedLoop(asyncio.BaseEventLoop):
     def select(self, timeout: float | None) -> list[Any]:
         assert timeout is not None, "all tasks wait for each other"
         self._now += timeout
+        self._busy_iterations = 0 if timeout else self._busy_iterations + 1
+        assert self._busy_iterations < MAX_BUSY_ITERATIONS, "a task runs again and again without waiting"
+        if self._busy_iterations % _ITERATIONS_PER_TICK == _ITERATIONS_PER_TICK - 1:
+            self._now += 1e-6  # a task can wait for a remainder that is too small to change a float
         return []
 
     def close(self) -> None:

@@ -5,9 +5,13 @@ import contextlib
 import contextvars
 import dataclasses
 import functools
+import gc
 import json
 import random
+import tempfile
+import traceback
 import uuid
+from pathlib import Path
 
 import aiohttp
 import pytest
@@ -32,6 +36,15 @@ class Failure:
     history: str
     problems: list[str]
     trace: list[str]
+
+
+def run_seed(seed):
+    gc.set_threshold(50_000, 20, 20)
+    with tempfile.TemporaryDirectory(prefix="pullback-histories-") as folder:
+        try:
+            return simulate(seed, Path(folder))
+        except Exception as error:  # noqa: BLE001 - reported with its seed; the other seeds still run
+            return [Failure("the run", [repr(error)], traceback.format_exc().splitlines())]
 
 
 def simulate(seed, folder, histories=HISTORIES):
