@@ -140,7 +140,9 @@ def is_zero_without_record(snapshot: CanarySnapshot, alert: Alert) -> bool:
     A replica can write the routes and stop before it has stored the record. Alertmanager then repeats the alert.
     """
     canary = snapshot.canary
-    if canary is None or canary.has_controller or canary.is_removed or snapshot.is_finishing:
+    if canary is None or canary.is_removed or snapshot.is_finishing:
+        return False
+    if canary.has_controller and not (controller_of(canary).has_failed(canary) and is_last_writer(snapshot.routes)):
         return False
     # The record of the revision can lack the weights, too. Pullback owns the fields that it has just written.
     ended_at = snapshot.traffic_ended_at or (snapshot.now if is_last_writer(snapshot.routes) else None)

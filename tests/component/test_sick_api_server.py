@@ -285,3 +285,26 @@ def test_an_alert_about_a_replaced_revision_whose_record_has_no_status_is_ignore
             assert release.rollbacks == []
 
     simulated_release.run(scenario, tmp_path, seed=0)
+
+
+def test_a_repeated_alert_records_a_rollback_that_the_controller_has_accepted_already(tmp_path):
+    async def scenario(release):
+        for resource in ("rollbacks", "canaryrevisions"):
+            release.api.faults.fail(503, verb="create", resource=resource, times=None)
+        analysis = {"status": {"phase": "Progressing", "lastAppliedSpec": "next"}}
+        release.api.patch("canaries.flagger.app", release.name, NAMESPACE, analysis, subresource="status")
+        release.set_weight(25)
+        await asyncio.sleep(1)
+        started_at = release.loop.now()
+        async with release.daemon():
+            await asyncio.sleep(1)
+            assert (await release.alert(started_at), release.weight) == (503, 0)
+        failure = {"status": {"phase": "Failed"}}
+        release.api.patch("canaries.flagger.app", release.name, NAMESPACE, failure, subresource="status")
+        release.api.faults.clear()
+        async with release.daemon():
+            await asyncio.sleep(1)
+            assert await release.alert(started_at) == 200
+            await release.wait_for(lambda: release.rollbacks == ["Completed"], within=30)
+
+    simulated_release.run(scenario, tmp_path, seed=0)
