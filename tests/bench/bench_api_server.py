@@ -51,12 +51,14 @@ class Bench:
     async def watch(self):
         async with self.http.get(ROUTES.format(NAMESPACE), params={"limit": "1"}) as response:
             query = {"watch": "true", "resourceVersion": (await response.json())["metadata"]["resourceVersion"]}
-        async with self.http.get(ROUTES.format(NAMESPACE), params=query) as response:
-            async for line in response.content:
-                route = json.loads(line)["object"]
-                zero_at = self.zero_at[route["metadata"]["name"]]
-                if not route["spec"]["http"][0]["route"][1]["weight"] and not zero_at.done():
-                    zero_at.set_result(time.perf_counter())
+        for _ in range(100):  # the API server ends a watch that reads too slowly
+            async with self.http.get(ROUTES.format(NAMESPACE), params=query) as response:
+                async for line in response.content:
+                    route = json.loads(line)["object"]
+                    query["resourceVersion"] = route["metadata"]["resourceVersion"]
+                    zero_at = self.zero_at[route["metadata"]["name"]]
+                    if not route["spec"]["http"][0]["route"][1]["weight"] and not zero_at.done():
+                        zero_at.set_result(time.perf_counter())
 
     async def patch(self, name):
         await set_to_zero(self.http, name)
