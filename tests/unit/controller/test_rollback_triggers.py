@@ -3,10 +3,13 @@
 import dataclasses
 from types import SimpleNamespace
 from typing import Any
+from unittest.mock import AsyncMock, Mock
 
 import pytest
 
+from daemon.controller.reconcile_state import ReconcileStates
 from daemon.controller.rollback_triggers import DetectionTask
+from daemon.model import errors
 from daemon.model.measurements import RequestFinding
 from daemon.model.rollback import Rollback, RollbackPhase, Trigger
 from tests.unit import samples
@@ -38,3 +41,23 @@ def _task(records: list[Rollback], *, dry_run: bool = False) -> DetectionTask:
 )
 def test_a_finding_leads_to_a_rollback(records: list[Rollback], dry_run: bool, acts: bool) -> None:
     assert _task(records, dry_run=dry_run).concerns(samples.canary().ref) is acts
+
+
+@pytest.mark.parametrize("dry_run", [False, True])
+async def test_a_finding_starts_a_pass_although_its_record_is_refused(dry_run):
+    canary, states = samples.canary(), ReconcileStates()
+    store = Mock(canary=lambda _: canary, records=lambda _: [])
+    task = DetectionTask(
+        store=store,
+        monitor=Mock(finding=lambda _: RequestFinding("18 of 240 requests failed", is_latency=False)),
+        rollback_client=Mock(create=AsyncMock(side_effect=errors.Rejected("exceeded quota"))),
+        clock=Mock(now=lambda: samples.after(0)),
+        dry_run=dry_run,
+        states=states,
+    )
+
+    with pytest.raises(errors.Rejected):
+        await task.work(canary.ref, Mock())
+
+    assert [one.request.trigger for one in states.active()] == ([] if dry_run else [Trigger.DETECTION])
+    assert store.notify.called is not dry_run
