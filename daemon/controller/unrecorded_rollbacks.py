@@ -5,6 +5,7 @@ Every replica does this for its own rollbacks: no other one knows of them, and t
 
 import asyncio
 import dataclasses
+from collections import Counter, defaultdict
 from collections.abc import Mapping
 
 from daemon import backoff, protocols
@@ -23,19 +24,21 @@ from daemon.time_slices import iterate_in_slices
 _CHECK_SECONDS = 1.0
 _CONCURRENCY = 2
 """Simultaneous notices to one channel."""
-_MAX_ATTEMPTS = 8
 _BACKOFF_INITIAL_SECONDS, _BACKOFF_MAX_SECONDS = 1.0, 60.0
 
 
 @dataclasses.dataclass(slots=True)
 class _Failure:
-    """Of the writes of one rollback's record. ``since`` is a time of the event loop."""
+    """The failed writes of one rollback's record. ``since`` is the time of the event loop when they began."""
 
     request: RollbackRequest
     since: float
     problem: str
-    """Empty after a write has succeeded."""
-    sent: set[str] = dataclasses.field(default_factory=set)
+    """The error of the last write. Empty if this write has succeeded."""
+    started: set[tuple[str, str]] = dataclasses.field(default_factory=set)
+    """Channel and key of each notice that is delivered, rejected, or on its way."""
+    failed_deliveries: Counter[str] = dataclasses.field(default_factory=Counter)
+    """By channel."""
 
 
 class UnrecordedRollbacks(Observer):
@@ -60,6 +63,8 @@ class UnrecordedRollbacks(Observer):
         self._random_source = random_source
         self._severity = severity
         self._slots = {name: asyncio.Semaphore(_CONCURRENCY) for name in channels}
+        self._turns = defaultdict[tuple[str, str], asyncio.Lock](asyncio.Lock)
+        """By channel and namespace. Each namespace waits for a slot with one notice, so it delays no other one."""
         self._failures: dict[CanaryRef, _Failure] = {}
         self._has_failures = asyncio.Event()
 
@@ -110,32 +115,34 @@ class UnrecordedRollbacks(Observer):
         seconds = asyncio.get_running_loop().time() - failure.since
         is_escalated = state.escalated or bool(state.write_refused or state.abort_refused)
         key = unrecorded_notices.find_due_key(state.request, record, seconds, is_escalated=is_escalated)
-        if not key or key in failure.sent:
+        due = [name for name in self._channels if key and (name, key) not in failure.started]
+        if not due:
             return
-        failure.sent.add(key)
         snapshot = self._snapshots.build(ref, state)
-        for name, channel in self._channels.items():
-            notice = unrecorded_notices.build_notice(snapshot, key, failure.problem, channel.style, self._severity)
+        for name in due:
+            failure.started.add((name, key))
+            style = self._channels[name].style
+            notice = unrecorded_notices.build_notice(snapshot, key, failure.problem, style, self._severity)
             if notice is not None:
                 deliveries.create_task(self._deliver(ref, name, notice, failure))
 
     async def _deliver(self, ref: CanaryRef, channel: str, notice: Notice, failure: _Failure) -> None:
-        """Ends early when the record is stored, because the usual notices follow then."""
-        for attempt in range(_MAX_ATTEMPTS):
-            try:
-                async with self._slots[channel]:
-                    if not failure.problem:
-                        return
+        """Makes one attempt. If another one is needed, the next check builds the notice again from the latest state."""
+        try:
+            async with self._turns[channel, ref.namespace], self._slots[channel]:
+                if failure.problem:
                     await self._channels[channel].deliver(notice, "", uncertain=True)
-            except errors.ExternalError as error:
-                self._observer.notice_sent(ref, channel, notice.key, error)
-                if isinstance(error, errors.Rejected):
+                    self._observer.notice_sent(ref, channel, notice.key, None)
                     return
-                delay = backoff.delay(attempt, _BACKOFF_INITIAL_SECONDS, _BACKOFF_MAX_SECONDS, self._random_source)
-                await asyncio.sleep(max(delay, error.retry_after if isinstance(error, errors.RateLimited) else 0.0))
-            except Exception as error:  # noqa: BLE001 - reported; a notifier must not stop the daemon
-                self._observer.reconcile_failed(ref, error)
+        except errors.ExternalError as error:
+            self._observer.notice_sent(ref, channel, notice.key, error)
+            if isinstance(error, errors.Rejected):
                 return
-            else:
-                self._observer.notice_sent(ref, channel, notice.key, None)
-                return
+            attempts = failure.failed_deliveries[channel]
+            failure.failed_deliveries[channel] += 1
+            delay = backoff.delay(attempts, _BACKOFF_INITIAL_SECONDS, _BACKOFF_MAX_SECONDS, self._random_source)
+            await asyncio.sleep(max(delay, error.retry_after if isinstance(error, errors.RateLimited) else 0.0))
+        except Exception as error:  # noqa: BLE001 - reported; a notifier must not stop the daemon
+            self._observer.reconcile_failed(ref, error)
+            return
+        failure.started.discard((channel, notice.key))

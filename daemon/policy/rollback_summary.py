@@ -10,7 +10,7 @@ import string
 import urllib.parse
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 
-from daemon.model.canary import Canary
+from daemon.model.canary import Canary, CanaryRef
 from daemon.model.decision import NO_TRAFFIC_CHANGE_REASONS, UNKNOWN_PREFIX, Reason
 from daemon.model.notice import Button, Fact, Link, NoticeSummary, RollbackState, Severity
 from daemon.model.rollback import ConditionType, Rollback, RollbackPhase
@@ -227,6 +227,11 @@ def _list_buttons(record: Rollback, *, can_revert: bool) -> Iterator[Button]:
         yield Button.SHOW_EVIDENCE
 
 
+def limit_zero_commands(commands: Sequence[str], canary: CanaryRef) -> tuple[str, ...]:
+    """The first commands, and one that prints all of them: a channel omits commands that are too long."""
+    return (*commands[:_MAX_PATCH_COMMANDS], pullback_command("plan", canary)) if commands else ()
+
+
 def _list_commands(
     record: Rollback, zero_commands: Sequence[str], revert_command: str, state: RollbackState
 ) -> Iterator[str]:
@@ -236,10 +241,7 @@ def _list_commands(
         if revert_command and not has_reason(record, Reason.STABLE_NOT_READY):
             yield revert_command
     elif state is RollbackState.ACTION_REQUIRED:
-        yield from zero_commands[:_MAX_PATCH_COMMANDS]
-        if zero_commands:
-            # A channel omits commands that are too long. This command prints all of them.
-            yield pullback_command("plan", record.canary)
+        yield from limit_zero_commands(zero_commands, record.canary)
     namespace = shlex.quote(record.namespace)
     yield f"kubectl describe rollback {shlex.quote(record.name)} -n {namespace}"
     config_map = _evidence_config_map(record)

@@ -4,10 +4,10 @@ All other notices come from the record. But the fault that blocks a route write 
 a policy engine that is down, or a full etcd.
 """
 
-from daemon.model.decision import NO_TRAFFIC_CHANGE_REASONS, CanarySnapshot, Decision, RollbackRequest, Verdict
+from daemon.model.decision import NO_TRAFFIC_CHANGE_REASONS, CanarySnapshot, Decision, Reason, RollbackRequest, Verdict
 from daemon.model.notice import ChannelStyle, Fact, Notice, NoticeAction, NoticeSummary, RollbackState, Severity
 from daemon.model.rollback import Rollback
-from daemon.policy import evaluation, messages, versions
+from daemon.policy import evaluation, messages, rollback_summary, versions
 from daemon.policy.notice_plan import NoticeEvent
 
 UNRECORDED = "unrecorded"
@@ -16,7 +16,7 @@ _ESCALATION_SECONDS = 3.0
 """Time for further attempts to store an escalation. The canary can still have traffic."""
 _PATIENCE_SECONDS = 15.0
 """The same for a rollback that works. A short fault of the API server must not cause a second incident."""
-_MAX_COMMANDS = 6
+_TRAFFIC_MUST_STAY = NO_TRAFFIC_CHANGE_REASONS | {Reason.REVISION_PROMOTED}
 _ACTIONS = {
     ChannelStyle.CHAT: NoticeAction.POST,
     ChannelStyle.INCIDENT: NoticeAction.OPEN,
@@ -57,27 +57,34 @@ def build_notice(
         record_uid="",
         state=RollbackState.ACTION_REQUIRED,
         severity=request.severity or severity,
-        title=f"Action required: {canary.ref} {_describe_traffic(snapshot)}, and its rollback cannot be recorded",
+        title=f"Action required: {canary.ref} {_describe_state(snapshot, decision)}, "
+        "and its rollback cannot be recorded",
         description=f"Rollback of {revision}: {request.reason}. {_describe_escalation(decision)}"
         f"The API server does not store the record: {problem}. Pullback keeps trying.",
         facts=(Fact("Requested by", request.requested_by),),
         links=(),
-        commands=_list_commands(snapshot, decision),
+        commands=_list_commands(snapshot, request, decision),
         received_at=request.received_at,
         canary_kind=canary.object_kind,
     )
     return Notice(key, _ACTIONS[style], summary, snapshot.now, summary.description)
 
 
-def _describe_traffic(snapshot: CanarySnapshot) -> str:
+def _describe_state(snapshot: CanarySnapshot, decision: Decision) -> str:
+    if decision.reason in _TRAFFIC_MUST_STAY:
+        return "cannot be rolled back"
     return "has its routes at 0%" if snapshot.receives_no_traffic else "can still get traffic"
 
 
 def _describe_escalation(decision: Decision) -> str:
-    return f"{decision.reason}: {decision.detail}. " if decision.verdict is Verdict.ESCALATE else ""
+    needs_person = decision.verdict is Verdict.ESCALATE or decision.reason in _TRAFFIC_MUST_STAY
+    return f"{decision.reason}: {decision.detail}. " if needs_person else ""
 
 
-def _list_commands(snapshot: CanarySnapshot, decision: Decision) -> tuple[str, ...]:
-    if snapshot.receives_no_traffic or decision.reason in NO_TRAFFIC_CHANGE_REASONS:
+def _list_commands(snapshot: CanarySnapshot, request: RollbackRequest, decision: Decision) -> tuple[str, ...]:
+    if decision.reason in _TRAFFIC_MUST_STAY:
+        # Without ready stable pods, a revert would replace the only pods that work.
+        return () if decision.reason is Reason.STABLE_NOT_READY else (snapshot.revert_command,)
+    if snapshot.receives_no_traffic:
         return ()
-    return tuple(messages.zero_commands(snapshot))[:_MAX_COMMANDS]
+    return rollback_summary.limit_zero_commands(messages.zero_commands(snapshot), request.canary)

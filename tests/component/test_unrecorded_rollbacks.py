@@ -1,10 +1,19 @@
 """People hear of a rollback although the API server stores no record, in virtual time."""
 
 import asyncio
+from types import SimpleNamespace
+from unittest.mock import Mock
 
 import pytest
 
-from tests import notifier_servers
+from daemon.controller.reconcile_state import ReconcileStates
+from daemon.controller.unrecorded_rollbacks import UnrecordedRollbacks
+from daemon.model import errors
+from daemon.model.canary import CanaryRef
+from daemon.model.notice import Severity
+from daemon.model.steps import CreateRollback, StepResult
+from daemon.policy import unrecorded_notices
+from tests import notifier_servers, simulation
 from tests.component import simulated_release
 from tests.component.notice_setup import notice_servers
 
@@ -93,3 +102,61 @@ def test_a_short_fault_causes_no_second_incident(run):
         assert "unrecorded" not in event["dedup_key"]
 
     run(scenario)
+
+
+def test_a_channel_that_is_down_for_a_long_time_still_gets_the_notice(run):
+    async def scenario(release, channels):
+        refuse_writes(release, KYVERNO)
+        channels.pager.fail(*[notifier_servers.status(500)] * 12)
+        assert await release.alert(release.loop.now()) == 503
+        await release.wait_for(lambda: channels.pager.events, within=600, every=1)
+
+    run(scenario)
+
+
+def test_an_alert_after_a_promotion_offers_a_revert(tmp_path, monkeypatch):
+    async def scenario(release):
+        async with notice_servers(tmp_path) as channels:
+            monkeypatch.setitem(simulated_release.TIMES, "notices", channels.notices)
+            async with release.daemon():
+                release.deploy("2")
+                await release.wait_for(lambda: release.phase == "Succeeded", within=1_200, every=1)
+                await asyncio.sleep(5)
+                refuse_writes(release, KYVERNO, resource="rollbacks")
+                assert await release.alert(release.loop.now()) == 503
+                await asyncio.sleep(10)
+            return channels.webhook.requests[-1].json
+
+    notice = simulated_release.run(scenario, tmp_path, seed=0)
+
+    assert "cannot be rolled back" in notice["title"]
+    assert [one.split()[:2] for one in notice["commands"]] == [["pullback", "revert"]]
+
+
+@simulation.in_virtual_time
+async def test_many_notices_of_one_namespace_do_not_delay_another_one(monkeypatch):
+    delivered, states, loop = [], ReconcileStates(), asyncio.get_running_loop()
+
+    async def deliver(notice, *_, **__):
+        await asyncio.sleep(1)
+        delivered.append(notice.namespace)
+
+    monkeypatch.setattr(unrecorded_notices, "build_notice", lambda ref, key, *_: Mock(namespace=ref.namespace, key=key))
+    unrecorded = UnrecordedRollbacks(
+        store=Mock(record=lambda *_: None),
+        states=states,
+        snapshots=Mock(build=lambda ref, _: ref),
+        channels={"pager": Mock(deliver=deliver)},
+        observer=Mock(),
+        random_source=loop,
+        severity=Severity.P1,
+    )
+    for ref in [*(CanaryRef("noisy", str(number)) for number in range(100)), CanaryRef("shop", "cart")]:
+        states.get_or_create(ref).request = request = Mock(dry_run=False, is_drill=False)
+        record = SimpleNamespace(name=request.record_name)
+        unrecorded.step_done(ref, StepResult(CreateRollback(record), loop.now(), errors.Rejected("exceeded quota")))
+    running = asyncio.create_task(unrecorded.run())
+    await asyncio.sleep(20)
+    running.cancel()
+
+    assert "shop" in delivered[:2]
