@@ -119,7 +119,14 @@ class Reconciler:
             self._store.burst.defer(ref, functools.partial(self._store.notify, ref))
             return None
 
+        was_zero, unwritten_routes = state.was_zero, sum(isinstance(step, SetRouteToZero) for step in steps)
+
         def handle_result(step_result: StepResult) -> None:
+            nonlocal unwritten_routes
+            if isinstance(step_result.step, SetRouteToZero) and step_result.error is None:
+                unwritten_routes -= 1
+                # Another client can raise the weight before the next pass observes the zero.
+                state.was_zero |= not unwritten_routes
             if isinstance(step_result.step, CreateRollback):
                 state.durable = step_result.error is None and self._is_open(step_result.step)
             replies.answer_step(step_result, durable=state.durable)
@@ -128,7 +135,7 @@ class Reconciler:
         result = await self._executor.execute(Plan(tuple(steps)), handle_result, lambda: self._hold_zero(state))
         replies.answer_rest(durable=state.durable)
         replies.report()
-        requeue_after = self._record_result(state, snapshot, decision, result)
+        requeue_after = self._record_result(state, snapshot, decision, result, was_zero=was_zero)
         if state.is_empty:
             self._states.forget(ref)
         if state.late_pauses_until is not None and (requeue_after is None or requeue_after > _LATE_PAUSE_POLL_SECONDS):
@@ -151,7 +158,7 @@ class Reconciler:
         if not snapshot.routes_at_zero:
             state.zero_since = None
         result = await self._executor.execute(Plan(steps), lambda _: None)
-        return self._record_result(state, snapshot, None, result) or 0.0
+        return self._record_result(state, snapshot, None, result, was_zero=state.was_zero) or 0.0
 
     @staticmethod
     def _plan_late_pauses(state: ReconcileState, snapshot: CanarySnapshot) -> tuple[Step, ...]:
@@ -230,12 +237,19 @@ class Reconciler:
     # -- after the steps
 
     def _record_result(
-        self, state: ReconcileState, snapshot: CanarySnapshot, decision: Decision | None, result: PlanResult
+        self,
+        state: ReconcileState,
+        snapshot: CanarySnapshot,
+        decision: Decision | None,
+        result: PlanResult,
+        *,
+        was_zero: bool,
     ) -> float | None:
+        """``was_zero``: the routes had been at 0 before these steps, so a route write is a drift correction."""
         statuses = {status.ref: status for status in snapshot.routes}
         for step_result in result.steps:
             self._observer.step_done(state.ref, step_result)
-            self._update_state(state, snapshot, statuses, step_result)
+            self._update_state(state, snapshot, statuses, step_result, was_zero=was_zero)
             self._report_phase(state.ref, snapshot, step_result)
         has_lowered = any(isinstance(one.step, SetRouteToZero) and one.error is None for one in result.steps)
         aborts = [one for one in result.steps if isinstance(one.step, AbortRollout)]
@@ -268,12 +282,14 @@ class Reconciler:
         snapshot: CanarySnapshot,
         statuses: Mapping[RouteRef, RouteStatus],
         result: StepResult,
+        *,
+        was_zero: bool,
     ) -> None:
         match result.step:
             case SetRouteToZero(patch) if result.error is None:
                 state.write_refused = ""
                 state.rewrites += 1
-                if state.was_zero:
+                if was_zero:
                     state.uncounted_corrections += 1
                     state.last_drift_at = result.at
                     raised = statuses[patch.route]

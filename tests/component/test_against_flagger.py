@@ -195,8 +195,7 @@ async def test_with_continuous_ticks_each_revision_with_an_alert_fails_at_zero(
 
             assert await system.phase() == "Failed"
             assert await system.simulator.weights() == ZERO
-            # On a busy machine, Flagger can undo its own increase first. The tests with single ticks check the number.
-            assert record["status"].get("driftCorrections", 0) <= len(
+            assert record["status"].get("driftCorrections", 0) == len(
                 weight_increases(from_first_zero(system.log()[offset:]))
             )
         await system.simulator.flagger.stop()

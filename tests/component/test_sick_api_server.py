@@ -308,3 +308,17 @@ def test_a_repeated_alert_records_a_rollback_that_the_controller_has_accepted_al
             await release.wait_for(lambda: release.rollbacks == ["Completed"], within=30)
 
     simulated_release.run(scenario, tmp_path, seed=0)
+
+
+@pytest.mark.parametrize("record_seconds", [0.1, 1.5])
+def test_a_correction_counts_although_the_record_was_not_stored_yet(record_seconds, tmp_path):
+    async def scenario(release, alert):
+        release.api.faults.slow(record_seconds, verb="create", resource="rollbacks")
+        alert()
+        await release.wait_for(lambda: release.weight == 0, within=0.05, every=0.005)
+        await asyncio.sleep(0.02)
+        release.set_weight(30)
+        await release.wait_for(lambda: release.rollbacks == ["Proved"], within=20)
+        assert status(release).get("driftCorrections") == 1
+
+    run(scenario, tmp_path)
