@@ -95,8 +95,7 @@ class History:
         observer.may_roll_back, observer.acknowledged_at = False, None
         application.deploy("v3")
         self._run.start_for(application, application.raise_weight_later())
-        patience = STAGE_DRIVER_PATIENCE_SECONDS if application.is_staged else 0
-        await self._expect(6, lambda: all(shares(application.read(ROUTES))), "the next version gets traffic", patience)
+        await self._expect_traffic()
         await self._expect(5, lambda: self._phases() == ["Completed"], "one record is completed")
 
     # Their parts
@@ -197,6 +196,20 @@ class History:
     def _has_ended(self):
         expected = ["Completed" if self.application.has_controller else "Proved"]
         return self._phases() == expected and not any(shares(self.application.read(ROUTES)))
+
+    async def _expect_traffic(self):
+        """The stage driver gets more time only if a replica has undone its first stage."""
+        application, since, what = self.application, len(self.observer.writes), "the next version gets traffic"
+
+        def has_traffic():
+            return all(shares(application.read(ROUTES)))
+
+        def was_undone():
+            changes = (one for _, writer, kind, one in self.observer.writes[since:] if writer and kind == ROUTES)
+            return any(shares(one.stored.value)[-1] < shares(one.previous.value)[-1] for one in changes)
+
+        await self._expect(6, lambda: has_traffic() or (application.is_staged and was_undone()), what)
+        await self._expect(6, has_traffic, what, STAGE_DRIVER_PATIENCE_SECONDS)
 
     async def _expect(self, invariant, condition, what, patience=0):
         """The condition becomes true, at the latest some time after the faults."""
