@@ -26,8 +26,8 @@ _MAX_IN_PROGRESS = {Rank.TRAFFIC: 40, Rank.INTENT: 24, Rank.PROGRESS: 8}
 _HOLD_SECONDS = 0.25
 """After this time, a write without an answer gives up its place, so that writes that hang block no others."""
 _HOLD_STEPS = 10
-"""Each step of that time takes an iteration of the event loop at least. Otherwise a busy daemon, which reads the
-answers late, would open further connections. Their handshakes would make it even busier."""
+"""That time is measured with this many timers in a row, so it also lasts this many iterations of the event loop. With
+one timer, a busy daemon would take its unread answers for writes that hang, and open further connections."""
 _YIELD_SECONDS = 1.0
 """For at most this time, other writes wait until no write of the rank TRAFFIC is left."""
 
