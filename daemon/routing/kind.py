@@ -377,6 +377,8 @@ class BackendPatcher(abc.ABC):
     def patch(self, plan: RoutePlan) -> RoutePatch | None:
         for guard in plan.guards:
             entry = self._route.rules[guard.rule].backends[guard.backend]
+            if not entry.native and entry.stated_weight is None:
+                continue  # an invalid entry, such as null, has no field that a patch can test
             self._test_backend(entry)
             if guard.weight:
                 self._builder.test(f"{entry.pointer}/weight", entry.stated_weight)

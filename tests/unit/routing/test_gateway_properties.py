@@ -397,6 +397,19 @@ def test_invalid_objects_raise_no_error(kind: str, data: st.DataObject) -> None:
 
 
 @every_kind
+def test_a_null_entry_does_not_prevent_a_change_of_the_weight(kind):
+    entries = [None, {"name": "podinfo-canary", "port": 80}, {"name": "podinfo-primary", "port": 80}]
+    metadata = {"name": "podinfo", "namespace": "test", "resourceVersion": "7"}
+    document = {"kind": kind, "metadata": metadata, "spec": {"rules": [{"backendRefs": entries}]}}
+
+    after = istio_evaluator.apply(document, operations(routes.plan_weight(parse(document, kind), BACKENDS, 25)))
+
+    invalid, canary, stable = after["spec"]["rules"][0]["backendRefs"]
+    assert invalid is None
+    assert canary["weight"] < stable["weight"]
+
+
+@every_kind
 @thorough
 @given(st.data())
 def test_a_restore_into_an_invalid_object_raises_no_error(kind: str, data: st.DataObject) -> None:
