@@ -19,9 +19,9 @@ collect_ignore = ["controllers"]
 os.environ["SSL_CERT_FILE"] = os.devnull
 
 # The tests set no deadline for an example, because its duration depends on the machine. `make bench` measures
-# performance.
+# performance. The examples are seeded, so that a commit does not pass or fail by chance.
 hypothesis.settings.register_profile(
-    "pullback", deadline=None, suppress_health_check=[hypothesis.HealthCheck.too_slow]
+    "pullback", derandomize=True, deadline=None, suppress_health_check=[hypothesis.HealthCheck.too_slow]
 )  # fmt: skip
 hypothesis.settings.load_profile("pullback")
 
