@@ -8,7 +8,7 @@ import yaml
 from tests.cluster import ROOT
 
 DATA = ROOT / "tests/data/upgrade"
-COMMITS = ("66a7de6", "cb98a9e")
+COMMITS = ("66a7de6", "cb98a9e", "1588a0e")
 
 
 def read(name):
