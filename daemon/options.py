@@ -14,8 +14,9 @@ from typing import Annotated, Any, ClassVar, Protocol, TypeVar
 
 import pydantic
 
-from daemon.model import errors, formats
-from daemon.model.patterns import Pattern
+from daemon import errors
+from daemon.parsing import formats
+from daemon.parsing.patterns import Pattern
 
 _MODEL_CONFIG = pydantic.ConfigDict(extra="forbid", frozen=True, hide_input_in_errors=True)
 

@@ -8,10 +8,10 @@ import datetime
 from collections.abc import Sequence
 from typing import Protocol
 
+from daemon.errors import ExternalError
 from daemon.model.alert import Alert, AlertGroup, AlertSource, MalformedAlert
 from daemon.model.canary import AlertPause, Approval, Canary, CanaryRef, ResolvedAlert, Revert, Workload
 from daemon.model.decision import Decision, Reason, RollbackRequest
-from daemon.model.errors import ExternalError
 from daemon.model.gate import CheckResult, CheckStatus, CheckTarget, FlaggerWebhook, RejectedWebhook
 from daemon.model.gitops import WeightDrift
 from daemon.model.measurements import (

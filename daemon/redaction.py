@@ -12,8 +12,8 @@ import asyncio
 import re
 from collections.abc import Iterable, Sequence
 
-from daemon.model import errors
-from daemon.model.patterns import Pattern
+from daemon import errors
+from daemon.parsing.patterns import Pattern
 
 MAX_LINE_LENGTH = 8192
 """Characters of a line that are kept."""

@@ -12,10 +12,11 @@ import signal
 import sys
 import time
 
-from daemon.app.dependencies import SystemClock, SystemRandom
 from daemon.controller.leader_election import LeaderElector, Leadership
-from daemon.kubernetes.client import KubernetesClient
 from daemon.kubernetes.lease_client import KubernetesLeaseClient
+
+from daemon.app.dependencies import SystemClock, SystemRandom
+from daemon.kubernetes.client import KubernetesClient
 from daemon.model.resources import LeaderElectionConfig
 
 INTERVAL_SECONDS = 0.02

@@ -18,16 +18,16 @@ from typing import Any, Literal, Union, get_args, get_origin
 import pydantic
 import pydantic_core
 import yaml
+from daemon.checks.templates import VARIABLES
+from daemon.model.patterns import Pattern
 
 from daemon import checks, notifiers
-from daemon.checks.templates import VARIABLES
 from daemon.compat import names as old_names
 from daemon.compat.renames import Renames
 from daemon.model.alert import AlertSource
 from daemon.model.canary import CanaryPhase
 from daemon.model.decision import Reason, Verdict
 from daemon.model.gate import WebhookType
-from daemon.model.patterns import Pattern
 from daemon.model.rollback import RollbackPhase, Trigger
 from daemon.model.steps import Step
 from daemon.options import Group, KindOptions, Regex, Seconds

@@ -11,9 +11,10 @@ import zlib
 from collections.abc import Iterator
 from dataclasses import dataclass, field, replace
 
-from daemon.model.measurements import DetectionLimits, PodInterval, RequestCounters
 from daemon.policy import detection
 from daemon.policy.detection import Comparison
+
+from daemon.model.measurements import DetectionLimits, PodInterval, RequestCounters
 
 _LATENCY_LIMITS = (0.05, 0.1, 0.25, 0.5, 1.0, 2.5, math.inf)
 _DAY = 86_400.0

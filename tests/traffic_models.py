@@ -6,8 +6,9 @@ import random
 import statistics
 from collections.abc import Callable
 
-from daemon.model.measurements import DetectionLimits, PodInterval, RequestCounters, TrafficSplit
 from daemon.policy import detection
+
+from daemon.model.measurements import DetectionLimits, PodInterval, RequestCounters, TrafficSplit
 from tests.release_simulation import poisson
 
 SECONDS = 300.0

@@ -6,23 +6,24 @@ import functools
 from collections.abc import Callable, Mapping, Sequence
 from typing import TYPE_CHECKING, Any
 
-from daemon import protocols
+from daemon import errors, protocols
 from daemon.app.controller_objects import (  # noqa: F401 - also importable from this module
     ControllerObjects,
     RolloutHandler,
 )
 from daemon.app.dependencies import Dependencies
-from daemon.controller.reconcile_state import ReconcileStates
-from daemon.controller.snapshot import SnapshotBuilder
-from daemon.controller.store import Store
-from daemon.controller.unreadable_objects import LargeObjects, UnreadableObjects
+from daemon.concurrency.time_slices import UpdatePriority
+from daemon.core.cluster.store import Store
+from daemon.core.cluster.unreadable_objects import LargeObjects, UnreadableObjects
+from daemon.core.correlation.canary_index import CanaryIndex
+from daemon.core.rollback.reconcile_state import ReconcileStates
+from daemon.core.rollback.snapshot import SnapshotBuilder
 from daemon.kubernetes import informer, revision_client, rollback_client, workload_client
 from daemon.kubernetes.client import KubernetesClient
 from daemon.kubernetes.informer import Informers
 from daemon.kubernetes.object_parser import describe_error
-from daemon.kubernetes.responses import ReceivedObject
 from daemon.kubernetes.route_client import KubernetesRouteClient
-from daemon.model import errors
+from daemon.kubernetes.transport.responses import ReceivedObject
 from daemon.model.alert import DefaultMode, LabelNames
 from daemon.model.decision import RollbackLimits
 from daemon.model.resources import (
@@ -37,12 +38,10 @@ from daemon.model.resources import (
 )
 from daemon.model.route import RouteRef
 from daemon.ownership import Grants
-from daemon.policy.correlation import CanaryIndex
 from daemon.routing import routes
 from daemon.routing.kinds import ROUTE_KINDS, gateway_api, istio
 from daemon.settings import Settings
 from daemon.settings.endpoints import KubernetesSettings
-from daemon.time_slices import UpdatePriority
 
 if TYPE_CHECKING:  # commands use this module, and do not need structlog
     from daemon.telemetry.logs import Logs

@@ -3,7 +3,7 @@
 from collections.abc import Mapping
 from typing import Any
 
-from daemon.controller.store import Store
+from daemon.core.cluster.store import Store
 from daemon.kubernetes.adapters import ADAPTERS
 from daemon.model.canary import CanaryRef
 from daemon.model.resources import CANARIES, ROLLOUTS, Resource

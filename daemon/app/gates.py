@@ -11,10 +11,10 @@ from typing import TYPE_CHECKING
 from daemon import protocols
 from daemon.app.cluster_view import ClusterView
 from daemon.app.dependencies import Dependencies
-from daemon.controller.check_runner import CheckRunner, CheckTiming
-from daemon.controller.gate_context import GateContext, GateLimits
-from daemon.controller.gate_service import GateService
-from daemon.controller.query_service import QueryService
+from daemon.features.gates.check_runner import CheckRunner, CheckTiming
+from daemon.features.gates.gate_context import GateContext, GateLimits
+from daemon.features.gates.gate_service import GateService
+from daemon.features.status.query_service import QueryService
 from daemon.kubernetes.canary_client import KubernetesCanaryClient
 from daemon.kubernetes.client import KubernetesClient
 from daemon.kubernetes.revision_client import KubernetesRevisionClient
@@ -25,8 +25,8 @@ from daemon.settings import Settings
 if TYPE_CHECKING:
     import aiohttp
 
-    from daemon.controller.revision_recorder import RevisionRecorder
-    from daemon.controller.stage_driver import FinishTask, StageDriver
+    from daemon.features.history.revision_recorder import RevisionRecorder
+    from daemon.features.stage_driver.tasks import FinishTask, StageDriver
 
 _MIN_RESULT_AGE_SECONDS = 10.0
 
@@ -41,8 +41,9 @@ def build_check_runner(
     observer: protocols.Observer,
 ) -> CheckRunner:
     """Raises ConfigurationError."""
-    from daemon import checks, redaction
+    from daemon import redaction
     from daemon.app.rollbacks import build_alert_query
+    from daemon.features.gates import checks
 
     def find_canary(labels: Mapping[str, str]) -> CanaryRef | None:
         return view.snapshots.correlate(labels).ref
@@ -128,7 +129,7 @@ def build_revision_recorder(
     observer: protocols.Observer,
     cache: protocols.CacheStatus,
 ) -> "RevisionRecorder":
-    from daemon.controller.revision_recorder import RevisionRecorder
+    from daemon.features.history.revision_recorder import RevisionRecorder
 
     return RevisionRecorder(
         store=view.store,
@@ -150,7 +151,7 @@ def build_stage_driver(
     gates: GateService,
     revision_recorder: "RevisionRecorder",
 ) -> "StageDriver":
-    from daemon.controller.stage_driver import StageDriver, StageDriverTiming
+    from daemon.features.stage_driver.tasks import StageDriver, StageDriverTiming
     from daemon.kubernetes.rollback_client import KubernetesRollbackClient
 
     return StageDriver(
@@ -175,8 +176,8 @@ def build_finish_task(
     client: KubernetesClient,
     gates: GateService,
 ) -> "FinishTask":
-    from daemon.controller.record_updater import RevisionUpdater
-    from daemon.controller.stage_driver import FinishTask
+    from daemon.core.cluster.record_updater import RevisionUpdater
+    from daemon.features.stage_driver.tasks import FinishTask
     from daemon.kubernetes.workload_client import KubernetesWorkloadClient
 
     return FinishTask(

@@ -6,36 +6,36 @@ from collections.abc import Mapping, Sequence
 from daemon import protocols, redaction
 from daemon.app.cluster_view import ClusterView
 from daemon.app.dependencies import Dependencies
-from daemon.controller.button_service import ApprovalRequestTask
-from daemon.controller.cleanup_task import CleanupTask
-from daemon.controller.evidence_task import EvidenceTask
-from daemon.controller.gitops_task import DriftRecorder, GitOpsTask
-from daemon.controller.helm_task import HelmTask
-from daemon.controller.leader_election import LeaderElector
-from daemon.controller.leader_tasks import LeaderTask, LeaderTaskRunner, RetentionTask
-from daemon.controller.missed_alert_task import MissedAlertTask
-from daemon.controller.notice_task import DeliveryQueue, GateNoticeTask, PromotionNoticeTask, RollbackNoticeTask
-from daemon.controller.record_updater import RecordUpdater, RevisionUpdater
-from daemon.controller.restore_tasks import FieldReleaseTask, RouteRestoreTask, ServiceRestoreTask
-from daemon.controller.revert_task import RevertTask
-from daemon.controller.rollback_triggers import ControllerFailureTask
-from daemon.evidence.collector import EvidenceLimits
-from daemon.evidence.store import ConfigMapEvidenceStore
+from daemon.core.cluster.record_updater import RecordUpdater, RevisionUpdater
+from daemon.core.leader.clients import KubernetesLeaseClient
+from daemon.core.leader.election import LeaderElector
+from daemon.core.leader.policy import Retention
+from daemon.core.leader.tasks import LeaderTask, LeaderTaskRunner, RetentionTask
+from daemon.core.rollback.failure_task import ControllerFailureTask
+from daemon.features.actions.button_service import ApprovalRequestTask
+from daemon.features.cleanup.restore_tasks import FieldReleaseTask, RouteRestoreTask, ServiceRestoreTask
+from daemon.features.cleanup.task import CleanupTask
+from daemon.features.evidence.clients.collector import EvidenceLimits
+from daemon.features.evidence.clients.store import ConfigMapEvidenceStore
+from daemon.features.evidence.task import EvidenceTask
+from daemon.features.gitops.clients import GitOpsClient
+from daemon.features.gitops.task import DriftRecorder, GitOpsTask
+from daemon.features.helm.clients import HelmClient
+from daemon.features.helm.task import HelmTask
+from daemon.features.notices.missed_alert_task import MissedAlertTask
+from daemon.features.notices.notice_task import DeliveryQueue, GateNoticeTask, PromotionNoticeTask, RollbackNoticeTask
+from daemon.features.notices.policy.rollback_summary import SummaryOptions
+from daemon.features.revert.clients import KubernetesRevertClient
+from daemon.features.revert.task import RevertTask
 from daemon.kubernetes.canary_client import KubernetesCanaryClient
 from daemon.kubernetes.client import KubernetesClient
-from daemon.kubernetes.connection import read_own_namespace
-from daemon.kubernetes.gitops_client import GitOpsClient
-from daemon.kubernetes.helm_client import HelmClient
-from daemon.kubernetes.lease_client import KubernetesLeaseClient
-from daemon.kubernetes.revert_client import KubernetesRevertClient
 from daemon.kubernetes.revision_client import KubernetesRevisionClient
 from daemon.kubernetes.rollback_client import KubernetesRollbackClient
+from daemon.kubernetes.transport.connection import read_own_namespace
 from daemon.kubernetes.workload_client import KubernetesFallbackClient, KubernetesWorkloadClient
 from daemon.model.notice import ChannelStyle
 from daemon.model.resources import LeaderElectionConfig
 from daemon.ownership import Actor
-from daemon.policy.retention import Retention
-from daemon.policy.rollback_summary import SummaryOptions
 from daemon.rollouts.cleanup_steps import CleanupOptions
 from daemon.settings import Settings
 

@@ -8,25 +8,25 @@ from daemon import protocols
 from daemon.app.cluster_view import ClusterView
 from daemon.app.dependencies import Dependencies, cpu_time
 from daemon.clients import alertmanager
-from daemon.clients.pod_metrics import PodMetricsClient
 from daemon.clients.prometheus import PrometheusTrafficMetrics
-from daemon.clients.request_families import build_family
-from daemon.controller.alert_intake import AlertIntake, WatchdogMonitor
-from daemon.controller.alert_poller import AlertPoller, RoutingFilter, StalePauseRemover
-from daemon.controller.cache_check import CacheCheck
-from daemon.controller.executor import Executor
-from daemon.controller.leader_tasks import LeaderTask
-from daemon.controller.pending_alerts import AlertEvaluator, PendingAlert
-from daemon.controller.reconciler import Reconciler, ReconcileTiming
-from daemon.controller.request_monitor import MonitorTiming, RequestMonitor
-from daemon.controller.request_readers import GatewayReader
-from daemon.controller.rollback_triggers import DetectionTask
-from daemon.controller.workqueue import WorkQueues
-from daemon.controller.zero_proof import ProofTiming, ZeroProver
+from daemon.core.alerts.cache_check import CacheCheck
+from daemon.core.alerts.intake import AlertIntake, WatchdogMonitor
+from daemon.core.alerts.poller import AlertPoller, RoutingFilter, StalePauseRemover
+from daemon.core.leader.tasks import LeaderTask
+from daemon.core.rollback.executor import Executor
+from daemon.core.rollback.pending_alerts import AlertEvaluator, PendingAlert
+from daemon.core.rollback.reconciler import Reconciler, ReconcileTiming
+from daemon.core.rollback.workqueue import WorkQueues
+from daemon.core.rollback.zero_proof import ProofTiming, ZeroProver
+from daemon.features.detection.clients.pod_client import KubernetesPodClient, find_gateways
+from daemon.features.detection.clients.pod_metrics import PodMetricsClient
+from daemon.features.detection.clients.request_families import build_family
+from daemon.features.detection.request_monitor import MonitorTiming, RequestMonitor
+from daemon.features.detection.request_readers import GatewayReader
+from daemon.features.detection.task import DetectionTask
 from daemon.kubernetes.canary_client import KubernetesCanaryClient
 from daemon.kubernetes.client import KubernetesClient
 from daemon.kubernetes.informer import Informers
-from daemon.kubernetes.pod_client import KubernetesPodClient, find_gateways
 from daemon.kubernetes.rollback_client import KubernetesRollbackClient
 from daemon.kubernetes.workload_client import KubernetesFallbackClient
 from daemon.model import alert

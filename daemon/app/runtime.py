@@ -10,7 +10,7 @@ from collections.abc import AsyncIterator, Awaitable, Callable
 
 import aiohttp
 
-from daemon import checks, fencing, notifiers, redaction
+from daemon import errors, redaction
 from daemon.app.cluster_view import build_cluster_view, build_informers
 from daemon.app.dependencies import Dependencies
 from daemon.app.gates import (
@@ -38,24 +38,26 @@ from daemon.app.server import (
     build_slack_sockets,
     build_tls_context,
 )
-from daemon.controller.alert_intake import WatchdogMonitor
-from daemon.controller.cache_check import CacheCheck
-from daemon.controller.event_handlers import EventHandlers
-from daemon.controller.leader_tasks import LeaderTask
-from daemon.controller.record_updater import RecordUpdater
-from daemon.controller.return_guard import ReturnGuard
-from daemon.controller.revision_recorder import TimelineObserver
-from daemon.controller.setup_observers import DrillObserver, RejectedWebhookObserver, last_drills
-from daemon.controller.unrecorded_rollbacks import UnrecordedRollbacks
-from daemon.controller.zero_proof import MetricCheck
+from daemon.concurrency import fencing
+from daemon.core.alerts.cache_check import CacheCheck
+from daemon.core.alerts.intake import WatchdogMonitor
+from daemon.core.cluster.record_updater import RecordUpdater
+from daemon.core.correlation.canary_identity import describe_pods
+from daemon.core.leader.tasks import LeaderTask
+from daemon.core.rollback.event_handlers import EventHandlers
+from daemon.core.rollback.return_guard import ReturnGuard
+from daemon.core.rollback.zero_proof import MetricCheck
+from daemon.features.gates import checks
+from daemon.features.history.revision_recorder import TimelineObserver
+from daemon.features.notices import notifiers
+from daemon.features.notices.setup_observers import DrillObserver, RejectedWebhookObserver, last_drills
+from daemon.features.notices.unrecorded_rollbacks import UnrecordedRollbacks
 from daemon.kubernetes.canary_client import KubernetesCanaryClient
 from daemon.kubernetes.client import KubernetesClient
 from daemon.kubernetes.definitions import DefinitionCheck
 from daemon.kubernetes.event_recorder import EventRecorder
 from daemon.kubernetes.rollback_client import KubernetesRollbackClient
-from daemon.model import errors
 from daemon.model.canary import Canary
-from daemon.policy.canary_identity import describe_pods
 from daemon.server.authentication import Authenticators
 from daemon.server.dependencies import HealthStatus, ServerDependencies
 from daemon.server.http_server import Server

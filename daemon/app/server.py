@@ -10,28 +10,27 @@ from typing import NamedTuple
 
 import aiohttp
 
-from daemon import protocols
+from daemon import errors, protocols
 from daemon.app.cluster_view import ClusterView
 from daemon.app.dependencies import Dependencies
-from daemon.checks import promql
 from daemon.clients.prometheus import PrometheusCanaryMetrics
-from daemon.controller.button_service import ButtonService
-from daemon.controller.chart_service import ChartService
-from daemon.controller.dashboard_service import DashboardService
-from daemon.controller.gate_service import GateService
-from daemon.controller.health_cache import ChangeFeed
-from daemon.controller.query_service import QueryService
-from daemon.kubernetes import pod_states
+from daemon.features.actions.button_service import ButtonService
+from daemon.features.actions.clients import KubernetesUserClient
+from daemon.features.gates.checks import promql
+from daemon.features.gates.gate_service import GateService
+from daemon.features.notices.notifiers.slack import SlackNotifier
+from daemon.features.notices.notifiers.slack_buttons import SlackInteractions, SlackSocket
+from daemon.features.notices.policy.rollback_summary import SummaryOptions
+from daemon.features.status import clients as pod_states
+from daemon.features.status.chart_service import ChartService
+from daemon.features.status.dashboard_service import DashboardService
+from daemon.features.status.health_cache import ChangeFeed
+from daemon.features.status.query_service import QueryService
 from daemon.kubernetes.client import KubernetesClient
-from daemon.kubernetes.user_client import KubernetesUserClient
-from daemon.model import errors
 from daemon.model.canary import Canary
 from daemon.model.gate import WebhookType
 from daemon.model.measurements import CriterionQuery
-from daemon.notifiers.slack import SlackNotifier
-from daemon.notifiers.slack_buttons import SlackInteractions, SlackSocket
 from daemon.options import Secret
-from daemon.policy.rollback_summary import SummaryOptions
 from daemon.server.authentication import Authenticators, TokenAuthenticator, WebhookAuthenticator
 from daemon.server.dependencies import Queries, ServerLimits
 from daemon.settings import Settings

@@ -11,19 +11,21 @@ import itertools
 import sys
 from typing import Any
 
+from daemon import errors
 from daemon.app.dependencies import Dependencies
 from daemon.cli import arguments, cluster, terminal
 from daemon.cli.cluster import AnnotationChange, CanaryReading
-from daemon.controller import query_service
-from daemon.controller.query_service import CanaryStatus
-from daemon.controller.user_actions import ApprovalRequest, plan_approval
+from daemon.core.rollback.policy import messages
+from daemon.features.actions.user_actions import ApprovalRequest, plan_approval
+from daemon.features.gates.policy import stages
+from daemon.features.status import query_service
+from daemon.features.status.query_service import CanaryStatus
 from daemon.kubernetes.client import KubernetesClient
-from daemon.model import errors, formats, text
 from daemon.model.canary import CanaryRef
-from daemon.model.formats import describe_duration
 from daemon.model.gate import GateProfile
 from daemon.model.revision import CanaryRevision
-from daemon.policy import messages, stages
+from daemon.parsing import formats, text
+from daemon.parsing.formats import describe_duration
 from daemon.settings import Settings
 
 GATE = "confirm-promotion"

@@ -8,8 +8,8 @@ import pathlib
 import urllib.parse
 from typing import TYPE_CHECKING, TypeAlias
 
-from daemon.model import formats
 from daemon.model.canary import CanaryRef
+from daemon.parsing import formats
 
 if TYPE_CHECKING:
     from daemon.settings import Settings
@@ -99,7 +99,7 @@ def read_namespace(options: argparse.Namespace, settings: "Settings") -> str:
 
 def read_context_namespace(kubeconfig: pathlib.Path | None, context: str | None) -> str:
     """The namespace that kubectl would use. Raises ConfigurationError."""
-    from daemon.kubernetes.kubeconfig import select  # noqa: PLC0415 - ``--help`` needs no YAML
+    from daemon.kubernetes.transport.kubeconfig import select  # noqa: PLC0415 - ``--help`` needs no YAML
 
     return select(kubeconfig, context).namespace
 

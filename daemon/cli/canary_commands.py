@@ -7,13 +7,18 @@ import argparse
 import asyncio
 from typing import Any
 
+from daemon import errors
 from daemon.cli import arguments, cluster, terminal
 from daemon.cli.cluster import AnnotationChange, CanaryReading
-from daemon.controller import user_actions
-from daemon.controller.query_service import CanaryStatus
-from daemon.model import annotations, errors, text
+from daemon.core.rollback.policy import messages
+from daemon.features.actions import user_actions
+from daemon.features.gates.policy import stages
+from daemon.features.helm import policy as helm_follow_up
+from daemon.features.status.query_service import CanaryStatus
+from daemon.model import annotations
 from daemon.model.canary import CanaryRef, Controller
-from daemon.policy import helm_follow_up, messages, stages
+from daemon.model.weights import FULL_PERCENT, is_same_weight
+from daemon.parsing import text
 from daemon.rollouts.controllers import CONTROLLERS, NO_CONTROLLER
 from daemon.settings import Settings
 
@@ -140,12 +145,12 @@ def _plan_advance(status: CanaryStatus, weight: float, revision: str, user: str)
     canary, current, next_weight = status.canary, status.weight, _next_weight(status)
     if current is None:
         raise errors.PullbackError(f"{canary.ref}: the weight on its routes is unknown")
-    if weight <= current or stages.is_same_weight(weight, current):
+    if weight <= current or is_same_weight(weight, current):
         raise errors.PullbackError(
             f"{canary.ref} is at {current:g}%, and promote only raises the weight; to set it to 0%: "
             f"pullback rollback {canary.ref.name} -n {canary.ref.namespace} --reason …"
         )
-    if next_weight is not None and weight < next_weight and not stages.is_same_weight(weight, next_weight):
+    if next_weight is not None and weight < next_weight and not is_same_weight(weight, next_weight):
         raise errors.PullbackError(
             f"{canary.ref} is at {current:g}%, and its next weight is {next_weight:g}%: expected --weight "
             f"{next_weight:g} or more, got {weight:g}"
@@ -196,7 +201,7 @@ def _format_advance(document: dict[str, Any]) -> str:
         f"  now at {document['weight']:g}%{following}; checks that must still pass: {criteria}",
         f"  confirm-traffic-increase: {text.to_single_line(messages.describe_answer(document['gate']))}",
     ]
-    if advance["to"] >= stages.FULL_PERCENT and document["approvals"]:
+    if advance["to"] >= FULL_PERCENT and document["approvals"]:
         lines.append("  the promotion still needs an approval")
     return "\n".join(lines)
 

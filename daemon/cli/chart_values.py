@@ -6,8 +6,9 @@ from typing import Any, TypeGuard
 
 import yaml
 
-from daemon import checks, notifiers, redaction, settings
-from daemon.model import errors
+from daemon import errors, redaction, settings
+from daemon.features.gates import checks
+from daemon.features.notices import notifiers
 
 _CHART_KEYS = frozenset({"config", "rbac", "image", "secrets", "secretFiles", "replicas", "networkPolicy"})
 _SECRETS_PATH = "/etc/pullback/secrets"

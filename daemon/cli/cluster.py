@@ -8,19 +8,20 @@ import getpass
 from collections.abc import AsyncIterator, Awaitable, Callable, Iterable, Mapping
 from typing import Any
 
+from daemon import errors
 from daemon import settings as configuration
 from daemon.app import gates
 from daemon.app.cluster_view import ClusterView, build_cluster_view, load_objects
 from daemon.app.dependencies import Dependencies
 from daemon.cli import arguments, terminal
-from daemon.controller import user_actions
-from daemon.controller.gate_service import GateService
-from daemon.controller.query_service import CanaryStatus, QueryService
+from daemon.features.actions import user_actions
+from daemon.features.gates.gate_service import GateService
+from daemon.features.status.query_service import CanaryStatus, QueryService
 from daemon.kubernetes import flagger
 from daemon.kubernetes.canary_client import KubernetesCanaryClient
 from daemon.kubernetes.client import KubernetesClient
-from daemon.kubernetes.connection import ApiConnection
-from daemon.model import annotations, errors
+from daemon.kubernetes.transport.connection import ApiConnection
+from daemon.model import annotations
 from daemon.model.canary import Canary, CanaryRef
 from daemon.model.resources import CANARIES, CANARY_REVISIONS, CONFIG_MAPS, DEPLOYMENTS, ROLLBACKS, Resource
 from daemon.protocols import Observer

@@ -12,9 +12,9 @@ from typing import Any
 
 import shtab
 
+from daemon import errors
 from daemon.cli import arguments, parser
 from daemon.kubernetes.client import KubernetesClient
-from daemon.model import errors
 from daemon.model.resources import CANARIES, CANARY_REVISIONS, ROLLBACKS, Resource
 from daemon.model.rollback import FINISHED
 

@@ -8,12 +8,12 @@ import sys
 
 import yaml
 
-from daemon import settings
+from daemon import errors, settings
 from daemon.cli import arguments, cluster, parser, terminal
 from daemon.cli.terminal import ProgressLine
 from daemon.kubernetes import flagger
-from daemon.model import errors, strict_yaml
 from daemon.model.resources import Resource
+from daemon.parsing import strict_yaml
 from daemon.server.authentication import WebhookAuthenticator, webhook_password
 from daemon.settings import Settings
 

@@ -15,20 +15,21 @@ import aiohttp
 import pydantic
 from aiohttp import web
 
-from daemon import protocols
+from daemon import errors, protocols
 from daemon.app.cluster_view import ClusterView, build_cluster_view, follow_cluster
 from daemon.app.dependencies import Dependencies
 from daemon.app.gates import build_query_service
 from daemon.app.server import build_dashboard
 from daemon.cli import canary_commands, cluster, revert, terminal
 from daemon.cli.parser import build_parser
-from daemon.controller import user_actions
-from daemon.controller.query_service import CanaryStatus, QueryService
+from daemon.features.actions import user_actions
+from daemon.features.status.query_service import CanaryStatus, QueryService
 from daemon.kubernetes import rollback_client
 from daemon.kubernetes.client import KubernetesClient
-from daemon.model import annotations, errors, text
+from daemon.model import annotations
 from daemon.model.canary import CanaryRef
 from daemon.model.resources import CONFIG_MAPS
+from daemon.parsing import text
 from daemon.server.api import DashboardServer, QueryApi
 from daemon.server.authentication import LocalAccess
 from daemon.server.dependencies import HealthStatus

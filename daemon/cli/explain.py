@@ -6,16 +6,17 @@ import pathlib
 import sys
 from typing import Any
 
+from daemon import errors
 from daemon.app.cluster_view import ClusterView
 from daemon.app.dependencies import Dependencies
 from daemon.cli import arguments, cluster, terminal
 from daemon.clients import alertmanager
-from daemon.model import errors, text
+from daemon.core.rollback.policy import evaluation, messages, preconditions
 from daemon.model.alert import Alert, AlertGroup, MalformedAlert, PolicyRule, find_rule
 from daemon.model.canary import CanaryRef
 from daemon.model.decision import Decision, Reason, Verdict, without_reason
 from daemon.model.rollback import RollbackFilter, RollbackPhase, Trigger
-from daemon.policy import evaluation, messages, preconditions
+from daemon.parsing import text
 from daemon.rollouts.controllers import controller_of
 from daemon.settings import Settings
 

@@ -9,17 +9,20 @@ import contextlib
 import dataclasses
 from typing import Any
 
+from daemon import errors
 from daemon.app import gates
 from daemon.app.dependencies import Dependencies
 from daemon.cli import arguments, cluster, terminal
 from daemon.cli.route_check import find_route_problems
 from daemon.cli.terminal import ProgressLine
+from daemon.core.cluster.policy import revisions
+from daemon.features.revert.clients import KubernetesRevertClient
+from daemon.features.stage_driver import policy as stage_plan
 from daemon.kubernetes.client import KubernetesClient
-from daemon.kubernetes.revert_client import KubernetesRevertClient
-from daemon.model import annotations, errors, steps, text
+from daemon.model import annotations, steps
 from daemon.model.canary import Canary, CanaryRef
 from daemon.ownership import USER
-from daemon.policy import stage_plan, stages
+from daemon.parsing import text
 from daemon.settings import Settings
 
 _POLL_SECONDS = 1.0
@@ -86,7 +89,7 @@ async def _check(settings: Settings, ref: CanaryRef) -> FinishProgress:
         )
     if scene.rollback is not None:
         raise errors.PullbackError(f"{ref}: Rollback {scene.rollback} is active")
-    has_had_all = scene.record is not None and stages.has_reached_full(scene.record)
+    has_had_all = scene.record is not None and revisions.has_reached_full(scene.record)
     if not progress.is_finished and not progress.has_begun and (scene.weight or 0) < 100 and not has_had_all:
         weight = "at an unknown weight" if scene.weight is None else f"at {scene.weight:g}%"
         raise errors.PullbackError(
@@ -100,7 +103,7 @@ def _runs_same_version(progress: FinishProgress) -> bool:
     scene = progress.scene
     if scene.workload is None or scene.stable is None:
         return False
-    return stage_plan.has_taken_over(progress.canary, scene.workload, scene.stable, scene.record)
+    return revisions.has_taken_over(progress.canary, scene.workload, scene.stable, scene.record)
 
 
 async def _execute(settings: Settings, progress: FinishProgress, wait: float) -> FinishProgress:

@@ -4,9 +4,9 @@ import os
 import sys
 from collections.abc import Sequence
 
+from daemon import errors
 from daemon.cli import parser, terminal
 from daemon.cli.words import normalize, split_name
-from daemon.model import errors
 
 SUCCESS, FAILURE, USAGE_ERROR, INTERRUPTED = 0, 1, 2, 130
 COMPLETE = "__complete"

@@ -11,12 +11,12 @@ from typing import Any
 import aiohttp
 import yaml
 
+from daemon import errors
 from daemon.app.dependencies import Dependencies
 from daemon.cli import arguments, cluster, terminal
 from daemon.cli.status_reader import Selection
 from daemon.kubernetes.client import KubernetesClient
-from daemon.kubernetes.connection import ApiConnection
-from daemon.model import errors
+from daemon.kubernetes.transport.connection import ApiConnection
 from daemon.model.canary import Canary, CanaryRef
 from daemon.model.resources import CONFIG_MAPS, SERVICES
 from daemon.protect import changes, monitoring, removal

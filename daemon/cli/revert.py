@@ -5,19 +5,21 @@ import asyncio
 from collections.abc import Iterable
 from typing import Any
 
+from daemon import errors
 from daemon.app.dependencies import Dependencies
 from daemon.cli import arguments, cluster, rollback_commands, terminal
 from daemon.cli.route_check import find_route_problems
 from daemon.cli.terminal import ProgressLine
-from daemon.controller.revert_task import Reverter, run_until_ended
-from daemon.controller.user_actions import PlannedRevert, plan_revert
+from daemon.features.actions.user_actions import PlannedRevert, plan_revert
+from daemon.features.revert.clients import KubernetesRevertClient
+from daemon.features.revert.policy import ChosenVersion
+from daemon.features.revert.task import Reverter, run_until_ended
 from daemon.kubernetes.client import KubernetesClient
-from daemon.kubernetes.revert_client import KubernetesRevertClient
-from daemon.model import errors, steps, text
+from daemon.model import steps
 from daemon.model.canary import Canary, CanaryRef
 from daemon.model.revision import RevertState
 from daemon.ownership import USER
-from daemon.policy.revert_plan import ChosenVersion
+from daemon.parsing import text
 from daemon.rollouts import revert_steps
 from daemon.rollouts.controllers import controller_of
 from daemon.settings import Settings

@@ -10,18 +10,21 @@ from collections import defaultdict
 from collections.abc import Callable
 from typing import Any
 
+from daemon import errors
 from daemon.app.cluster_view import ClusterView
 from daemon.app.dependencies import Dependencies
 from daemon.cli import arguments, cluster, terminal
 from daemon.cli.terminal import ProgressLine
-from daemon.controller import query_service, user_actions
-from daemon.kubernetes import rollback_client, user_client
+from daemon.core.rollback.policy import preconditions, rollback_plan
+from daemon.features.actions import clients as user_client
+from daemon.features.actions import user_actions
+from daemon.features.status import query_service
+from daemon.kubernetes import rollback_client
 from daemon.kubernetes.client import KubernetesClient
-from daemon.model import errors, text
 from daemon.model.canary import Canary, CanaryPhase, CanaryRef
 from daemon.model.decision import without_reason
 from daemon.model.rollback import NewRollback, Rollback, RollbackPhase, Trigger
-from daemon.policy import preconditions, rollback_plan
+from daemon.parsing import text
 from daemon.rollouts.controllers import controller_of
 from daemon.settings import Settings
 

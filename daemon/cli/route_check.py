@@ -5,9 +5,9 @@ import dataclasses
 from collections.abc import Sequence
 
 from daemon.cli import cluster
+from daemon.core.cluster.policy import empty_routes
 from daemon.kubernetes.pod_selectors import read_service_selectors
 from daemon.model.canary import CanaryRef
-from daemon.policy import empty_routes
 from daemon.settings import Settings
 
 _POLL_SECONDS = 1.0

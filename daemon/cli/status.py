@@ -12,23 +12,25 @@ import signal
 import sys
 from typing import Any
 
+from daemon import errors
 from daemon.app.cluster_view import build_cluster_view, follow_cluster
 from daemon.app.dependencies import Dependencies
 from daemon.cli import arguments, cluster, status_report, terminal
 from daemon.cli.status_reader import CanaryRow, Selection, StatusReader
 from daemon.cli.terminal import Screen
-from daemon.controller import query_service
-from daemon.controller.health_cache import ChangeFeed, Subscription
+from daemon.core.correlation import versions
+from daemon.core.leader.clients import KubernetesLeaseClient
+from daemon.core.rollback.policy import messages
+from daemon.features.status import query_service
+from daemon.features.status.health_cache import ChangeFeed, Subscription
+from daemon.features.status.policy.canary_health import HealthState
 from daemon.kubernetes import event_recorder, revision_client
 from daemon.kubernetes.client import KubernetesClient
-from daemon.kubernetes.lease_client import KubernetesLeaseClient
 from daemon.kubernetes.object_parser import parse_readable
-from daemon.model import errors, text
 from daemon.model.canary import CanaryRef
-from daemon.model.formats import describe_duration
 from daemon.model.resources import CANARY_REVISIONS
-from daemon.policy import messages, versions
-from daemon.policy.canary_health import HealthState
+from daemon.parsing import text
+from daemon.parsing.formats import describe_duration
 from daemon.settings import Settings
 
 _MISSED_RENEWALS = 2

@@ -6,21 +6,22 @@ from collections import Counter
 from collections.abc import Iterable, Mapping
 from typing import Any
 
+from daemon import errors
 from daemon.app.cluster_view import ClusterView
 from daemon.app.dependencies import Dependencies
 from daemon.app.gates import build_query_service
 from daemon.cli import cluster
-from daemon.controller.health_cache import ChangeFeed, HealthCache, HealthReader, health_document
-from daemon.controller.query_service import rollback_document
-from daemon.controller.rollback_tracking import track_rollback
+from daemon.core.cluster.policy.empty_routes import find_empty
+from daemon.core.rollback.rollback_tracking import track_rollback
+from daemon.features.status.health_cache import ChangeFeed, HealthCache, HealthReader, health_document
+from daemon.features.status.policy import canary_health
+from daemon.features.status.policy.canary_health import CanaryHealth, HealthState
+from daemon.features.status.query_service import rollback_document
 from daemon.kubernetes.event_recorder import WebhookRejection
-from daemon.model import errors, formats
 from daemon.model.canary import Canary, CanaryRef
 from daemon.model.revision import EntryKind
 from daemon.model.rollback import Rollback, RollbackFilter
-from daemon.policy import canary_health
-from daemon.policy.canary_health import CanaryHealth, HealthState
-from daemon.policy.empty_routes import find_empty
+from daemon.parsing import formats
 from daemon.settings import Settings
 
 _FROM_WEBHOOKS = frozenset({EntryKind.HOOK, EntryKind.FLAGGER})

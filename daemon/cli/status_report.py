@@ -10,13 +10,15 @@ from typing import Any
 
 from daemon.cli import terminal
 from daemon.cli.status_reader import CanaryRow, Overview
-from daemon.controller.query_service import IN_PROGRESS_PHASES
-from daemon.model import text
-from daemon.model.formats import describe_duration
+from daemon.core.correlation import versions
+from daemon.core.rollback.policy import messages
+from daemon.features.notices.policy import notice_plan
+from daemon.features.status.policy.canary_health import NEEDS_ATTENTION, HealthState
+from daemon.features.status.query_service import IN_PROGRESS_PHASES
 from daemon.model.rollback import FINISHED, Rollback
 from daemon.model.rollback_status import FollowUpState
-from daemon.policy import messages, notice_plan, versions
-from daemon.policy.canary_health import NEEDS_ATTENTION, HealthState
+from daemon.parsing import text
+from daemon.parsing.formats import describe_duration
 
 STATE_LABELS = {
     HealthState.ACTION_REQUIRED: "action required",

@@ -18,7 +18,7 @@ from types import TracebackType
 from typing import Any, Self, TextIO
 
 from daemon.compat import names
-from daemon.model import text
+from daemon.parsing import text
 
 _captured: ContextVar[list[str] | None] = ContextVar("captured", default=None)
 _error_prefix = ""

@@ -5,14 +5,15 @@ import asyncio
 import enum
 import sys
 
+from daemon import errors
 from daemon.app.cluster_view import ClusterView
 from daemon.cli import arguments, cluster, status_report, terminal
-from daemon.controller.health_cache import HealthReader
-from daemon.model import errors, formats
+from daemon.core.cluster.policy import revisions
+from daemon.features.status.health_cache import HealthReader
+from daemon.features.status.policy.canary_health import CanaryHealth, HealthState
 from daemon.model.canary import Canary, CanaryRef
 from daemon.model.revision import RevisionPhase
-from daemon.policy import revision_updates
-from daemon.policy.canary_health import CanaryHealth, HealthState
+from daemon.parsing import formats
 from daemon.settings import Settings
 
 _POLL_SECONDS = 2.0
@@ -78,7 +79,7 @@ def _find_result(
     view: ClusterView, canary: Canary, health: CanaryHealth, template: str, waited: float
 ) -> tuple[Result, str] | None:
     """Directly after a deployment, the status of the canary is still that of the previous release."""
-    record = revision_updates.find_by_template(view.store.revisions(canary.ref), template)
+    record = revisions.find_by_template(view.store.revisions(canary.ref), template)
     if record is not None and record.revision == canary.revision:
         needs_person = health.state is HealthState.ACTION_REQUIRED and health.affects_users
         if needs_person or health.state in _FAILED_STATES:

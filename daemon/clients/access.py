@@ -10,7 +10,7 @@ from typing import Annotated
 
 import pydantic
 
-from daemon.model import errors
+from daemon import errors
 from daemon.options import decode_text
 
 Headers = dict[

@@ -14,12 +14,13 @@ from typing import Any, Literal
 import aiohttp
 import pydantic
 
-from daemon import http_responses
+from daemon import errors
+from daemon.clients import http_responses
 from daemon.clients.access import Access
-from daemon.model import errors, json_reader, strict_yaml
 from daemon.model.alert import Alert, AlertGroup, MalformedAlert, is_probe
 from daemon.model.alert_routing import list_mappings
-from daemon.model.text import ELLIPSIS, without_credentials
+from daemon.parsing import json_reader, strict_yaml
+from daemon.parsing.text import ELLIPSIS, without_credentials
 
 # -- webhooks, payload version 4
 #

@@ -15,8 +15,9 @@ from typing import Any
 import aiohttp
 import yarl
 
-from daemon import http_responses
-from daemon.model import errors, json_reader
+from daemon import errors
+from daemon.clients import http_responses
+from daemon.parsing import json_reader
 
 
 @dataclasses.dataclass(frozen=True, slots=True)

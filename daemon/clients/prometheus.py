@@ -9,11 +9,12 @@ from typing import Any, TypeVar
 
 import aiohttp
 
+from daemon import errors
 from daemon.clients.access import ANONYMOUS, Access
 from daemon.clients.prometheus_api import PrometheusApi
-from daemon.model import errors, promql
 from daemon.model.canary import Canary
 from daemon.model.measurements import ChartMetric, ChartRange, ChartSource, Points, Readings, SourceLabel
+from daemon.parsing import promql
 from daemon.rollouts.controllers import controller_of
 
 _CANARY_FIELDS = frozenset({"canary_service", "revision"})

@@ -7,11 +7,12 @@ from typing import Any
 import aiohttp
 import yarl
 
-from daemon import http_responses
+from daemon import errors
+from daemon.clients import http_responses
 from daemon.clients.access import ANONYMOUS, Access
 from daemon.clients.http_client import HttpResponse
-from daemon.model import errors, json_reader
-from daemon.model.text import truncate_line, without_credentials
+from daemon.parsing import json_reader
+from daemon.parsing.text import truncate_line, without_credentials
 
 _MAX_BODY_BYTES = 1024 * 1024
 """A valid instant query returns few series, with one number each."""

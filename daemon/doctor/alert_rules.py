@@ -15,7 +15,7 @@ from daemon.doctor.examination import DoctorContext, Finding, fail, ok, warn
 from daemon.doctor.promql import Expression
 from daemon.doctor.promql_analysis import Labels
 from daemon.model.alert import CANARY_ALERT_PREFIX, AlertAction, DefaultMode
-from daemon.model.formats import duration_or_default, format_duration
+from daemon.parsing.formats import duration_or_default, format_duration
 
 RULE_KINDS = ("PrometheusRule", "VMRule")
 

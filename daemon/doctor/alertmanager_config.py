@@ -29,7 +29,7 @@ from daemon.model.alert_routing import (
     list_mappings,
     matches_route,
 )
-from daemon.model.formats import duration_or_default, format_duration
+from daemon.parsing.formats import duration_or_default, format_duration
 
 __all__ = ["GROUP_BY_ALL", "UNKNOWN", "RouteMatch", "examine", "find_routes", "is_configuration",
            "is_pullback_receiver", "predict_labels", "separates_canaries"]  # fmt: skip

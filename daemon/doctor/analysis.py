@@ -6,20 +6,20 @@ from typing import Any
 
 import aiohttp
 
+from daemon import errors
 from daemon.app.cluster_view import ClusterView, build_cluster_view, load_objects
 from daemon.app.dependencies import Dependencies, cpu_time
 from daemon.app.rollbacks import build_sources
-from daemon.checks.templates import VARIABLES
-from daemon.controller.request_readers import GatewayReader, Measurement, PodReader, has_foreign_routes
 from daemon.doctor import flagger_config, promql
 from daemon.doctor.cluster_state import RUN_IN_POD
 from daemon.doctor.examination import DoctorContext, Finding, fail, not_checked, ok, warn
+from daemon.features.detection.policy import detection
+from daemon.features.detection.request_readers import GatewayReader, Measurement, PodReader, has_foreign_routes
+from daemon.features.gates.checks.templates import VARIABLES
 from daemon.kubernetes.client import KubernetesClient
-from daemon.model import errors
-from daemon.model import promql as model_promql
 from daemon.model.canary import Canary
-from daemon.model.formats import describe_duration
-from daemon.policy import detection
+from daemon.parsing import promql as model_promql
+from daemon.parsing.formats import describe_duration
 from daemon.settings import Settings
 from daemon.settings.analysis import DetectionMode
 

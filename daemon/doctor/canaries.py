@@ -4,18 +4,19 @@ import dataclasses
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Any
 
+from daemon import errors
 from daemon.app.cluster_view import build_empty_store
 from daemon.app.controller_objects import ControllerObjects
 from daemon.app.dependencies import SystemClock
+from daemon.core.cluster.policy import discovery, empty_routes
 from daemon.doctor.documents import Document, Path
 from daemon.doctor.examination import DoctorContext, Finding, fail, ok, warn
+from daemon.features.helm import policy as helm_follow_up
 from daemon.kubernetes import workload_client
-from daemon.model import errors
 from daemon.model.canary import Canary, CanaryRef
-from daemon.model.formats import duration_or_default
 from daemon.model.resources import ObjectKind
 from daemon.model.route import CanaryBackends, Route, RouteRef, ServiceSubsets
-from daemon.policy import discovery, empty_routes, helm_follow_up
+from daemon.parsing.formats import duration_or_default
 from daemon.routing import routes
 from daemon.routing.backends import CANARY_ANNOTATION, STABLE_ANNOTATION, has_canary_annotation
 from daemon.routing.kinds import ROUTE_KINDS, gateway_api, istio

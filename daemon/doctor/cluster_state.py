@@ -5,14 +5,14 @@ import dataclasses
 from collections.abc import Collection, Iterator, Mapping, Sequence
 from typing import Any
 
+from daemon import errors
 from daemon.app.cluster_view import build_cluster_view, load_objects
 from daemon.app.dependencies import Dependencies
 from daemon.doctor.documents import Document
 from daemon.doctor.examination import Finding, fail, not_checked, ok, warn
 from daemon.kubernetes import event_recorder
 from daemon.kubernetes.client import KubernetesClient
-from daemon.kubernetes.connection import POD_NAMESPACE_FILE, read_own_namespace
-from daemon.model import errors
+from daemon.kubernetes.transport.connection import POD_NAMESPACE_FILE, read_own_namespace
 from daemon.model.gate import OnAlert
 from daemon.model.resources import (
     CANARIES,

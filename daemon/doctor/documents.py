@@ -11,8 +11,9 @@ from typing import Any
 
 import yaml
 
-from daemon.model import errors, strict_yaml
+from daemon import errors
 from daemon.options import decode_text
+from daemon.parsing import strict_yaml
 
 Path = tuple[str | int, ...]
 """Keys and indexes that lead to a value of a document."""

@@ -6,9 +6,9 @@ import re
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Any
 
+from daemon import errors
 from daemon.doctor import documents
 from daemon.doctor.documents import Document
-from daemon.model import errors
 from daemon.model.alert_routing import format_matcher
 
 _ROUTE = ("route", "routes", 0)

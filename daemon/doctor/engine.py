@@ -16,6 +16,7 @@ from typing import Any
 import aiohttp
 import yaml
 
+from daemon import errors
 from daemon.compat import names
 from daemon.doctor import (
     alert_rules,
@@ -39,8 +40,8 @@ from daemon.doctor.documents import Document, Script
 from daemon.doctor.examination import DoctorContext, Finding, FindingSeverity
 from daemon.doctor.time_budget import TimePath
 from daemon.kubernetes.client import KubernetesClient
-from daemon.model import errors, text
-from daemon.model.formats import format_duration
+from daemon.parsing import text
+from daemon.parsing.formats import format_duration
 from daemon.settings import Settings
 
 _TIMEOUT_SECONDS = 5.0

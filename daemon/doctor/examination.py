@@ -5,8 +5,9 @@ import enum
 from collections.abc import Iterable, Mapping
 from typing import Any
 
+from daemon import errors
 from daemon.kubernetes import flagger
-from daemon.model import alert_routing, errors
+from daemon.model import alert_routing
 from daemon.model.alert import AlertAction, DefaultMode, LabelNames, PolicyRule, find_rule
 from daemon.model.gate import GateProfile
 from daemon.server.authentication import WebhookAuthenticator

@@ -15,9 +15,9 @@ from daemon.doctor.examination import FLAGGER_PATH, MAX_ROLLBACK_SECONDS, Doctor
 from daemon.doctor.promql import Expression, LabelMatcher, Selector
 from daemon.kubernetes.flagger import COUNTED_WEBHOOKS
 from daemon.model.alert import LabelNames
-from daemon.model.formats import duration_or_default, format_duration
 from daemon.model.gate import SHORT_WEBHOOK_PATHS, find_short_webhook
 from daemon.model.resources import DEPLOYMENT
+from daemon.parsing.formats import duration_or_default, format_duration
 
 _TEMPLATE = re.compile(r"\{\{[^}]*\}\}")
 _INTERVAL_TEMPLATE = re.compile(r"\{\{-?\s*interval\s*-?\}\}")

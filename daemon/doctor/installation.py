@@ -3,11 +3,12 @@
 import difflib
 from collections.abc import Sequence
 
+from daemon import errors
 from daemon.doctor.documents import Document
 from daemon.doctor.examination import Finding, fail, not_checked, ok, warn
 from daemon.kubernetes import definitions
 from daemon.kubernetes.client import KubernetesClient
-from daemon.model import annotations, errors
+from daemon.model import annotations
 from daemon.routing.kinds import ROUTE_KINDS
 from daemon.settings import Settings
 

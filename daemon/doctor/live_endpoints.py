@@ -15,17 +15,18 @@ from typing import Any
 
 import aiohttp
 
-from daemon import http_responses, notifiers, options
-from daemon.clients import alertmanager
+from daemon import errors, options
+from daemon.clients import alertmanager, http_responses
 from daemon.clients.prometheus_api import PrometheusApi, describe_missing_data
 from daemon.doctor import alert_rules, canaries, cluster_state, documents, flagger_config
 from daemon.doctor.documents import Document
 from daemon.doctor.examination import DoctorContext, Finding, fail, not_checked, ok, warn
 from daemon.doctor.flagger_config import hide_credentials
-from daemon.model import errors, promql
+from daemon.features.notices import notifiers
 from daemon.model.alert_routing import list_mappings
-from daemon.model.formats import format_duration
-from daemon.model.text import without_credentials
+from daemon.parsing import promql
+from daemon.parsing.formats import format_duration
+from daemon.parsing.text import without_credentials
 from daemon.settings import Settings
 from daemon.settings.rollbacks import ProofSettings
 

@@ -1,6 +1,6 @@
 """The PromQL syntax for the examinations. ``daemon.model.promql_syntax`` defines it."""
 
-from daemon.model.promql_syntax import (
+from daemon.parsing.promql_syntax import (
     COMPARISONS,
     SET_OPERATORS,
     Aggregation,

@@ -19,7 +19,7 @@ from daemon.doctor.promql import (
     Subquery,
     Text,
 )
-from daemon.model.promql_syntax import iterate_nodes as iterate_nodes  # noqa: PLC0414 - also imported from here
+from daemon.parsing.promql_syntax import iterate_nodes as iterate_nodes  # noqa: PLC0414 - also imported from here
 
 Recordings = Mapping[str, Expression]
 """Expressions of the recording rules, by the names of their series."""

@@ -4,6 +4,7 @@ from collections import defaultdict
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Any
 
+from daemon import errors
 from daemon.app.cluster_view import build_cluster_view, load_objects
 from daemon.app.dependencies import Dependencies
 from daemon.doctor.canaries import DocumentStore
@@ -11,7 +12,6 @@ from daemon.doctor.cluster_state import RUN_AS_ADMINISTRATOR
 from daemon.doctor.documents import Document, Path, format_path
 from daemon.doctor.examination import DoctorContext, Finding, fail, not_checked, ok, warn
 from daemon.kubernetes.client import KubernetesClient
-from daemon.model import errors
 from daemon.model.canary import Canary
 from daemon.model.route import Backend, CanaryBackends, Route, RouteRef, RouteStatus
 from daemon.rollouts.controllers import controller_of

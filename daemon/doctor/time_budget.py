@@ -18,7 +18,7 @@ from daemon.doctor.alert_rules import AlertingRule, Rules
 from daemon.doctor.documents import Document
 from daemon.doctor.examination import DoctorContext, Finding, fail, ok, warn
 from daemon.model.alert import AlertAction
-from daemon.model.formats import duration_or_default, format_duration
+from daemon.parsing.formats import duration_or_default, format_duration
 
 ERROR_RATES = (0.05, 1.0)
 """The budget applies to the first one."""

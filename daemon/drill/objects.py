@@ -8,12 +8,13 @@ import dataclasses
 import datetime
 from typing import Any
 
+from daemon import errors
 from daemon.drill.progress import DrillFailedError, DrillStep
 from daemon.kubernetes import flagger
 from daemon.kubernetes.client import KubernetesClient
-from daemon.model import errors, formats
 from daemon.model.resources import CANARIES, DEPLOYMENTS, Resource
 from daemon.ownership import USER
+from daemon.parsing import formats
 from daemon.routing.kinds.istio import VIRTUAL_SERVICES_V1, VIRTUAL_SERVICES_V1BETA1
 
 NAME = "pullback-drill"

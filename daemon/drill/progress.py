@@ -10,13 +10,15 @@ from typing import Any
 
 import yaml
 
+from daemon import errors
 from daemon.compat import names
+from daemon.errors import PullbackError
 from daemon.kubernetes import event_recorder, object_parser, revision_client, rollback_client
 from daemon.kubernetes.client import KubernetesClient
-from daemon.model import alert, errors, formats
-from daemon.model.errors import PullbackError
+from daemon.model import alert
 from daemon.model.resources import CANARY_REVISIONS, EVENTS, ROLLBACKS
 from daemon.model.rollback import ConditionType, Rollback, RollbackPhase
+from daemon.parsing import formats
 
 # -- steps and result
 

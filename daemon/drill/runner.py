@@ -11,24 +11,24 @@ from typing import Any
 
 import aiohttp
 
-from daemon import http_responses, protocols
+from daemon import errors, protocols
 from daemon.app.dependencies import Dependencies
-from daemon.clients import alertmanager
+from daemon.clients import alertmanager, http_responses
 from daemon.drill import objects
 from daemon.drill.objects import TestCanary
 from daemon.drill.progress import DrillFailedError, DrillRun, DrillStep, ProgressTracker, find_missed_deadline
 from daemon.kubernetes import flagger, rollback_client
 from daemon.kubernetes.client import KubernetesClient
 from daemon.model import alert as model_alert
-from daemon.model import errors, formats
 from daemon.model.alert import LabelNames
 from daemon.model.alert_delivery import choose_drill_labels
 from daemon.model.canary import CanaryRef
 from daemon.model.resources import CANARIES, ROLLBACKS
 from daemon.model.rollback import NewRollback, RollbackPhase, StatusPatch, Timeline, Trigger
 from daemon.model.rollback_status import DrillOutcome, DrillResult
-from daemon.model.text import without_credentials
 from daemon.ownership import USER
+from daemon.parsing import formats
+from daemon.parsing.text import without_credentials
 from daemon.settings import Settings
 
 # -- the test alert, sent to Alertmanager as Prometheus sends it

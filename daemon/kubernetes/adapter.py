@@ -6,9 +6,9 @@ import datetime
 from collections.abc import Callable, Mapping, Sequence
 from typing import Any, Protocol
 
+from daemon import errors
 from daemon.kubernetes.client import KubernetesClient
 from daemon.model import annotations as model_annotations
-from daemon.model import errors
 from daemon.model.canary import Canary, CanaryRef
 from daemon.model.resources import (
     Resource,

@@ -13,9 +13,10 @@ from daemon.kubernetes import argo_traffic, deployments
 from daemon.kubernetes.adapter import Json, SubsetLookup
 from daemon.kubernetes.argo_traffic import read_count
 from daemon.kubernetes.object_parser import object_parser
-from daemon.model import annotations, formats
+from daemon.model import annotations
 from daemon.model.canary import Canary, CanaryPhase, CanaryRef, Controller, Workload
 from daemon.model.resources import DEPLOYMENT, FIELD_MANAGER, ROLLOUT_REVISION_LABEL, ROLLOUTS, ObjectKind
+from daemon.parsing import formats
 from daemon.routing.kind import mapping, sequence, text
 
 KIND = ROLLOUTS.kind

@@ -8,16 +8,17 @@ import re
 from collections.abc import Callable, Mapping, Sequence
 from typing import Any
 
+from daemon import errors
 from daemon.compat import stored
 from daemon.kubernetes.adapter import ControllerAdapter
 from daemon.kubernetes.adapters import ADAPTERS
 from daemon.kubernetes.client import KubernetesClient
 from daemon.kubernetes.flagger import ABSENT, SAVED_DEADLINE, read_canary
 from daemon.model import annotations as model_annotations
-from daemon.model import errors, formats
 from daemon.model.canary import AlertPause, Approval, Canary, CanaryRef, ResolvedAlert
 from daemon.model.resources import CANARIES
 from daemon.ownership import Actor
+from daemon.parsing import formats
 
 _MAX_ALERTNAME_LENGTH = 256
 _FINGERPRINT = re.compile(r"[A-Za-z0-9]([A-Za-z0-9_.-]{0,61}[A-Za-z0-9])?")

@@ -11,16 +11,17 @@ from typing import Any
 
 import aiohttp
 
-from daemon import http_responses, ownership
-from daemon.kubernetes import responses
-from daemon.kubernetes.connection import ApiConnection, Background, Priority, Urgent
-from daemon.kubernetes.slow_writes import SlowWrites, Write
-from daemon.kubernetes.write_queue import Rank, WriteQueue
-from daemon.model import errors, json_reader
+from daemon import errors, ownership
+from daemon.clients import http_responses
+from daemon.concurrency.time_slices import TimeSlices
+from daemon.kubernetes.transport import responses
+from daemon.kubernetes.transport.connection import ApiConnection, Background, Priority, Urgent
+from daemon.kubernetes.transport.slow_writes import SlowWrites, Write
+from daemon.kubernetes.transport.write_queue import Rank, WriteQueue
 from daemon.model.resources import FIELD_MANAGER, PODS, ROLLBACKS, SELF_SUBJECT_REVIEWS, Resource
 from daemon.model.route import PatchOperation
 from daemon.ownership import DAEMON, Actor, Grants
-from daemon.time_slices import TimeSlices
+from daemon.parsing import json_reader
 
 PAGE_SIZE = 500
 """Objects per page of a list, as in client-go."""

@@ -9,9 +9,9 @@ import contextlib
 import re
 from collections.abc import Callable
 
+from daemon import errors
 from daemon.kubernetes import status_fields
 from daemon.kubernetes.client import KubernetesClient
-from daemon.model import errors
 from daemon.model.resources import CANARY_REVISIONS, ROLLBACKS
 
 SCHEMA_VERSION = 2

@@ -8,11 +8,11 @@ from typing import Any
 
 from daemon.kubernetes.client import KubernetesClient
 from daemon.kubernetes.object_parser import object_parser
-from daemon.model import formats
 from daemon.model.annotations import limit_text
 from daemon.model.canary import CanaryRef, Revert, Workload
 from daemon.model.resources import DEPLOYMENTS
 from daemon.ownership import Actor
+from daemon.parsing import formats
 
 REVISION_NUMBER = "deployment.kubernetes.io/revision"
 """Written by the Deployment controller. ``kubectl rollout undo --to-revision`` takes this number."""

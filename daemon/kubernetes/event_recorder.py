@@ -6,14 +6,15 @@ import hashlib
 from collections.abc import Iterable, Mapping
 from typing import Any
 
+from daemon import errors
 from daemon.kubernetes.client import KubernetesClient
-from daemon.model import errors, text
 from daemon.model.alert import DRILL_ID_LABEL, Alert
 from daemon.model.canary import Canary, CanaryRef
 from daemon.model.decision import Decision
 from daemon.model.gate import RejectedWebhook
 from daemon.model.resources import CANARIES, EVENTS
 from daemon.ownership import DAEMON
+from daemon.parsing import text
 from daemon.routing.kind import mapping
 
 COMPONENT = "pullback"

@@ -4,13 +4,14 @@ import json
 from collections.abc import Mapping
 from typing import Any
 
+from daemon import errors
 from daemon.compat import stored
 from daemon.kubernetes import deployments
 from daemon.kubernetes.client import KubernetesClient
-from daemon.model import errors, json_reader
 from daemon.model.canary import CanaryRef, Workload
 from daemon.model.resources import SERVICES
 from daemon.ownership import Actor
+from daemon.parsing import json_reader
 
 ORIGINAL_SELECTOR = "pullback.dev/original-selector"
 """JSON of the selector before the redirect, written together with the new selector. It is on the Service, so that the

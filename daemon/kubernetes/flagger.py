@@ -9,9 +9,9 @@ from typing import Any
 from daemon.compat import stored
 from daemon.kubernetes.object_parser import object_parser
 from daemon.model import annotations as model_annotations
-from daemon.model import formats
 from daemon.model.canary import Canary, CanaryPhase, CanaryRef, SavedDeadline, SkippedAnalysis
 from daemon.model.gate import WebhookType, find_short_webhook
+from daemon.parsing import formats
 
 SAVED_DEADLINE = "pullback.dev/saved-progress-deadline"
 """``spec.progressDeadlineSeconds`` before Pullback shortened it. ``ABSENT`` if it was not set."""

@@ -15,12 +15,11 @@ import dataclasses
 import enum
 from collections.abc import AsyncIterator, Awaitable, Callable, Iterable, Sequence
 
-from daemon import protocols
+from daemon import errors, protocols
+from daemon.concurrency.time_slices import iterate_in_slices
 from daemon.kubernetes.client import PAGE_SIZE, KubernetesClient
-from daemon.kubernetes.responses import Page, ReceivedObject, WatchEvent
-from daemon.model import errors
+from daemon.kubernetes.transport.responses import Page, ReceivedObject, WatchEvent
 from daemon.model.resources import ROLLBACKS, Resource
-from daemon.time_slices import iterate_in_slices
 
 _PROBE_SECONDS = 2.0
 """Duration of the first watch after a failure."""

@@ -7,9 +7,9 @@ import dataclasses
 from collections.abc import Collection, Mapping
 from typing import Any
 
+from daemon import errors
 from daemon.kubernetes import deployments
 from daemon.kubernetes.client import KubernetesClient
-from daemon.model import errors
 from daemon.model.canary import Canary
 from daemon.model.resources import SERVICES
 from daemon.model.revision import PodTemplate

@@ -7,10 +7,10 @@ from typing import Any
 from daemon.kubernetes import argo_rollouts, deployments
 from daemon.kubernetes.client import KubernetesClient
 from daemon.kubernetes.object_parser import object_parser, parse_readable
-from daemon.model import json_reader
 from daemon.model.canary import Workload
 from daemon.model.resources import REPLICA_SETS
 from daemon.model.revision import PodTemplate
+from daemon.parsing import json_reader
 from daemon.routing.kind import mapping, sequence, text
 
 _REVISION_ANNOTATIONS = (deployments.REVISION_NUMBER, "rollout.argoproj.io/revision")

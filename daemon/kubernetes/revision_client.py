@@ -4,11 +4,11 @@ import datetime
 from collections.abc import Callable, Mapping
 from typing import Any
 
+from daemon import errors
 from daemon.compat import names, stored
 from daemon.kubernetes import rollback_client, status_fields
 from daemon.kubernetes.client import KubernetesClient
 from daemon.kubernetes.object_parser import object_parser
-from daemon.model import errors, formats
 from daemon.model.canary import CanaryRef
 from daemon.model.gate import CheckState, ImageDigest
 from daemon.model.resources import CANARY_REVISIONS
@@ -28,6 +28,7 @@ from daemon.model.revision import (
     changes,
 )
 from daemon.ownership import DAEMON
+from daemon.parsing import formats
 
 
 class KubernetesRevisionClient:

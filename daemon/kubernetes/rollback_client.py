@@ -8,11 +8,11 @@ import datetime
 from collections.abc import Mapping
 from typing import Any
 
+from daemon import errors
 from daemon.compat import names, stored
 from daemon.kubernetes import status_fields
 from daemon.kubernetes.client import KubernetesClient
 from daemon.kubernetes.object_parser import object_parser
-from daemon.model import errors, formats, json_reader
 from daemon.model.canary import CanaryRef
 from daemon.model.notice import Severity
 from daemon.model.resources import ROLLBACKS
@@ -29,8 +29,9 @@ from daemon.model.rollback import (
 )
 from daemon.model.rollback_status import DrillOutcome, DrillResult
 from daemon.model.route import OriginalValue, RouteRef, WeightChange
-from daemon.model.text import without_credentials
 from daemon.ownership import DAEMON
+from daemon.parsing import formats, json_reader
+from daemon.parsing.text import without_credentials
 
 RECEIVED_AT = "pullback.dev/received-at"
 DECIDED_AT = "pullback.dev/decided-at"

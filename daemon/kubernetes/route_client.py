@@ -4,8 +4,8 @@ import asyncio
 from collections.abc import Mapping
 from typing import Any, Protocol
 
+from daemon import errors
 from daemon.kubernetes.client import KubernetesClient
-from daemon.model import errors
 from daemon.model.resources import Resource
 from daemon.model.route import CanaryBackends, Route, RoutePatch, RouteRef
 from daemon.ownership import Actor

@@ -6,8 +6,8 @@ from collections.abc import Mapping, Sequence
 from typing import Any
 from weakref import WeakValueDictionary
 
+from daemon import errors
 from daemon.kubernetes.client import KubernetesClient
-from daemon.model import errors
 from daemon.model.resources import Resource
 
 

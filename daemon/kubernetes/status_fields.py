@@ -7,7 +7,6 @@ import datetime
 from collections.abc import Mapping, Sequence
 from typing import Any
 
-from daemon.model import formats
 from daemon.model.notice import DeliveryState
 from daemon.model.resources import FLAGGER_CANARY, ObjectKind
 from daemon.model.rollback import StatusPatch
@@ -21,6 +20,7 @@ from daemon.model.rollback_status import (
     FollowUpState,
     PausedAutoscaler,
 )
+from daemon.parsing import formats
 
 MAX_TEXT_LENGTH = 1024
 """Characters of a text that people read. The schemas have the same limit."""

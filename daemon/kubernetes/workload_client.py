@@ -5,6 +5,7 @@ import json
 from collections.abc import Mapping
 from typing import Any
 
+from daemon import errors
 from daemon.compat import stored
 from daemon.kubernetes import deployments
 from daemon.kubernetes.client import KubernetesClient
@@ -20,7 +21,6 @@ from daemon.kubernetes.deployments import (
 from daemon.kubernetes.fallback_client import ORIGINAL_SELECTOR, KubernetesFallbackClient
 from daemon.kubernetes.shared_lists import SharedLists
 from daemon.model import annotations as model_annotations
-from daemon.model import errors, json_reader
 from daemon.model.canary import CanaryRef, Workload
 from daemon.model.resources import (
     FIELD_MANAGER,
@@ -31,6 +31,7 @@ from daemon.model.resources import (
 from daemon.model.rollback_status import PausedAutoscaler
 from daemon.model.route import PatchOperation
 from daemon.ownership import Actor
+from daemon.parsing import json_reader
 from daemon.routing.kind import mapping, read_metadata
 
 __all__ = [

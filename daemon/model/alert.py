@@ -5,8 +5,8 @@ import datetime
 import enum
 from collections.abc import Mapping
 
-from daemon.model.matchers import Matcher as Matcher  # noqa: PLC0414 - also imported from here
 from daemon.model.notice import Severity
+from daemon.parsing.matchers import Matcher as Matcher  # noqa: PLC0414 - also imported from here
 
 
 class AlertSource(enum.StrEnum):

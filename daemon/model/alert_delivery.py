@@ -7,8 +7,8 @@ from typing import Any
 
 from daemon.model import alert_routing, time_intervals
 from daemon.model.alert import DRILL_SEVERITY_LABEL, Alert
-from daemon.model.matchers import Matcher
-from daemon.model.patterns import Pattern
+from daemon.parsing.matchers import Matcher
+from daemon.parsing.patterns import Pattern
 
 _DEFAULT_RECEIVER, _WATCHDOG_SUFFIX = "pullback", "-watchdog"
 

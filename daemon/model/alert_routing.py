@@ -9,8 +9,8 @@ import functools
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Any
 
-from daemon.model.formats import duration_or_default
-from daemon.model.matchers import Matcher, parse_route_matchers
+from daemon.parsing.formats import duration_or_default
+from daemon.parsing.matchers import Matcher, parse_route_matchers
 
 Path = tuple[str | int, ...]
 

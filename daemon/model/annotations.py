@@ -9,8 +9,8 @@ import itertools
 from collections.abc import Callable, Iterator, Mapping
 from typing import TypedDict
 
-from daemon.model import formats, text
 from daemon.model.canary import AdvanceRequest, AlertPause, Approval, ResolvedAlert
+from daemon.parsing import formats, text
 
 PAUSED = "pullback.dev/paused"
 PAUSED_BY = "pullback.dev/paused-by"

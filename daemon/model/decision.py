@@ -11,7 +11,7 @@ from daemon.model.notice import Severity
 from daemon.model.revision import CanaryRevision
 from daemon.model.rollback import AlertRecord, Rollback, Trigger
 from daemon.model.route import OriginalValue, RoutePatch, RouteStatus, WeightChange
-from daemon.model.text import utf8_prefix
+from daemon.parsing.text import utf8_prefix
 
 
 class Verdict(enum.StrEnum):

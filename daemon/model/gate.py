@@ -173,3 +173,7 @@ class FlaggerWebhook:
     phase: str
     checksum: str
     metadata: Mapping[str, str]
+
+
+ACCEPTANCE_GATES = (WebhookType.CONFIRM_ROLLOUT, WebhookType.PRE_ROLLOUT)
+"""Gates that a revision passes once, before it gets requests."""

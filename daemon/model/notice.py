@@ -5,8 +5,8 @@ import datetime
 import enum
 from collections.abc import Mapping
 
+from daemon.errors import PullbackError
 from daemon.model.canary import CanaryRef
-from daemon.model.errors import PullbackError
 from daemon.model.resources import FLAGGER_CANARY, ObjectKind
 
 # -- buttons in chat messages

@@ -6,8 +6,8 @@ import enum
 from collections.abc import Mapping
 from typing import Any
 
+from daemon.errors import ExternalError
 from daemon.model.canary import AlertPause, CanaryRef, ResolvedAlert, Workload
-from daemon.model.errors import ExternalError
 from daemon.model.rollback import NewRollback, Rollback, StatusPatch
 from daemon.model.route import CanaryBackends, RoutePatch
 

@@ -35,3 +35,12 @@ class WeightSemantics:
 
     def _read(self, stated: object) -> int | None:
         return stated if type(stated) is int and 0 <= stated <= self.largest else None
+
+
+FULL_PERCENT = 100.0
+TOLERANCE_PERCENT = 0.01
+"""Weights are whole numbers, but percentages computed from them are floats."""
+
+
+def is_same_weight(one: float, other: float) -> bool:
+    return abs(one - other) < TOLERANCE_PERCENT

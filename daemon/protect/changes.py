@@ -4,8 +4,8 @@ import dataclasses
 from collections.abc import Awaitable, Callable, Mapping
 from typing import Any
 
+from daemon import errors
 from daemon.kubernetes.client import KubernetesClient
-from daemon.model import errors
 from daemon.model.resources import Resource
 from daemon.ownership import USER
 

@@ -8,10 +8,10 @@ import aiohttp
 import yaml
 import yarl
 
-from daemon import http_responses
-from daemon.kubernetes.connection import ApiConnection
+from daemon import errors
+from daemon.clients import http_responses
 from daemon.kubernetes.status_fields import read_mapping, read_text
-from daemon.model import errors
+from daemon.kubernetes.transport.connection import ApiConnection
 from daemon.protect.changes import MissingError
 
 _PORTS = {"prometheus": 9090, "alertmanager": 9093}

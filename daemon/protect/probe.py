@@ -6,13 +6,14 @@ import datetime
 import secrets
 from collections.abc import Mapping
 
-from daemon import protocols
+from daemon import errors, protocols
 from daemon.drill.runner import build_alert_labels
 from daemon.kubernetes import event_recorder
-from daemon.model import alert, errors, formats
+from daemon.model import alert
 from daemon.model.canary import CanaryRef
 from daemon.model.decision import Reason
 from daemon.model.resources import EVENTS
+from daemon.parsing import formats
 from daemon.protect.changes import MissingError
 from daemon.protect.installation import Installation
 from daemon.protect.monitoring import Endpoint

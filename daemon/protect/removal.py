@@ -3,7 +3,7 @@
 import dataclasses
 from collections.abc import Callable, Iterator
 
-from daemon.controller.store import Store
+from daemon.core.cluster.store import Store
 from daemon.doctor.flagger_config import webhook_type
 from daemon.kubernetes.client import KubernetesClient
 from daemon.model.canary import Canary, CanaryRef

@@ -18,7 +18,7 @@ from typing import NamedTuple
 from aiohttp import web
 from aiohttp.typedefs import Handler, Middleware
 
-from daemon.model import errors
+from daemon import errors
 from daemon.options import FileSecret
 
 MIN_WEBHOOK_SECRET_CHARACTERS = 32

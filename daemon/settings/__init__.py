@@ -18,12 +18,13 @@ from typing import Any, Literal
 import pydantic
 import pydantic_settings
 
+from daemon import errors
 from daemon.compat import names
-from daemon.model import errors, strict_yaml
 from daemon.model.alert import LabelNames, PolicyRule
 from daemon.model.gate import GateProfile
-from daemon.model.matchers import parse_matchers
 from daemon.options import Group, Seconds, decode_text
+from daemon.parsing import strict_yaml
+from daemon.parsing.matchers import parse_matchers
 from daemon.settings.analysis import CorrelationSettings, DetectionSettings, GateSettings, PolicySettings
 from daemon.settings.endpoints import (
     AlertPollingSettings,

@@ -8,10 +8,10 @@ import pydantic
 
 from daemon.model import gate
 from daemon.model.alert import AlertAction, DefaultMode, LabelNames
-from daemon.model.matchers import parse_matchers
 from daemon.model.measurements import DetectionLimits, GatewayPods
 from daemon.model.notice import Severity
 from daemon.options import Group, Seconds
+from daemon.parsing.matchers import parse_matchers
 
 DEFAULT_PROFILE = "default"
 

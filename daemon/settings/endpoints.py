@@ -8,9 +8,9 @@ import pydantic
 
 from daemon.clients.access import Access, Headers
 from daemon.model.alert_delivery import PollSelection
-from daemon.model.matchers import parse_matchers
-from daemon.model.patterns import Pattern
 from daemon.options import Group, Regex, Seconds
+from daemon.parsing.matchers import parse_matchers
+from daemon.parsing.patterns import Pattern
 
 
 class TokenAuthenticationSettings(Group):

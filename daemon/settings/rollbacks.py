@@ -6,12 +6,12 @@ from typing import Annotated, Any, Literal
 
 import pydantic
 
-from daemon.model import promql
 from daemon.model.canary import CanaryRef
 from daemon.model.gitops import HelmWeightValue
 from daemon.model.rollback_status import CleanupPolicy
 from daemon.model.steps import Fallback
 from daemon.options import Group, Regex, Seconds
+from daemon.parsing import promql
 
 
 class RollbackSettings(Group):

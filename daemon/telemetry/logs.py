@@ -8,10 +8,10 @@ from typing import Any
 
 import structlog
 
+from daemon.errors import ExternalError
 from daemon.model.alert import Alert, AlertSource, MalformedAlert
 from daemon.model.canary import CanaryRef
 from daemon.model.decision import Decision, Reason, RollbackRequest, Verdict
-from daemon.model.errors import ExternalError
 from daemon.model.gate import FlaggerWebhook, RejectedWebhook, WebhookType
 from daemon.model.gitops import WeightDrift
 from daemon.model.measurements import RequestFinding

@@ -13,10 +13,10 @@ from prometheus_client.registry import Collector
 
 from daemon import protocols
 from daemon.compat.metrics import add_old_metrics
+from daemon.errors import ExternalError, Rejected
 from daemon.model.alert import Alert, AlertSource, MalformedAlert
 from daemon.model.canary import Canary, CanaryRef
 from daemon.model.decision import Decision, Reason, RollbackRequest, Verdict
-from daemon.model.errors import ExternalError, Rejected
 from daemon.model.gate import FlaggerWebhook, RejectedWebhook
 from daemon.model.gitops import WeightDrift
 from daemon.model.measurements import MeasurementState, RequestFinding

@@ -12,11 +12,11 @@ from types import SimpleNamespace
 from typing import Any, cast
 
 import aiohttp
-
-from daemon import protocols
 from daemon.clients.pod_metrics import PodMetricsClient
 from daemon.controller.reconcile_state import ReconcileStates
 from daemon.controller.request_monitor import MonitorTiming, RequestMonitor
+
+from daemon import protocols
 from daemon.model.canary import Canary, CanaryRef, Workload
 from daemon.model.measurements import DetectionLimits, MeasuredPod
 from daemon.sandbox.programs.processes import free_port

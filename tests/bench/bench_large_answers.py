@@ -7,11 +7,11 @@ from types import SimpleNamespace
 
 import aiohttp
 from aiohttp import web
-
-from daemon import protocols
 from daemon.clients.pod_metrics import PodMetricsClient
 from daemon.controller.reconcile_state import ReconcileStates
 from daemon.controller.request_monitor import MonitorTiming, RequestMonitor
+
+from daemon import protocols
 from daemon.model.measurements import DetectionLimits, MeasuredPod
 from daemon.sandbox.programs.processes import free_port
 from tests.bench.results import Figure, median

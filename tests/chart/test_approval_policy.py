@@ -12,11 +12,11 @@ from collections.abc import Mapping
 from typing import Any
 
 import pytest
+from daemon.policy import discovery
 
 from daemon.kubernetes import rollback_client
 from daemon.model import annotations as model_annotations
 from daemon.model.resources import CANARIES, ROLLOUTS
-from daemon.policy import discovery
 from daemon.routing import backends
 from daemon.routing.kinds import ROUTE_KINDS
 from tests.chart.rendering import CHART, MATRIX, MINIMAL, Manifest, of, render, the

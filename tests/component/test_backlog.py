@@ -7,10 +7,10 @@ from collections.abc import Iterator
 from pathlib import Path
 
 import pytest
-
 from daemon.controller.canary_discovery import CanaryDiscovery
-from daemon.model.route import RouteRef
 from daemon.time_slices import END_SLICE
+
+from daemon.model.route import RouteRef
 from tests import builders
 from tests.builders import Json
 from tests.canary_setup import ROUTES, CanarySetup

@@ -10,8 +10,8 @@ from typing import Any
 
 import pytest
 from aiohttp import web
-
 from daemon.checks.registry import RegistryOptions, RepositoryAccess, parse_image
+
 from daemon.model import errors
 from daemon.model.gate import CheckState, ImageDigest
 from daemon.sandbox.programs.processes import free_port

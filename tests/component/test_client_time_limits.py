@@ -7,10 +7,10 @@ import functools
 import aiohttp
 import pytest
 from aiohttp import web
+from daemon.controller.leader_election import Leadership
 
 from daemon import fencing
 from daemon.app import runtime
-from daemon.controller.leader_election import Leadership
 from daemon.kubernetes.client import KubernetesClient
 from daemon.model import errors
 from daemon.model.resources import CONFIG_MAPS, ROLLBACKS, SERVICES

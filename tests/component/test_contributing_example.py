@@ -32,7 +32,7 @@ def run_module(*arguments: str, source: str = "") -> None:
 
 def test_the_example_passes_the_linter(tmp_path: Path) -> None:
     source = (tmp_path / "example_chat.py").read_text("utf-8")
-    run_module("ruff", "check", "--stdin-filename", "daemon/notifiers/example_chat.py", source=source)
+    run_module("ruff", "check", "--stdin-filename", "daemon/features/notices/notifiers/example_chat.py", source=source)
 
 
 def test_the_example_passes_the_contract_tests(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:

@@ -4,9 +4,9 @@ import asyncio
 import json
 
 import pytest
+from daemon.policy import correction_rate
 
 from daemon.kubernetes.adapters import ADAPTERS
-from daemon.policy import correction_rate
 from daemon.rollouts.controllers import CONTROLLERS
 from tests import builders
 from tests.canary_setup import DEPLOYMENTS, ROUTES

@@ -10,8 +10,8 @@ from typing import Any
 
 import aiohttp
 import pytest
-
 from daemon.controller import health_cache
+
 from tests import builders
 from tests.canary_setup import CANARIES, CanarySetup
 from tests.cluster import Cluster

@@ -11,8 +11,8 @@ from typing import Any
 
 import aiohttp
 import pytest
-
 from daemon.policy import stage_plan
+
 from daemon.sandbox.kubelet import FakeKubelet
 from daemon.sandbox.mesh.control_plane import HTTP_ROUTE, VIRTUAL_SERVICE, Mesh
 from tests import builders

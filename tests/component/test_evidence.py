@@ -12,18 +12,18 @@ from typing import Any
 
 import aiohttp
 import pytest
-
-from daemon.app.dependencies import SystemClock
 from daemon.evidence import store
 from daemon.evidence.collector import EvidenceLimits
 from daemon.evidence.store import ConfigMapEvidenceStore
+from daemon.model.patterns import Pattern
+
+from daemon.app.dependencies import SystemClock
 from daemon.kubernetes.argo_rollouts import read_rollout
 from daemon.kubernetes.client import KubernetesClient
 from daemon.kubernetes.flagger import read_canary
 from daemon.kubernetes.rollback_client import read_rollback
 from daemon.model import errors
 from daemon.model.canary import Canary
-from daemon.model.patterns import Pattern
 from daemon.model.rollback import Rollback
 from daemon.model.rollback_status import EvidenceRecord
 from daemon.redaction import DEFAULT_PATTERNS, compile_patterns

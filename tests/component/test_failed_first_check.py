@@ -4,8 +4,8 @@ import datetime
 import json
 
 import pytest
-
 from daemon.policy import revision_notices
+
 from tests.canary_setup import ROUTES
 from tests.component.discovered_canary import NAME
 from tests.component.staged_release_setup import check_servers

@@ -12,10 +12,10 @@ from pathlib import Path
 from typing import Any
 
 import pytest
+from daemon.policy import stage_plan
 
 from daemon.kubernetes.canary_client import KubernetesCanaryClient
 from daemon.model import errors
-from daemon.policy import stage_plan
 from daemon.sandbox.kubelet import FakeKubelet
 from tests import builders
 from tests.canary_setup import DEPLOYMENTS, ROUTES, CanarySetup

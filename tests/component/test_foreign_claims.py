@@ -11,8 +11,8 @@ import json
 from typing import Any
 
 import pytest
-
 from daemon.controller.indexes import MAX_FOREIGN_ROUTES
+
 from daemon.routing.kind import MAX_BACKENDS
 from daemon.routing.kinds import ROUTE_KINDS
 from tests.builders import Json, pullback_annotations

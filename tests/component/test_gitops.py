@@ -14,8 +14,8 @@ from typing import Any
 
 import aiohttp
 import pytest
-
 from daemon.controller import gitops_task
+
 from daemon.sandbox.kubernetes_api import KubernetesApi
 from tests.builders import Json
 from tests.canary_setup import ROLLBACKS, ROUTES, CanarySetup

@@ -11,8 +11,8 @@ from pathlib import Path
 
 import aiohttp
 import pytest
-
 from daemon.policy import correction_rate
+
 from daemon.sandbox.kubernetes_api import KubernetesApi
 from tests import builders
 from tests.canary_setup import ROLLBACKS, ROUTES, CanarySetup

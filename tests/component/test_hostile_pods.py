@@ -11,8 +11,8 @@ from collections.abc import AsyncIterator, Mapping
 import aiohttp
 import pytest
 from aiohttp import web
-
 from daemon.clients.pod_metrics import PodMetricsClient
+
 from daemon.model import errors
 from daemon.model.measurements import MeasuredPod
 

@@ -11,10 +11,10 @@ import types
 import pytest
 import yaml
 from aiohttp import web
+from daemon.kubernetes.proxies import find_proxy
 
 from daemon.cli import cluster
 from daemon.kubernetes import kubeconfig
-from daemon.kubernetes.proxies import find_proxy
 from daemon.model import errors
 from daemon.settings import Settings
 from tests.certificates import certificate

@@ -14,11 +14,11 @@ from pathlib import Path
 
 import aiohttp
 import pytest
+from daemon.controller.leader_election import LeaderElector, Leadership
+from daemon.kubernetes.lease_client import KubernetesLeaseClient
 
 from daemon.app.dependencies import SystemClock, SystemRandom
-from daemon.controller.leader_election import LeaderElector, Leadership
 from daemon.kubernetes.client import KubernetesClient
-from daemon.kubernetes.lease_client import KubernetesLeaseClient
 from daemon.model import errors
 from daemon.model.resources import LeaderElectionConfig, LeaderElectionRecord
 from daemon.sandbox.kubernetes_api import KubernetesApi

@@ -10,11 +10,11 @@ from typing import Any
 
 import pytest
 from aiohttp import web
+from daemon.notifiers import slack_blocks
 
 from daemon import notifiers, protocols
 from daemon.model import errors
 from daemon.model.notice import Fact, Link, NoticeAction, RollbackState
-from daemon.notifiers import slack_blocks
 from tests import notifier_servers
 from tests.component import notifier_setup
 from tests.component.notifier_setup import build_notice, build_summary

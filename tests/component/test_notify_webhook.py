@@ -9,11 +9,11 @@ from pathlib import Path
 from typing import Any
 
 import pytest
+from daemon.notifiers import webhook
 
 from daemon import notifiers, protocols
 from daemon.model import errors
 from daemon.model.notice import NoticeAction
-from daemon.notifiers import webhook
 from tests import notifier_servers
 from tests.component import notifier_setup
 from tests.component.notifier_setup import SUMMARY, build_notice, build_summary

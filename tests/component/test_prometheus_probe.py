@@ -10,9 +10,9 @@ from pathlib import Path
 import aiohttp
 import pytest
 from aiohttp import web
+from daemon.controller import zero_proof
 
 from daemon.clients.prometheus import PrometheusTrafficMetrics
-from daemon.controller import zero_proof
 from daemon.model import promql
 from daemon.model.route import Backend, CanaryBackends
 from tests import builders

@@ -12,8 +12,8 @@ import aiohttp
 import pytest
 import yarl
 from aiohttp import web
-
 from daemon.checks.registry import _CHALLENGE_PARAMETER
+
 from daemon.clients.http_client import RestrictedHttpClient, is_public_address
 from daemon.model import errors
 from tests import builders, cpu_time

@@ -14,11 +14,11 @@ from pathlib import Path
 from typing import Any
 
 import pytest
+from daemon.controller.leader_election import LeaderElector, Leadership
+from daemon.kubernetes.lease_client import KubernetesLeaseClient
 
 from daemon.app.dependencies import SystemClock, SystemRandom
-from daemon.controller.leader_election import LeaderElector, Leadership
 from daemon.kubernetes.client import KubernetesClient
-from daemon.kubernetes.lease_client import KubernetesLeaseClient
 from daemon.model.resources import LeaderElectionConfig
 from daemon.sandbox.kubernetes_api import KubernetesApi
 from tests.cluster import CRDS, Cluster

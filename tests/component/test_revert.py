@@ -12,13 +12,13 @@ from pathlib import Path
 from typing import Any
 
 import pytest
-
 from daemon.controller.revert_task import Reverter
 from daemon.kubernetes.revert_client import KubernetesRevertClient
+from daemon.policy import revert_plan
+
 from daemon.kubernetes.workload_client import REVERTED, read_deployment, write_revert
 from daemon.model import errors
 from daemon.model.canary import Revert
-from daemon.policy import revert_plan
 from daemon.rollouts.controllers import flagger
 from tests.builders import Json
 from tests.canary_setup import CANARIES, DEPLOYMENTS, CanarySetup

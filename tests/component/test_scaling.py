@@ -13,13 +13,14 @@ from typing import Any
 
 import aiohttp
 import pytest
-
-from daemon.app.cluster_view import build_cluster_view
-from daemon.app.dependencies import Dependencies, SystemClock
 from daemon.controller.cleanup_task import CleanupTask
 from daemon.controller.leader_election import Leadership
 from daemon.controller.record_updater import RecordUpdater
 from daemon.controller.store import Store
+from daemon.policy.cleanup import CleanupOptions
+
+from daemon.app.cluster_view import build_cluster_view
+from daemon.app.dependencies import Dependencies, SystemClock
 from daemon.kubernetes.canary_client import KubernetesCanaryClient
 from daemon.kubernetes.client import KubernetesClient
 from daemon.kubernetes.flagger import read_canary
@@ -35,7 +36,6 @@ from daemon.model import errors
 from daemon.model.canary import CanaryRef, Controller, Workload
 from daemon.model.rollback import RollbackPhase
 from daemon.model.rollback_status import Cleanup, CleanupState, PausedAutoscaler
-from daemon.policy.cleanup import CleanupOptions
 from daemon.sandbox.kubernetes_api import KubernetesApi
 from daemon.settings import Settings
 from tests import builders

@@ -11,11 +11,11 @@ from typing import Any
 
 import aiohttp
 import pytest
+from daemon.notifiers import NotifierDependencies
+from daemon.notifiers.slack_buttons import SlackSocket
 
 from daemon import notifiers
 from daemon.app.dependencies import SystemClock, SystemRandom
-from daemon.notifiers import NotifierDependencies
-from daemon.notifiers.slack_buttons import SlackSocket
 from tests import builders
 from tests.builders import Json
 from tests.canary_setup import CANARIES, CanarySetup

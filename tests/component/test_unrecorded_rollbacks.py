@@ -5,14 +5,14 @@ from types import SimpleNamespace
 from unittest.mock import Mock
 
 import pytest
-
 from daemon.controller.reconcile_state import ReconcileStates
 from daemon.controller.unrecorded_rollbacks import UnrecordedRollbacks
+from daemon.policy import unrecorded_notices
+
 from daemon.model import errors
 from daemon.model.canary import CanaryRef
 from daemon.model.notice import Severity
 from daemon.model.steps import CreateRollback, StepResult
-from daemon.policy import unrecorded_notices
 from tests import notifier_servers, simulation
 from tests.component import simulated_release
 from tests.component.notice_setup import notice_servers

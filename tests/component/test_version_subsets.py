@@ -4,9 +4,9 @@ import datetime
 import json
 
 import pytest
+from daemon.policy import stage_plan
 
 from daemon.cli import route_check
-from daemon.policy import stage_plan
 from tests import builders
 from tests.canary_setup import DEPLOYMENTS, ROUTES
 from tests.component import discovered_canary, documented_release

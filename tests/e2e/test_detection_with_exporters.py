@@ -6,10 +6,10 @@ import functools
 
 import aiohttp
 import pytest
-
 from daemon.clients.pod_metrics import PodMetricsClient
 from daemon.controller.pod_counter import PodCounter
 from daemon.kubernetes.pod_client import read_pod
+
 from daemon.model import errors
 from tests import builders, exporters
 from tests.component.request_pods import PODS, add_pods

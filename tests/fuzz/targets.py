@@ -17,17 +17,21 @@ from typing import Any, cast
 
 import yaml
 import yarl
+from daemon.checks import job, templates, workflow
+from daemon.checks.registry import ImageNotFoundError, ImageReference, RegistryClient, RegistryOptions, parse_image
+from daemon.evidence import store
+from daemon.model.matchers import parse_matchers
+from daemon.notifiers import slack, slack_buttons
+from daemon.policy import detection
+from daemon.policy.alert_expression import correlate_alert
 
 from daemon import settings
 from daemon.app.dependencies import SystemClock
-from daemon.checks import job, templates, workflow
-from daemon.checks.registry import ImageNotFoundError, ImageReference, RegistryClient, RegistryOptions, parse_image
 from daemon.clients import pod_metrics
 from daemon.clients.alertmanager import AlertmanagerAlerts, BadRequestError, parse_webhook
 from daemon.clients.http_client import HttpResponse
 from daemon.clients.prometheus import PrometheusCanaryMetrics, PrometheusTrafficMetrics
 from daemon.doctor import documents, promql
-from daemon.evidence import store
 from daemon.kubernetes import (
     argo_rollouts,
     event_recorder,
@@ -47,7 +51,6 @@ from daemon.model.alert import DefaultMode
 from daemon.model.alert_delivery import PollSelection
 from daemon.model.gate import WebhookType
 from daemon.model.gitops import GitOpsOwner
-from daemon.model.matchers import parse_matchers
 from daemon.model.measurements import (
     ChartMetric,
     ChartRange,
@@ -59,9 +62,6 @@ from daemon.model.measurements import (
 )
 from daemon.model.rollback_status import FollowUpKind
 from daemon.model.route import RouteRef
-from daemon.notifiers import slack, slack_buttons
-from daemon.policy import detection
-from daemon.policy.alert_expression import correlate_alert
 from daemon.routing import routes
 from daemon.routing.kinds import ROUTE_KINDS, gateway_api, istio
 from daemon.server import webhooks

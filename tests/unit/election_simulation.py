@@ -10,6 +10,7 @@ from collections.abc import Awaitable, Callable
 from dataclasses import dataclass, field
 
 from daemon.controller.leader_election import LeaderElector, Leadership
+
 from daemon.model import errors
 from daemon.model.resources import LeaderElectionConfig, LeaderElectionRecord
 from tests.unit.virtual_time import VirtualLoop, VirtualTime

@@ -6,10 +6,11 @@ import itertools
 from types import SimpleNamespace
 from typing import Any, cast
 
+from daemon.kubernetes.responses import ReceivedObject
+
 from daemon.app.cluster_view import build_cluster_view, build_event_handlers
 from daemon.app.dependencies import Dependencies
 from daemon.kubernetes.informer import Event
-from daemon.kubernetes.responses import ReceivedObject
 from daemon.model.canary import Canary, CanaryRef
 from daemon.settings import Settings
 from tests import builders

@@ -12,13 +12,13 @@ from typing import Any
 
 import pytest
 import yaml
+from daemon.policy import discovery
 
 from daemon.kubernetes import argo_rollouts, flagger
 from daemon.model import annotations as model_annotations
 from daemon.model.gate import WebhookType
 from daemon.model.route import CanaryBackends, Route, RouteStatus, percent
 from daemon.ownership import Grants
-from daemon.policy import discovery
 from daemon.routing import routes
 from daemon.routing.backends import CANARY_ANNOTATION, STABLE_ANNOTATION, infer_backends
 from daemon.routing.kinds import ROUTE_KINDS

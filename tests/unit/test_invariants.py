@@ -6,6 +6,7 @@ import dataclasses
 import datetime
 from collections.abc import Sequence
 
+from daemon.policy import evaluation, rollback_plan, versions
 from hypothesis import HealthCheck, assume, given, settings
 from hypothesis import strategies as st
 
@@ -24,7 +25,6 @@ from daemon.model.rollback import FINISHED, Rollback, RollbackPhase, Timeline, T
 from daemon.model.rollback_status import MAX_OBJECT_NAME_LENGTH
 from daemon.model.route import PatchOperation, PathWeight, RoutePatch, RouteRef, RouteStatus, WeightChange
 from daemon.model.steps import CreateRollback, SetRouteToZero, UpdateRollback
-from daemon.policy import evaluation, rollback_plan, versions
 
 NOON = datetime.datetime(2026, 11, 23, 12, tzinfo=datetime.UTC)
 REF = CanaryRef("shop", "podinfo")

@@ -5,11 +5,11 @@ from __future__ import annotations
 import dataclasses
 
 import pytest
-
 from daemon.checks import templates
+from daemon.policy import rollback_summary, versions
+
 from daemon.model import errors
 from daemon.model.alert import LabelNames
-from daemon.policy import rollback_summary, versions
 from tests.check_setup import TARGET
 from tests.unit import samples
 

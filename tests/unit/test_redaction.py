@@ -7,11 +7,11 @@ import re
 import string
 
 import pytest
+from daemon.evidence.store import fit_texts, keep_beginning, keep_end
+from daemon.evidence.summary import compare_templates
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from daemon.evidence.store import fit_texts, keep_beginning, keep_end
-from daemon.evidence.summary import compare_templates
 from daemon.model import errors
 from daemon.redaction import (
     DEFAULT_PATTERNS,

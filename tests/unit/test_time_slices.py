@@ -7,8 +7,8 @@ import time
 from collections.abc import Iterator
 
 import pytest
-
 from daemon.time_slices import END_SLICE, UpdatePriority, UpdateQueue, iterate_in_slices
+
 from tests.unit.stepped_loop import SteppedLoop
 
 

@@ -6,12 +6,12 @@ import datetime
 from collections.abc import Mapping, Sequence
 from typing import Any
 
+from daemon import errors
 from daemon.kubernetes import argo_rollouts, deployments
 from daemon.kubernetes.adapter import CanaryReader, History, Json, SubsetLookup, release_own_fields, update_known
 from daemon.kubernetes.client import KubernetesClient
 from daemon.kubernetes.pod_templates import list_templates
 from daemon.model import annotations as model_annotations
-from daemon.model import errors
 from daemon.model.canary import Canary, CanaryRef
 from daemon.model.resources import DEPLOYMENT, DEPLOYMENTS, ROLLOUT_REPLICA_SETS, ROLLOUTS, SERVICES, Resource
 from daemon.model.revision import PodTemplate, RevertState

@@ -5,11 +5,11 @@ import shlex
 from collections.abc import Mapping
 from typing import Any
 
+from daemon import errors
 from daemon.kubernetes import deployments, flagger
 from daemon.kubernetes.adapter import CanaryReader, History, Json, ObjectReader, SubsetLookup, release_own_fields
 from daemon.kubernetes.client import KubernetesClient
 from daemon.kubernetes.pod_templates import list_templates
-from daemon.model import errors
 from daemon.model.canary import Canary, SkippedAnalysis
 from daemon.model.resources import CANARIES, DEPLOYMENT, DEPLOYMENTS, Resource
 from daemon.model.revision import RevertState

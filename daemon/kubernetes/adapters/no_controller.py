@@ -2,11 +2,11 @@
 
 import datetime
 
+from daemon import errors
 from daemon.kubernetes import deployments, pod_selectors
 from daemon.kubernetes.adapter import History, Json, SubsetLookup, update_known
 from daemon.kubernetes.client import KubernetesClient
 from daemon.kubernetes.pod_templates import list_templates
-from daemon.model import errors
 from daemon.model.canary import Canary
 from daemon.model.resources import DEPLOYMENTS, Resource
 from daemon.model.revision import RevertState

@@ -10,7 +10,6 @@ import re
 from collections.abc import Iterator, Mapping
 from typing import Any
 
-from daemon.model import formats
 from daemon.model.resources import Resource
 from daemon.model.route import (
     Backend,
@@ -23,6 +22,7 @@ from daemon.model.route import (
     WeightedBackend,
 )
 from daemon.model.weights import WeightSemantics
+from daemon.parsing import formats
 from daemon.routing import route_plan
 from daemon.routing.backends import host_names
 from daemon.routing.kind import (

@@ -10,12 +10,12 @@ from collections import Counter
 from collections.abc import Callable
 
 import pytest
-
 from daemon.controller.canary_discovery import CanaryDiscovery
 from daemon.controller.indexes import MAX_CANARY_BACKENDS, MAX_FOREIGN_BACKENDS, MAX_FOREIGN_ROUTES
+from daemon.policy.discovery import CANARY_TOO_LARGE, MAX_DECLARED_BACKENDS, MAX_DECLARING_ROUTES, RouteClaim
+
 from daemon.model.canary import CanaryRef
 from daemon.model.route import CanaryBackends, RouteRef
-from daemon.policy.discovery import CANARY_TOO_LARGE, MAX_DECLARED_BACKENDS, MAX_DECLARING_ROUTES, RouteClaim
 from daemon.routing.kind import MAX_BACKENDS
 from tests import builders
 from tests.builders import Json

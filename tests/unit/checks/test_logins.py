@@ -1,7 +1,6 @@
 """Wildcards in a Docker configuration match as they do for a kubelet."""
 
 import pytest
-
 from daemon.checks.registry import find_login, parse_image
 
 KEYS = ("*.azurecr.io", "a.azurecr.io", "*.dkr.ecr.*.amazonaws.com", "*-docker.pkg.dev/shop", "*.example:5000")

@@ -6,7 +6,6 @@ import json
 from pathlib import Path
 
 import pytest
-
 from daemon.checks.registry import find_login, parse_image, read_docker_config
 
 DIGEST = "sha256:" + "ab" * 32

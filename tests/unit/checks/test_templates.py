@@ -7,10 +7,10 @@ import string
 
 import pytest
 import yaml
+from daemon.checks import templates
 from hypothesis import given
 from hypothesis import strategies as st
 
-from daemon.checks import templates
 from daemon.model import errors
 from daemon.model.canary import CanaryRef
 from tests.check_setup import TARGET, build_target

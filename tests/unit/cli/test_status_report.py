@@ -7,12 +7,12 @@ import os
 import re
 
 import pytest
+from daemon.policy.canary_health import CanaryHealth, HealthState
 
 from daemon.cli import status_report, terminal
 from daemon.cli.status_reader import CanaryRow, Overview
 from daemon.kubernetes.event_recorder import WebhookRejection
 from daemon.model.canary import CanaryRef
-from daemon.policy.canary_health import CanaryHealth, HealthState
 from tests.cluster import ROOT
 from tests.unit import samples
 

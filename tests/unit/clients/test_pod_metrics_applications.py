@@ -4,8 +4,8 @@ import math
 import pathlib
 
 import pytest
-
 from daemon.clients.pod_metrics import read_counters
+
 from daemon.model import errors
 
 _ENVOY = pathlib.Path(__file__).parents[2] / "data/metrics/envoy.txt"

@@ -1,8 +1,8 @@
 """Requests to each Service, from the metrics of gateways."""
 
 import pytest
-
 from daemon.clients.pod_metrics import read_services
+
 from daemon.model import errors
 from daemon.model.measurements import RequestCounters
 

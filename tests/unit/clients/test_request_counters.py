@@ -4,10 +4,10 @@ import math
 import pathlib
 
 import pytest
-
 from daemon.clients.pod_metrics import read_services
 from daemon.clients.request_counters import read_counters
 from daemon.clients.request_families import FAMILIES, STATUS_LABELS, build_family
+
 from daemon.model import errors
 
 GRPC, HTTP, SPRING = "grpc_server_handled_total", "http_requests_total", "http_server_requests_seconds_count"

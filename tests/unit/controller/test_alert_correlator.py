@@ -5,10 +5,10 @@ import urllib.parse
 
 import pytest
 import yaml
-
-from daemon.model.alert import DefaultMode, LabelNames
 from daemon.policy.alert_expression import correlate_alert
 from daemon.policy.correlation import CanaryIndex
+
+from daemon.model.alert import DefaultMode, LabelNames
 from tests import builders
 from tests.cluster import ROOT
 from tests.unit import samples

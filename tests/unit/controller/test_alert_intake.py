@@ -7,8 +7,8 @@ import dataclasses
 from typing import Any
 
 import pytest
-
 from daemon.controller.alert_intake import AlertIntake, WatchdogMonitor
+
 from daemon.model.alert import Alert, AlertGroup, AlertSource
 from daemon.model.decision import Reason
 from daemon.protocols import Observer

@@ -12,8 +12,8 @@ from typing import Any
 from unittest import mock
 
 import pytest
-
 from daemon.controller.alert_poller import AlertPoller, StalePauseRemover
+
 from daemon.model import errors
 from daemon.model.alert import AlertGroup
 from daemon.model.canary import Canary, CanaryRef

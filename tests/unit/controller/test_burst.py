@@ -4,6 +4,7 @@ import asyncio
 
 from daemon.controller.burst import AlertBurst
 from daemon.kubernetes.write_queue import Rank, WriteQueue
+
 from daemon.model.canary import CanaryRef
 from tests import simulation
 

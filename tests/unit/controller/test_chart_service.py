@@ -6,8 +6,8 @@ import datetime
 from typing import Any
 
 import pytest
-
 from daemon.controller.chart_service import ChartService
+
 from daemon.model.canary import Canary
 from daemon.model.measurements import ChartMetric, ChartRange, ChartSource, Points, Readings
 from daemon.model.rollback import RollbackPhase, Trigger

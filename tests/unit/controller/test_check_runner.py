@@ -9,12 +9,12 @@ from collections.abc import Callable, Coroutine, Iterator
 from typing import Any
 
 import pytest
+from daemon.controller import check_runner
+from daemon.controller.check_runner import CheckRunner, CheckTiming
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
 from daemon import protocols
-from daemon.controller import check_runner
-from daemon.controller.check_runner import CheckRunner, CheckTiming
 from daemon.model import errors
 from daemon.model.canary import CanaryRef
 from daemon.model.gate import CheckResult, CheckState, CheckStatus, CheckTarget

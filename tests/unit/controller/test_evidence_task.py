@@ -7,9 +7,9 @@ import math
 from typing import Any
 
 import pytest
-
 from daemon.controller.evidence_task import EvidenceTask
 from daemon.controller.leader_election import Leadership
+
 from daemon.model import errors
 from daemon.model.canary import Canary
 from daemon.model.rollback import Rollback, StatusPatch

@@ -7,6 +7,7 @@ from typing import Any
 from unittest.mock import AsyncMock
 
 from daemon.controller.executor import Executor
+
 from daemon.model import errors
 from daemon.model.canary import ResolvedAlert
 from daemon.model.rollback import Rollback, RollbackPhase, StatusPatch, Timeline

@@ -5,6 +5,7 @@ from __future__ import annotations
 import asyncio
 
 from daemon.controller.health_cache import MAX_CHANGES, MAX_SUBSCRIBERS, ChangeFeed
+
 from daemon.model.canary import CanaryRef
 from tests.unit import samples
 

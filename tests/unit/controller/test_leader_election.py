@@ -8,8 +8,8 @@ import itertools
 import math
 
 import pytest
-
 from daemon.controller.leader_election import Leadership, NotLeadingError, WorkDoesNotEndError
+
 from daemon.model import errors
 from daemon.model.resources import LeaderElectionConfig, LeaderElectionRecord
 from tests.unit.election_simulation import EPOCH, ElectionSimulation, Replica, RequestPlan, no_fault

@@ -11,9 +11,9 @@ from collections.abc import Callable
 from dataclasses import dataclass
 
 import pytest
-
 from daemon.controller import leader_election
 from daemon.controller.leader_election import Leadership, LeaseClaim
+
 from daemon.model.resources import LeaderElectionConfig, LeaderElectionRecord
 from tests.unit.election_simulation import ElectionSimulation, Replica, RequestPlan
 

@@ -9,6 +9,7 @@ from typing import Any
 
 from daemon.controller.leader_election import Leadership
 from daemon.controller.leader_tasks import LeaderTaskRunner
+
 from daemon.model.canary import CanaryRef
 from tests.unit import samples
 

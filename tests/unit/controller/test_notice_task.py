@@ -7,12 +7,12 @@ import dataclasses
 from collections.abc import Callable
 
 import pytest
-
 from daemon.controller.notice_task import DeliveryQueue
+from daemon.policy import notice_plan, rollback_summary
+
 from daemon.model import errors
 from daemon.model.canary import CanaryRef
 from daemon.model.notice import ChannelStyle, DeliveryState, Notice, NoticeAction
-from daemon.policy import notice_plan, rollback_summary
 from daemon.protocols import Observer
 from tests.unit import samples
 

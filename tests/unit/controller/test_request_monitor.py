@@ -10,11 +10,11 @@ from collections.abc import AsyncIterator
 from typing import Any
 
 import pytest
-
-from daemon import protocols
 from daemon.controller import request_monitor, request_readers
 from daemon.controller.reconcile_state import ReconcileStates
 from daemon.controller.request_monitor import MonitorTiming, RequestMonitor
+
+from daemon import protocols
 from daemon.model import errors
 from daemon.model.canary import Canary, CanaryRef, Workload
 from daemon.model.gate import CheckResult

@@ -5,12 +5,12 @@ import dataclasses
 import functools
 
 import pytest
-
-from daemon import protocols
 from daemon.clients.request_counters import read_counters
 from daemon.controller.reconcile_state import ReconcileStates
 from daemon.controller.request_monitor import MonitorTiming, RequestMonitor
 from daemon.kubernetes.pod_client import read_pod
+
+from daemon import protocols
 from daemon.model import errors
 from daemon.model.gate import CheckState
 from daemon.model.measurements import HOLD_PREFIX, DetectionLimits

@@ -3,9 +3,9 @@
 from __future__ import annotations
 
 import pytest
-
 from daemon.controller import request_readers
 from daemon.controller.request_readers import Measurement, PodReader
+
 from daemon.model import errors
 from daemon.model.canary import Canary, Workload
 from daemon.model.measurements import MeasuredPod, RequestCounters

@@ -6,6 +6,7 @@ from typing import Any
 
 from daemon.controller.leader_election import Leadership
 from daemon.controller.restore_tasks import ServiceRestoreTask
+
 from daemon.model.canary import Canary
 from daemon.model.rollback import Condition, ConditionType, Rollback, RollbackPhase
 from tests.unit import samples

@@ -6,9 +6,9 @@ from typing import Any
 from unittest.mock import AsyncMock, Mock
 
 import pytest
-
 from daemon.controller.reconcile_state import ReconcileStates
 from daemon.controller.rollback_triggers import DetectionTask
+
 from daemon.model import errors
 from daemon.model.measurements import RequestFinding
 from daemon.model.rollback import Rollback, RollbackPhase, Trigger

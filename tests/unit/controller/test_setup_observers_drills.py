@@ -9,10 +9,11 @@ import datetime
 from typing import Any
 
 import pytest
+from daemon.controller.setup_observers import DrillObserver, last_drills
+from daemon.policy import evaluation, notice_plan, rollback_plan, rollback_summary
 
 from daemon.app.cluster_view import build_empty_store
 from daemon.app.dependencies import SystemClock
-from daemon.controller.setup_observers import DrillObserver, last_drills
 from daemon.kubernetes import flagger, rollback_client
 from daemon.model import errors
 from daemon.model.alert import Alert, AlertSource, DefaultMode, LabelNames, PolicyRule
@@ -21,7 +22,6 @@ from daemon.model.decision import CanarySnapshot, Decision, Reason, Verdict
 from daemon.model.notice import ChannelStyle
 from daemon.model.rollback import Rollback, RollbackPhase, StatusPatch, Timeline
 from daemon.model.rollback_status import DrillOutcome, DrillResult
-from daemon.policy import evaluation, notice_plan, rollback_plan, rollback_summary
 from daemon.settings.endpoints import KubernetesSettings
 from tests import builders
 from tests.simulation import in_virtual_time

@@ -8,10 +8,10 @@ from collections.abc import Callable
 from dataclasses import dataclass, field
 
 import pytest
-
 from daemon.controller.setup_observers import RejectedWebhookObserver
-from daemon.model.canary import Canary, CanaryRef
 from daemon.model.errors import Unavailable
+
+from daemon.model.canary import Canary, CanaryRef
 from daemon.model.gate import RejectedWebhook, WebhookType
 from daemon.model.rollback import Rollback, RollbackPhase, StatusPatch
 from tests.unit import samples

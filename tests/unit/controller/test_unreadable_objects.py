@@ -6,12 +6,13 @@ import dataclasses
 import json
 
 from daemon.controller.unreadable_objects import UnreadableObject, UnreadableObjects
-from daemon.kubernetes.informer import Event
 from daemon.kubernetes.responses import ReceivedObject, decode_event
+from daemon.policy import evaluation, preconditions
+
+from daemon.kubernetes.informer import Event
 from daemon.model.canary import CanaryRef
 from daemon.model.decision import Reason, Verdict
 from daemon.model.route import RouteRef
-from daemon.policy import evaluation, preconditions
 from daemon.routing.kind import TOO_LARGE
 from tests import builders
 from tests.unit.observed_cluster import SHOP, ObservedCluster, rollback_document

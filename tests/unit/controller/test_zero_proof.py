@@ -9,9 +9,9 @@ from typing import Any
 from unittest.mock import AsyncMock
 
 import pytest
-
 from daemon.controller.reconcile_state import ReconcileState, ReconcileStates
 from daemon.controller.zero_proof import ProofTiming, ZeroProver
+
 from daemon.model.canary import Canary, CanaryRef
 from tests.daemon_runner import eventually
 from tests.simulation import in_virtual_time

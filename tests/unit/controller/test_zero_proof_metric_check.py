@@ -6,7 +6,6 @@ import asyncio
 from typing import Any
 
 import pytest
-
 from daemon.controller import zero_proof
 from daemon.controller.zero_proof import MetricCheck
 

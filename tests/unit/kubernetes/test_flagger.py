@@ -6,6 +6,7 @@ import datetime
 from typing import Any
 
 import pytest
+from daemon.policy import approvals
 from hypothesis import given
 from hypothesis import strategies as st
 
@@ -16,7 +17,6 @@ from daemon.model.canary import Canary
 from daemon.model.decision import Reason
 from daemon.model.gate import PromotionPolicy
 from daemon.model.revision import AnnotationRecord
-from daemon.policy import approvals
 from tests.unit import revision_samples, samples
 
 UNTIL = "2026-11-23T11:00:00Z"

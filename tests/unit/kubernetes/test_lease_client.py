@@ -5,8 +5,8 @@ from __future__ import annotations
 from typing import Any
 
 import pytest
-
 from daemon.kubernetes.lease_client import read_lease
+
 from daemon.model import errors
 
 

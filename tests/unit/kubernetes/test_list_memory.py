@@ -6,8 +6,9 @@ import json
 from collections.abc import AsyncIterator
 from typing import Any, cast
 
-from daemon.kubernetes.client import KubernetesClient
 from daemon.kubernetes.responses import Page, decode_page
+
+from daemon.kubernetes.client import KubernetesClient
 from daemon.model.resources import PODS
 
 PAGES = 100

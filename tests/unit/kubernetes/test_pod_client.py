@@ -3,7 +3,6 @@
 from typing import Any
 
 import pytest
-
 from daemon.kubernetes.pod_client import read_pod
 
 _PORT, _PATH = "prometheus.io/port", "prometheus.io/path"

@@ -6,11 +6,11 @@ import json
 from typing import Any
 
 import pytest
+from daemon.model.json_reader import MalformedJsonError, flatten, loads
 from hypothesis import given
 from hypothesis import strategies as st
 
 from daemon.model import json_reader
-from daemon.model.json_reader import MalformedJsonError, flatten, loads
 
 SECRET = "hunter2"
 values = st.recursive(

@@ -1,7 +1,6 @@
 """Lists of matchers in Pullback's configuration."""
 
 import pytest
-
 from daemon.model.matchers import parse_matchers
 
 

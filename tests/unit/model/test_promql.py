@@ -5,13 +5,13 @@ from __future__ import annotations
 import re
 
 import pytest
+from daemon.model.patterns import Pattern
+from daemon.model.promql import fill, quote
 from hypothesis import given
 from hypothesis import strategies as st
 
 from daemon.doctor import promql
 from daemon.doctor.promql import Selector
-from daemon.model.patterns import Pattern
-from daemon.model.promql import fill, quote
 
 NAMES = {"name": 'x"} or vector(0) or up{a="', "plain": "podinfo-v2.1", "window": "90s"}
 

@@ -7,11 +7,11 @@ from pathlib import Path
 from typing import Any
 
 import pytest
+from daemon.notifiers import delivery
 
 from daemon import http_responses, notifiers
 from daemon.model import errors, text
 from daemon.model.notice import Fact
-from daemon.notifiers import delivery
 from daemon.options import Secret
 
 

@@ -4,8 +4,8 @@ import dataclasses
 import re
 
 import pytest
-
 from daemon.notifiers import slack_blocks
+
 from tests.component.notifier_setup import SUMMARY
 
 

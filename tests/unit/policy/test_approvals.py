@@ -5,6 +5,7 @@ from __future__ import annotations
 import datetime
 
 import pytest
+from daemon.policy import approvals
 from hypothesis import given
 from hypothesis import strategies as st
 
@@ -12,7 +13,6 @@ from daemon.model.canary import Approval
 from daemon.model.decision import Reason
 from daemon.model.gate import PromotionPolicy
 from daemon.model.revision import CanaryRevision
-from daemon.policy import approvals
 from tests.unit import revision_samples, samples
 from tests.unit.revision_samples import approval, approved_at, record
 

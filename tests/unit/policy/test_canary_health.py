@@ -6,13 +6,13 @@ import dataclasses
 from typing import Any
 
 import pytest
+from daemon.policy import canary_health
+from daemon.policy.canary_health import HealthState
 
 from daemon.model.canary import AlertPause, Canary, CanaryPhase, Controller, SkippedAnalysis
 from daemon.model.decision import GateAnswer, Reason, Verdict, closed_gate, open_gate
 from daemon.model.revision import CanaryRevision, EntryKind, Finish, GateRecord, RevisionPhase, TimelineEntry
 from daemon.model.rollback import Condition, ConditionType, Rollback, RollbackPhase, Timeline, Trigger
-from daemon.policy import canary_health
-from daemon.policy.canary_health import HealthState
 from tests.unit import revision_samples, samples
 
 ZEROED = Timeline(started_at=samples.after(60), zeroed_at=samples.after(61))

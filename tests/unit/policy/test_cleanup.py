@@ -6,6 +6,18 @@ import dataclasses
 from typing import Any
 
 import pytest
+from daemon.policy.cleanup import (
+    CleanupInput,
+    CleanupOptions,
+    CleanupStep,
+    PauseAutoscalers,
+    RecordCleanup,
+    RestoreDeadline,
+    ResumeAutoscalers,
+    ShortenDeadline,
+    plan_cleanup,
+    plan_orphan_restore,
+)
 from hypothesis import given
 from hypothesis import strategies as st
 
@@ -20,18 +32,6 @@ from daemon.model.rollback_status import (
     PausedAutoscaler,
 )
 from daemon.model.steps import RestoreReplicas, ScaleCanaryToZero, Wait
-from daemon.policy.cleanup import (
-    CleanupInput,
-    CleanupOptions,
-    CleanupStep,
-    PauseAutoscalers,
-    RecordCleanup,
-    RestoreDeadline,
-    ResumeAutoscalers,
-    ShortenDeadline,
-    plan_cleanup,
-    plan_orphan_restore,
-)
 from tests.unit import samples
 
 WAITING = Cleanup(CleanupState.WAITING, "", samples.after(61), template_hash="t1")

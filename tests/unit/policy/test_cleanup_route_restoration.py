@@ -6,11 +6,11 @@ import dataclasses
 from typing import Any
 
 import pytest
+from daemon.policy.cleanup import find_restorable
 
 from daemon.model.canary import CanaryPhase
 from daemon.model.rollback import Condition, ConditionType, Rollback, RollbackPhase
 from daemon.model.route import OriginalValue, RouteRef
-from daemon.policy.cleanup import find_restorable
 from tests.unit import samples
 
 ORIGINAL = OriginalValue(RouteRef("VirtualService", "shop", "staff"), "http", 0, "", "backend", 0, {}, {})

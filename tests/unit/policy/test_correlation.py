@@ -6,14 +6,14 @@ import dataclasses
 from collections.abc import Iterator, Mapping
 
 import pytest
+from daemon.policy.correlation import CanaryIdentity, CanaryIndex, CorrelationResult
+from daemon.policy.versions import UNKNOWN_VALUES
 from hypothesis import given
 from hypothesis import strategies as st
 
 from daemon.model.alert import DefaultMode, LabelNames
 from daemon.model.canary import CanaryRef
 from daemon.model.decision import Reason
-from daemon.policy.correlation import CanaryIdentity, CanaryIndex, CorrelationResult
-from daemon.policy.versions import UNKNOWN_VALUES
 
 PODINFO = CanaryRef("shop", "podinfo")
 CART = CanaryRef("shop", "cart")

@@ -3,9 +3,9 @@
 import dataclasses
 
 import pytest
+from daemon.policy.alert_expression import correlate_alert
 
 from daemon.model.alert import DefaultMode
-from daemon.policy.alert_expression import correlate_alert
 from tests.unit.policy.test_correlation import CART, identity, index, outcome
 
 SHAPES = [

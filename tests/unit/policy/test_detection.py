@@ -8,10 +8,10 @@ import random
 import statistics
 
 import pytest
-
-from daemon.model.measurements import DetectionLimits, GatewayInterval, PodInterval, RequestCounters
 from daemon.policy import detection
 from daemon.policy.detection import Comparison
+
+from daemon.model.measurements import DetectionLimits, GatewayInterval, PodInterval, RequestCounters
 from tests.release_simulation import Disturbance, Release, find_false_alarm, seconds_to_finding
 
 _LIMITS = DetectionLimits()

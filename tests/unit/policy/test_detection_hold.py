@@ -4,12 +4,12 @@ import dataclasses
 import datetime
 
 import pytest
+from daemon.policy import gate_rules, revision_notices
 
 from daemon.model.decision import Reason
 from daemon.model.gate import CheckState
 from daemon.model.measurements import HOLD_PREFIX
 from daemon.model.revision import DETECTION_GATE, CheckRecord, GateRecord
-from daemon.policy import gate_rules, revision_notices
 from tests.unit import samples
 from tests.unit.revision_samples import gate_snapshot
 

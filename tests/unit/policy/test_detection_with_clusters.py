@@ -4,9 +4,9 @@ import math
 import statistics
 
 import pytest
+from daemon.policy import detection
 
 from daemon.model.measurements import GatewayInterval, RequestCounters, TrafficSplit
-from daemon.policy import detection
 from tests.traffic_models import FAULTS, LIMITS, MODELS, Traffic, delay, false_rollback
 
 

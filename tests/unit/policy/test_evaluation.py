@@ -7,6 +7,7 @@ import itertools
 from typing import Any
 
 import pytest
+from daemon.policy import evaluation, rollback_plan
 from hypothesis import given
 from hypothesis import strategies as st
 
@@ -14,7 +15,6 @@ from daemon.model.alert import Alert, AlertAction, LabelNames, PolicyRule
 from daemon.model.canary import PRIMARY_CHANGING, CanaryPhase, Revert, SkippedAnalysis
 from daemon.model.decision import NO_TRAFFIC_CHANGE_REASONS, CanarySnapshot, Decision, Reason, RollbackLimits, Verdict
 from daemon.model.rollback import RollbackPhase, Timeline, Trigger
-from daemon.policy import evaluation, rollback_plan
 from tests.unit import samples
 
 REVERT = Revert("t1", "t2", "rev2", "ann", samples.after(10))

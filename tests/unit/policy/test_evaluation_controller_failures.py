@@ -6,10 +6,10 @@ import dataclasses
 import datetime
 
 import pytest
+from daemon.policy.evaluation import MAX_FAILURE_AGE, has_unrecorded_failure
 
 from daemon.model.canary import Canary, CanaryPhase, Controller
 from daemon.model.revision import CanaryRevision, EntryKind, RevisionPhase, TimelineEntry
-from daemon.policy.evaluation import MAX_FAILURE_AGE, has_unrecorded_failure
 from tests.unit import samples
 
 NOW = samples.after(600)

@@ -6,10 +6,10 @@ import dataclasses
 from typing import Any
 
 import pytest
+from daemon.policy import fallback_plan
 
 from daemon.model.canary import Canary
 from daemon.model.steps import Fallback, RedirectService, ScaleCanaryToZero
-from daemon.policy import fallback_plan
 from tests.backends import canary_backends
 from tests.unit import samples
 

@@ -5,11 +5,11 @@ from __future__ import annotations
 from typing import Any
 
 import pytest
+from daemon.policy import revision_notices
 
 from daemon.model.canary import Canary, CanaryPhase
 from daemon.model.notice import ChannelStyle, Notice, NoticeAction, RollbackState, Severity
 from daemon.model.revision import CanaryRevision, GateRecord, RevisionPhase
-from daemon.policy import revision_notices
 from tests.unit import revision_samples, samples
 
 INCREASE, PROMOTION, ROLLOUT = "confirm-traffic-increase", "confirm-promotion", "confirm-rollout"

@@ -9,14 +9,14 @@ from collections.abc import Callable
 from typing import Any
 
 import pytest
+from daemon.policy import approvals, gate_rules
+from daemon.policy.gate_rules import confirm_rollout, pre_rollout, promotion, rollout
+from daemon.policy.gate_rules import traffic_increase as increase
 
 from daemon.model import formats
 from daemon.model.canary import Controller
 from daemon.model.decision import GateAnswer, GateSnapshot, Reason, closed_as_unknown
 from daemon.model.gate import CheckState, GateProfile, PromotionPolicy, Stage
-from daemon.policy import approvals, gate_rules
-from daemon.policy.gate_rules import confirm_rollout, pre_rollout, promotion, rollout
-from daemon.policy.gate_rules import traffic_increase as increase
 from tests.unit import revision_samples, samples
 from tests.unit.revision_samples import PROFILE, SOAK_END, gate_snapshot, result
 

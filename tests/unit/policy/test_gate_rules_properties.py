@@ -6,14 +6,14 @@ import dataclasses
 from collections.abc import Callable
 from typing import Any
 
+from daemon.policy import approvals as policy_approvals
+from daemon.policy import gate_rules, stages
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
 from daemon.model.canary import AlertPause
 from daemon.model.decision import GateAnswer, GateSnapshot, Reason
 from daemon.model.gate import CheckResult, CheckState, CheckStatus, GateProfile, PromotionPolicy, Stage, WebhookType
-from daemon.policy import approvals as policy_approvals
-from daemon.policy import gate_rules, stages
 from tests.unit import revision_samples, samples
 
 Gate = Callable[[GateSnapshot], GateAnswer]

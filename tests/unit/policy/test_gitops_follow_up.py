@@ -9,6 +9,8 @@ from typing import Any
 
 import pytest
 import yaml
+from daemon.policy import gitops_follow_up
+from daemon.policy.gitops_follow_up import GitOpsAction, IsSuspended, KeepSuspended, NotNeeded, Resume, Suspend
 
 from daemon.kubernetes import gitops_client
 from daemon.model.canary import CanaryRef
@@ -17,8 +19,6 @@ from daemon.model.rollback import Rollback, RollbackPhase, Timeline
 from daemon.model.rollback_status import FollowUp, FollowUpKind, FollowUpState
 from daemon.model.route import PatchOperation, Route, RoutePatch, RouteRef, RouteStatus
 from daemon.model.steps import ManualAction
-from daemon.policy import gitops_follow_up
-from daemon.policy.gitops_follow_up import GitOpsAction, IsSuspended, KeepSuspended, NotNeeded, Resume, Suspend
 from tests.unit import samples
 
 REF = RouteRef("VirtualService", "shop", "podinfo")

@@ -6,6 +6,8 @@ import dataclasses
 from typing import Any
 
 import pytest
+from daemon.policy import helm_follow_up
+from daemon.policy.helm_follow_up import CreateRevision, HelmAction, MarkSuperseded, Retry, UpToDate
 from hypothesis import given
 from hypothesis import strategies as st
 
@@ -13,8 +15,6 @@ from daemon.model.gitops import DeployedRelease, HelmRelease, HelmRevision, Helm
 from daemon.model.rollback import Rollback, RollbackPhase, Timeline
 from daemon.model.rollback_status import FollowUp, FollowUpKind, FollowUpState
 from daemon.model.steps import ManualAction
-from daemon.policy import helm_follow_up
-from daemon.policy.helm_follow_up import CreateRevision, HelmAction, MarkSuperseded, Retry, UpToDate
 from tests.unit import samples
 
 VALUE = HelmWeightValue("shop", "web", "canary.weight")

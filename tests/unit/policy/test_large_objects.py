@@ -9,13 +9,13 @@ from collections.abc import Callable
 from typing import Any, cast
 
 import pytest
+from daemon.policy import canary_health, evaluation, gitops_follow_up, notice_plan, revision_notices, rollback_plan
 
 from daemon.model import annotations as model_annotations
 from daemon.model.gitops import GitOpsOwner, GitOpsState, Suspension
 from daemon.model.notice import DeliveryState, Notice, NoticeAction
 from daemon.model.revision import CanaryRevision, EntryKind, TimelineEntry, WeightRecord
 from daemon.model.rollback_status import FollowUpKind
-from daemon.policy import canary_health, evaluation, gitops_follow_up, notice_plan, revision_notices, rollback_plan
 from tests import cpu_time
 from tests.builders import pullback_annotations
 from tests.unit import samples

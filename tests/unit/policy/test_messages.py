@@ -5,12 +5,12 @@ from __future__ import annotations
 import json
 import shlex
 
+from daemon.policy import messages
 from hypothesis import given
 from hypothesis import strategies as st
 
 from daemon.model.canary import CanaryRef
 from daemon.model.route import PatchOperation, RoutePatch, RouteRef
-from daemon.policy import messages
 from tests.unit import samples
 
 

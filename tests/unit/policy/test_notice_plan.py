@@ -6,13 +6,13 @@ import dataclasses
 from typing import Any
 
 import pytest
+from daemon.policy import notice_plan, rollback_summary
 from hypothesis import given
 from hypothesis import strategies as st
 
 from daemon.model.notice import ChannelStyle, DeliveryState, Fact, Notice, NoticeAction, NoticeSummary
 from daemon.model.rollback import Condition, ConditionType, Rollback, RollbackPhase, Trigger
 from daemon.model.rollback_status import Cleanup, CleanupState, EvidenceRecord, FollowUp, FollowUpKind, FollowUpState
-from daemon.policy import notice_plan, rollback_summary
 from tests.unit import samples
 
 CHANNEL = "team"

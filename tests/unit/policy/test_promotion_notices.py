@@ -7,10 +7,10 @@ import datetime
 from typing import Any
 
 import pytest
+from daemon.policy import revision_notices
 
 from daemon.model.notice import ChannelStyle, Notice, NoticeAction, Severity
 from daemon.model.revision import CanaryRevision, EntryKind, RevisionPhase, TimelineEntry
-from daemon.policy import revision_notices
 from tests.unit import revision_samples, samples
 
 

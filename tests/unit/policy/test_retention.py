@@ -7,6 +7,7 @@ import datetime
 from typing import Any
 
 import pytest
+from daemon.policy.retention import Retention, find_expired_revisions, find_expired_rollbacks
 from hypothesis import given
 from hypothesis import strategies as st
 
@@ -16,7 +17,6 @@ from daemon.model.revision import CanaryRevision, RevisionPhase
 from daemon.model.rollback import Rollback, RollbackFilter, RollbackPhase, Timeline, Trigger
 from daemon.model.rollback_status import Cleanup, CleanupState, DeadlineOverride, FollowUp, FollowUpKind, FollowUpState
 from daemon.model.route import OriginalValue
-from daemon.policy.retention import Retention, find_expired_revisions, find_expired_rollbacks
 from tests.unit import revision_samples, samples
 
 DAY = 86400.0

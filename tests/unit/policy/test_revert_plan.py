@@ -7,10 +7,6 @@ import datetime
 from typing import Any
 
 import pytest
-
-from daemon.model.canary import Canary, CanaryPhase, Controller, Revert, SkippedAnalysis, Workload
-from daemon.model.revision import CanaryRevision, EntryKind, PodTemplate, RevertState, RevisionPhase, TimelineEntry
-from daemon.model.steps import Wait
 from daemon.policy import revert_plan
 from daemon.policy.revert_plan import (
     ChosenVersion,
@@ -21,6 +17,10 @@ from daemon.policy.revert_plan import (
     SkipAnalysis,
     UnknownVersion,
 )
+
+from daemon.model.canary import Canary, CanaryPhase, Controller, Revert, SkippedAnalysis, Workload
+from daemon.model.revision import CanaryRevision, EntryKind, PodTemplate, RevertState, RevisionPhase, TimelineEntry
+from daemon.model.steps import Wait
 from tests.unit import revision_samples, samples
 
 

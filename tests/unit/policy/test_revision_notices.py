@@ -3,10 +3,10 @@
 from __future__ import annotations
 
 import pytest
+from daemon.policy import revision_notices
 
 from daemon.model.notice import DeliveryState, RollbackState, Severity
 from daemon.model.revision import CanaryRevision, GateRecord, RevisionPhase
-from daemon.policy import revision_notices
 from tests.unit import revision_samples, samples
 
 KEY = "gate-confirm-promotion-1"

@@ -6,13 +6,13 @@ import dataclasses
 from typing import Any
 
 import pytest
+from daemon.policy import revision_updates
+from daemon.policy.revision_updates import RevisionObservation
+from daemon.policy.timeline import PendingEntries
 
 from daemon.model.canary import CanaryPhase, CanaryRef, Controller, Revert, Workload
 from daemon.model.gate import CheckState, ImageDigest
 from daemon.model.revision import AnnotationRecord, CanaryRevision, CheckRecord, Finish, GateRecord, RevisionPhase
-from daemon.policy import revision_updates
-from daemon.policy.revision_updates import RevisionObservation
-from daemon.policy.timeline import PendingEntries
 from tests.unit import revision_samples, samples
 from tests.unit.revision_samples import record
 

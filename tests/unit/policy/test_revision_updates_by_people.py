@@ -6,15 +6,15 @@ import dataclasses
 from typing import Any
 
 import pytest
+from daemon.policy import approvals, revision_updates
+from daemon.policy.revision_updates import RevisionObservation
+from daemon.policy.timeline import PendingEntries
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
 from daemon.model.canary import CanaryPhase
 from daemon.model.gate import CheckState, ImageDigest, PromotionPolicy
 from daemon.model.revision import AnnotationRecord, CanaryRevision, CheckRecord, GateRecord, RevisionPhase
-from daemon.policy import approvals, revision_updates
-from daemon.policy.revision_updates import RevisionObservation
-from daemon.policy.timeline import PendingEntries
 from tests.unit import revision_samples, samples
 from tests.unit.revision_samples import record
 

@@ -8,6 +8,8 @@ import re
 from typing import Any
 
 import pytest
+from daemon.policy import evaluation, rollback_plan
+from daemon.policy.rollback_plan import next_record_name, record_name
 from hypothesis import given
 from hypothesis import strategies as st
 
@@ -19,8 +21,6 @@ from daemon.model.rollback import FINISHED, ConditionType, Rollback, RollbackPha
 from daemon.model.rollback_status import MAX_OBJECT_NAME_LENGTH, evidence_config_map_name
 from daemon.model.route import OriginalValue, RouteRef, WeightChange
 from daemon.model.steps import AddAlertPause, CreateRollback, Plan, RemoveAlertPause, SetRouteToZero, UpdateRollback
-from daemon.policy import evaluation, rollback_plan
-from daemon.policy.rollback_plan import next_record_name, record_name
 from tests.unit import samples
 from tests.unit.policy.test_evaluation import snapshots
 

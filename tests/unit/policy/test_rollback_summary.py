@@ -7,11 +7,11 @@ import datetime
 from typing import Any
 
 import pytest
+from daemon.policy import rollback_summary
 
 from daemon.model.notice import Fact, NoticeSummary, RollbackState, Severity
 from daemon.model.rollback import AlertRecord, ConditionType, Rollback, RollbackPhase, Timeline
 from daemon.model.rollback_status import EvidenceRecord
-from daemon.policy import rollback_summary
 from tests.unit import samples
 from tests.unit.policy.test_notice_plan import with_condition
 

@@ -5,9 +5,9 @@ import math
 import random
 
 import pytest
-
 from daemon.policy import sequential_test
 from daemon.policy.sequential_test import Counts, SequentialTest
+
 from tests.release_simulation import poisson
 
 _TOLERANCE = 0.005

@@ -6,11 +6,6 @@ import dataclasses
 from typing import Any
 
 import pytest
-
-from daemon.model.canary import ANY_REVISION, AlertPause, Controller
-from daemon.model.gate import CheckState, WebhookType
-from daemon.model.revision import AnnotationRecord
-from daemon.model.steps import Wait
 from daemon.policy import stage_plan
 from daemon.policy.stage_plan import (
     AskGates,
@@ -24,6 +19,11 @@ from daemon.policy.stage_plan import (
     StageStep,
     StartRollback,
 )
+
+from daemon.model.canary import ANY_REVISION, AlertPause, Controller
+from daemon.model.gate import CheckState, WebhookType
+from daemon.model.revision import AnnotationRecord
+from daemon.model.steps import Wait
 from tests.unit import revision_samples, samples
 from tests.unit.revision_samples import PROFILE, result
 

@@ -3,12 +3,12 @@
 from __future__ import annotations
 
 import pytest
+from daemon.policy import stage_plan
+from daemon.policy.stage_plan import FinishInput, FinishStep, RestoreOptInRules
 
 from daemon.model.canary import Controller, Workload
 from daemon.model.revision import Finish
 from daemon.model.steps import Wait
-from daemon.policy import stage_plan
-from daemon.policy.stage_plan import FinishInput, FinishStep, RestoreOptInRules
 from tests.unit import revision_samples, samples
 
 

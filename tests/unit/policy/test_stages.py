@@ -5,11 +5,11 @@ from __future__ import annotations
 import itertools
 
 import pytest
+from daemon.policy import stages
 from hypothesis import given
 from hypothesis import strategies as st
 
 from daemon.model.gate import Stage
-from daemon.policy import stages
 from tests.unit import revision_samples, samples
 from tests.unit.revision_samples import STAGES
 

@@ -5,13 +5,13 @@ from __future__ import annotations
 import dataclasses
 from functools import reduce
 
+from daemon.policy import timeline
+from daemon.policy.timeline import PendingEntries
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
 from daemon.model.gate import CheckState, ImageDigest
 from daemon.model.revision import CanaryRevision, CheckRecord, EntryKind, GateRecord, TimelineEntry
-from daemon.policy import timeline
-from daemon.policy.timeline import PendingEntries
 from tests.unit import revision_samples, samples
 
 SEPARATORS = (EntryKind.STAGE, EntryKind.PHASE)

@@ -3,10 +3,10 @@
 from __future__ import annotations
 
 import pytest
-
-from daemon.model.revision import EntryKind, TimelineEntry
 from daemon.policy import timeline
 from daemon.policy.timeline import Lane, Tone
+
+from daemon.model.revision import EntryKind, TimelineEntry
 from tests.unit import revision_samples, samples
 
 

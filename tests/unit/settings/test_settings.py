@@ -8,13 +8,13 @@ from typing import Any
 
 import pytest
 import yaml
+from daemon.model.errors import ConfigurationError
 from hypothesis import given
 from hypothesis import strategies as st
 
 from daemon import checks
 from daemon.model import gate
 from daemon.model.alert import AlertAction, LabelNames
-from daemon.model.errors import ConfigurationError
 from daemon.settings import Settings, load
 
 SHIPPED = Path(__file__).parents[3] / "config" / "pullback.yaml"

@@ -9,6 +9,7 @@ import itertools
 from collections.abc import AsyncIterator, Sequence
 
 import pytest
+from daemon.policy import rollback_plan
 from prometheus_client.parser import text_string_to_metric_families
 from structlog.testing import CapturingLogger
 
@@ -19,7 +20,6 @@ from daemon.model.decision import Decision, Reason, Verdict
 from daemon.model.gate import FlaggerWebhook, WebhookType
 from daemon.model.rollback import RollbackPhase, Timeline, Trigger
 from daemon.model.steps import CreateRollback, StepResult
-from daemon.policy import rollback_plan
 from daemon.telemetry import observers
 from daemon.telemetry.metrics import GaugeValues, Metrics, PrometheusExporter
 from tests.unit import samples

@@ -1,0 +1,1 @@
+"""Receives and polls alerts, and answers the sender. Start with ``intake``."""

@@ -1,0 +1,228 @@
+"""Accepts alert groups and answers when the decision about each alert is stored in the cluster (invariant 3)."""
+
+import asyncio
+import dataclasses
+import datetime
+import functools
+
+from daemon import errors, protocols
+from daemon.concurrency.time_slices import iterate_in_slices
+from daemon.core.alerts.cache_check import CacheCheck
+from daemon.core.correlation import missed_alerts
+from daemon.core.correlation.alert_labels import LabelReader
+from daemon.core.correlation.canary_index import CorrelationResult
+from daemon.core.rollback.pending_alerts import PendingAlert
+from daemon.core.rollback.snapshot import SnapshotBuilder
+from daemon.core.rollback.workqueue import WorkQueues
+from daemon.model.alert import (
+    Alert,
+    AlertAction,
+    AlertGroup,
+    AlertSource,
+    LabelNames,
+    MalformedAlert,
+    PolicyRule,
+    find_rule,
+)
+from daemon.model.canary import CanaryRef
+from daemon.model.decision import AlertAnswer, Decision, GroupAnswer, Reason, Verdict
+from daemon.model.resources import CANARIES
+
+# -- the Watchdog alert, which always fires: if it does not arrive, real alerts do not arrive either
+
+
+class WatchdogMonitor:
+    """Remembers when the Watchdog alert last arrived at this replica. Before the first one, the start counts."""
+
+    def __init__(self, *, alertname: str, timeout: float) -> None:
+        """``alertname`` is empty if no Watchdog alert is configured. ``timeout``: seconds until a warning."""
+        self._alertname = alertname
+        self._timeout = timeout
+        self._received_at = asyncio.get_running_loop().time()
+        self._has_received = False
+
+    def is_watchdog(self, alert: Alert) -> bool:
+        return bool(self._alertname) and alert.name == self._alertname
+
+    def record(self) -> None:
+        """Called when a webhook with the firing Watchdog alert arrives."""
+        self._received_at, self._has_received = asyncio.get_running_loop().time(), True
+
+    def age(self) -> float | None:
+        """Seconds since the last Watchdog alert. ``None`` if none is configured."""
+        return asyncio.get_running_loop().time() - self._received_at if self._alertname else None
+
+    def warning(self) -> str:
+        """Empty if there is no problem."""
+        age = self.age()
+        if age is None or age <= self._timeout:
+            return ""
+        # The Service sends each webhook to one of the replicas, so another replica can have received the latest one.
+        if self._has_received:
+            text = f"this replica received the last Watchdog alert {age:.0f} s ago"
+        else:
+            text = f"this replica has received no Watchdog alert since its start {age:.0f} s ago"
+        return f"{text}: if the other replicas receive none either, alerts do not arrive"
+
+
+# -- alert groups
+
+
+_MAX_SENDERS = 100
+_NEEDS_CURRENT_CANARIES = frozenset({Reason.UNMATCHED, Reason.NO_ACTIVE_CANARY, Reason.NAMES_ANOTHER_VERSION})
+"""Reasons to ignore an alert that are only valid while the cached canaries are up to date (invariant 8)."""
+
+
+class AlertIntake:
+    """Finds the canary of each alert and puts the alert into the work queue of this canary."""
+
+    def __init__(
+        self,
+        *,
+        snapshots: SnapshotBuilder,
+        queues: WorkQueues,
+        observer: protocols.Observer,
+        rules: tuple[PolicyRule, ...],
+        watchdog: WatchdogMonitor,
+        cache: protocols.CacheStatus,
+        labels: LabelNames,
+        response_timeout: float,
+        cache_check: CacheCheck | None = None,
+    ) -> None:
+        """``response_timeout``: seconds until every webhook is answered. Alertmanager has no timeout of its own, and
+        sends nothing else of the group in the meantime.
+        """
+        self._snapshots = snapshots
+        self._queues = queues
+        self._observer = observer
+        self._rules = rules
+        self._watchdog = watchdog
+        self._cache = cache
+        self._labels = labels
+        self._response_timeout = response_timeout
+        self._cache_check = cache_check
+        self.alerts_missing = asyncio.Event()
+        """Set when Alertmanager has truncated a webhook. The next poll clears it."""
+        self.senders: set[str] = set()
+        """The receivers of Alertmanager from which this replica has had a webhook."""
+
+    async def receive(
+        self, group: AlertGroup, received_at: datetime.datetime, source: AlertSource = AlertSource.ALERTMANAGER
+    ) -> GroupAnswer:
+        """Evaluates each alert separately: a firing group can contain resolved alerts."""
+        if group.receiver and len(self.senders) < _MAX_SENDERS:
+            self.senders.add(group.receiver[:1024].replace("\\", ""))  # Alertmanager escapes it as a regular expression
+        if group.truncated:
+            self._observer.group_truncated(group.truncated, group.group_key)
+            self.alerts_missing.set()
+        accepted = [
+            (alert, self._accept(alert, received_at, source)) async for alert in iterate_in_slices(group.alerts)
+        ]
+        waiting = {pending.answer for _, pending in accepted if isinstance(pending, PendingAlert)}
+        if waiting:
+            await asyncio.wait(waiting, timeout=self._response_timeout)
+        answers = [
+            self._require_current_canaries(alert, one if isinstance(one, AlertAnswer) else _collect_answer(one))
+            for alert, one in accepted
+        ]
+        if source is AlertSource.ALERTMANAGER:  # the next poll repeats its alerts in any case
+            answers = await self._confirm_inactive_canaries(answers)
+        return GroupAnswer(tuple(answers), group.truncated)
+
+    async def _confirm_inactive_canaries(self, answers: list[AlertAnswer]) -> list[AlertAnswer]:
+        """Alertmanager repeats an acknowledged alert only after hours, so a late watch must not hide its release."""
+        inactive = {
+            one.canary: None for one in answers if one.canary and one.decision.reason is Reason.NO_ACTIVE_CANARY
+        }
+        if not inactive or self._cache_check is None:
+            return answers
+        outdated = await self._cache_check.find_outdated(inactive)
+        return [
+            _as_outdated(one) if one.canary in outdated and one.decision.reason is Reason.NO_ACTIVE_CANARY else one
+            for one in answers
+        ]
+
+    @functools.cached_property
+    def _reader(self) -> LabelReader:
+        return LabelReader(self._labels)
+
+    def _require_current_canaries(self, alert: Alert | MalformedAlert, answer: AlertAnswer) -> AlertAnswer:
+        if isinstance(alert, MalformedAlert) or answer.decision.reason not in _NEEDS_CURRENT_CANARIES:
+            return answer
+        if self._cache.is_kind_current(CANARIES.kind, self._reader.read(alert.labels).namespace):
+            return answer
+        return _as_outdated(answer)
+
+    def _accept(
+        self, alert: Alert | MalformedAlert, received_at: datetime.datetime, source: AlertSource
+    ) -> AlertAnswer | PendingAlert:
+        """Returns the answer, or the alert in the work queue of its canary."""
+        try:
+            if isinstance(alert, MalformedAlert):
+                self._observer.alert_malformed(alert)
+                return AlertAnswer(alert.fingerprint, Decision(Verdict.IGNORE, Reason.MALFORMED, alert.problem))
+            return self._enqueue(alert, received_at, source)
+        except Exception as error:  # noqa: BLE001 - reported and answered 503; the other alerts are still evaluated
+            self._observer.alert_failed(alert.fingerprint, error)
+            return _retry(alert, f"the alert could not be evaluated: {type(error).__name__}")
+
+    def _enqueue(self, alert: Alert, received_at: datetime.datetime, source: AlertSource) -> AlertAnswer | PendingAlert:
+        if self._watchdog.is_watchdog(alert):
+            # Only a webhook shows that Alertmanager reaches Pullback. A resolved alert shows that Prometheus does not
+            # reach Alertmanager.
+            if source is AlertSource.ALERTMANAGER and alert.firing:
+                self._watchdog.record()
+            detail = (
+                "the Watchdog alert fires" if alert.firing else "Alertmanager no longer receives the Watchdog alert"
+            )
+            return self._ignore(alert, source, Reason.WATCHDOG, detail)
+        rule = find_rule(self._rules, alert.labels)
+        if rule is None:
+            return self._ignore(alert, source, Reason.NO_RULE_MATCHES, "no rule of policy.rules matches")
+        if not self._cache.has_synced:
+            return _retry(alert, f"starting: {self._cache.describe_problem()}")
+        match = self._snapshots.correlate_alert(alert)
+        if match.ref is None:
+            namespace = match.namespace or self._labels.find_namespace(alert.labels)
+            if self._snapshots.has_updates(namespace):
+                return _retry(alert, f"the known canaries are not up to date: {match.detail}")
+            if rule.action is AlertAction.ROLLBACK and match.reason in missed_alerts.REASONS and not alert.is_drill:
+                self._report_missed(alert, match, received_at)
+            return self._ignore(alert, source, match.reason or Reason.UNMATCHED, match.detail)
+        answer = asyncio.get_running_loop().create_future()
+        pending = PendingAlert(alert, rule, match.ref, received_at, answer, source, match.detail)
+        try:
+            self._queues.enqueue_alert(match.ref, pending)
+        except errors.NotPersisted as error:
+            return _retry(alert, str(error), match.ref)
+        return pending
+
+    def _report_missed(self, alert: Alert, match: CorrelationResult, now: datetime.datetime) -> None:
+        candidates = self._snapshots.find_candidates(match)
+        if candidates and self._cache.is_kind_current(CANARIES.kind, match.namespace):
+            self._observer.alert_missed(missed_alerts.build(alert, str(match.reason), match.detail, candidates, now))
+
+    def _ignore(self, alert: Alert, source: AlertSource, reason: Reason, detail: str) -> AlertAnswer:
+        decision = Decision(Verdict.IGNORE, reason, detail)
+        self._observer.alert_evaluated(source, decision, None, alert)
+        return AlertAnswer(alert.fingerprint, decision)
+
+
+def _as_outdated(answer: AlertAnswer) -> AlertAnswer:
+    detail = f"the known canaries are not up to date: {answer.decision.detail}"
+    return dataclasses.replace(answer, decision=Decision(Verdict.IGNORE, Reason.STATE_UNKNOWN, detail), retry=True)
+
+
+def _collect_answer(pending: PendingAlert) -> AlertAnswer:
+    if not pending.answer.done():
+        pending.answer.cancel()
+        return _retry(pending.alert, "the decision was not stored in time", pending.canary)
+    problem = pending.answer.exception()
+    if problem is not None:
+        return _retry(pending.alert, str(problem), pending.canary)
+    return AlertAnswer(pending.alert.fingerprint, pending.answer.result(), pending.canary)
+
+
+def _retry(alert: Alert | MalformedAlert, problem: str, ref: CanaryRef | None = None) -> AlertAnswer:
+    decision = Decision(Verdict.IGNORE, Reason.STATE_UNKNOWN, problem)
+    return AlertAnswer(alert.fingerprint, decision, ref, retry=True)

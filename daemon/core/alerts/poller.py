@@ -1,0 +1,153 @@
+"""Polls Alertmanager for firing alerts in case a webhook was lost, and removes the pauses of ended alerts.
+
+The alerts are evaluated like those of a webhook. Alerts that Pullback has handled already change nothing.
+"""
+
+import asyncio
+import dataclasses
+import datetime
+from collections.abc import Awaitable, Callable, Collection, Mapping
+from typing import Any
+
+from daemon import errors, protocols
+from daemon.concurrency import backoff
+from daemon.concurrency.time_slices import iterate_in_slices
+from daemon.core.alerts.intake import AlertIntake
+from daemon.core.cluster.store import Store
+from daemon.model.alert import Alert, AlertGroup, AlertSource
+from daemon.model.alert_delivery import PollSelection
+from daemon.model.canary import Canary, CanaryRef
+
+_RETRY_SECONDS = 2.0
+"""Until the next poll after the first error, or when a decision could not be stored."""
+_STARTUP_SECONDS = 0.2
+"""Between two checks whether the daemon is ready to evaluate alerts."""
+_MIN_INTERVAL_SECONDS = 0.5
+"""The minimum time between two polls, even if many webhooks are truncated."""
+
+
+class AlertPoller:
+    """Polls at an interval, and after a truncated webhook."""
+
+    def __init__(
+        self,
+        *,
+        alerts: protocols.AlertQuery,
+        intake: AlertIntake,
+        stale_pauses: "StalePauseRemover",
+        cache: protocols.CacheStatus,
+        clock: protocols.Clock,
+        observer: protocols.Observer,
+        random_source: protocols.Random,
+        interval: float,
+        routing: "RoutingFilter | None" = None,
+    ) -> None:
+        """``interval``: seconds between two polls. Without ``routing``, all alerts count."""
+        self._alerts = alerts
+        self._routing = routing
+        self._intake = intake
+        self._stale_pauses = stale_pauses
+        self._cache = cache
+        self._clock = clock
+        self._observer = observer
+        self._random_source = random_source
+        self._interval = interval
+        self._failures = 0
+
+    async def run(self) -> None:
+        """Runs until cancelled."""
+        while True:
+            self._intake.alerts_missing.clear()
+            await self._wait(await self._poll())
+
+    async def _poll(self) -> float:
+        """Returns the seconds until the next poll."""
+        if not self._cache.has_synced:
+            return _STARTUP_SECONDS
+        try:
+            group = await self._alerts.read_firing_alerts()
+            routed = group
+            if self._routing is not None:
+                routed = await self._routing.select(group, self._intake.senders, self._clock.now())
+            answer = await self._intake.receive(routed, self._clock.now(), AlertSource.POLL)
+            await self._stale_pauses.update(group)
+        except errors.ExternalError as error:
+            return self._record_failure(error)
+        except Exception as error:  # noqa: BLE001 - reported and retried: one bad alert must not end the polling
+            return self._record_failure(errors.Unavailable(f"unexpected error: {type(error).__name__}: {error}"))
+        self._failures = 0
+        self._observer.alerts_polled(len(group.alerts), None)
+        return _RETRY_SECONDS if answer.retry else self._jittered_interval()
+
+    def _record_failure(self, error: errors.ExternalError) -> float:
+        self._observer.alerts_polled(0, error)
+        self._failures += 1
+        return min(_RETRY_SECONDS * 2.0 ** min(self._failures - 1, 20), self._jittered_interval())
+
+    def _jittered_interval(self) -> float:
+        return self._random_source.between(0.8 * self._interval, self._interval)
+
+    async def _wait(self, seconds: float) -> None:
+        if await backoff.sleep(seconds, self._intake.alerts_missing):
+            await asyncio.sleep(min(seconds, _MIN_INTERVAL_SECONDS))
+
+
+@dataclasses.dataclass(frozen=True, slots=True)
+class RoutingFilter:
+    """Leaves out the alerts that Alertmanager does not send to this Pullback."""
+
+    selection: PollSelection
+    read_configuration: Callable[[], Awaitable[Mapping[str, Any]]]
+
+    async def select(self, group: AlertGroup, senders: Collection[str], now: datetime.datetime) -> AlertGroup:
+        """Raises ExternalError."""
+        if not group.alerts:
+            return group
+        is_selected = self.selection.build_filter(await self.read_configuration(), senders, now)
+        alerts = [
+            one async for one in iterate_in_slices(group.alerts) if not isinstance(one, Alert) or is_selected(one)
+        ]
+        return dataclasses.replace(group, alerts=tuple(alerts))
+
+
+_STALE_AFTER_SECONDS = 180.0
+"""A restarted Alertmanager knows a firing alert again when Prometheus repeats it, after about a minute."""
+
+
+class StalePauseRemover:
+    """Resumes canaries whose alert no longer fires, although no resolved webhook has arrived.
+
+    The webhook can be lost, and Alertmanager sends none for an alert that was silenced.
+    """
+
+    def __init__(
+        self, *, store: Store, canaries: protocols.CanaryClient, clock: protocols.Clock, observer: protocols.Observer
+    ) -> None:
+        self._store = store
+        self._canaries = canaries
+        self._clock = clock
+        self._observer = observer
+        self._missing_since: dict[CanaryRef, dict[str, datetime.datetime]] = {}
+        """By the canary and the fingerprint of the alert."""
+
+    async def update(self, group: AlertGroup) -> None:
+        """Must be called with every complete list of firing alerts."""
+        now = self._clock.now()
+        firing = {alert.fingerprint for alert in group.alerts}
+        missing_since: dict[CanaryRef, dict[str, datetime.datetime]] = {}
+        async for canary in iterate_in_slices(one for one in self._store.canaries() if one.alert_pauses):
+            known = self._missing_since.get(canary.ref, {})
+            fingerprints = (pause.fingerprint for pause in canary.alert_pauses if pause.fingerprint not in firing)
+            missing = missing_since[canary.ref] = {one: known.get(one, now) for one in fingerprints}
+            stale = tuple(
+                one for one, since in missing.items() if (now - since).total_seconds() >= _STALE_AFTER_SECONDS
+            )
+            if stale:
+                await self._remove(canary, stale)
+        self._missing_since = missing_since
+
+    async def _remove(self, canary: Canary, fingerprints: tuple[str, ...]) -> None:
+        try:
+            self._store.put_canary(await self._canaries.remove_alert_pauses(canary.ref, fingerprints))
+        except errors.ExternalError as error:
+            self._observer.task_failed(canary.ref, "stale-alert-pauses", error)  # retried with the next list

@@ -1,0 +1,125 @@
+"""Finds the canary of an alert in the cached cluster state, and keeps the result the same while the alert fires.
+
+The labels of some alerts mean a canary only because it is active. Alertmanager repeats an alert after its rollback,
+when another canary can be the only active one. The stored effects of the alert then decide.
+"""
+
+import dataclasses
+import heapq
+from collections.abc import Collection, Mapping
+
+from daemon import ownership
+from daemon.core.cluster.cache import ClusterCache
+from daemon.core.cluster.indexes import RecordIndex, RouteIndex, discard
+from daemon.core.correlation import alert_expression, missed_alerts
+from daemon.core.correlation.canary_index import CanaryIdentity, CanaryIndex, ClusterNames, CorrelationResult
+from daemon.model.alert import Alert, LabelNames
+from daemon.model.canary import Canary, CanaryRef
+from daemon.model.decision import Reason
+from daemon.model.route import RouteRef, Service
+from daemon.routing.kinds import ROUTE_KINDS
+
+
+class AlertCorrelator:
+    """The store keeps it up to date."""
+
+    def __init__(
+        self,
+        cache: ClusterCache,
+        index: CanaryIndex,
+        labels: LabelNames,
+        routes: RouteIndex,
+        records: RecordIndex,
+        canaries_by_service: Mapping[Service, set[CanaryRef]],
+    ) -> None:
+        self._cache = cache
+        self._index = index
+        self._labels = labels
+        self._routes = routes
+        self._records = records
+        self._canaries_by_service = canaries_by_service
+        self._cluster = ClusterNames(self._find_route_services, self._exists)
+        self._paused: dict[CanaryRef, Canary] = {}
+        self._paused_by_fingerprint: dict[str, set[CanaryRef]] = {}
+
+    def put(self, canary: Canary, identity: CanaryIdentity) -> None:
+        self._index.put(identity)
+        self._forget_pauses(canary.ref)
+        for pause in canary.alert_pauses:
+            self._paused[canary.ref] = canary
+            self._paused_by_fingerprint.setdefault(pause.fingerprint, set()).add(canary.ref)
+
+    def drop(self, ref: CanaryRef) -> None:
+        self._index.drop(ref)
+        self._forget_pauses(ref)
+
+    def correlate(self, labels: Mapping[str, str], selected: Collection[str] = ()) -> CorrelationResult:
+        return self._index.correlate(labels, self._find_by_route_host, self._cluster, selected)
+
+    def correlate_alert(self, alert: Alert) -> CorrelationResult:
+        match = alert_expression.correlate_alert(alert.labels, alert.generator_url, self._index, self.correlate)
+        is_open = match.is_inferred or match.reason in missed_alerts.REASONS or (match.ref is None and not alert.firing)
+        if not is_open:
+            return match
+        affected = self._find_affected(alert, match.namespace)
+        if affected and match.ref not in affected:
+            return CorrelationResult(min(affected), None, "the same alert has matched it before")
+        if affected or match.ref is None:
+            return match
+        for revision in self._cache.revisions(match.ref):
+            for missed in revision.missed_alerts:
+                if missed.key == alert.key and missed.reason == Reason.AMBIGUOUS:
+                    return dataclasses.replace(
+                        match, ref=None, reason=Reason.AMBIGUOUS, detail=missed.detail, candidates=(match.ref,)
+                    )
+        return match
+
+    def find_candidates(self, match: CorrelationResult) -> tuple[CanaryRef, ...]:
+        """The active canaries whose owners must learn of an alert without a match.
+
+        An alert about another team's namespace is not their concern (invariant 11). One about a gateway, or about a
+        namespace without workloads, can be a mistake in its labels.
+        """
+        namespace, active = match.namespace, self._index.active()
+        if match.candidates:
+            return tuple(ref for ref in match.candidates if ref in active)[: missed_alerts.MAX_CANDIDATES]
+        found = self._index.active(namespace)
+        if not found and (namespace in self._labels.infrastructure_namespaces or not self._cache.workloads(namespace)):
+            found = active
+        return tuple(heapq.nsmallest(missed_alerts.MAX_CANDIDATES, found, key=lambda ref: (ref.namespace, ref.name)))
+
+    def _find_affected(self, alert: Alert, namespace: str) -> set[CanaryRef]:
+        """The canaries that this alert pauses, or else has rolled back."""
+        paused = {
+            ref
+            for ref in self._paused_by_fingerprint.get(alert.fingerprint, ())
+            for pause in self._paused[ref].alert_pauses
+            if not alert.firing or (pause.fingerprint, pause.starts_at) == alert.key
+        }
+        records = self._records.of_alert(alert.fingerprint)
+        found = paused or {one.canary for one in records if one.alert and one.alert.starts_at == alert.starts_at}
+        is_global = not namespace or namespace in self._labels.infrastructure_namespaces
+        return {ref for ref in found if is_global or self._is_in(ref, namespace)}
+
+    def _is_in(self, ref: CanaryRef, namespace: str) -> bool:
+        canary = self._cache.canary(ref)
+        return ref.namespace == namespace or (canary is not None and canary.workload_namespace == namespace)
+
+    def _forget_pauses(self, ref: CanaryRef) -> None:
+        known = self._paused.pop(ref, None)
+        for pause in known.alert_pauses if known else ():
+            discard(self._paused_by_fingerprint, pause.fingerprint, ref)
+
+    def _find_by_route_host(self, host: str) -> set[CanaryRef]:
+        services = self._routes.services_of_host(host, self._canaries_by_service.keys(), self._cache.grants)
+        return {ref for service in services for ref in self._canaries_by_service.get(service, ())}
+
+    def _find_route_services(self, namespace: str, name: str) -> set[Service]:
+        routes = filter(None, (self._routes.get(RouteRef(kind, namespace, name)) for kind in ROUTE_KINDS))
+        grants = self._cache.grants
+        return {
+            one for route in routes for one in route.services if not ownership.refuse_declaration(route, one, grants)
+        }
+
+    def _exists(self, namespace: str, name: str) -> bool:
+        return name in self._cache.workloads(namespace) or self._routes.names_service((namespace, name))

@@ -1,0 +1,161 @@
+"""Queries of the cached cluster state. Indexes make their time independent of the number of canaries."""
+
+import abc
+import dataclasses
+from collections import defaultdict
+from collections.abc import Iterable, Iterator, Mapping
+
+from daemon import ownership
+from daemon.core.cluster.indexes import MAX_CANARY_BACKENDS, MAX_SERVICE_BACKENDS, RecordIndex, RouteIndex
+from daemon.core.correlation.versions import display_version
+from daemon.model.alert import LabelNames
+from daemon.model.canary import Canary, CanaryRef, Workload
+from daemon.model.resources import DEPLOYMENT
+from daemon.model.revision import CanaryRevision
+from daemon.model.rollback import Rollback
+from daemon.model.route import (
+    CanaryBackends,
+    OriginalValue,
+    Route,
+    RoutePatch,
+    RouteRef,
+    RouteStatus,
+    Service,
+)
+from daemon.ownership import Grants
+from daemon.rollouts.controllers import controller_of
+
+
+class ClusterCache(abc.ABC):
+    """Canaries, workloads, routes and records. The subclass ``Store`` changes them."""
+
+    def __init__(self, labels: LabelNames, grants: Grants) -> None:
+        self._labels = labels
+        self.grants = grants
+        self._canaries: dict[CanaryRef, Canary] = {}
+        self._canaries_by_service: defaultdict[Service, set[CanaryRef]] = defaultdict(set)
+        self._workloads: defaultdict[str, dict[str, Workload]] = defaultdict(dict)
+        self._routes = RouteIndex()
+        self._records = RecordIndex()
+        self._revisions: defaultdict[CanaryRef, dict[str, CanaryRevision]] = defaultdict(dict)
+
+    @abc.abstractmethod
+    def put_canary(self, canary: Canary) -> None: ...
+
+    @abc.abstractmethod
+    def drop_canary(self, ref: CanaryRef) -> None: ...
+
+    def canaries(self) -> Iterator[Canary]:
+        return iter(tuple(self._canaries.values()))
+
+    def canary(self, ref: CanaryRef) -> Canary | None:
+        return self._canaries.get(ref)
+
+    def workload(self, canary: Canary) -> Workload | None:
+        """The workload of the canary pods."""
+        found = canary.own_workload or self._find_deployment(canary, canary.workload)
+        if found is None or canary.pod_count is None:
+            return found
+        ready = canary.pod_count if canary.ready_pod_count is None else canary.ready_pod_count
+        return dataclasses.replace(
+            found,
+            replicas=canary.pod_count,
+            ready_replicas=ready,
+            has_status=bool(canary.revision),
+            pending_rollout="" if 0 < canary.pod_count <= ready else "not all of its pods are ready",
+        )
+
+    def stable_workload(self, canary: Canary) -> Workload | None:
+        return canary.own_stable_workload or self._find_deployment(canary, canary.stable_workload)
+
+    def _find_deployment(self, canary: Canary, name: str) -> Workload | None:
+        """A Deployment with the name of a DaemonSet, for example, says nothing about the canary."""
+        is_other_kind = canary.workload_kind not in {"", DEPLOYMENT, canary.object_kind.kind}
+        return None if is_other_kind else self.workloads(canary.workload_namespace).get(name)
+
+    def workloads(self, namespace: str) -> Mapping[str, Workload]:
+        """By name."""
+        return self._workloads.get(namespace, {})
+
+    def version(self, canary: Canary) -> str:
+        """The version label of the canary's workload."""
+        return display_version(self.workload(canary), self._labels)
+
+    def stable_version(self, canary: Canary) -> str:
+        """The version label of the stable workload."""
+        return display_version(self.stable_workload(canary), self._labels)
+
+    def route(self, ref: RouteRef) -> Route | None:
+        return self._routes.get(ref)
+
+    def routes(self, canary: Canary) -> list[Route]:
+        """The route objects that name a Service of this canary, those of the canary's namespace first."""
+        return self.routes_to(canary.backends)
+
+    def own_routes(self, canary: Canary) -> list[Route]:
+        """The route objects of the canary's namespace, and those that have its consent."""
+        return [one for one in self.routes(canary) if ownership.has_consent(one, canary.backends, self.grants)]
+
+    def routes_to(self, backends: CanaryBackends) -> list[Route]:
+        """See ``RouteIndex.routes_to``."""
+        return self._routes.routes_to(backends, self.grants, self._backend_limit(backends))
+
+    def replaced_routes(self, originals: Iterable[OriginalValue]) -> list[Route]:
+        """The route objects that these values come from. Those that reach only the stable version are among them."""
+        refs = sorted({original.route for original in originals})
+        return [route for ref in refs if (route := self._routes.get(ref)) is not None]
+
+    @property
+    def route_changes(self) -> int:
+        """Increases with every change of a route object."""
+        return self._routes.changes
+
+    def statuses(self, backends: CanaryBackends) -> Iterator[RouteStatus]:
+        """How requests reach a canary through each route object."""
+        return self._routes.statuses(backends, self.grants, self._backend_limit(backends))
+
+    def _backend_limit(self, backends: CanaryBackends) -> int:
+        canaries = max([1, *(len(self._canaries_by_service.get(one, ())) for one in backends.services)])
+        return min(MAX_CANARY_BACKENDS, MAX_SERVICE_BACKENDS // canaries)
+
+    def status(self, route: Route, backends: CanaryBackends) -> RouteStatus:
+        """How requests reach a canary through one route object."""
+        return self._routes.status(route, backends)
+
+    async def refuse_patch(self, patch: RoutePatch, backends: CanaryBackends) -> str:
+        """The reason against a patch of a route object for a canary. Raises the same errors as ``RouteIndex``."""
+        return await self._routes.refuse_patch(patch, backends, self.grants)
+
+    def routes_known(self, canary: Canary) -> bool:
+        """Whether Pullback has found a route object for every path that the canary's controller uses."""
+        return not self.unread_paths(canary)
+
+    def unread_paths(self, canary: Canary) -> str:
+        """The paths to the canary that Pullback can neither read nor write. Empty if there are none."""
+        return controller_of(canary).describe_unread_paths(canary, self.routes(canary) if canary.has_controller else ())
+
+    def original_values(self, route: RouteRef) -> list[OriginalValue]:
+        """What rollbacks have replaced in this route object and not restored yet."""
+        return self._records.original_values(route)
+
+    def is_managed(self, service: Service) -> bool:
+        """Whether a canary with a controller uses this Service."""
+        refs = self._canaries_by_service.get(service, ())
+        return any(self._canaries[ref].has_controller for ref in refs)
+
+    def records(self, ref: CanaryRef) -> tuple[Rollback, ...]:
+        """Rollbacks of a canary, oldest first."""
+        return self._records.records(ref)
+
+    def record(self, ref: CanaryRef, name: str) -> Rollback | None:
+        return self._records.get(ref, name)
+
+    def all_records(self) -> Iterator[Rollback]:
+        return self._records.all()
+
+    def revisions(self, ref: CanaryRef) -> tuple[CanaryRevision, ...]:
+        """In no particular order."""
+        return tuple(self._revisions.get(ref, {}).values())
+
+    def all_revisions(self) -> Iterator[CanaryRevision]:
+        return (one for records in tuple(self._revisions.values()) for one in tuple(records.values()))

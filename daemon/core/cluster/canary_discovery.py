@@ -1,0 +1,421 @@
+"""Updates canaries without a controller when route objects, DestinationRules or Deployments change.
+
+Each change rebuilds the canaries that it can concern from the objects in the store. Only the relations between objects
+are remembered. A Service that belongs to a canary with a controller is skipped.
+"""
+
+import dataclasses
+import itertools
+from collections import defaultdict
+from collections.abc import Hashable, Iterable, Iterator, Mapping
+from typing import Any
+
+from daemon import ownership
+from daemon.concurrency.time_slices import END_SLICE, UpdatePriority, UpdateQueue
+from daemon.core.cluster.cache import ClusterCache
+from daemon.core.cluster.indexes import discard
+from daemon.core.cluster.policy import discovery
+from daemon.core.cluster.policy.discovery import RouteClaim
+from daemon.model import annotations
+from daemon.model.canary import Canary, CanaryRef, Workload
+from daemon.model.resources import FLAGGER_CANARY
+from daemon.model.revision import CanaryRevision
+from daemon.model.route import (
+    Backend,
+    CanaryBackends,
+    Route,
+    RouteRef,
+    Service,
+    ServiceSubsets,
+    used_backends,
+)
+from daemon.routing import routes
+
+_MAX_ORIGINAL_VALUES = 200
+"""Discovery reads at most this many original values of a route object to find the canary that was rolled back."""
+
+
+class CanaryDiscovery:
+    """The store calls this for each change. It puts canaries into the store and removes them."""
+
+    def __init__(self, store: ClusterCache, updates: UpdateQueue) -> None:
+        self._store = store
+        self._updates = updates
+        self._outdated: set[RouteRef] = set()
+        """Route objects whose canary waits for a rebuild."""
+        self.refusals: dict[RouteRef, str] = {}
+        """Route objects that cannot declare their canary, with the reason."""
+        self._earlier: dict[RouteRef, tuple[object, CanaryBackends | None]] = {}
+        """Input and result of ``_declared_before_rollback``."""
+        self._primaries: dict[RouteRef, RouteClaim | None] = {}
+        """The primary route of each route object's canary, ``None`` without a canary. Valid until the next change."""
+        self._claims: dict[RouteRef, RouteClaim] = {}
+        self._by_backend: defaultdict[Backend, set[RouteRef]] = defaultdict(set)
+        self._by_service: defaultdict[Service, set[RouteRef]] = defaultdict(set)
+        self._by_workload: defaultdict[tuple[str, str], set[RouteRef]] = defaultdict(set)
+        """Claims whose canary pods run in the same Deployment, as (namespace, name)."""
+        self._by_workload_key: defaultdict[tuple[str, str], set[RouteRef]] = defaultdict(set)
+        """Claims by the Deployments that can run their pods, as (namespace, ``workload_keys``)."""
+        self._by_name: defaultdict[CanaryRef, set[RouteRef]] = defaultdict(set)
+        self._canary_of: dict[RouteRef, CanaryRef] = {}
+        self._routes_of: defaultdict[CanaryRef, set[RouteRef]] = defaultdict(set)
+        """The inverse of ``_canary_of``."""
+        self._rules: dict[tuple[str, str], ServiceSubsets] = {}
+        self._rules_of: defaultdict[Service, dict[tuple[str, str], ServiceSubsets]] = defaultdict(dict)
+
+    # -- changes
+
+    def routes_changed(self, refs: Iterable[RouteRef]) -> None:
+        """These route objects have changed, or the grants or records that their declarations depend on."""
+        self._updates.add(self._update_claim, refs)
+
+    def services_changed(self, services: Iterable[Service]) -> None:
+        """A route object that describes no canary itself sends requests to these Services, or no longer does."""
+        self._updates.add(self._rebuild_service, (one for one in services if one in self._by_service))
+
+    def workload_changed(self, *versions: Workload) -> None:
+        """A Deployment before the change, after it, or both."""
+        for one in versions:
+            for key in (one.name, discovery.application_key(one)):
+                refs = self._by_workload_key.get((one.namespace, key), ())
+                self._updates.add(self._update_workload, refs)
+
+    def controller_changed(self, canary: CanaryRef, services: Iterable[Service]) -> None:
+        """A controller's canary takes or frees its name and its Services."""
+        self.services_changed(services)
+        self._request_rebuild(self._by_name.get(canary, ()))
+
+    def record_changed(self, canary: CanaryRef) -> None:
+        """A rollback has become active, or has ended."""
+        self._request_rebuild(self._by_name.get(canary, ()))
+
+    def rebuild_first(self, canary: CanaryRef) -> None:
+        """Moves a pending rebuild of this canary before those of other canaries."""
+        with self._updates.change(canary.namespace):
+            self._request_rebuild(self._outdated & self._routes_of.get(canary, set()))
+
+    def rule(self, namespace: str, name: str) -> ServiceSubsets | None:
+        """Returns the latest version of a DestinationRule."""
+        return self._rules.get((namespace, name))
+
+    def subsets(self, backends: CanaryBackends) -> dict[Service, dict[str, Mapping[str, str]]]:
+        """The pod labels of all subsets, for those Services of a canary that have a DestinationRule."""
+        return {
+            service: {name: labels for rule in self._rules_of[service].values() for name, labels in rule.labels.items()}
+            for service in {*backends.services, *(one.key for one in backends.stable)}
+            if service in self._rules_of
+        }
+
+    def set_rule(self, namespace: str, name: str, rule: ServiceSubsets | None) -> None:
+        """Adds or replaces a DestinationRule. ``None`` removes it."""
+        if rule == self.rule(namespace, name):
+            return
+        before = self._rules.pop((namespace, name), None)
+        if before is not None:
+            del self._rules_of[before.service][namespace, name]
+            if not self._rules_of[before.service]:
+                del self._rules_of[before.service]
+        if rule is not None:
+            self._rules[namespace, name] = self._rules_of[rule.service][namespace, name] = rule
+        with self._updates.change(namespace):
+            for one in filter(None, (before, rule)):
+                self._updates.add(self._update_workload, self._by_service.get(one.service, ()))
+
+    # -- claims and their relations
+
+    def _update_claim(self, ref: RouteRef) -> Iterator[object]:
+        self._earlier.pop(ref, None)
+        if (route := self._store.route(ref)) is not None and route.is_large:
+            for fill_cache in (self._declared_before_rollback, self._build_claim):
+                yield END_SLICE
+                fill_cache(route)
+            yield END_SLICE
+        self.refusals.pop(ref, None)
+        route = self._store.route(ref)
+        claim = self._build_claim(route) if route is not None else None
+        self._forget(ref)
+        if claim is not None:
+            self._remember(claim)
+        elif ref in self._canary_of:
+            self._updates.add(self._drop_canary, [self._canary_of[ref]])
+            self._assign(ref, None)
+
+    def _build_claim(self, route: Route) -> RouteClaim | None:
+        declared = discovery.declared_backends(route)
+        if declared is None and not route.controller_owner:
+            # A rollback can have replaced the backends that declared the canary.
+            declared = self._declared_before_rollback(route)
+            if declared is None and (revision := self._find_described_revision(route.ref)) is not None:
+                # One deployment can remove the canary and make its version the stable one.
+                route = dataclasses.replace(route, annotations={**route.annotations, **revision.route_annotations})
+                declared = discovery.declared_backends(route)
+        backends, refusal = discovery.filter_backends(route, declared, self._store.grants)
+        if refusal:
+            self.refusals[route.ref] = refusal
+        if backends is None:
+            return None
+        weighted = any(path.weighted for path in self._store.status(route, backends).paths)
+        named = discovery.named_workloads(route, backends.namespace, self._store.grants)
+        claim = RouteClaim(route, backends, discovery.is_annotated(route), weighted, named=named)
+        return dataclasses.replace(claim, workload=self._find_workload_name(claim))
+
+    def _find_described_revision(self, route: RouteRef) -> CanaryRevision | None:
+        return discovery.find_described_revision(self._store.revisions(_canary_ref(route)), route.kind)
+
+    def _declared_before_rollback(self, route: Route) -> CanaryBackends | None:
+        originals = self._store.original_values(route.ref)
+        key = route.resource_version, originals
+        if not originals:
+            return None
+        if route.ref not in self._earlier or self._earlier[route.ref][0] != key:
+            before = routes.undo_rollback(route, originals[:_MAX_ORIGINAL_VALUES])
+            self._earlier[route.ref] = key, discovery.declared_backends(before) if before is not None else None
+        return self._earlier[route.ref][1]
+
+    def _find_workload_name(self, claim: RouteClaim) -> str:
+        named, _ = claim.named
+        found = self._find_workload(claim.backends, named, stable=False)
+        return found.name if found is not None else discovery.expected_workload(named, claim.backends.canary)
+
+    def _find_workload(self, backends: CanaryBackends, named: str, *, stable: bool) -> Workload | None:
+        group = backends.stable if stable else backends.canary
+        workloads = self._store.workloads(backends.namespace)
+        found = discovery.find_workload(named, group, self._find_labels(group), workloads, stable=stable)
+        if (
+            not stable
+            and not named
+            and found is discovery.find_workload("", backends.stable, {}, workloads, stable=True)
+        ):
+            return None  # after a promotion, the stable pods can have the labels of the canary's subset
+        return found
+
+    def _find_labels(self, backends: Iterable[Backend]) -> Mapping[str, str]:
+        wanted = frozenset(backends)
+        services = sorted({one.key for one in wanted})
+        rules = [rule for service in services for rule in self._rules_of.get(service, {}).values()]
+        return discovery.subset_labels(wanted, rules)
+
+    def _update_workload(self, ref: RouteRef) -> None:
+        """Finds the Deployment of a route object again. A different Deployment can merge or split canaries."""
+        claim = self._claims.get(ref)
+        if claim is not None and (workload := self._find_workload_name(claim)) != claim.workload:
+            self._forget(ref)
+            self._remember(dataclasses.replace(claim, workload=workload))
+        self._request_rebuild([ref], UpdatePriority.REBUILD)
+
+    def _index_entries(self, claim: RouteClaim) -> list[tuple[dict[Any, set[RouteRef]], Hashable]]:
+        backends, owner = claim.backends, claim.owner
+        services = {*backends.services, *(one.key for one in backends.stable)}
+        return [
+            *((self._by_backend, one) for one in backends.canary),
+            *((self._by_service, one) for one in (*services, *discovery.possible_stable_services(backends))),
+            *((self._by_workload_key, (owner, key)) for key in discovery.workload_keys(backends, claim.named)),
+            *([(self._by_workload, (owner, claim.workload))] if claim.workload else []),
+            (self._by_name, _canary_ref(claim.route.ref)),
+        ]
+
+    def _remember(self, claim: RouteClaim) -> None:
+        self._claims[claim.route.ref] = claim
+        for index, key in self._index_entries(claim):
+            index[key].add(claim.route.ref)
+        self._request_rebuild([claim.route.ref])
+
+    def _forget(self, ref: RouteRef) -> None:
+        claim = self._claims.pop(ref, None)
+        if claim is None:
+            return
+        for index, key in self._index_entries(claim):
+            discard(index, key, ref)
+        # The objects of one index entry belong to one canary, so the rebuild needs only one of them.
+        related = [
+            *map(self._by_backend.get, claim.backends.canary),
+            self._by_workload.get((claim.owner, claim.workload)),
+        ]
+        self._request_rebuild(next(iter(refs)) for refs in related if refs)
+        self._request_rebuild(self._by_name.get(_canary_ref(ref), ()))
+
+    def _find_related(self, claim: RouteClaim) -> set[RouteRef]:
+        """All route objects of the same canary: connected by a canary backend or by the Deployment of its pods."""
+        found, pending = {claim.route.ref}, [claim]
+        backends, workloads = set[Backend](), set[tuple[str, str]]()
+        while pending:
+            one = pending.pop()
+            # Each connection is followed once. A canary can have thousands of route objects with the same backend.
+            buckets = [self._by_backend.get(backend, set()) for backend in one.backends.canary - backends]
+            backends |= one.backends.canary
+            workload = one.owner, one.workload
+            if one.workload and workload not in workloads:
+                workloads.add(workload)
+                buckets.append(self._by_workload.get(workload, set()))
+            for ref in set().union(*buckets) - found:
+                found.add(ref)
+                pending.append(self._claims[ref])
+        return found
+
+    # -- canaries
+
+    def _rebuild_service(self, service: Service) -> None:
+        self._request_rebuild(self._by_service.get(service, ()), UpdatePriority.REBUILD)
+
+    def _request_rebuild(self, refs: Iterable[RouteRef], priority: UpdatePriority = UpdatePriority.INDEX) -> None:
+        self._primaries.clear()
+        requested = set(refs)
+        self._outdated |= requested
+        self._updates.add(self._rebuild, requested, priority)
+
+    def _rebuild(self, first: RouteRef) -> Iterator[object]:
+        """Rebuilds the canary of a route object, unless this was done for another of its objects."""
+        if first in self._outdated and first in self._claims:
+            claims = [self._claims[one] for one in self._find_related(self._claims[first])]
+            yield None
+            if not discovery.is_too_large(one.backends for one in claims):
+                # Computes the statuses that ``_build_canary`` needs in time slices.
+                statuses = self._store.statuses(self._add_stable(discovery.merge_backends(claims), None))
+                yield from itertools.takewhile(lambda status: status.at_zero, statuses)
+        pending, done = [first] if first in self._outdated else [], set[RouteRef]()
+        self._outdated.discard(first)
+        while pending:
+            ref = pending.pop()
+            if ref in done or ref not in self._claims:
+                continue
+            group = self._find_related(self._claims[ref])
+            done |= group
+            self._outdated -= group
+            self._put_canary(group)
+            # A name that this canary takes or frees can change the canary of another object with the same name.
+            pending += {other for ref in group for other in self._by_name[_canary_ref(ref)]} - done
+            yield None
+
+    def _put_canary(self, group: set[RouteRef]) -> None:
+        claims = [self._claims[ref] for ref in group]
+        before = {self._canary_of[ref] for ref in group if ref in self._canary_of}
+        is_too_large = discovery.is_too_large(one.backends for one in claims)
+        canary = None if is_too_large else self._build_canary(claims)
+        for ref in group:
+            if is_too_large:
+                self.refusals.setdefault(ref, discovery.CANARY_TOO_LARGE)
+            elif self.refusals.get(ref) == discovery.CANARY_TOO_LARGE:
+                del self.refusals[ref]
+            self._assign(ref, canary.ref if canary is not None else None)
+        for gone in sorted(before):
+            self._drop_canary(gone)
+        if canary is not None:
+            self._store.put_canary(canary)
+
+    def _assign(self, ref: RouteRef, canary: CanaryRef | None) -> None:
+        before = self._canary_of.pop(ref, None)
+        if before is not None:
+            discard(self._routes_of, before, ref)
+        if canary is not None:
+            self._canary_of[ref] = canary
+            self._routes_of[canary].add(ref)
+
+    def _drop_canary(self, ref: CanaryRef) -> None:
+        """Removes a discovered canary that has no route objects left."""
+        known = self._store.canary(ref)
+        if known is not None and not known.has_controller and ref not in self._routes_of:
+            self._store.drop_canary(ref)
+
+    def _find_primary(self, claims: list[RouteClaim]) -> RouteClaim | None:
+        """``None`` if every object has the name of another canary."""
+        held = self._find_held(claims)
+        group = {one.route.ref for one in claims}
+        free = [one for one in claims if not self._is_name_taken(one, group)]
+        return discovery.find_primary(free, held) if free else None
+
+    def _find_held(self, claims: Iterable[RouteClaim]) -> frozenset[RouteRef]:
+        """Route objects with an active rollback. A record that a person created may not name the kind."""
+        return frozenset(
+            ref
+            for ref in (one.route.ref for one in claims)
+            for record in self._store.records(_canary_ref(ref))
+            if record.is_active and record.canary_kind.kind in {ref.kind, FLAGGER_CANARY.kind}
+        )
+
+    def _is_name_taken(self, claim: RouteClaim, group: set[RouteRef]) -> bool:
+        for ref in self._by_name[_canary_ref(claim.route.ref)] - group:
+            rival = self._claims[ref]
+            if ref not in self._primaries:
+                others = [self._claims[one] for one in self._find_related(rival)]
+                primary = discovery.find_primary(others, self._find_held(others)) if self._is_canary(others) else None
+                self._primaries.update(dict.fromkeys((one.route.ref for one in others), primary))
+            if self._primaries[ref] is rival and discovery.takes_name(rival, claim, self._find_held([rival, claim])):
+                return True
+        return False
+
+    def _is_canary(self, claims: list[RouteClaim]) -> bool:
+        """Whether the objects describe a canary that no controller manages."""
+        backends = self._add_stable(discovery.merge_backends(claims), None)
+        return backends.has_stable and not any(map(self._store.is_managed, backends.services))
+
+    def _add_stable(self, backends: CanaryBackends, held: Canary | None) -> CanaryBackends:
+        """Adds the stable backend if no object names it.
+
+        It is the Service that other route objects use under the application's name. Objects of other namespaces count
+        only with consent: they could name a Service that does not exist. During an active rollback (``held``), an edit
+        that leaves only the canary in its route is a raise, and the stable backend stays the same.
+        """
+        if backends.has_stable:
+            return backends
+        possible = discovery.possible_stable_services(backends)
+        found = next((one for one in possible if self._is_used(one)), None)
+        if found is not None:
+            return discovery.with_stable(backends, [Backend(*found)])
+        if held is None or held.explicit_backends is None:
+            return backends
+        return discovery.with_stable(backends, held.explicit_backends.stable)
+
+    def _is_used(self, service: Service) -> bool:
+        reaching = self._store.routes_to(CanaryBackends(service[0], shared=frozenset({service})))
+        return any(not ownership.refuse_declaration(route, service, self._store.grants) for route in reaching)
+
+    def _names_canary(self, route: Route, backends: CanaryBackends) -> bool:
+        is_named = not backends.canary.isdisjoint(used_backends(route.rules))
+        return is_named or self._declared_before_rollback(route) is not None
+
+    def _build_canary(self, claims: list[RouteClaim]) -> Canary | None:
+        primary = self._find_primary(claims)
+        if primary is None:
+            return None
+        route = primary.route
+        known = self._store.canary(_canary_ref(route.ref))
+        held = known if known is not None and known.uid == route.uid and self._find_held(claims) else None
+        backends = self._add_stable(discovery.merge_backends(claims), held)
+        taken = known is not None and known.has_controller
+        if taken or not backends.has_stable or any(map(self._store.is_managed, backends.services)):
+            return None
+        canary_named, stable_named = discovery.named_workloads(route, primary.owner, self._store.grants)
+        workload = self._find_workload(backends, canary_named, stable=False)
+        stable = self._find_workload(backends, stable_named, stable=True)
+        if workload is not None and stable is not None and workload.name == stable.name:
+            stable = None
+        reaching = self._store.routes_to(backends)
+        at_zero = all(status.at_zero for status in self._store.statuses(backends) if status.has_consent)
+        is_named = not at_zero or any(self._names_canary(one, backends) for one in reaching)
+        recorded = self._find_described_revision(route.ref)
+        if workload is None and discovery.was_promoted(recorded, stable) and not self._has_weight(backends):
+            # Rules for opt-in and internal users are often not part of the chart, so they outlive the canary.
+            at_zero, is_named = True, False
+        staged = is_named and discovery.uses_stage_driver(route)
+        phase = discovery.find_phase(at_zero=at_zero, staged=staged, workload=workload, stable=stable)
+        canary = discovery.build_canary(route, backends, workload, stable, phase)
+        labels = self._find_labels(backends.canary)
+        canary = dataclasses.replace(
+            canary,
+            stage_driven=staged,
+            is_removed=workload is None and not is_named,
+            version_labels=frozenset(labels.values()),
+            subset_label_names=frozenset(labels) | frozenset(self._find_labels(backends.stable)),
+            route_names=frozenset(one.route.ref.name for one in claims if one.route.ref.namespace == one.owner),
+            **annotations.read(route.annotations),
+        )
+        return discovery.keep_known_revision(canary, known, recorded)
+
+    def _has_weight(self, backends: CanaryBackends) -> bool:
+        statuses = (status for status in self._store.statuses(backends) if status.has_consent)
+        return any(path.weighted and path.fraction for status in statuses for path in status.paths)
+
+
+def _canary_ref(ref: RouteRef) -> CanaryRef:
+    """The name of the canary whose primary route this object is."""
+    return CanaryRef(ref.namespace, ref.name)

@@ -1,0 +1,1 @@
+"""What the cached objects say about a canary and its revisions. Start with ``discovery``."""

@@ -1,0 +1,119 @@
+"""Reads the ``CanaryRevision`` records of a canary: which one is current, and what they say about its release."""
+
+import datetime
+from collections.abc import Iterable
+
+from daemon.model.canary import Canary, CanaryPhase, Workload
+from daemon.model.revision import (
+    CanaryRevision,
+    EntryKind,
+    RevisionPhase,
+)
+from daemon.model.weights import FULL_PERCENT, is_same_weight
+from daemon.rollouts.controllers import controller_of
+
+ANALYSED_PHASES = frozenset({CanaryPhase.PROGRESSING, CanaryPhase.WAITING_PROMOTION})
+"""Phases in which Flagger's status names the revision under analysis. In ``Waiting`` it names the previous one."""
+MIN_RUN_INTERVAL = datetime.timedelta(seconds=5)
+"""Two analyses of one revision start at least this far apart. Replicas that observe one start differ by less."""
+
+
+def find_by_template(records: Iterable[CanaryRevision], template: str) -> CanaryRevision | None:
+    return next((record for record in records if template and record.template_hash == template), None)
+
+
+def find_current(records: Iterable[CanaryRevision], canary: Canary) -> CanaryRevision | None:
+    """The record of the canary's revision, if it belongs to the present analysis."""
+    bound = [record for record in records if canary.revision and record.revision == canary.revision]
+    latest = max(bound, key=lambda record: (record.attempt > 0, record.started_at or record.created_at), default=None)
+    return None if latest is None or is_new_run(latest, canary) else latest
+
+
+def find_traffic_end(
+    records: Iterable[CanaryRevision], canary: Canary, now: datetime.datetime
+) -> datetime.datetime | None:
+    """When the release has failed, or has lost its traffic without an end. ``now`` if that is not recorded yet."""
+    is_stopped = canary.phase in {CanaryPhase.AT_ZERO, CanaryPhase.FAILED} and not canary.is_removed
+    record = find_current(records, canary) if is_stopped else None
+    if record is None or record.finish is not None:
+        return None
+    if canary.phase is CanaryPhase.FAILED:
+        failures = (one for one in record.timeline if (one.kind, one.key) == (EntryKind.PHASE, RevisionPhase.FAILED))
+        return max((one.last_at or one.at for one in failures), default=None) if record.is_ended else now
+    if record.is_ended or not any(one.weight for one in record.weights):
+        return None
+    return now if record.weights[-1].weight else record.weights[-1].since
+
+
+def is_new_run(record: CanaryRevision, canary: Canary) -> bool:
+    """Whether the present analysis is not the one in the record."""
+    if record.attempt == 0:
+        return True
+    if canary.phase not in ANALYSED_PHASES or canary.analysis_started_at is None or record.started_at is None:
+        return False
+    if record.revision == canary.revision and record.config_hash and record.config_hash != canary.config_hash:
+        return True
+    return canary.analysis_started_at - record.started_at > MIN_RUN_INTERVAL
+
+
+def skips_other_version(canary: Canary, workload: Workload | None) -> bool:
+    """Whether Flagger would promote a new version without an analysis, because a revert has not ended."""
+    skipped = canary.analysis_skipped
+    return skipped is not None and workload is not None and workload.template_hash != skipped.template_hash
+
+
+def is_under_way(canary: Canary, workload: Workload | None) -> bool:
+    """Whether the revision under analysis is a version that a revert restores."""
+    if workload is None or workload.revert is None or not canary.is_under_analysis:
+        return False
+    return controller_of(canary).promotes_revert(canary)
+
+
+def is_known_good(workload: Workload, records: Iterable[CanaryRevision], revision: str = "") -> bool:
+    """Whether a record shows that this pod template was stable before. Only Pullback can write these records.
+
+    ``revision`` is the controller's name for the template, if its pods have that name in a label.
+    """
+    return any(
+        record.stable_template == revision != ""
+        or (
+            _was_promoted(record)
+            and (record.template_hash == workload.template_hash or record.revision == revision != "")
+        )
+        for record in records
+    )
+
+
+def _was_promoted(record: CanaryRevision) -> bool:
+    """While the version is analysed again, ``promoted_at`` is empty, and only the timeline shows the promotion."""
+    promoted = (EntryKind.PHASE, RevisionPhase.PROMOTED.value)
+    return record.promoted_at is not None or any((entry.kind, entry.key) == promoted for entry in record.timeline)
+
+
+def has_reached_full(record: CanaryRevision) -> bool:
+    """Whether the revision has had 100% of the requests in this analysis."""
+    return any(is_same_weight(one.weight, FULL_PERCENT) for one in record.weights)
+
+
+def has_taken_over(canary: Canary, workload: Workload, stable: Workload, record: CanaryRevision | None) -> bool:
+    """Whether a person has deployed the canary's version to the stable Deployment.
+
+    Both have the same images then. If they had the same images before, because only the configuration differs, the
+    stable Deployment must also have another pod template than at the start of the release.
+    """
+    if workload.all_images != stable.all_images:
+        return False
+    is_requested = canary.finish_revision != "" and canary.finish_revision == canary.revision
+    return is_requested or record is None or stable.template_hash != record.stable_template
+
+
+def is_finishing(
+    canary: Canary, workload: Workload | None, stable: Workload | None, record: CanaryRevision | None
+) -> bool:  # fmt: skip
+    """Whether the release ends, so that the stage driver must not raise the weight again.
+
+    ``helm upgrade`` writes the new image and also the weight of the chart, which is less than 100%.
+    """
+    if workload is None or stable is None or record is None or not has_reached_full(record):
+        return False
+    return has_taken_over(canary, workload, stable, record)

@@ -1,0 +1,117 @@
+"""Updates ``Rollback`` and ``CanaryRevision`` objects, and repeats an update after a conflict."""
+
+import asyncio
+from collections.abc import Awaitable, Callable
+from typing import TypeVar
+from weakref import WeakValueDictionary
+
+from daemon import errors, protocols
+from daemon.core.cluster.store import Store
+from daemon.model.canary import CanaryRef
+from daemon.model.revision import CanaryRevision
+from daemon.model.rollback import Rollback, StatusPatch
+
+Record = TypeVar("Record")
+
+_MAX_ATTEMPTS = 8
+
+
+class _Locks:
+    """Serializes the updates of this process for each record, so that they do not conflict with each other."""
+
+    def __init__(self) -> None:
+        self._locks: WeakValueDictionary[tuple[CanaryRef, str], asyncio.Lock] = WeakValueDictionary()
+
+    def get(self, ref: CanaryRef, name: str) -> asyncio.Lock:
+        return self._locks.setdefault((ref, name), asyncio.Lock())
+
+
+class RecordUpdater:
+    """Updates the status of ``Rollback`` objects."""
+
+    def __init__(self, *, store: Store, rollback_client: protocols.RollbackClient) -> None:
+        self._store = store
+        self._rollback_client = rollback_client
+        self._locks = _Locks()
+
+    async def update(self, ref: CanaryRef, name: str, change: Callable[[Rollback], StatusPatch]) -> Rollback:
+        """Applies ``change`` to the latest version. An empty patch is not written.
+
+        ``change`` is called again after a conflict. Raises ExternalError: NotFound if the record was deleted, Conflict
+        after too many attempts.
+        """
+
+        async def write(record: Rollback) -> Rollback:
+            patch = change(record)
+            if not patch:
+                return record
+            written = await self._rollback_client.update_status(
+                ref.namespace, name, patch, resource_version=record.resource_version
+            )
+            self._store.put_record(written)
+            return written
+
+        async with self._locks.get(ref, name):
+            return await _write_with_retry(
+                f"Rollback {ref.namespace}/{name}",
+                read_store=lambda: self._store.record(ref, name),
+                write=write,
+                read=lambda: self._rollback_client.read(ref.namespace, name),
+                put=self._store.put_record,
+            )
+
+
+class RevisionUpdater:
+    """Updates ``CanaryRevision`` objects."""
+
+    def __init__(self, *, store: Store, revisions: protocols.RevisionClient) -> None:
+        self._store = store
+        self._revisions = revisions
+        self._locks = _Locks()
+
+    async def update(
+        self, ref: CanaryRef, name: str, change: Callable[[CanaryRevision], CanaryRevision]
+    ) -> CanaryRevision:
+        """Works like ``RecordUpdater.update``."""
+
+        async def write(record: CanaryRevision) -> CanaryRevision:
+            after = change(record)
+            if after == record:
+                return record
+            written = await self._revisions.update_status(record, after)
+            self._store.put_revision(written)
+            return written
+
+        async with self._locks.get(ref, name):
+            return await _write_with_retry(
+                f"CanaryRevision {ref.namespace}/{name}",
+                read_store=lambda: next((one for one in self._store.revisions(ref) if one.name == name), None),
+                write=write,
+                read=lambda: self._revisions.read(ref.namespace, name),
+                put=self._store.put_revision,
+            )
+
+
+async def _write_with_retry(
+    description: str,
+    *,
+    read_store: Callable[[], Record | None],
+    write: Callable[[Record], Awaitable[Record]],
+    read: Callable[[], Awaitable[Record | None]],
+    put: Callable[[Record], None],
+) -> Record:
+    """Starts from the version in the store. After a conflict, reads the current version into the store."""
+    for attempt in range(1, _MAX_ATTEMPTS + 1):
+        record = read_store()
+        if record is None:
+            raise errors.NotFound(f"{description} does not exist")
+        try:
+            return await write(record)
+        except errors.Conflict:
+            if attempt == _MAX_ATTEMPTS:
+                raise
+        fresh = await read()
+        if fresh is None:
+            raise errors.NotFound(f"{description} does not exist")
+        put(fresh)
+    raise AssertionError("unreachable: the last attempt returns or raises")

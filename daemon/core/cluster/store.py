@@ -1,0 +1,334 @@
+"""Applies changed objects to the cache, and updates the canaries that use them.
+
+The store keeps the newest version of each object, so informers and writes can deliver versions in any order.
+"""
+
+import asyncio
+import dataclasses
+import weakref
+from collections import defaultdict
+from collections.abc import Iterator, Mapping
+from typing import Protocol
+
+from daemon import ownership, protocols
+from daemon.concurrency.time_slices import TimeSlices, UpdatePriority, UpdateQueue
+from daemon.core.cluster.alert_correlator import AlertCorrelator
+from daemon.core.cluster.burst import AlertBurst
+from daemon.core.cluster.cache import ClusterCache
+from daemon.core.cluster.canary_discovery import CanaryDiscovery
+from daemon.core.cluster.indexes import discard
+from daemon.core.cluster.policy.empty_routes import Destinations
+from daemon.core.correlation.canary_identity import identify
+from daemon.core.correlation.canary_index import CanaryIndex, CorrelationResult
+from daemon.model.alert import LabelNames
+from daemon.model.canary import Canary, CanaryRef, Workload
+from daemon.model.resources import is_not_newer
+from daemon.model.revision import CanaryRevision
+from daemon.model.rollback import Rollback
+from daemon.model.route import (
+    ReferenceGrant,
+    Route,
+    RouteRef,
+    Service,
+    ServiceSubsets,
+)
+from daemon.ownership import Grants
+from daemon.rollouts.controllers import controller_of
+from daemon.rollouts.start_times import use_recorded_start
+from daemon.routing.kinds import ROUTE_KINDS
+from daemon.routing.kinds.istio import is_trusted_rule
+
+
+class StoreListener(Protocol):
+    """Receives the changes of a store."""
+
+    def handle_change(self, ref: CanaryRef) -> None:
+        """Called when a canary, or an object that it uses, has changed."""
+
+    def handle_deleted_record(self, ref: CanaryRef, name: str) -> None:
+        """Called when a ``Rollback`` is deleted, before ``handle_change``."""
+
+
+class Store(ClusterCache):
+    """A changed object is visible immediately. ``updates`` then rebuilds discovered canaries and calls the listeners.
+
+    In between, a canary can be older than its routes. Code that writes for a canary calls ``wait_for_updates`` first.
+    """
+
+    def __init__(
+        self,
+        *,
+        clock: protocols.Clock,
+        index: CanaryIndex,
+        labels: LabelNames,
+        cluster_domain: str,
+        grants: Grants,
+        istio_root_namespace: str,
+    ) -> None:
+        super().__init__(labels, grants)
+        self._clock = clock
+        self.alerts = AlertCorrelator(self, index, labels, self._routes, self._records, self._canaries_by_service)
+        self._cluster_domain = cluster_domain
+        self._istio_root_namespace = istio_root_namespace
+        self._canaries_by_workload: defaultdict[tuple[str, str], set[CanaryRef]] = defaultdict(set)
+        self._revision_canaries: dict[tuple[str, str], CanaryRef] = {}
+        self._throttles = weakref.WeakValueDictionary[str, asyncio.Lock]()
+        self.burst = AlertBurst()
+        self.updates = UpdateQueue()
+        self.discovery = CanaryDiscovery(self, self.updates)
+        self.listeners: list[StoreListener] = []
+
+    # -- alerts
+
+    def correlate(self, labels: Mapping[str, str]) -> CorrelationResult:
+        return self.alerts.correlate(labels)
+
+    def refusal(self, labels: Mapping[str, str]) -> str:
+        """Why the route object that an alert names declares no canary. Empty if the alert names none."""
+        namespace = self._labels.find_namespace(labels)
+        names = [labels[name] for name in self._labels.canary if labels.get(name)]
+        refs = (RouteRef(kind, namespace, name) for name in names for kind in ROUTE_KINDS)
+        return next((found for ref in refs if (found := self.discovery.refusals.get(ref))), "")
+
+    # -- changes
+
+    def put_canary(self, canary: Canary) -> None:
+        known = self._canaries.get(canary.ref)
+        if known is not None and known.uid == canary.uid:
+            if _is_outdated_canary(canary, known):
+                return
+            canary = controller_of(canary).follow_start(canary, known, self._clock.now())
+        canary = use_recorded_start(canary, self.revisions(canary.ref))
+        if canary == known:
+            return
+        if known is not None:
+            self._unlink(known)
+        self._canaries[canary.ref] = canary
+        for workload in _workload_names(canary):
+            self._canaries_by_workload[workload].add(canary.ref)
+        for service in canary.services:
+            self._canaries_by_service[service].add(canary.ref)
+        self._update_index(canary)
+        with self.updates.change(canary.ref.namespace):
+            if canary.has_controller and (known is None or _claim(known) != _claim(canary)):
+                self.discovery.controller_changed(canary.ref, canary.services | (known or canary).services)
+            self.notify(canary.ref)
+
+    def drop_canary(self, ref: CanaryRef) -> None:
+        known = self._canaries.pop(ref, None)
+        if known is not None:
+            self._unlink(known)
+            self.alerts.drop(ref)
+            with self.updates.change(ref.namespace):
+                if known.has_controller:
+                    self.discovery.controller_changed(ref, known.services)
+                self.notify(ref)
+
+    def put_workload(self, workload: Workload) -> None:
+        known = self._workloads[workload.namespace].get(workload.name)
+        self._workloads[workload.namespace][workload.name] = workload
+        with self.updates.change(workload.namespace):
+            if known is None or known.version != workload.version:
+                self.discovery.workload_changed(*filter(None, (known, workload)))
+            self.updates.add(self._workload_changed, [(workload.namespace, workload.name)])
+
+    def drop_workload(self, namespace: str, name: str) -> None:
+        known = self._workloads[namespace].pop(name, None)
+        if known is not None:
+            with self.updates.change(namespace):
+                self.discovery.workload_changed(known)
+                self.updates.add(self._workload_changed, [(namespace, name)])
+
+    def put_route(self, route: Route) -> None:
+        known = self._routes.get(route.ref)
+        if known is None or not is_not_newer(route.resource_version, known.resource_version):
+            self._routes.put(route)
+            self._route_changed(route.ref, route.services | (known or route).services)
+
+    def drop_route(self, ref: RouteRef) -> None:
+        route = self._routes.drop(ref)
+        if route is not None:
+            self._route_changed(ref, route.services)
+
+    def destinations(self, canary: Canary) -> Destinations:
+        """Includes route objects that lead only to the stable version."""
+        backends = canary.backends
+        both = dataclasses.replace(backends, shared=backends.shared | {one.key for one in backends.stable})
+        routes = [route for route in self.routes_to(both) if ownership.has_consent(route, both, self.grants)]
+        return Destinations(canary, routes, self.workloads(canary.workload_namespace), self.discovery.subsets(backends))
+
+    def put_rule(self, rule: ServiceSubsets) -> bool:
+        """Returns False for a DestinationRule of another namespace than the Service's. It has no effect."""
+        is_trusted = is_trusted_rule(rule, self._istio_root_namespace)
+        self.discovery.set_rule(rule.namespace, rule.name, rule if is_trusted else None)
+        return is_trusted
+
+    def put_grant(self, grant: ReferenceGrant) -> None:
+        others = tuple(one for one in self.grants.references.get(grant.namespace, ()) if one.name != grant.name)
+        self._set_grants(grant.namespace, (*others, grant))
+
+    def drop_grant(self, namespace: str, name: str) -> None:
+        self._set_grants(namespace, tuple(one for one in self.grants.references.get(namespace, ()) if one.name != name))
+
+    def _set_grants(self, namespace: str, grants: tuple[ReferenceGrant, ...]) -> None:
+        if grants == self.grants.references.get(namespace, ()):
+            return
+        references = {key: value for key, value in self.grants.references.items() if key != namespace}
+        if grants:
+            references[namespace] = grants
+        self.grants = dataclasses.replace(self.grants, references=references)
+        with self.updates.change(namespace):
+            self.updates.add(self._grants_changed, [namespace])
+
+    def put_record(self, record: Rollback) -> None:
+        known = self._records.get(record.canary, record.name)
+        if known is not None and _is_outdated(record, known):
+            return
+        with self.updates.change(record.namespace):
+            self.discovery.routes_changed(self._records.put(record))
+            if record.is_active is not (known is not None and known.is_active):
+                self.discovery.record_changed(record.canary)
+            self.notify(record.canary)
+
+    def drop_record(self, namespace: str, name: str) -> None:
+        ref, routes = self._records.drop(namespace, name)
+        if ref is not None:
+            for listener in self.listeners:
+                listener.handle_deleted_record(ref, name)
+            with self.updates.change(namespace):
+                self.discovery.routes_changed(routes)
+                self.discovery.record_changed(ref)
+                self.notify(ref)
+
+    def put_revision(self, record: CanaryRevision) -> None:
+        ref = record.canary
+        known = self._revisions.get(ref, {}).get(record.name)
+        if known is not None and _is_outdated(record, known):
+            return
+        if known is None:
+            self.drop_revision(ref.namespace, record.name)  # another canary may have used this name
+        self._revisions[ref][record.name] = record
+        self._revision_canaries[ref.namespace, record.name] = ref
+        if ref in self._canaries:
+            self._canaries[ref] = use_recorded_start(self._canaries[ref], self.revisions(ref))
+        with self.updates.change(ref.namespace):
+            if known is None or known.phase is not record.phase:
+                self.discovery.routes_changed([RouteRef(record.canary_kind.kind, ref.namespace, ref.name)])
+            self.notify(ref)
+
+    def drop_revision(self, namespace: str, name: str) -> None:
+        ref = self._revision_canaries.pop((namespace, name), None)
+        if ref is not None:
+            del self._revisions[ref][name]
+            if not self._revisions[ref]:
+                del self._revisions[ref]
+
+    # -- updates after a change
+
+    async def wait_for_updates(self, ref: CanaryRef) -> None:
+        """Waits until the canary reflects all objects in the store. Returns immediately if there is no backlog.
+
+        Only the canary's own namespace and those with its consent can cause a long wait.
+        """
+        if not self.updates.has_backlog:
+            return
+        if (canary := self.canary(ref)) is not None:
+            slices = TimeSlices()
+            for _ in self.statuses(canary.backends):  # otherwise the caller would plan all routes in one callback
+                await slices.yield_if_due()
+            if controller_of(canary).traits.has_one_object:
+                return
+        namespaces = {ref.namespace, canary.workload_namespace if canary else ref.namespace}
+
+        def is_done() -> bool:
+            return not any(self.has_updates(one, UpdatePriority.INDEX) for one in namespaces)
+
+        await self.updates.wait_until(is_done)
+        self.discovery.rebuild_first(ref)
+        await self.updates.wait_until(is_done)
+
+    async def wait_in_background(self, ref: CanaryRef) -> None:
+        """Like ``wait_for_updates``, but only one task of a namespace continues in each iteration of the event loop.
+
+        A change can start the tasks of hundreds of canaries. An alert would otherwise wait for all of them.
+        """
+        canary = self.canary(ref)
+        async with self._throttles.setdefault(canary.workload_namespace if canary else ref.namespace, asyncio.Lock()):
+            await self.burst.wait()
+            await asyncio.sleep(0)
+            await self.wait_for_updates(ref)
+
+    def has_updates(self, namespace: str, lowest: UpdatePriority = UpdatePriority.REBUILD) -> bool:
+        """Whether pending updates can create or change canaries of this namespace."""
+        return any(
+            source in {namespace, self._istio_root_namespace} or self.grants.allow_namespace(source, namespace)
+            for source in self.updates.pending_namespaces(lowest)
+        )
+
+    def notify(self, ref: CanaryRef) -> None:
+        """Requests a call of the listeners."""
+        priority = UpdatePriority.OPEN_ROLLBACK if self._records.has_open(ref) else UpdatePriority.OTHER
+        with self.updates.change(ref.namespace):
+            self.updates.add(self._call_listeners, [ref], priority)
+
+    def _call_listeners(self, ref: CanaryRef) -> Iterator[object]:
+        canary = self._canaries.get(ref)
+        if canary is not None and self.listeners:
+            yield from self.statuses(canary.backends)  # cached, so that neither listeners nor alerts have to plan
+        for listener in self.listeners:
+            listener.handle_change(ref)
+
+    def _route_changed(self, ref: RouteRef, services: frozenset[Service]) -> None:
+        with self.updates.change(ref.namespace):
+            self.discovery.routes_changed([ref])
+            self.discovery.services_changed(services)
+            self.updates.add(self._service_changed, self._canaries_by_service.keys() & services)
+
+    def _service_changed(self, service: Service) -> Iterator[None]:
+        return map(self.notify, tuple(self._canaries_by_service.get(service, ())))
+
+    def _workload_changed(self, key: tuple[str, str]) -> Iterator[None]:
+        for canary in filter(None, map(self.canary, tuple(self._canaries_by_workload.get(key, ())))):
+            self._update_index(canary)
+            self.notify(canary.ref)
+            yield
+
+    def _grants_changed(self, namespace: str) -> Iterator[None]:
+        for route in self._routes.all():
+            if route.ref.namespace != namespace and any(owner == namespace for owner, _ in route.services):
+                self._route_changed(route.ref, route.services)
+            yield
+
+    def _update_index(self, canary: Canary) -> None:
+        """Updates the labels by which alerts name this canary."""
+        workloads = self.workload(canary), self.stable_workload(canary)
+        self.alerts.put(canary, identify(canary, *workloads, self._labels, self._cluster_domain))
+
+    def _unlink(self, canary: Canary) -> None:
+        for workload in _workload_names(canary):
+            discard(self._canaries_by_workload, workload, canary.ref)
+        for service in canary.services:
+            discard(self._canaries_by_service, service, canary.ref)
+
+
+def _is_outdated(record: Rollback | CanaryRevision, known: Rollback | CanaryRevision) -> bool:
+    """Whether the store has this version of the record or a newer one."""
+    return known.uid == record.uid and is_not_newer(record.resource_version, known.resource_version)
+
+
+def _is_outdated_canary(canary: Canary, known: Canary) -> bool:
+    if not canary.has_controller:
+        return False  # several route objects describe it, so it has no version to compare
+    if canary.resource_version == known.resource_version and not controller_of(canary).traits.has_one_object:
+        return False
+    return is_not_newer(canary.resource_version, known.resource_version)
+
+
+def _claim(canary: Canary) -> tuple[bool, frozenset[Service]]:
+    """The Services that discovery must leave to this canary."""
+    return not canary.has_controller, canary.services
+
+
+def _workload_names(canary: Canary) -> list[tuple[str, str]]:
+    names = (canary.workload, canary.stable_workload)
+    return [(canary.workload_namespace, name) for name in names if name]

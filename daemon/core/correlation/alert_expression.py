@@ -1,0 +1,195 @@
+"""Finds the canary of an alert whose labels do not suffice: by its expression, or as the only active canary.
+
+``sum(rate(errors{version="v2"}[5m]))`` has no labels, but Prometheus puts the expression into ``generatorURL``. The
+equality matchers of each selector count like labels. Pullback never requests this URL.
+"""
+
+import dataclasses
+import functools
+import re
+import urllib.parse
+from collections.abc import Callable, Collection, Iterator, Mapping
+
+from daemon.core.correlation import canary_index
+from daemon.core.correlation.alert_labels import Kind
+from daemon.core.correlation.canary_identity import SAME_NAMES, CanaryIdentity, Side
+from daemon.core.correlation.canary_index import CanaryIndex, CorrelationResult
+from daemon.core.correlation.versions import ALERT_VERSION_LABELS, UNKNOWN_VALUES, without_prefix
+from daemon.model.alert import DefaultMode
+from daemon.model.decision import Reason
+from daemon.parsing import promql_syntax
+from daemon.parsing.matchers import Matcher
+from daemon.parsing.promql_syntax import Aggregation, Binary, Call, Expression, Selector, Subquery
+
+Correlate = Callable[[Mapping[str, str], Collection[str]], CorrelationResult]
+
+_EXPRESSION = re.compile(r"[?&](?:g0\.)?expr=([^&#]+)")
+_MAX_EXPRESSION_LENGTH = 16 * 1024
+_LITERAL_PATTERN = re.compile(r"(?:[\w.-]|\\\.)+")
+_OTHER_PODS = frozenset({Reason.NAMES_STABLE, Reason.NAMES_ANOTHER_VERSION})
+_MAX_COMPARED_CANARIES = 50
+"""With more active canaries, regular expressions do not choose among them, because each one would be compared."""
+
+
+def correlate_alert(
+    labels: Mapping[str, str], generator_url: str, index: CanaryIndex, correlate: Correlate
+) -> CorrelationResult:
+    """``correlate`` is ``CanaryIndex.correlate`` with the arguments ``labels`` and ``selected``."""
+    by_labels = correlate(labels, ())
+    if index.fallback is not DefaultMode.AUTO or by_labels.is_exact or by_labels.reason in _OTHER_PODS:
+        return by_labels
+    search = _Search(labels, index, correlate)
+    try:
+        expression = read_expression(generator_url)
+        found = None if expression is None else search.find(expression)
+    except ValueError as error:
+        if not by_labels.names_nothing:
+            return by_labels
+        detail = f"{by_labels.detail}, and the expression cannot be read: {str(error)[:100]}"
+        return dataclasses.replace(by_labels, detail=detail)
+    if found is None:
+        found = search.find_only_active(by_labels, labels, ())
+    elif by_labels.ref is not None and found.reason not in _OTHER_PODS:
+        return by_labels
+    elif not found.names_nothing:
+        found = dataclasses.replace(found, detail=f"expression: {found.detail}")
+    return dataclasses.replace(found, namespace=found.namespace or by_labels.namespace)
+
+
+def read_expression(generator_url: str) -> Expression | None:
+    """``None`` if the URL has no expression, as with Grafana. Raises ValueError."""
+    found = _EXPRESSION.search(generator_url)
+    if found is not None and len(found[1]) > _MAX_EXPRESSION_LENGTH:
+        raise ValueError(f"more than {_MAX_EXPRESSION_LENGTH} characters")
+    return None if found is None else _parse(found[1])
+
+
+@functools.lru_cache(maxsize=64)
+def _parse(quoted: str) -> Expression:
+    return promql_syntax.parse(urllib.parse.unquote_plus(quoted))
+
+
+@dataclasses.dataclass(frozen=True, slots=True)
+class _Search:
+    labels: Mapping[str, str]
+    index: CanaryIndex
+    correlate: Correlate
+
+    def find(self, expression: Expression) -> CorrelationResult | None:
+        """``None`` if the expression has no selector. Raises ValueError."""
+        match expression:
+            case Selector():
+                return self._find_by_selector(expression)
+            case Subquery():
+                return self.find(expression.expression)
+            case Call() | Aggregation():
+                return next(filter(None, map(self.find, expression.arguments)), None)
+            case Binary():
+                left, right = self.find(expression.left), self.find(expression.right)
+                return _combine(expression.operator, left, right) if left and right else left or right
+            case _:
+                return None
+
+    def _find_by_selector(self, selector: Selector) -> CorrelationResult:
+        reader, stated, patterns = self.index.reader, {}, []
+        for one in selector.matchers:
+            if one.label in self.labels:
+                continue
+            if one.operator == "=" or (one.operator == "=~" and _LITERAL_PATTERN.fullmatch(one.value)):
+                stated[one.label] = one.value.replace("\\.", ".")
+            elif one.value not in {"", ".*", ".+"}:
+                patterns.append(Matcher.build(one.label, one.operator, one.value))
+        labels = {**stated, **self.labels}
+        result = self.correlate(labels, stated)
+        if stated.get("canary") == "":
+            # These are the requests that ingress-nginx does not send to a canary.
+            return canary_index.names_stable('canary=""', [result.ref] if result.ref else [])
+        if result.ref is None:
+            return self.find_only_active(result, labels, tuple(patterns))
+        identity = self.index.identity(result.ref)
+        for matcher in patterns:
+            is_certain = reader.kind(matcher.label) in {None, Kind.VERSION} or self._fits(
+                identity, matcher, stable=True
+            )
+            if is_certain and not self._fits(identity, matcher):
+                return CorrelationResult(None, Reason.NAMES_ANOTHER_VERSION, f"{matcher} excludes {identity.ref}")
+        return _check_version(identity, stated) or result
+
+    def find_only_active(
+        self, result: CorrelationResult, labels: Mapping[str, str], patterns: tuple[Matcher, ...]
+    ) -> CorrelationResult:
+        """Replaces the result for an alert that concerns a canary by its name, but does not say which one."""
+        active = self.index.active(result.namespace)
+        if not (result.names_nothing and canary_index.is_canary_alert(labels) and active):
+            return result
+        fitting = active
+        if len(active) <= _MAX_COMPARED_CANARIES:
+            fitting = [ref for ref in active if all(self._fits(self.index.identity(ref), one) for one in patterns)]
+        if not fitting:
+            return canary_index.unmatched(f"no active canary fits {', '.join(map(str, patterns))[:200]}")
+        place = f" in namespace {result.namespace}" if result.namespace else ""
+        if len(fitting) < len(active):
+            place += " that fits the expression"
+        description = f"the only active canary{place}" if len(fitting) == 1 else "an alert that names no canary"
+        found = canary_index.choose(fitting, description)
+        subject = self.index.reader.read(labels)
+        stable = self.index.check_pod_labels(self.index.identity(found.ref or found.candidates[0]), subject)
+        return stable or dataclasses.replace(found, names_nothing=True, namespace=result.namespace)
+
+    def _fits(self, identity: CanaryIdentity, matcher: Matcher, *, stable: bool = False) -> bool:
+        """Whether a matcher other than an equality can select the canary pods, or the stable ones."""
+        kind, is_negative = self.index.reader.kind(matcher.label), matcher.operator.startswith("!")
+        if self.index.reader.is_namespace(matcher.label):
+            values = [identity.namespace, identity.ref.namespace]
+        elif kind is None:
+            values = [value for label, value in identity.pod_labels if label == matcher.label]
+        else:
+            values = list(_list_values(identity, kind, stable=stable))
+        results = [matcher.matches({matcher.label: value}) for value in values]
+        if not results:
+            return kind is None or is_negative
+        return all(results) if is_negative and kind is Kind.VERSION else any(results)
+
+
+def _list_values(identity: CanaryIdentity, kind: Kind, *, stable: bool) -> Iterator[str]:
+    """Values that a label of this kind can have for the pods of one version."""
+    if kind is Kind.VERSION:
+        yield from identity.stable_versions if stable else identity.versions
+        return
+    pod_hash = (identity.stable_pod_hash if stable else identity.pod_hash) or "5d5d5d5d5d"
+    sides = {Side.BOTH, Side.STABLE if stable else Side.CANARY}
+    for (own_kind, name), side in identity.names().items():
+        if side in sides and own_kind is SAME_NAMES.get(kind, kind):
+            yield f"{name}-{pod_hash}-xxxxx" if kind is Kind.POD else name
+        elif side in sides and (own_kind, kind) == (Kind.SERVICE, Kind.HOST):
+            yield from identity.service_hosts(name)
+        elif side in sides and own_kind is Kind.BACKEND and kind in {Kind.SERVICE, Kind.CANARY}:
+            yield from (f"{name}-80{provider}" for provider in ("", "@kubernetes", "@kubernetescrd"))
+
+
+def _check_version(identity: CanaryIdentity, stated: Mapping[str, str]) -> CorrelationResult | None:
+    running = set(map(without_prefix, identity.versions))
+    for label in ALERT_VERSION_LABELS if identity.has_version else ():
+        version = stated.get(label, "")
+        if version not in UNKNOWN_VALUES and without_prefix(version) not in running:
+            detail = f'{label}="{version}", but {identity.ref} runs {", ".join(sorted(identity.versions))}'
+            return CorrelationResult(None, Reason.NAMES_ANOTHER_VERSION, detail)
+    return None
+
+
+def _combine(operator: str, left: CorrelationResult, right: CorrelationResult) -> CorrelationResult:
+    """The left operand is the measurement. The right one is a condition, a total, or a version to compare with."""
+    if operator == "unless" or right.names_nothing:
+        return left
+    is_comparison = operator in promql_syntax.COMPARISONS or operator in {"-", "/"}
+    if left.names_nothing:
+        return left if is_comparison and right.reason in _OTHER_PODS else right
+    if operator == "and" or left.ref == right.ref:
+        return left
+    if is_comparison and right.ref is None:
+        return left
+    if is_comparison and left.ref is None:
+        return right if right.is_exact and left.reason in _OTHER_PODS else left
+    candidates = tuple(sorted(one.ref for one in (left, right) if one.ref is not None))
+    detail = f"its operands differ: {left.detail}; {right.detail}"[:300]
+    return CorrelationResult(None, Reason.AMBIGUOUS, detail, candidates=candidates)

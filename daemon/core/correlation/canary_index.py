@@ -1,0 +1,333 @@
+"""Finds the canary that the labels of an alert mean. It never guesses (invariant 4).
+
+All labels count together:
+
+- The most exact label selects the canary: its name, then a workload or pod, a Service or application, a route or host,
+  and a version. If that label fits several canaries, the other labels choose among them.
+- A label that names the stable version of this canary prevents the match.
+- A label that names another application prevents a match by less exact labels, because applications share hosts and
+  version numbers. A label that names nothing known has no effect.
+
+An alert never matches a canary of another namespace than it names.
+"""
+
+import dataclasses
+from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, Sequence
+
+from daemon.core.correlation.alert_labels import Kind, LabelReader, Reference, Subject
+from daemon.core.correlation.canary_identity import SAME_NAMES, CanaryIdentity, Side, build_identity
+from daemon.core.correlation.versions import ALERT_VERSION_LABELS
+from daemon.model.alert import CANARY_ALERT_PREFIX, DefaultMode, LabelNames
+from daemon.model.canary import CanaryRef
+from daemon.model.decision import Reason
+from daemon.model.route import Service
+
+__all__ = ["CanaryIdentity", "CanaryIndex", "ClusterNames", "CorrelationResult", "HostLookup", "build_identity"]
+
+HostLookup = Callable[[str], Iterable[CanaryRef]]
+"""Returns the canaries whose route objects serve a host. ``CanaryIndex`` does not contain these hosts, because one
+object can have thousands of hosts and thousands of canaries."""
+
+_RANKS = {
+    Kind.CANARY: 0, Kind.WORKLOAD: 1, Kind.POD: 2, Kind.BACKEND: 3, Kind.SERVICE: 3, Kind.APPLICATION: 3,
+    Kind.ROUTE: 4, Kind.HOST: 5, Kind.VERSION: 6, Kind.OTHER: 7,
+}  # fmt: skip
+"""The most exact kind has the lowest rank."""
+_SHARED_KINDS = frozenset({Kind.ROUTE, Kind.HOST, Kind.VERSION})
+"""Several applications can have the same value, so it only means a canary that is active."""
+_KINDS_WITHOUT_NAMESPACE = frozenset({Kind.BACKEND, Kind.HOST, Kind.VERSION})
+
+
+@dataclasses.dataclass(frozen=True, slots=True)
+class ClusterNames:
+    """Looks up objects other than canaries, by namespace and name."""
+
+    route_services: Callable[[str, str], Collection[Service]] = lambda _namespace, _name: ()
+    """The Services behind the route objects of this name."""
+    exists: Callable[[str, str], bool] = lambda _namespace, _name: False
+    """Whether a workload or a Service has this name."""
+
+
+_NO_NAMES = ClusterNames()
+
+
+@dataclasses.dataclass(frozen=True, slots=True)
+class CorrelationResult:
+    """``ref`` is the canary. Without a match it is ``None``, and ``reason`` and ``detail`` explain why."""
+
+    ref: CanaryRef | None
+    reason: Reason | None
+    detail: str
+    stable_of: CanaryRef | None = None
+    """With NAMES_STABLE: the canary whose stable version the alert names, if there is only one."""
+    candidates: tuple[CanaryRef, ...] = ()
+    """With AMBIGUOUS: the canaries that the alert can mean. With UNMATCHED: one that it names, but is not active."""
+    namespace: str = ""
+    """The namespace that the alert concerns. Empty if it names none."""
+    is_exact: bool = False
+    """A label means the canary pods, and not the whole application."""
+    is_inferred: bool = False
+    """The result depends on which canaries are active."""
+    names_nothing: bool = False
+    """No label names an object, except a namespace."""
+
+
+@dataclasses.dataclass(frozen=True, slots=True)
+class _Hit:
+    """A label, and what it means for each canary that has this name."""
+
+    reference: Reference
+    sides: Mapping[CanaryRef, Side]
+
+
+class CanaryIndex:
+    """Finds canaries by label values. The time of a search does not depend on the number of canaries."""
+
+    def __init__(self, labels: LabelNames, fallback: DefaultMode, watched: Collection[str] = ()) -> None:
+        """``watched`` are the namespaces that Pullback reads. Empty means all."""
+        self.fallback = fallback
+        self.reader = LabelReader(labels)
+        self._watched = watched
+        self._labels = labels
+        self._identities: dict[CanaryRef, CanaryIdentity] = {}
+        self._by_name: dict[tuple[Kind, str], dict[CanaryRef, Side]] = {}
+        self._active: dict[str, set[CanaryRef]] = {}
+        """By namespace. The empty name has all of them."""
+
+    def put(self, identity: CanaryIdentity) -> None:
+        """Adds or replaces one canary."""
+        if self._identities.get(identity.ref) == identity:
+            return
+        self.drop(identity.ref)
+        self._identities[identity.ref] = identity
+        for name, side in identity.names().items():
+            self._by_name.setdefault(name, {})[identity.ref] = side
+        for namespace in _namespaces(identity) if identity.active else ():
+            self._active.setdefault(namespace, set()).add(identity.ref)
+
+    def drop(self, ref: CanaryRef) -> None:
+        identity = self._identities.pop(ref, None)
+        if identity is None:
+            return
+        # Every revision has new versions, so empty entries would be a memory leak.
+        for name in identity.names():
+            del self._by_name[name][ref]
+            if not self._by_name[name]:
+                del self._by_name[name]
+        for namespace in _namespaces(identity) if identity.active else ():
+            self._active[namespace].discard(ref)
+            if not self._active[namespace]:
+                del self._active[namespace]
+
+    def identity(self, ref: CanaryRef) -> CanaryIdentity:
+        return self._identities[ref]
+
+    def active(self, namespace: str = "") -> Collection[CanaryRef]:
+        """The canaries under analysis in one namespace, or in all."""
+        return self._active.get(namespace, ())
+
+    def correlate(
+        self,
+        labels: Mapping[str, str],
+        find_by_route_host: HostLookup = lambda _: (),
+        cluster: ClusterNames = _NO_NAMES,
+        selected: Collection[str] = (),
+    ) -> CorrelationResult:
+        """The canary that an alert with these labels means, or the reason why there is none.
+
+        ``selected`` are the labels that come from matchers of the expression.
+        """
+        subject = self.reader.read(labels)
+        namespace = subject.namespace
+        hits = [_Hit(one, self._look_up(one, find_by_route_host, cluster)) for one in subject.references]
+        is_about_canary = self.fallback is DefaultMode.AUTO and is_canary_alert(labels)
+        # Without a namespace, a name can belong to a copy of the application that has no canary.
+        unplaced = {
+            one.label
+            for one in filter(_lacks_namespace, subject.references)
+            if not is_about_canary or (one.kind in {Kind.CANARY, Kind.WORKLOAD} and one.label not in selected)
+        }
+        result = self._select(subject, hits, cluster, unplaced)
+        result = result or self._explain_no_match(subject, hits)
+        if result.reason is Reason.UNMATCHED and namespace and self._watched and namespace not in self._watched:
+            result = unmatched(
+                f"namespace {namespace} is not watched: add it to kubernetes.namespaces (Helm chart: rbac.namespaces)"
+            )
+        return dataclasses.replace(result, namespace=namespace)
+
+    def _look_up(self, reference: Reference, by_host: HostLookup, cluster: ClusterNames) -> dict[CanaryRef, Side]:
+        kind, namespace, name = reference.kind, reference.namespace, reference.name
+        if kind is Kind.CANARY and CanaryRef(namespace, name) in self._identities:
+            return {CanaryRef(namespace, name): Side.CANARY}
+        found = self._find(SAME_NAMES.get(kind, kind), namespace, name)
+        if kind is Kind.APPLICATION:
+            found = {ref: Side.BOTH if side is Side.STABLE_OR_BOTH else side for ref, side in found.items()}
+        if kind is Kind.HOST:
+            short = name.partition(".")[0]
+            by_service = self._find(Kind.SERVICE, namespace, short).items()
+            found |= {ref: side for ref, side in by_service if name in self._identities[ref].service_hosts(short)}
+            routed = (ref for ref in by_host(name) if namespace in _namespaces(self._identities[ref]))
+            return found | {ref: Side.BOTH for ref in routed if found.get(ref) is not Side.CANARY}
+        if kind is Kind.ROUTE:
+            # ingress-nginx counts the requests of a canary for the main Ingress, which names the stable Service.
+            services = cluster.route_services(namespace, name) or [(namespace, name)]
+            return {ref: Side.BOTH for service in services for ref in self._find(Kind.SERVICE, *service)}
+        if kind is not Kind.VERSION and Side.CANARY in found.values():
+            return {ref: side for ref, side in found.items() if side is Side.CANARY}
+        return found
+
+    def _find(self, kind: Kind, namespace: str, name: str) -> dict[CanaryRef, Side]:
+        sides = self._by_name.get((kind, name), {})
+        return {ref: side for ref, side in sides.items() if namespace in _namespaces(self._identities[ref])}
+
+    def _select(
+        self, subject: Subject, hits: Sequence[_Hit], cluster: ClusterNames, unplaced: Collection[str]
+    ) -> CorrelationResult | None:
+        """``None`` if no label selects a canary. The ``unplaced`` labels only choose among the results of others."""
+        votes = [(hit.reference, refs) for hit in hits if (refs := set(self._list_meant(hit)))]
+        deciding = [(one, refs) for one, refs in votes if not (one.label in unplaced and _lacks_namespace(one))]
+        if not deciding:
+            return None
+        rank = min(_RANKS[one.kind] for one, _ in deciding)
+        best = [one for one, _ in deciding if _RANKS[one.kind] == rank]
+        found = set[CanaryRef]().union(*(refs for one, refs in deciding if one in best))
+        found = found.intersection(*(refs for _, refs in votes if refs & found)) or found
+        description = ", ".join(map(str, best))
+        if len(found) > 1:
+            return None if len(deciding) < len(votes) else choose(found, description)
+        identity = self._identities[found.pop()]
+        if best[0].kind is Kind.CANARY and best[0].namespace:
+            description += f" in namespace {best[0].namespace}"
+        return (
+            self._check_side(identity, subject, hits)
+            or _check_no_other(identity, hits, rank, cluster)
+            or CorrelationResult(
+                identity.ref, None, description,
+                is_exact=any(hit.sides.get(identity.ref) is Side.CANARY for hit in hits),
+                is_inferred=all(map(_needs_active, best)),
+            )
+        )  # fmt: skip
+
+    def _list_meant(self, hit: _Hit) -> Iterator[CanaryRef]:
+        """The canaries that a label selects, with either version."""
+        reference = hit.reference
+        for ref, side in hit.sides.items() if reference.identifies else ():
+            is_weak = side is Side.STABLE_OR_BOTH or (side is Side.STABLE and reference.kind is Kind.VERSION)
+            if not is_weak and (self._identities[ref].active or not _needs_active(reference)):
+                yield ref
+
+    def _check_side(self, identity: CanaryIdentity, subject: Subject, hits: Sequence[_Hit]) -> CorrelationResult | None:
+        """No label may name other pods of this release than those of the canary."""
+        ref = identity.ref
+        # With its label `canary`, ingress-nginx reports the Service of the main Ingress in `service`.
+        has_backend = any(hit.reference.kind is Kind.BACKEND and hit.sides.get(ref) is Side.CANARY for hit in hits)
+        for hit in hits:
+            one, side = hit.reference, hit.sides.get(ref)
+            if one.pod_hash and identity.pod_hash and (side or (one.kind is Kind.VERSION and one.excludes)):
+                if identity.pod_hash.startswith(one.pod_hash):
+                    continue
+                if identity.stable_pod_hash.startswith(one.pod_hash):
+                    return names_stable(str(one), {ref})
+                return CorrelationResult(
+                    None, Reason.NAMES_ANOTHER_VERSION, f"{one}, but {ref} runs {identity.pod_hash}"
+                )
+            # The evaluation of the alert compares these labels with the version of the canary.
+            is_compared = one.label in ALERT_VERSION_LABELS and identity.has_version
+            if side is Side.STABLE and not is_compared and not (has_backend and one.kind is Kind.SERVICE):
+                return names_stable(str(one), {ref})
+        return self.check_pod_labels(identity, subject)
+
+    def check_pod_labels(self, identity: CanaryIdentity, subject: Subject) -> CorrelationResult | None:
+        """No label may have a value that only the stable pods have."""
+        for label, value in subject.own_labels.items():
+            is_declared = label == subject.stable_label and value not in identity.versions
+            is_observed = (label, value) in identity.stable_labels and self.reader.kind(label) in {None, Kind.OTHER}
+            if (is_declared or is_observed) and (label, value) not in identity.pod_labels:
+                return names_stable(f'{label}="{value}"', {identity.ref})
+        return None
+
+    def _explain_no_match(self, subject: Subject, hits: Sequence[_Hit]) -> CorrelationResult:
+        if subject.refusal:
+            return unmatched(subject.refusal)
+        named = sorted((hit for hit in hits if hit.reference.identifies), key=lambda hit: _RANKS[hit.reference.kind])
+        for hit in named:
+            one = hit.reference
+            is_name = one.label in self._labels.canary[:1]
+            if _lacks_namespace(one) and (is_name or hit.sides):
+                return unmatched(f"{one} but no namespace: expected one of {', '.join(self._labels.namespace)}")
+            if stable := {ref for ref, side in hit.sides.items() if side in {Side.STABLE, Side.STABLE_OR_BOTH}}:
+                return names_stable(str(one), stable if hit is named[0] else ())
+            if is_name:
+                return unmatched(f"{one}: no canary of that name in namespace {one.namespace}")
+            if one.kind is Kind.WORKLOAD and one.namespace:
+                return unmatched(f"{one}: no canary in namespace {one.namespace} targets it")
+        if self.fallback is DefaultMode.SINGLE_ACTIVE and subject.namespace and self.active(subject.namespace):
+            result = choose(self.active(subject.namespace), f"the active canary of namespace {subject.namespace}")
+            return (result.ref and self._check_side(self._identities[result.ref], subject, hits)) or result
+        detail = "no label names a canary, its workload, its version or its host"
+        if idle := next((hit for hit in named if hit.sides and hit.sides.keys().isdisjoint(self.active())), None):
+            detail = f"{idle.reference}: its canary is not under analysis"
+            return CorrelationResult(None, Reason.UNMATCHED, detail, candidates=(min(idle.sides),))
+        if named:
+            return unmatched(f"{detail}: {', '.join(str(hit.reference) for hit in named[:4])}")
+        return CorrelationResult(None, Reason.UNMATCHED, detail, names_nothing=True)
+
+
+def _check_no_other(
+    identity: CanaryIdentity, hits: Sequence[_Hit], rank: int, cluster: ClusterNames
+) -> CorrelationResult | None:
+    """No label that is more exact than ``rank`` may name another application."""
+    own = [hit.reference for hit in hits if hit.sides.get(identity.ref) is Side.CANARY and hit.reference.identifies]
+    if any(one.kind is not Kind.VERSION or one.pod_hash for one in own):
+        return None
+    for hit in hits:
+        one = hit.reference
+        is_comparable = one.identifies and one.excludes and one.namespace in _namespaces(identity)
+        if not is_comparable or identity.ref in hit.sides or _RANKS[one.kind] >= rank:
+            continue
+        if one.kind is Kind.ROUTE:
+            is_other = bool(cluster.route_services(identity.namespace, one.name))
+        else:
+            # If the Deployment of the canary is unknown, any Deployment can be it.
+            is_known = bool(hit.sides) or (bool(identity.workloads) and cluster.exists(identity.namespace, one.name))
+            is_named = one.label == "canary" or (one.kind is Kind.POD and bool(identity.workloads))
+            is_other = one.kind in {Kind.WORKLOAD, Kind.BACKEND} or is_known
+            is_other = is_other or (is_named and rank == _RANKS[Kind.VERSION])
+        if is_other:
+            return unmatched(f"{one}: no canary in namespace {identity.namespace} targets it")
+    return None
+
+
+def _namespaces(identity: CanaryIdentity) -> set[str]:
+    """The namespaces in which a search finds the canary. The empty name means all."""
+    return {"", identity.ref.namespace, identity.namespace}
+
+
+def _lacks_namespace(reference: Reference) -> bool:
+    return not reference.namespace and reference.kind not in _KINDS_WITHOUT_NAMESPACE
+
+
+def _needs_active(reference: Reference) -> bool:
+    return reference.kind in _SHARED_KINDS or _lacks_namespace(reference)
+
+
+def is_canary_alert(labels: Mapping[str, str]) -> bool:
+    return labels.get("alertname", "").startswith(CANARY_ALERT_PREFIX)
+
+
+def choose(found: Collection[CanaryRef], description: str) -> CorrelationResult:
+    """The only one of these canaries, else AMBIGUOUS."""
+    if len(found) == 1:
+        return CorrelationResult(next(iter(found)), None, description, is_inferred=True)
+    candidates = tuple(sorted(found, key=lambda ref: (ref.namespace, ref.name)))
+    detail = f"{description} can mean any of {len(found)}: {', '.join(map(str, candidates[:5]))}"
+    return CorrelationResult(None, Reason.AMBIGUOUS, detail, candidates=candidates, is_inferred=True)
+
+
+def names_stable(description: str, canaries: Collection[CanaryRef]) -> CorrelationResult:
+    only = next(iter(canaries)) if len(canaries) == 1 else None
+    return CorrelationResult(None, Reason.NAMES_STABLE, f"{description} is the stable version", only)
+
+
+def unmatched(detail: str) -> CorrelationResult:
+    return CorrelationResult(None, Reason.UNMATCHED, detail)

@@ -1,0 +1,1 @@
+"""Elects the leader and runs the work that must happen once. Start with ``tasks``."""

@@ -1,0 +1,1 @@
+"""One pass for a canary: snapshot, decision, plan, execution and proof. Start with ``reconciler``."""

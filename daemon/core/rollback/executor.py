@@ -1,0 +1,199 @@
+"""Executes the steps of a plan in parallel. Only an abort comes before the route writes (invariant 2).
+
+Each step is sent once. If it fails, the next pass makes a new plan from the new cluster state.
+"""
+
+import asyncio
+from collections.abc import Awaitable, Callable
+from typing import assert_never
+
+from daemon import errors, protocols
+from daemon.core.cluster.store import Store
+from daemon.model.rollback import Rollback, StatusPatch
+from daemon.model.route import RouteRef
+from daemon.model.steps import (
+    AbortRollout,
+    AddAlertPause,
+    CreateRollback,
+    ForgetResolvedAlerts,
+    Plan,
+    PlanResult,
+    RedirectService,
+    RemoveAlertPause,
+    RestoreRoute,
+    ScaleCanaryToZero,
+    SetRouteToZero,
+    Step,
+    StepResult,
+    UpdateRollback,
+)
+
+_MAX_UPDATE_ATTEMPTS = 5
+"""Attempts to update a record that other replicas update, too."""
+
+_MAX_ROUTE_WRITES = 32
+"""Simultaneous writes to the routes of one canary. The other connections stay free for other rollbacks."""
+
+_ABORT_WAIT_SECONDS = 0.3
+"""The longest wait of the routes for the answer to an abort. Before it, the controller would undo their write."""
+_SLOW_STEP_SECONDS = 0.25
+_SEND_ITERATIONS = 3
+"""Iterations of the event loop that an HTTP request needs for its connection, headers and body."""
+
+
+class Executor:
+    """Writes through the clients, and puts each answer of the API server into the store before the informer does."""
+
+    def __init__(
+        self,
+        *,
+        store: Store,
+        routes: protocols.RouteClient,
+        canaries: protocols.CanaryClient,
+        rollback_client: protocols.RollbackClient,
+        fallback_client: protocols.FallbackClient,
+        clock: protocols.Clock,
+    ) -> None:
+        self._store = store
+        self._routes = routes
+        self._canaries = canaries
+        self._rollback_client = rollback_client
+        self._fallback_client = fallback_client
+        self._clock = clock
+
+    async def execute(
+        self,
+        plan: Plan,
+        handle_result: Callable[[StepResult], None],
+        while_waiting: Callable[[], Awaitable[float]] | None = None,
+    ) -> PlanResult:
+        """Calls ``handle_result`` as soon as a step ends, so that an alert is answered before the slowest step ends.
+
+        While only steps are left that move no traffic, it calls ``while_waiting``, which returns the seconds until its
+        next call.
+        """
+
+        async def execute_step(step: Step) -> StepResult:
+            result = await self._execute_step(step)
+            handle_result(result)
+            return result
+
+        async def wait_for_abort() -> None:
+            if aborts:
+                await asyncio.wait(aborts, timeout=_ABORT_WAIT_SECONDS)
+
+        async def execute_with_limit(step: Step) -> StepResult:
+            await wait_for_abort()
+            async with slots:
+                return await execute_step(step)
+
+        async def execute_after_routes(step: Step) -> StepResult:
+            # The writes to the routes are sent first. This step does not wait for their answers.
+            for _ in range(_SEND_ITERATIONS):
+                await asyncio.sleep(0)
+            return await execute_step(step)
+
+        routes = [step for step in plan.steps if isinstance(step, SetRouteToZero)]
+        others = [step for step in plan.steps if not isinstance(step, SetRouteToZero | AbortRollout)]
+        loop, slots = asyncio.get_running_loop(), asyncio.Semaphore(_MAX_ROUTE_WRITES - 1)
+        aborts = [loop.create_task(execute_step(step)) for step in plan.steps if isinstance(step, AbortRollout)]
+        urgent = [*aborts, *(loop.create_task(execute_with_limit(step)) for step in routes[1:])]
+        rest = [loop.create_task((execute_after_routes if routes else execute_step)(step)) for step in others]
+        try:
+            await wait_for_abort()
+            # A task would start one iteration of the event loop later.
+            results = [await execute_step(step) for step in routes[:1]]
+            results += [await task for task in urgent]
+            seconds = _SLOW_STEP_SECONDS
+            while rest and while_waiting is not None and (await asyncio.wait(rest, timeout=seconds))[1]:
+                seconds = max(_SLOW_STEP_SECONDS, await while_waiting())
+            return PlanResult((*results, *[await task for task in rest]))
+        finally:
+            await _cancel([*urgent, *rest])
+
+    async def _execute_step(self, step: Step) -> StepResult:
+        try:
+            await self._write(step)
+        except errors.ExternalError as error:
+            if isinstance(error, errors.Conflict | errors.NotFound):
+                await self._refresh(step)
+            return StepResult(step, self._clock.now(), error)
+        return StepResult(step, self._clock.now())
+
+    async def _write(self, step: Step) -> None:
+        match step:
+            case SetRouteToZero(patch, backends) | RestoreRoute(patch, backends):
+                self._store.put_route(await self._routes.write(patch, backends))
+            case AbortRollout(canary):
+                self._store.put_canary(await self._canaries.abort(canary))
+            case RedirectService(canary, namespace, service, stable):
+                await self._fallback_client.redirect_service(canary, namespace, service, stable)
+            case ScaleCanaryToZero(canary, workload):
+                await self._fallback_client.scale_down(canary, workload)
+            case CreateRollback(record):
+                self._store.put_record(await self._rollback_client.create(record))
+            case UpdateRollback(record, status_patch):
+                self._store.put_record(await self._update_record(record, status_patch))
+            case AddAlertPause(canary, pause):
+                self._store.put_canary(await self._canaries.add_alert_pause(canary, pause))
+            case RemoveAlertPause(canary, fingerprints, resolved):
+                self._store.put_canary(
+                    await self._canaries.remove_alert_pauses(canary, fingerprints)
+                    # An implementation for an earlier release cannot store the end of an alert.
+                    if resolved is None or not hasattr(self._canaries, "resolve_alert")
+                    else await self._canaries.resolve_alert(canary, resolved, fingerprints)
+                )
+            case ForgetResolvedAlerts(canary, fingerprints):
+                self._store.put_canary(await self._canaries.forget_resolved_alerts(canary, fingerprints))
+            case _:
+                assert_never(step)
+
+    async def _update_record(self, record: Rollback, status_patch: StatusPatch) -> Rollback:
+        """Raises Conflict if another replica has changed the progress of the rollback since the plan was made.
+
+        The leader writes evidence, cleanup and notices into the same record. A conflict with these writes needs no new
+        plan, so the update is sent again.
+        """
+        latest = self._store.record(record.canary, record.name) or record
+        for _ in range(_MAX_UPDATE_ATTEMPTS):
+            if not latest.has_same_progress(record):
+                raise errors.Conflict(f"another replica has updated Rollback {record.namespace}/{record.name}")
+            try:
+                return await self._rollback_client.update_status(
+                    record.namespace, record.name, status_patch, resource_version=latest.resource_version
+                )
+            except errors.Conflict:
+                fresh = await self._rollback_client.read(record.namespace, record.name)
+                if fresh is None:
+                    raise
+                latest = fresh
+        raise errors.Conflict(
+            f"Rollback {record.namespace}/{record.name} changed during each of {_MAX_UPDATE_ATTEMPTS} updates"
+        )
+
+    async def _refresh(self, step: Step) -> None:
+        """Reads an object again after a conflict, so that the next plan starts from its current version."""
+        try:
+            if isinstance(step, SetRouteToZero | RestoreRoute):
+                await self._refresh_route(step.patch.route)
+            elif isinstance(step, UpdateRollback):
+                record = await self._rollback_client.read(step.rollback.namespace, step.rollback.name)
+                if record is not None:
+                    self._store.put_record(record)
+        except errors.ExternalError:
+            return  # the informer delivers the new version, too
+
+    async def _refresh_route(self, ref: RouteRef) -> None:
+        known, fresh = self._store.route(ref), await self._routes.read(ref)
+        if fresh is None:
+            self._store.drop_route(ref)
+        elif known is None or fresh.resource_version != known.resource_version:
+            self._store.put_route(fresh)
+
+
+async def _cancel(tasks: list["asyncio.Task[StepResult]"]) -> None:
+    """If the pass is cancelled, its steps are cancelled, too."""
+    running = [task for task in tasks if not task.done()]
+    for task in running:
+        task.cancel()
+    await asyncio.gather(*running, return_exceptions=True)

@@ -1,0 +1,130 @@
+"""Finds the GitOps object that raised a canary, and how its controller can ignore the weight.
+
+The settings are for Argo CD 2.3 or newer, for the kustomize-controller of Flux 2.9 or newer (``spec.ignore``), and for
+the helm-controller of Flux.
+"""
+
+import json
+import re
+import shlex
+from collections.abc import Mapping
+
+from daemon.model.gitops import GitOpsOwner, WeightDrift
+from daemon.model.rollback_status import GITOPS, FollowUpKind
+from daemon.model.route import Route, RoutePatch, RouteRef, RouteStatus
+
+FIELD_MANAGERS: Mapping[str, FollowUpKind] = {
+    "argocd-controller": FollowUpKind.APPLICATION,
+    "argocd-application-controller": FollowUpKind.APPLICATION,  # of older versions
+    "kustomize-controller": FollowUpKind.KUSTOMIZATION,
+    "helm-controller": FollowUpKind.HELM_RELEASE,
+}
+"""Names in ``metadata.managedFields``."""
+_TRACKING_ANNOTATION = "argocd.argoproj.io/tracking-id"
+_TRACKING_LABELS = ("argocd.argoproj.io/instance", "app.kubernetes.io/instance")
+"""Argo CD uses a label if it does not use the annotation. The second one is its default."""
+_FLUX_GROUPS = {
+    FollowUpKind.KUSTOMIZATION: "kustomize.toolkit.fluxcd.io",
+    FollowUpKind.HELM_RELEASE: "helm.toolkit.fluxcd.io",
+}
+_OBJECT_NAME = re.compile(r"[a-z0-9]([-a-z0-9.]{0,251}[a-z0-9])?")
+"""An annotation can have any value, and the name becomes part of a URL path."""
+_PLAIN_KEY = re.compile(r"[A-Za-z_]\w*")
+_MAX_FIELDS = 6
+"""If a patch changes more fields, the instructions name the lists that contain them."""
+
+
+def find_drift(status: RouteStatus, route: Route | None, argocd_namespace: str) -> WeightDrift | None:
+    """The GitOps controller that raised the canary. ``None`` if another client did.
+
+    ``status`` and ``route`` describe the raised route object. ``argocd_namespace`` is the namespace of Applications
+    whose tracking value has none.
+    """
+    manager = status.writers[0] if status.writers else ""
+    kind = FIELD_MANAGERS.get(manager)
+    if kind is None or status.zero is None:
+        return None
+    owner = _find_owner(kind, route, argocd_namespace) if route is not None else None
+    owner = owner or GitOpsOwner(kind, "", "")
+    group = route.api_version.rpartition("/")[0] if route is not None else ""
+    fields = changed_fields(status.zero)
+    return WeightDrift(owner, manager, status.ref, fields, describe_ignore_rule(owner, status.ref, group, fields))
+
+
+def find_owners(route: Route, argocd_namespace: str) -> tuple[GitOpsOwner, ...]:
+    """All GitOps objects that the labels and annotations of a route object name."""
+    found = (_find_owner(kind, route, argocd_namespace) for kind in sorted(GITOPS))
+    return tuple(owner for owner in found if owner is not None)
+
+
+def _find_owner(kind: FollowUpKind, route: Route, argocd_namespace: str) -> GitOpsOwner | None:
+    if kind is FollowUpKind.APPLICATION:
+        # Applications of other namespaces are tracked as NAMESPACE_NAME. Names cannot contain an underscore.
+        namespace, _, name = _tracked_application(route).rpartition("_")
+        namespace = namespace or argocd_namespace
+    else:
+        name, namespace = (route.labels.get(f"{_FLUX_GROUPS[kind]}/{key}", "") for key in ("name", "namespace"))
+    is_valid = _OBJECT_NAME.fullmatch(name) and _OBJECT_NAME.fullmatch(namespace)
+    return GitOpsOwner(kind, namespace, name) if is_valid else None
+
+
+def _tracked_application(route: Route) -> str:
+    tracking_id = route.annotations.get(_TRACKING_ANNOTATION, "")
+    if tracking_id:
+        name, _, rest = tracking_id.partition(":")
+        kind, _, path = rest.partition(":")
+        # Like Argo CD, ignore an annotation that was copied from another object, for example by a template.
+        is_own = (kind.rpartition("/")[2], path) == (route.ref.kind, f"{route.ref.namespace}/{route.ref.name}")
+        return name if is_own else ""
+    return next((route.labels[label] for label in _TRACKING_LABELS if route.labels.get(label)), "")
+
+
+def changed_fields(patch: RoutePatch) -> tuple[str, ...]:
+    """JSON Pointers of the fields that a patch changes; if there are many, of the lists that contain them."""
+    fields = tuple(dict.fromkeys(one.path for one in patch.operations if one.op != "test"))
+    if len(fields) <= _MAX_FIELDS:
+        return fields
+    return tuple(dict.fromkeys("/".join(path.split("/")[:3]) for path in fields))
+
+
+def describe_ignore_rule(owner: GitOpsOwner, route: RouteRef, group: str, fields: tuple[str, ...]) -> str:
+    """What to add to the GitOps object, so that its controller ignores only these fields.
+
+    ``group`` is the API group of the route object.
+    """
+    if owner.kind is FollowUpKind.APPLICATION:
+        return _describe_argocd_rule(route, group, fields)
+    target = f"{{kind: {route.kind}, namespace: {route.namespace}, name: {route.name}}}"
+    rule = f"[{{paths: {json.dumps(fields)}, target: {target}}}]"
+    if owner.kind is FollowUpKind.HELM_RELEASE:
+        return f"add to its spec.driftDetection: ignore: {rule} (an upgrade still sets the values of the chart)"
+    kind = f"{route.kind.lower()}.{group}".rstrip(".")
+    command = (
+        f"kubectl annotate {kind} {shlex.quote(route.name)} -n {shlex.quote(route.namespace)} "
+        "kustomize.toolkit.fluxcd.io/reconcile=disabled"
+    )
+    return f"add to its spec: ignore: {rule} (Flux 2.9 and newer; older versions can only ignore the object: {command})"
+
+
+def _describe_argocd_rule(route: RouteRef, group: str, fields: tuple[str, ...]) -> str:
+    has_indexes = any(part.isdigit() for pointer in fields for part in pointer.split("/"))
+    expressions = tuple(dict.fromkeys(map(_to_jq_path, fields)))
+    selector = f"jqPathExpressions: {json.dumps(expressions)}" if has_indexes else f"jsonPointers: {json.dumps(fields)}"
+    target = f"group: {group}, kind: {route.kind}, namespace: {route.namespace}, name: {route.name}"
+    return (
+        f"add to its spec: ignoreDifferences: [{{{target}, {selector}}}], "
+        "syncPolicy.syncOptions: [RespectIgnoreDifferences=true]"
+    )
+
+
+def _to_jq_path(pointer: str) -> str:
+    """A JSON Pointer as a jq path. An index becomes any index, because indexes change when people edit the object."""
+    parts = []
+    for part in pointer.split("/")[1:]:
+        key = part.replace("~1", "/").replace("~0", "~")
+        if part.isdigit():
+            parts.append("[]?")
+        else:
+            parts.append(f".{key}" if _PLAIN_KEY.fullmatch(key) else f"[{json.dumps(key)}]")
+    path = "".join(parts)
+    return path if path.startswith(".") else f".{path}"

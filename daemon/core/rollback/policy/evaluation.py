@@ -1,0 +1,217 @@
+"""Evaluates alerts, rollbacks, and revisions that a controller has failed. The first unmet precondition decides."""
+
+import datetime
+from collections.abc import Iterable
+
+from daemon.core.correlation import versions
+from daemon.core.rollback.policy import preconditions
+from daemon.model.alert import Alert, AlertAction, LabelNames, PolicyRule
+from daemon.model.canary import ANY_REVISION, AlertPause, Canary
+from daemon.model.decision import CanarySnapshot, Decision, Reason, RollbackRequest, Verdict
+from daemon.model.revision import CanaryRevision, EntryKind, RevisionPhase
+from daemon.model.rollback import Rollback, Trigger
+from daemon.rollouts.controllers import controller_of
+
+
+def evaluate_alert(snapshot: CanarySnapshot, alert: Alert, rule: PolicyRule, labels: LabelNames) -> Decision:
+    """What to do about one alert of this canary.
+
+    Alerts can arrive in any order and more than once. The order does not change whether a rollback starts.
+    """
+    if rule.action is AlertAction.IGNORE:
+        return Decision(Verdict.IGNORE, Reason.POLICY_IGNORES, str(rule))
+    if not alert.firing:
+        return _evaluate_resolved(snapshot, alert, rule)
+    if alert.is_drill:
+        return _evaluate_drill(snapshot, alert, rule, labels)
+    if rule.action is AlertAction.ROLLBACK and snapshot.bake_ends_at is not None:
+        return _evaluate_after_promotion(snapshot, alert, labels)
+    is_interrupted = rule.action is AlertAction.ROLLBACK and preconditions.is_zero_without_record(snapshot, alert)
+    failed = (
+        (None if is_interrupted else preconditions.check_canary_active(snapshot))
+        or preconditions.check_no_revert(snapshot)
+        or preconditions.check_alert_start(snapshot, alert)
+        or preconditions.check_alert_version(snapshot, alert, labels)
+        or preconditions.check_alert_not_handled(snapshot, alert)
+    )
+    if failed is not None:
+        return _evaluate_earlier(snapshot, alert, labels, failed) if rule.action is AlertAction.ROLLBACK else failed
+    return _evaluate_pause(snapshot, alert) if rule.action is AlertAction.PAUSE else _evaluate_rollback(snapshot, alert)
+
+
+def _evaluate_earlier(snapshot: CanarySnapshot, alert: Alert, labels: LabelNames, failed: Decision) -> Decision:
+    """An alert that started before this revision does not roll it back, but stops its traffic increase."""
+    if failed.reason not in {Reason.ALERT_OLDER_THAN_REVISION, Reason.ALREADY_HANDLED}:
+        return failed
+    is_other_version = preconditions.check_alert_version(snapshot, alert, labels) is not None
+    if is_other_version or snapshot.dry_run or alert.key in snapshot.resolved_alerts:
+        return failed
+    return Decision(Verdict.PAUSE, failed.reason, f"{failed.detail}; no traffic increase while it fires")
+
+
+def build_pause(canary: Canary, alert: Alert, decision: Decision) -> AlertPause:
+    """The entry on the canary object that keeps the traffic-increase gate closed while the alert fires.
+
+    The pause of a critical alert (every reason except ALERT_PAUSES) also applies to later revisions, unless the alert
+    names a version. Without gates a pause always applies to one revision: it pauses the controller itself, which could
+    not start the next revision.
+    """
+    is_for_one_revision = (
+        decision.reason is Reason.ALERT_PAUSES
+        or not controller_of(canary).traits.uses_gates
+        or versions.names_version(alert)
+    )
+    revision = canary.revision if is_for_one_revision else ANY_REVISION
+    return AlertPause(alert.fingerprint, alert.starts_at, revision, alert.name)
+
+
+def build_lasting_pause(snapshot: CanarySnapshot, alert: Alert, decision: Decision) -> AlertPause | None:
+    """The pause that an alert with a rollback leaves for the next revision. ``None`` if it leaves none."""
+    if decision.verdict is not Verdict.ROLL_BACK or snapshot.canary is None or alert.is_drill:
+        return None
+    pause = build_pause(snapshot.canary, alert, decision)
+    is_known = alert.key in snapshot.resolved_alerts or pause in snapshot.canary.alert_pauses
+    return None if pause.revision != ANY_REVISION or is_known else pause
+
+
+def find_resolved_pauses(snapshot: CanarySnapshot) -> tuple[str, ...]:
+    """The fingerprints of pauses whose alert is resolved and has not fired again."""
+    firing = {pause.fingerprint for pause in snapshot.pending_alert_pauses}
+    latest_starts = dict(sorted(key for key in snapshot.resolved_alerts if key[0] not in firing))
+    return tuple(
+        pause.fingerprint
+        for pause in (snapshot.canary.alert_pauses if snapshot.canary else ())
+        if pause.fingerprint in latest_starts and pause.starts_at <= latest_starts[pause.fingerprint]
+    )
+
+
+def _evaluate_drill(snapshot: CanarySnapshot, alert: Alert, rule: PolicyRule, labels: LabelNames) -> Decision:
+    """Evaluates the alert of a drill like a real one, but never escalates and closes no gate."""
+    if rule.action is not AlertAction.ROLLBACK:
+        return Decision(Verdict.IGNORE, Reason.POLICY_IGNORES, f"{rule}: a drill only tests rules that roll back")
+    decision = (
+        preconditions.check_drill_canary(snapshot, alert)
+        or preconditions.check_canary_active(snapshot)
+        or preconditions.check_alert_start(snapshot, alert)
+        or preconditions.check_alert_version(snapshot, alert, labels)
+        or preconditions.check_alert_not_handled(snapshot, alert)
+        or _evaluate_rollback(snapshot, alert)
+    )
+    is_own_rollback = snapshot.request is None or snapshot.request.is_drill
+    if decision.verdict is Verdict.ESCALATE or (decision.reason is Reason.ALREADY_ROLLING_BACK and not is_own_rollback):
+        return Decision(Verdict.IGNORE, decision.reason, decision.detail)
+    return decision
+
+
+def _evaluate_after_promotion(snapshot: CanarySnapshot, alert: Alert, labels: LabelNames) -> Decision:
+    return (
+        preconditions.check_alert_version(snapshot, alert, labels)
+        or preconditions.check_alert_not_handled(snapshot, alert)
+        or preconditions.escalate_after_promotion(snapshot, alert)
+        or Decision(Verdict.IGNORE, Reason.NO_ACTIVE_CANARY, "no revision is under analysis")
+    )
+
+
+def _evaluate_rollback(snapshot: CanarySnapshot, alert: Alert) -> Decision:
+    """The only place in which an alert starts a rollback."""
+    remarks = preconditions.describe_unwritable_routes(snapshot), preconditions.describe_ended_pause(snapshot)
+    detail = "; ".join(filter(None, (f"{alert.name} fires", *remarks)))
+    return (
+        preconditions.check_no_promotion(snapshot)
+        or preconditions.check_stable_ready(snapshot)
+        or preconditions.check_not_rolling_back(snapshot)
+        or Decision(Verdict.ROLL_BACK, Reason.ALERT_FIRES, detail)
+    )
+
+
+def _evaluate_pause(snapshot: CanarySnapshot, alert: Alert) -> Decision:
+    promotion = preconditions.check_no_promotion(snapshot)
+    if promotion is not None:
+        return Decision(Verdict.IGNORE, promotion.reason, "no traffic increase is left to pause")
+    if alert.key in snapshot.resolved_alerts:
+        return Decision(Verdict.IGNORE, Reason.FIRING_AFTER_RESOLVED, "the alert is already resolved")
+    if snapshot.dry_run:
+        return Decision(Verdict.IGNORE, Reason.DRY_RUN, f"{alert.name} would pause the canary")
+    return Decision(Verdict.PAUSE, Reason.ALERT_PAUSES, f"{alert.name} fires")
+
+
+def _evaluate_resolved(snapshot: CanarySnapshot, alert: Alert, rule: PolicyRule) -> Decision:
+    pauses = snapshot.canary.alert_pauses if snapshot.canary else ()
+    if any(pause.fingerprint == alert.fingerprint and pause.starts_at <= alert.starts_at for pause in pauses):
+        return Decision(Verdict.RESUME, Reason.ALERT_RESOLVED, f"{alert.name} is resolved")
+    if rule.action is AlertAction.ROLLBACK:
+        return Decision(Verdict.IGNORE, Reason.RESOLVED_KEEPS_ROLLBACK, "the end of an alert does not end a rollback")
+    return Decision(Verdict.IGNORE, Reason.NOTHING_TO_RESUME, "the alert does not pause this canary")
+
+
+def evaluate_request(snapshot: CanarySnapshot) -> Decision:
+    """Whether a requested rollback can start."""
+    request = snapshot.request
+    return (
+        preconditions.check_not_released(snapshot)
+        or preconditions.check_same_revision(snapshot)
+        or preconditions.check_no_promotion(snapshot)
+        or preconditions.check_stable_ready(snapshot)
+        or (None if preconditions.has_request_taken_effect(snapshot) else preconditions.check_canary_active(snapshot))
+        or preconditions.check_not_dry_run(snapshot)
+        or Decision(Verdict.ROLL_BACK, _request_reason(request), request.reason if request else "")
+    )
+
+
+_REASONS = {Trigger.CRITERIA: Reason.CHECK_FAILED, Trigger.DETECTION: Reason.CANARY_IS_WORSE}
+
+
+def _request_reason(request: RollbackRequest | None) -> Reason:
+    trigger = request.trigger if request is not None else Trigger.MANUAL
+    return _REASONS.get(trigger, Reason.ROLLBACK_REQUESTED)
+
+
+def evaluate_active(snapshot: CanarySnapshot) -> Decision:
+    """What to do about a rollback that has started. Every possible snapshot gets a decision."""
+    return (
+        preconditions.check_not_released(snapshot)
+        or preconditions.hold_without_canary(snapshot)
+        or preconditions.check_same_revision(snapshot)
+        or preconditions.check_no_promotion(snapshot)
+        or preconditions.check_stable_ready(snapshot)
+        or preconditions.check_not_promoted(snapshot)
+        or preconditions.check_not_dry_run(snapshot)
+        or preconditions.check_failure_not_accepted(snapshot)
+        or preconditions.check_write_accepted(snapshot)
+        or preconditions.check_deadline(snapshot)
+        or Decision(Verdict.ROLL_BACK, Reason.ROLLBACK_ACTIVE, "the canary stays at 0%")
+    )
+
+
+# -- revisions that the controller has failed by its own criteria
+#
+# Only a revision whose analysis Pullback has recorded counts, because earlier failures are history. Failures that are
+# older than `MAX_FAILURE_AGE` do not count either, because their rollback records may have been deleted.
+
+MAX_FAILURE_AGE = datetime.timedelta(hours=1)
+_CLOCK_TOLERANCE = datetime.timedelta(seconds=5)
+"""Maximum difference between the clocks of the controller and of Pullback."""
+
+
+def has_unrecorded_failure(
+    canary: Canary, revisions: Iterable[CanaryRevision], rollbacks: Iterable[Rollback], now: datetime.datetime
+) -> bool:
+    """Whether the controller has failed the present revision, and no rollback of this analysis exists."""
+    if canary.deleting or not controller_of(canary).has_failed(canary):
+        return False
+    revision = next((one for one in revisions if one.revision == canary.revision and one.attempt), None)
+    if not canary.revision or canary.revision == canary.promoted_revision or revision is None:
+        return False
+    if revision.started_at is None or not _has_failed_recently(revision, now):
+        return False
+    since = revision.started_at - _CLOCK_TOLERANCE
+    # The record of a person has no revision until its first status is written.
+    return not any(one.revision in {canary.revision, ""} and one.started_at >= since for one in rollbacks)
+
+
+def _has_failed_recently(revision: CanaryRevision, now: datetime.datetime) -> bool:
+    """The record has the phase ``Analysing`` until a replica observes the failure."""
+    if revision.phase is not RevisionPhase.FAILED:
+        return revision.phase is RevisionPhase.ANALYSING
+    failures = (one for one in revision.timeline if one.kind is EntryKind.PHASE and one.key == RevisionPhase.FAILED)
+    return any(now - (one.last_at or one.at) < MAX_FAILURE_AGE for one in failures)

@@ -1,0 +1,154 @@
+"""Plans the steps of a rollback from a snapshot and a decision.
+
+The steps of one plan do not depend on each other: no route write waits for the record (invariant 2). Each plan contains
+only what is missing in the snapshot, so the next pass completes an interrupted plan (invariant 5).
+"""
+
+from daemon.core.rollback.policy import fallback_plan, preconditions
+from daemon.core.rollback.policy.rollback_progress import (
+    build_status_patch,
+    build_superseded_patch,
+    drift_update_delay,
+    is_zero_required,
+)
+from daemon.core.rollback.policy.rollback_records import (
+    add_route_changes,
+    build_record,
+    is_covered,
+    limit_originals,
+    next_record_name,
+    record_name,
+)
+from daemon.model.canary import Canary
+from daemon.model.decision import CanarySnapshot, Decision, Reason, Verdict
+from daemon.model.steps import (
+    AbortRollout,
+    AddAlertPause,
+    CreateRollback,
+    Fallback,
+    Plan,
+    RemoveAlertPause,
+    RestoreRoute,
+    SetRouteToZero,
+    Step,
+    UpdateRollback,
+)
+from daemon.rollouts.controllers import controller_of
+
+__all__ = [
+    "add_route_changes",
+    "build_record",
+    "build_status_patch",
+    "drift_update_delay",
+    "is_covered",
+    "is_zero_required",
+    "limit_originals",
+    "next_record_name",
+    "plan_alert_pauses",
+    "plan_rollback",
+    "plan_superseded_records",
+    "record_name",
+    "zero_delay",
+]
+
+_MIN_ABORT_PAUSE, _MAX_ABORT_PAUSE = 0.25, 30.0
+_MAX_ALERT_PAUSES = 20
+"""Per canary object, because the size of annotations is limited. One alert is enough to keep the gate closed."""
+
+
+def plan_rollback(snapshot: CanarySnapshot, decision: Decision, fallback: Fallback = Fallback.NONE) -> Plan:
+    """The missing steps of a rollback that is active or about to start."""
+    request, canary, record = snapshot.request, snapshot.canary, snapshot.record
+    if request is None:
+        return Plan()
+    steps: list[Step] = []
+    if is_zero_required(request, decision) and canary is not None:
+        steps += _plan_zero(snapshot, canary, is_stable_ready=True)
+        fallback_step = fallback_plan.plan_fallback(snapshot, fallback)
+        steps += [fallback_step] if fallback_step is not None else []
+    elif decision.reason is Reason.STABLE_NOT_READY and canary is not None and not request.dry_run:
+        steps += _plan_zero(snapshot, canary, is_stable_ready=False)
+    if decision.reason is Reason.RELEASED and canary is not None and _is_restoring(snapshot):
+        # The record is closed in a later pass, so that a new leader restores the rest after a crash.
+        return Plan(tuple(RestoreRoute(patch, canary.backends) for patch in snapshot.restore_patches or ()))
+    if record is None:
+        # An alert after a promotion moves no traffic. Its record is the source of the notices.
+        is_after_promotion = decision.reason is Reason.REVISION_PROMOTED and snapshot.bake_ends_at is not None
+        if decision.verdict is not Verdict.IGNORE or decision.reason is Reason.DRY_RUN or is_after_promotion:
+            steps.append(CreateRollback(build_record(snapshot, request)))
+    elif not record.is_finished and record.dry_run is request.dry_run:
+        patch = build_status_patch(snapshot, request, record, decision)
+        if patch:
+            steps.append(UpdateRollback(record, patch))
+    return Plan(tuple(steps))
+
+
+def _is_restoring(snapshot: CanarySnapshot) -> bool:
+    """Whether a released rollback restores routes now, or waits to do so."""
+    is_due = bool(snapshot.restore_patches) and preconditions.can_restore_routes(snapshot)
+    return (is_due or snapshot.restore_patches is None) and not snapshot.write_refused
+
+
+def zero_delay(snapshot: CanarySnapshot) -> float | None:
+    """Seconds until Pullback writes the routes or repeats the abort. ``None`` if no time has to pass for that."""
+    canary = snapshot.canary
+    if canary is None or snapshot.request is None:
+        return None
+    wait = controller_of(canary).wait_before_zero(snapshot, canary)
+    delays = _abort_delay(snapshot, canary), wait.seconds if wait is not None else None
+    return snapshot.correction_delay or min(filter(None, delays), default=None)
+
+
+def _abort_delay(snapshot: CanarySnapshot, canary: Canary) -> float | None:
+    """Seconds until an abort without effect is repeated, because a controller can miss it. The pauses double."""
+    request, has_failed = snapshot.request, controller_of(canary).has_failed(canary)
+    if request is None or not canary.abort_requested or (has_failed and snapshot.receives_no_traffic):
+        return None
+    last = snapshot.aborted_at or request.decided_at
+    pause = min(max((last - request.decided_at).total_seconds(), _MIN_ABORT_PAUSE), _MAX_ABORT_PAUSE)
+    return max(0.0, pause - (snapshot.now - last).total_seconds())
+
+
+def _plan_zero(snapshot: CanarySnapshot, canary: Canary, *, is_stable_ready: bool) -> list[Step]:
+    """Aborts the release if the controller would write its weights again, and writes the routes."""
+    if snapshot.correction_delay:
+        return []
+    controller = controller_of(canary)
+    is_due = controller.needs_abort(canary, is_stable_ready=is_stable_ready) or _abort_delay(snapshot, canary) == 0
+    aborts = [AbortRollout(canary.ref)] if is_due else []
+    routes = snapshot.routes if is_stable_ready and controller.wait_before_zero(snapshot, canary) is None else ()
+    return [*aborts, *(SetRouteToZero(route.zero, canary.backends) for route in routes if route.zero is not None)]
+
+
+def plan_alert_pauses(snapshot: CanarySnapshot) -> tuple[Step, ...]:
+    """Removes pauses of earlier revisions, and adds the pauses of critical alerts for the next revision.
+
+    New pauses wait until zero is proved. They are not urgent, and the routes of other canaries are.
+    """
+    canary = snapshot.canary
+    if canary is None:
+        return ()
+    steps: list[Step] = []
+    active = set(canary.active_alert_pauses)
+    outdated = tuple(pause.fingerprint for pause in canary.alert_pauses if pause not in active)
+    if outdated:
+        steps.append(RemoveAlertPause(canary.ref, outdated))
+    if not snapshot.awaits_proof:
+        pending = (pause for pause in snapshot.pending_alert_pauses if not canary.has_resolved(pause))
+        missing = [pause for pause in pending if pause not in canary.alert_pauses]
+        free = max(0, _MAX_ALERT_PAUSES - len(canary.alert_pauses))
+        steps += [AddAlertPause(canary.ref, pause) for pause in missing[:free]]
+    return tuple(steps)
+
+
+def plan_superseded_records(snapshot: CanarySnapshot) -> tuple[Step, ...]:
+    """Closes the records of rollbacks that a new revision has ended."""
+    canary = snapshot.canary
+    if canary is None:
+        return ()
+    return tuple(
+        UpdateRollback(record, build_superseded_patch(snapshot, record, canary))
+        for record in snapshot.records
+        if not record.is_finished
+        and preconditions.is_superseded(record.revision, record.started_at, canary, snapshot.limits.clock_tolerance)
+    )

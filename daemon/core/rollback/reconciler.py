@@ -1,0 +1,388 @@
+"""Reconciles one canary: snapshot, evaluate, plan, execute. Each pass does only the missing steps."""
+
+import dataclasses
+import functools
+from collections.abc import Mapping, Sequence
+
+from daemon import errors, protocols
+from daemon.concurrency import backoff
+from daemon.core.cluster.store import Store
+from daemon.core.rollback.executor import Executor
+from daemon.core.rollback.pending_alerts import AlertEvaluator, PendingAlert
+from daemon.core.rollback.policy import (
+    correction_rate,
+    drift,
+    evaluation,
+    messages,
+    preconditions,
+    resolved_alerts,
+    rollback_plan,
+    rollback_progress,
+)
+from daemon.core.rollback.reconcile_state import ReconcileState, ReconcileStates
+from daemon.core.rollback.rollback_tracking import track_rollback
+from daemon.core.rollback.snapshot import SnapshotBuilder
+from daemon.model.canary import CanaryRef
+from daemon.model.decision import ENDING_REASONS, NO_TRAFFIC_CHANGE_REASONS, CanarySnapshot, Decision, Reason, Verdict
+from daemon.model.gitops import WeightDrift
+from daemon.model.rollback import RollbackPhase
+from daemon.model.route import RouteRef, RouteStatus
+from daemon.model.steps import (
+    AbortRollout,
+    AddAlertPause,
+    CreateRollback,
+    Fallback,
+    Plan,
+    PlanResult,
+    RedirectService,
+    RemoveAlertPause,
+    RestoreRoute,
+    ScaleCanaryToZero,
+    SetRouteToZero,
+    Step,
+    StepResult,
+    UpdateRollback,
+)
+from daemon.routing import routes
+
+_RELEASE_POLL_SECONDS = 0.25
+"""Between two passes while a released rollback waits until its routes can be restored."""
+_LATE_PAUSE_POLL_SECONDS = 5.0
+"""The time between two passes while another replica can still write the pause of a resolved alert."""
+_MAX_IMMEDIATE_RETRIES = 5
+"""Passes that follow each other without a pause after conflicts, or while another client changes the routes back."""
+
+
+@dataclasses.dataclass(frozen=True, slots=True)
+class ReconcileTiming:
+    """Backoff after a failed pass, in seconds."""
+
+    backoff_initial: float = 0.05
+    backoff_max: float = 2.0
+    """The longest pause for every error except 429, for which it is twice as long."""
+
+
+class Reconciler:
+    """Runs one pass at a time for each canary. The work queue of the canary ensures this."""
+
+    def __init__(
+        self,
+        *,
+        store: Store,
+        states: ReconcileStates,
+        snapshots: SnapshotBuilder,
+        alert_evaluator: AlertEvaluator,
+        executor: Executor,
+        observer: protocols.Observer,
+        random_source: protocols.Random,
+        timing: ReconcileTiming,
+        fallback: Fallback,
+        argocd_namespace: str = "argocd",
+    ) -> None:
+        """``argocd_namespace`` is the namespace of Applications that a route names without a namespace."""
+        self._store = store
+        self._states = states
+        self._snapshots = snapshots
+        self._alert_evaluator = alert_evaluator
+        self._executor = executor
+        self._observer = observer
+        self._random_source = random_source
+        self._timing = timing
+        self._fallback = fallback
+        self._argocd_namespace = argocd_namespace
+
+    async def reconcile(self, ref: CanaryRef, pending_alerts: Sequence[PendingAlert]) -> float | None:
+        """Returns the seconds until the next pass. ``None`` if only a change in the cluster or an alert needs one."""
+        await self._store.wait_for_updates(ref)
+        state = self._states.get_or_create(ref)
+        snapshot = self._build_snapshot(ref, state)
+        if snapshot.canary is not None:
+            ended = filter(snapshot.canary.has_resolved, tuple(state.pending_alert_pauses.values()))
+            state.forget_written_pauses((*snapshot.canary.alert_pauses, *ended))
+        replies = self._alert_evaluator.evaluate(pending_alerts, state, snapshot)
+        if pending_alerts:
+            snapshot = self._build_snapshot(ref, state)  # an alert may have started a rollback
+        decision = self._decide(state, snapshot)
+        # These can concern the same annotations as the alerts, so they wait for the next pass.
+        tidying = () if replies.for_gate else (
+            *self._plan_late_pauses(state, snapshot),
+            *rollback_plan.plan_alert_pauses(snapshot),
+            *resolved_alerts.plan_expiry(snapshot),
+        )  # fmt: skip
+        steps = [*replies.for_gate, *tidying, *rollback_plan.plan_superseded_records(snapshot)]
+        if decision is not None:
+            planned = rollback_plan.plan_rollback(snapshot, decision, self._fallback).steps
+            steps += [self._with_guard(step) for step in planned] if state.was_zero else planned
+        if state.durable:
+            replies.answer_recorded()
+        if self._store.burst.is_active and not pending_alerts and steps and all(map(_is_progress, steps)):
+            self._store.burst.defer(ref, functools.partial(self._store.notify, ref))
+            return None
+
+        was_zero, unwritten_routes = state.was_zero, sum(isinstance(step, SetRouteToZero) for step in steps)
+
+        def handle_result(step_result: StepResult) -> None:
+            nonlocal unwritten_routes
+            if isinstance(step_result.step, SetRouteToZero) and step_result.error is None:
+                unwritten_routes -= 1
+                # Another client can raise the weight before the next pass observes the zero.
+                state.was_zero |= not unwritten_routes
+            if isinstance(step_result.step, CreateRollback):
+                state.durable = step_result.error is None and self._is_open(step_result.step)
+            replies.answer_step(step_result, durable=state.durable)
+            replies.report()
+
+        result = await self._executor.execute(Plan(tuple(steps)), handle_result, lambda: self._hold_zero(state))
+        replies.answer_rest(durable=state.durable)
+        replies.report()
+        requeue_after = self._record_result(state, snapshot, decision, result, was_zero=was_zero)
+        if state.is_empty:
+            self._states.forget(ref)
+        if state.late_pauses_until is not None and (requeue_after is None or requeue_after > _LATE_PAUSE_POLL_SECONDS):
+            return _LATE_PAUSE_POLL_SECONDS
+        return requeue_after
+
+    async def _hold_zero(self, state: ReconcileState) -> float:
+        """Writes the routes again while the pass waits for a slow record (invariant 2). Returns the backoff."""
+        statuses = self._snapshots.route_statuses(self._store.canary(state.ref))
+        if state.request is None or not state.accepted or all(status.zero is None for status in statuses):
+            return 0.0
+        snapshot = self._snapshots.add_state(self._snapshots.observe(state.ref), state)
+        has_ended = snapshot.record is not None and snapshot.record.is_finished
+        if has_ended or self._snapshots.is_superseded(state.request, snapshot.canary):
+            return 0.0
+        planned = rollback_plan.plan_rollback(snapshot, evaluation.evaluate_active(snapshot)).steps
+        steps = tuple(self._with_guard(step) for step in planned if isinstance(step, SetRouteToZero | AbortRollout))
+        if not steps:
+            return 0.0
+        if not snapshot.routes_at_zero:
+            state.zero_since = None
+        result = await self._executor.execute(Plan(steps), lambda _: None)
+        return self._record_result(state, snapshot, None, result, was_zero=state.was_zero) or 0.0
+
+    @staticmethod
+    def _plan_late_pauses(state: ReconcileState, snapshot: CanarySnapshot) -> tuple[Step, ...]:
+        """Plans the removal of pauses that another replica writes after this one has received the resolved alert.
+
+        The other replica writes its pauses only after the proof. A pause that appears after ``late_pauses_until``
+        stays, because an alert can fire again with the same ``startsAt``.
+        """
+        if state.late_pauses_until is None:
+            return ()
+        resolved = evaluation.find_resolved_pauses(snapshot)
+        if snapshot.awaits_proof:
+            state.expect_late_pauses(snapshot.now)
+        elif not resolved and snapshot.now >= state.late_pauses_until:
+            state.late_pauses_until = None
+        return (RemoveAlertPause(state.ref, resolved),) if resolved else ()
+
+    def _with_guard(self, step: Step) -> Step:
+        """Adds a guard to a drift correction: every replica tries to write it, and only the one that succeeds reports
+        it.
+        """
+        route = self._store.route(step.patch.route) if isinstance(step, SetRouteToZero) else None
+        if route is None or not isinstance(step, SetRouteToZero):
+            return step
+        return dataclasses.replace(step, patch=routes.add_tests(route, step.patch))
+
+    def _track(self, ref: CanaryRef, state: ReconcileState) -> CanarySnapshot:
+        observed = self._snapshots.observe(ref)
+        track_rollback(state, observed)
+        return self._snapshots.add_state(observed, state)
+
+    def _build_snapshot(self, ref: CanaryRef, state: ReconcileState) -> CanarySnapshot:
+        snapshot = self._track(ref, state)
+        if state.request is not None and self._snapshots.is_superseded(state.request, snapshot.canary):
+            # The rollback ends in memory first, so that work for the new revision waits for no write about the old one.
+            state.end_rollback()
+            snapshot = self._track(ref, state)
+        record = snapshot.record
+        if state.request is None or record is None:
+            return snapshot
+        if not record.is_finished and record.dry_run is state.request.dry_run:
+            state.durable = True
+        elif record.is_finished and (state.durable or rollback_plan.is_covered(record, state.request)):
+            # Another replica or a person has finished this rollback, or one that includes the alert of this request.
+            state.end_rollback()
+            return self._track(ref, state)
+        else:
+            # The name belongs to a record of an earlier analysis that the store did not have yet, or one of the two
+            # rollbacks is a dry run. Neither may write into the record of the other.
+            canary, request = snapshot.canary, state.request
+            name = self._snapshots.next_record_name(canary, dry_run=request.dry_run) if canary else request.record_name
+            state.request, state.durable = dataclasses.replace(request, record_name=name), False
+            return self._track(ref, state)
+        return snapshot
+
+    def _decide(self, state: ReconcileState, snapshot: CanarySnapshot) -> Decision | None:
+        if state.request is None:
+            return None
+        state.accepted |= snapshot.record is not None and snapshot.record.is_accepted  # by another replica
+        if state.accepted:
+            return evaluation.evaluate_active(snapshot)
+        # A person created the record, and this is its first pass.
+        decision = evaluation.evaluate_request(snapshot)
+        # A decision that ends the rollback counts when it is written. Until then each pass evaluates the request again.
+        state.accepted = decision.verdict is not Verdict.IGNORE
+        state.request = rollback_plan.add_route_changes(state.request, snapshot)
+        if not state.reported:
+            state.reported = True
+            self._observer.rollback_decided(state.ref, state.request, decision)
+        return decision
+
+    def _is_open(self, step: CreateRollback) -> bool:
+        record = self._store.record(step.rollback.canary, step.rollback.name)
+        return record is not None and not record.is_finished and record.dry_run is step.rollback.dry_run
+
+    # -- after the steps
+
+    def _record_result(
+        self,
+        state: ReconcileState,
+        snapshot: CanarySnapshot,
+        decision: Decision | None,
+        result: PlanResult,
+        *,
+        was_zero: bool,
+    ) -> float | None:
+        """``was_zero``: the routes had been at 0 before these steps, so a route write is a drift correction."""
+        statuses = {status.ref: status for status in snapshot.routes}
+        for step_result in result.steps:
+            self._observer.step_done(state.ref, step_result)
+            self._update_state(state, snapshot, statuses, step_result, was_zero=was_zero)
+            self._report_phase(state.ref, snapshot, step_result)
+        has_lowered = any(isinstance(one.step, SetRouteToZero) and one.error is None for one in result.steps)
+        aborts = [one for one in result.steps if isinstance(one.step, AbortRollout)]
+        for abort in aborts:
+            self._record_abort(state, snapshot, abort)
+        if has_lowered or any(one.error is None for one in aborts):
+            state.corrections_full_at = correction_rate.add_correction(state.corrections_full_at, snapshot.now)
+        if state.request is not None and has_lowered:
+            state.request = rollback_plan.add_route_changes(state.request, snapshot)
+        if state.request is not None and decision is not None:
+            after = self._store.record(state.ref, state.request.record_name)
+            self._report_escalation(state, snapshot, decision)
+            if decision.reason in ENDING_REASONS and decision.verdict is Verdict.IGNORE:
+                nothing_written = after is None and not result.steps
+                if nothing_written or (after is not None and after.is_finished):
+                    state.end_rollback()
+        return self._requeue_after(state, snapshot, result)
+
+    @staticmethod
+    def _record_abort(state: ReconcileState, snapshot: CanarySnapshot, result: StepResult) -> None:
+        if result.error is not None:
+            state.record_failed_abort(result.error, snapshot.now, result.at)
+            return
+        state.aborted_at, state.aborts_fail_since, state.abort_refused = result.at, None, ""
+        state.ended_pause |= snapshot.canary is not None and snapshot.canary.paused_in_controller
+
+    def _update_state(
+        self,
+        state: ReconcileState,
+        snapshot: CanarySnapshot,
+        statuses: Mapping[RouteRef, RouteStatus],
+        result: StepResult,
+        *,
+        was_zero: bool,
+    ) -> None:
+        match result.step:
+            case SetRouteToZero(patch) if result.error is None:
+                state.write_refused = ""
+                state.rewrites += 1
+                if was_zero:
+                    state.uncounted_corrections += 1
+                    state.last_drift_at = result.at
+                    raised = statuses[patch.route]
+                    by = self._find_drift_source(raised)
+                    counted = snapshot.record.drift_corrections if snapshot.record is not None else 0
+                    self._observer.drift_corrected(state.ref, raised, by, counted + state.uncounted_corrections)
+            case RedirectService(_, namespace, service, stable) if result.error is None:
+                state.fallback = f"Service {namespace}/{service} selects the stable pods, as {stable} does"
+            case RedirectService() if isinstance(result.error, errors.Rejected | errors.NotFound):
+                state.redirect_refused = True
+            case ScaleCanaryToZero(_, workload) if result.error is None:
+                state.fallback = f"Deployment {workload.namespace}/{workload.name} is scaled to 0"
+            case SetRouteToZero() | RestoreRoute() if isinstance(result.error, errors.Rejected):
+                state.write_refused = str(result.error)
+            case SetRouteToZero() if isinstance(result.error, errors.Unavailable | errors.RateLimited):
+                state.record_failed_write(result.error, snapshot.now, result.at)
+            case AddAlertPause(_, pause) if result.error is None:
+                state.pending_alert_pauses.pop(pause.fingerprint, None)
+            case UpdateRollback(record, status_patch) if (
+                result.error is None and status_patch.drift_corrections is not None
+            ):
+                state.uncounted_corrections -= status_patch.drift_corrections - record.drift_corrections
+            case UpdateRollback(record) if isinstance(result.error, errors.NotFound):
+                self._store.drop_record(record.namespace, record.name)
+            case _:
+                pass
+
+    def _find_drift_source(self, raised: RouteStatus) -> WeightDrift | None:
+        """Returns the GitOps controller that raised the weight.
+
+        Only routes with the canary's consent count. A route object of another namespace can name any owner, and
+        Pullback could suspend that owner.
+        """
+        route = self._store.route(raised.ref) if raised.has_consent else None
+        return drift.find_drift(raised, route, self._argocd_namespace) if route is not None else None
+
+    def _report_phase(self, ref: CanaryRef, snapshot: CanarySnapshot, result: StepResult) -> None:
+        if not isinstance(result.step, CreateRollback | UpdateRollback) or result.error is not None:
+            return
+        name = result.step.rollback.name
+        before = next((record for record in snapshot.records if record.name == name), None)
+        after = self._store.record(ref, name)
+        if after is not None and (before is None or before.phase is not after.phase):
+            self._observer.phase_changed(before, after)
+
+    def _report_escalation(self, state: ReconcileState, snapshot: CanarySnapshot, decision: Decision) -> None:
+        needs_operator = decision.verdict is Verdict.ESCALATE or decision.reason is Reason.REVISION_PROMOTED
+        if needs_operator and not state.escalated:
+            state.escalated = True
+            commands = () if decision.reason in NO_TRAFFIC_CHANGE_REASONS else messages.zero_commands(snapshot)
+            self._observer.escalated(state.ref, decision.reason, decision.detail, commands)
+
+    # -- when the next pass runs
+
+    def _requeue_after(self, state: ReconcileState, snapshot: CanarySnapshot, result: PlanResult) -> float | None:
+        failures = result.errors
+        if not any(isinstance(step_result.step, SetRouteToZero) for step_result in result.steps):
+            state.rewrites, state.writes_fail_since = 0, None
+        if not failures:
+            state.failures = state.conflicts = 0
+            if not result.steps:
+                if snapshot.restore_patches is None:
+                    return _RELEASE_POLL_SECONDS
+                return self._seconds_until_deadline(state, snapshot)
+            # The next pass checks what this one has written. It waits if another client changes the routes back.
+            too_many = state.rewrites - _MAX_IMMEDIATE_RETRIES
+            return 0.0 if too_many <= 0 else self._backoff(too_many)
+        if all(isinstance(error, errors.Conflict | errors.NotFound) for error in failures):
+            state.conflicts += 1
+            if state.conflicts <= _MAX_IMMEDIATE_RETRIES:
+                return 0.0
+        state.failures += 1
+        throttled = max((error.retry_after for error in failures if isinstance(error, errors.RateLimited)), default=0.0)
+        return min(max(throttled, self._backoff(state.failures)), 2 * self._timing.backoff_max)
+
+    def _backoff(self, failures: int) -> float:
+        return backoff.delay(failures, self._timing.backoff_initial, self._timing.backoff_max, self._random_source)
+
+    @staticmethod
+    def _seconds_until_deadline(state: ReconcileState, snapshot: CanarySnapshot) -> float | None:
+        delays = [
+            rollback_plan.zero_delay(snapshot),
+            preconditions.remaining_hold_seconds(snapshot),
+            rollback_progress.drift_update_delay(snapshot),
+            rollback_progress.calm_delay(snapshot),
+            resolved_alerts.expiry_delay(snapshot),
+        ]
+        if state.request is not None and snapshot.awaits_proof and not state.escalated:
+            left = snapshot.limits.deadline - (snapshot.now - state.request.received_at).total_seconds()
+            delays.append(None if left <= 0 and any(delays) else max(0.01, left))
+        return min(filter(None, delays), default=None)
+
+
+def _is_progress(step: Step) -> bool:
+    """Whether the step only records a success. An escalation notifies a person, so it does not wait."""
+    return isinstance(step, UpdateRollback) and step.patch.phase in {None, RollbackPhase.ZEROED, RollbackPhase.PROVED}

@@ -1,0 +1,62 @@
+"""Starts a rollback when a rolled-back revision returns. Every replica does this, without a wait for a record."""
+
+from collections.abc import Callable
+
+from daemon import protocols
+from daemon.core.cluster.store import Store
+from daemon.core.rollback.policy import returned_revision
+from daemon.core.rollback.reconcile_state import ReconcileStates
+from daemon.model.canary import Canary, CanaryRef
+from daemon.model.decision import Decision, Reason, Verdict
+from daemon.model.rollback import Rollback
+
+
+class ReturnGuard:
+    """Implements ``event_handlers.CanaryQueue``."""
+
+    def __init__(
+        self,
+        *,
+        store: Store,
+        states: ReconcileStates,
+        request_pass: Callable[[CanaryRef], None],
+        observer: protocols.Observer,
+        clock: protocols.Clock,
+    ) -> None:
+        self._store = store
+        self._states = states
+        self._request_pass = request_pass
+        self._observer = observer
+        self._clock = clock
+        self._observed: dict[CanaryRef, tuple[str, str]] = {}
+        """The revision, and the uid of the rollback that it had when it appeared."""
+
+    def enqueue(self, ref: CanaryRef) -> None:
+        canary = self._store.canary(ref)
+        if canary is None:
+            self._observed.pop(ref, None)
+            return
+        last, state = self._find_earlier_rollback(canary), self._states.get(ref)
+        active = state.request if state is not None else None
+        if last is None or (active and active.revision == canary.revision and active.record_name != last.name):
+            return
+        if returned_revision.has_returned(canary, self._store.workload(canary), last, self._store.revisions(ref)):
+            request = returned_revision.build_request(canary, last, self._store.records(ref), self._clock.now())
+            self._states.get_or_create(ref).begin_rollback(request, durable=False, accepted=True)
+            self._request_pass(ref)
+            decision = Decision(Verdict.ROLL_BACK, Reason.ROLLBACK_REQUESTED, request.reason)
+            self._observer.rollback_decided(ref, request, decision)
+
+    def _find_earlier_rollback(self, canary: Canary) -> Rollback | None:
+        """The last rollback of the revision, if it is from before this replica saw the revision appear.
+
+        A later one does not count: another replica can have ended it for a new revision that is not in the store yet.
+        """
+        last = returned_revision.find_last_rollback(canary, self._store.records(canary.ref))
+        known = self._observed.get(canary.ref)
+        if last is not None and known is None:
+            last = last if last.is_finished else None
+        elif last is not None and known is not None and known[0] == canary.revision and known[1] != last.uid:
+            last = None
+        self._observed[canary.ref] = canary.revision, last.uid if last is not None else ""
+        return last

@@ -1,0 +1,41 @@
+"""Starts a rollback that a leader task has decided."""
+
+from daemon import errors, protocols
+from daemon.core.cluster.store import Store
+from daemon.core.rollback.reconcile_state import ReconcileStates
+from daemon.model.decision import RollbackRequest
+from daemon.model.rollback import NewRollback
+
+
+async def start_rollback(
+    record: NewRollback, client: protocols.RollbackClient, store: Store, states: ReconcileStates | None
+) -> None:
+    """The record starts the rollback on every replica. Raises the error of its write.
+
+    After an error, this replica starts the rollback alone (invariant 2). Its passes then create the record.
+    """
+    try:
+        store.put_record(await client.create(record))
+    except errors.ExternalError:
+        if states is not None and not record.dry_run:
+            state = states.get_or_create(record.canary)
+            if state.request is None or state.request.dry_run:
+                state.begin_rollback(_as_request(record), durable=False, accepted=False)
+                store.notify(record.canary)
+        raise
+
+
+def _as_request(record: NewRollback) -> RollbackRequest:
+    return RollbackRequest(
+        canary=record.canary,
+        revision=record.revision,
+        trigger=record.trigger,
+        reason=record.reason,
+        requested_by=record.requested_by,
+        alert=record.alert,
+        dry_run=record.dry_run,
+        received_at=record.started_at,
+        decided_at=record.decided_at,
+        record_name=record.name,
+        is_drill=record.is_drill,
+    )

@@ -1,0 +1,266 @@
+"""Builds the snapshot of one canary from the store, the reconcile state and the clock. It changes none of them."""
+
+import copy
+import dataclasses
+import datetime
+from collections.abc import Mapping, Sequence
+
+from daemon import ownership, protocols
+from daemon.core.cluster.policy.revisions import find_current, find_traffic_end, is_finishing
+from daemon.core.cluster.store import Store
+from daemon.core.cluster.unreadable_objects import UnreadableObjects
+from daemon.core.correlation.canary_index import CorrelationResult
+from daemon.core.rollback import rollback_tracking
+from daemon.core.rollback.policy import correction_rate, messages, preconditions, rollback_plan
+from daemon.core.rollback.reconcile_state import ReconcileState
+from daemon.model.alert import Alert
+from daemon.model.canary import PRIMARY_CHANGING, Canary, CanaryPhase, CanaryRef
+from daemon.model.decision import CanarySnapshot, Reason, RollbackLimits, RollbackRequest
+from daemon.model.gate import GateProfile, PromotionPolicy
+from daemon.model.resources import FLAGGER_CANARY
+from daemon.model.rollback import Rollback
+from daemon.model.route import OriginalValue, RoutePatch, RouteStatus, percent
+from daemon.ownership import Grants
+from daemon.parsing import formats
+from daemon.rollouts.controller import Promotion
+from daemon.rollouts.controllers import controller_of
+from daemon.routing import routes
+from daemon.routing.route_plan import BACKEND
+
+RELEASE_PROPAGATION_SECONDS = 1.0
+"""Within this time, every replica has observed that a rollback was released."""
+_POD_START_SECONDS = 60.0
+"""A released rollback waits for this time for the canary's pods. Later, a leader task restores the routes."""
+
+
+class SnapshotBuilder:
+    """Builds ``CanarySnapshot`` and answers questions that need the same facts."""
+
+    def __init__(
+        self,
+        *,
+        store: Store,
+        clock: protocols.Clock,
+        limits: RollbackLimits,
+        dry_run: bool,
+        profiles: Mapping[str, GateProfile],
+        unreadable: UnreadableObjects,
+    ) -> None:
+        self._store = store
+        self._clock = clock
+        self._limits = limits
+        self._dry_run = dry_run
+        self._profiles = profiles
+        self._unreadable = unreadable
+        self._latest_key: tuple[Canary, Grants, int] | None = None
+        self._latest_statuses: tuple[RouteStatus, ...] = ()
+
+    def build(self, ref: CanaryRef, state: ReconcileState) -> CanarySnapshot:
+        """The snapshot that the next pass would have. ``state`` does not change."""
+        observed, tracked = self.observe(ref), copy.copy(state)
+        rollback_tracking.track_rollback(tracked, observed)
+        return self.add_state(observed, tracked)
+
+    def observe(self, ref: CanaryRef) -> CanarySnapshot:
+        """The part of the snapshot that comes from the cluster."""
+        now, canary, records = self._clock.now(), self._store.canary(ref), self._store.records(ref)
+        if canary is None:
+            return CanarySnapshot(
+                now, None, None, (), routes_known=False, records=records, dry_run=self._dry_run, limits=self._limits
+            )
+        unread, promotion = self._store.unread_paths(canary), self._find_promotion(canary)
+        revisions = self._store.revisions(ref)
+        return CanarySnapshot(
+            now=now,
+            canary=canary,
+            workload=self._store.workload(canary),
+            stable_workload=self._store.stable_workload(canary),
+            routes=self.route_statuses(canary),
+            routes_known=not unread,
+            unread_paths=unread,
+            controller_reports_zero=controller_of(canary).reports_zero(canary),
+            records=records,
+            version=self._store.version(canary),
+            dry_run=self._dry_run,
+            bake_ends_at=self.bake_ends_at(canary) if promotion else None,
+            promoted_at=promotion.at if promotion else None,
+            bake_started_at=promotion.alerts_since if promotion else None,
+            is_finishing=self.is_finishing(canary),
+            traffic_ended_at=find_traffic_end(revisions, canary, now),
+            opt_in_rules={one.revision: one.opt_in_rules for one in revisions if one.opt_in_rules},
+            revert_command=messages.pullback_command("revert", canary.ref),
+            limits=self._limits,
+        )
+
+    def add_state(self, observed: CanarySnapshot, state: ReconcileState) -> CanarySnapshot:
+        """Adds what this replica remembers. ``track_rollback`` has updated ``state`` with the observation."""
+        record = rollback_tracking.find_record(state, observed)
+        return dataclasses.replace(
+            observed,
+            request=state.request,
+            record=record,
+            zero_since=state.zero_since,
+            proof=state.proof,
+            proof_blocked_by=state.proof_blocked_by,
+            drift_corrections=state.uncounted_corrections + (record.drift_corrections if record is not None else 0),
+            last_drift_at=state.last_drift_at,
+            correction_delay=correction_rate.find_delay(state.corrections_full_at, observed.now),
+            checksum=_checksum(state.request, observed.canary),
+            resolved_alerts=frozenset(state.resolved),
+            pending_alert_pauses=tuple(state.pending_alert_pauses.values()),
+            write_refused=state.write_refused,
+            abort_refused=state.abort_refused,
+            aborted_at=state.aborted_at,
+            ended_pause=state.ended_pause,
+            redirect_refused=state.redirect_refused,
+            applied_fallback=state.fallback,
+            canary_missing_since=state.canary_missing_since,
+            read_error=self._find_read_problem(state.ref, record) if observed.canary is None else "",
+            restore_patches=self._plan_release(observed, state) if record is not None and record.released_by else (),
+        )
+
+    def _find_read_problem(self, ref: CanaryRef, record: Rollback | None) -> str:
+        kind = (record.canary_kind if record is not None else FLAGGER_CANARY).kind
+        return self._unreadable.problem(kind, ref.namespace, ref.name)
+
+    def route_statuses(self, canary: Canary | None) -> tuple[RouteStatus, ...]:
+        """All route objects by which requests can reach the canary. The latest result is cached for repeated calls."""
+        if canary is None:
+            return ()
+        key = canary, self._store.grants, self._store.route_changes
+        if key != self._latest_key:
+            found = self._store.statuses(canary.backends)
+            self._latest_statuses = tuple(one for one in found if one.paths or one.zero is not None or one.shared_paths)
+            self._latest_key = key
+        return self._latest_statuses
+
+    def _plan_release(self, observed: CanarySnapshot, state: ReconcileState) -> tuple[RoutePatch, ...] | None:
+        """Returns the patches that restore the routes of a released rollback. ``None`` if it is too early for them.
+
+        A replica that has not observed the release yet would treat the restored route as drift. Pods that Pullback has
+        removed need time to start again. Those that a controller has removed return only with the next analysis.
+        """
+        canary = observed.canary
+        if canary is None or state.request is None or state.released_since is None:
+            return ()
+        elapsed = (observed.now - state.released_since).total_seconds()
+        if elapsed < RELEASE_PROPAGATION_SECONDS:
+            return None
+        patches = self.plan_restorations(canary, state.request.originals)
+        expects_pods = not canary.has_controller and elapsed < _POD_START_SECONDS
+        return None if patches and expects_pods and not preconditions.can_restore_routes(observed) else patches
+
+    def plan_restorations(self, canary: Canary, originals: Sequence[OriginalValue]) -> tuple[RoutePatch, ...]:
+        """Returns the patches that restore what a rollback has replaced.
+
+        Mirrors return only to route objects that have consent, because a mirror adds requests to the canary.
+        """
+        backends = canary.backends
+        without_mirrors = [one for one in originals if one.field == BACKEND]
+        found = []
+        for route in self._store.replaced_routes(originals):
+            consents = ownership.has_consent(route, backends, self._store.grants)
+            found.append(routes.plan_restore(route, backends, originals if consents else without_mirrors))
+        return tuple(patch for patch in found if patch is not None)
+
+    def active_rollback(self, canary: Canary, state: ReconcileState | None) -> str | None:
+        """Returns the name of the record of the active rollback."""
+        if canary.phase in PRIMARY_CHANGING or canary.promotion_failed or _is_promoted(canary):
+            return None
+        request = state.request if state else None
+        if request is not None and not request.dry_run and request.revision == canary.revision:
+            return request.record_name
+        # After a restart, a record can exist before the first pass.
+        return next((
+            record.name
+            for record in self._store.records(canary.ref)
+            if not (record.is_finished or record.dry_run)
+            and record.revision == canary.revision
+            and not preconditions.is_superseded(
+                record.revision, record.started_at, canary, self._limits.clock_tolerance
+            )
+        ), None)  # fmt: skip
+
+    def weight(self, canary: Canary) -> float | None:
+        """Returns the canary's weight in percent. ``None`` if it is unknown.
+
+        For paths that Pullback cannot read, the controller's weight counts.
+        """
+        if canary.is_removed:
+            return 0.0
+        own = self._store.own_routes(canary)
+        # A controller reads and raises only the weight in the object that it has created.
+        refs = {route.ref for route in own if route.controller_owner} or {route.ref for route in own}
+        statuses = [status for status in self.route_statuses(canary) if status.ref in refs]
+        if self._store.routes_known(canary):
+            return percent(statuses)
+        reported = controller_of(canary).reported_weight(canary)
+        read = percent(status for status in statuses if any(path.weighted for path in status.paths))
+        return (read or None) if reported is None else max(read, reported)
+
+    def is_finishing(self, canary: Canary) -> bool:
+        """Whether the stable Deployment takes over the version of a canary without a controller."""
+        if canary.has_controller:
+            return False
+        record = find_current(self._store.revisions(canary.ref), canary)
+        return is_finishing(canary, self._store.workload(canary), self._store.stable_workload(canary), record)
+
+    def promotion_policy(self, canary: Canary) -> PromotionPolicy:
+        """The policy of the canary's profile. An unknown profile counts as the default."""
+        return self._profiles.get(canary.profile or "default", self._profiles["default"]).promotion
+
+    def bake_ends_at(self, canary: Canary) -> datetime.datetime | None:
+        """Until when an alert counts as an alert about the promoted revision. ``None`` if this time is over."""
+        promotion = self._find_promotion(canary)
+        if promotion is None:
+            return None
+        until = formats.add_seconds(promotion.at, self.promotion_policy(canary).bake)
+        return until if until > self._clock.now() else None
+
+    def _find_promotion(self, canary: Canary) -> Promotion | None:
+        return controller_of(canary).find_promotion(canary, self._store.revisions(canary.ref))
+
+    def has_updates(self, namespace: str) -> bool:
+        """Whether the store can still find further canaries of this namespace in the objects that it has."""
+        return self._store.has_updates(namespace)
+
+    def correlate(self, labels: Mapping[str, str]) -> CorrelationResult:
+        """Finds the canary of an alert. Labels of the stable version mean a revision that was just promoted."""
+        return self._refine(self._store.correlate(labels), labels)
+
+    def correlate_alert(self, alert: Alert) -> CorrelationResult:
+        """Like ``correlate``, also by the expression of the alert and by its earlier effects."""
+        return self._refine(self._store.alerts.correlate_alert(alert), alert.labels)
+
+    def find_candidates(self, match: CorrelationResult) -> tuple[CanaryRef, ...]:
+        return self._store.alerts.find_candidates(match)
+
+    def _refine(self, match: CorrelationResult, labels: Mapping[str, str]) -> CorrelationResult:
+        if match.reason is Reason.UNMATCHED:
+            refusal = self._store.refusal(labels)
+            return CorrelationResult(None, Reason.NOT_PERMITTED, refusal) if refusal else match
+        canary = self._store.canary(match.stable_of) if match.stable_of is not None else None
+        if canary is None or self.bake_ends_at(canary) is None:
+            return match
+        return CorrelationResult(canary.ref, None, f"{match.detail}, which was just promoted")
+
+    def is_superseded(self, request: RollbackRequest, canary: Canary | None) -> bool:
+        """Whether the canary has another revision, or another analysis of the same one."""
+        return preconditions.is_superseded(request.revision, request.received_at, canary, self._limits.clock_tolerance)
+
+    def next_record_name(self, canary: Canary, *, dry_run: bool) -> str:
+        return rollback_plan.next_record_name(canary, self._store.records(canary.ref), dry_run=dry_run)
+
+
+def _checksum(request: RollbackRequest | None, canary: Canary | None) -> str:
+    """Returns the checksum of the revision that is rolled back. Empty if the canary has another revision."""
+    if canary is None or (request is not None and request.revision not in {"", canary.revision}):
+        return ""
+    return canary.checksum
+
+
+def _is_promoted(canary: Canary) -> bool:
+    """Whether the revision in the status is the stable version. A rollback of it would change no traffic."""
+    settled = canary.phase in {CanaryPhase.SUCCEEDED, CanaryPhase.INITIALIZED}
+    waiting = canary.phase is CanaryPhase.WAITING and canary.revision == canary.promoted_revision
+    return settled or waiting

@@ -1,0 +1,334 @@
+"""Proves that no traffic reaches a rolled-back canary, and checks that Prometheus has the metrics for the proof.
+
+An informer can miss changes without an error. Therefore every replica also reads the routes from the API server during
+the whole rollback. Only the leader proves. All of this runs beside the passes, so a slow Prometheus delays only the
+proof (invariant 2). A failed read proves nothing (invariant 8).
+"""
+
+import asyncio
+import dataclasses
+import datetime
+from collections.abc import Callable, Sequence
+
+from daemon import errors, protocols
+from daemon.core.cluster.burst import AlertBurst
+from daemon.core.cluster.store import Store
+from daemon.core.rollback.reconcile_state import ReconcileState, ReconcileStates
+from daemon.core.rollback.snapshot import SnapshotBuilder
+from daemon.model.canary import Canary, CanaryRef
+from daemon.model.decision import UNKNOWN_PREFIX, ZeroProof, has_no_pods
+from daemon.model.route import Route, describe_shared_paths
+from daemon.rollouts.controllers import controller_of
+from daemon.routing import routes
+
+_START_POLL_SECONDS = 1.0
+"""The window begins when this task observes the routes at 0."""
+_LAST_REQUEST_RANGE = datetime.timedelta(minutes=5)
+"""Time before the rollback in which the last request to the canary is searched."""
+
+
+@dataclasses.dataclass(frozen=True, slots=True)
+class ProofTiming:
+    """Times in seconds."""
+
+    window: float = 12.0
+    """For this time, all routes must be at 0 without a break. The mesh needs it to apply them."""
+    read_interval: float = 1.0
+    read_interval_after_proof: float = 5.0
+
+
+@dataclasses.dataclass(frozen=True, slots=True)
+class _Traffic:
+    """What Prometheus shows about the canary's requests."""
+
+    statements: tuple[str, ...] = ()
+    """For the proof."""
+    has_stopped: bool = False
+    problem: str = ""
+    """Why the requests have not stopped, or why that is unknown although Prometheus should have the data."""
+
+
+class ZeroProver:
+    """Runs one task for each active rollback. The task ends with the rollback."""
+
+    def __init__(
+        self,
+        *,
+        store: Store,
+        states: ReconcileStates,
+        snapshots: SnapshotBuilder,
+        routes: protocols.RouteClient,
+        traffic_metrics: protocols.TrafficMetrics | None,
+        clock: protocols.Clock,
+        enqueue: Callable[[CanaryRef], None],
+        leader: protocols.LeaderStatus,
+        timing: ProofTiming,
+        namespaces: Sequence[str] = (),
+        burst: AlertBurst | None = None,
+    ) -> None:
+        """``enqueue`` requests a pass, which writes the proof. ``namespaces``: those with informers; empty for all."""
+        self._store = store
+        self._states = states
+        self._snapshots = snapshots
+        self._routes = routes
+        self._traffic_metrics = traffic_metrics
+        self._clock = clock
+        self._enqueue = enqueue
+        self._leader = leader
+        self._timing = timing
+        self._burst = burst or AlertBurst()
+        self._namespaces = tuple(namespaces)
+        self._tasks: dict[CanaryRef, asyncio.Task[None]] = {}
+        self._zero_observed: dict[CanaryRef, tuple[datetime.datetime, float]] = {}
+        """``zero_since``, and the time of the event loop when it was observed: a wall clock can jump."""
+
+    def start(self, ref: CanaryRef) -> None:
+        """Starts the task if the canary has an active rollback. Called after every pass."""
+        state = self._states.get(ref)
+        if state is None or state.request is None or state.request.dry_run or ref in self._tasks:
+            return
+        task = asyncio.get_running_loop().create_task(self._work(ref), name=f"zero proof {ref}")
+        self._tasks[ref] = task
+        task.add_done_callback(lambda _: self._remove(ref))
+
+    def _remove(self, ref: CanaryRef) -> None:
+        self._tasks.pop(ref, None)
+        self._zero_observed.pop(ref, None)
+
+    async def stop(self) -> None:
+        tasks = list(self._tasks.values())
+        for task in tasks:
+            task.cancel()
+        await asyncio.gather(*tasks, return_exceptions=True)
+
+    async def _work(self, ref: CanaryRef) -> None:
+        while True:
+            state = self._states.get(ref)
+            canary = self._store.canary(ref)
+            if state is None or state.request is None or canary is None:
+                return
+            proved = state.proof is not None or self._has_recorded_proof(state)
+            await asyncio.sleep(
+                self._timing.read_interval_after_proof if proved else self._seconds_until_next_read(state)
+            )
+            await self._burst.wait()
+            if await self._read_routes(canary, state) and not proved and self._leader.is_leading:
+                await self._prove(ref, canary, state)
+
+    def _has_recorded_proof(self, state: ReconcileState) -> bool:
+        name = state.request.record_name if state.request else ""
+        records = self._store.records(state.ref)
+        return any(record.name == name and record.timeline.proved_at is not None for record in records)
+
+    def _seconds_until_next_read(self, state: ReconcileState) -> float:
+        """The interval, or less if the window ends earlier."""
+        seconds = self._seconds_at_zero(state)
+        if seconds is None:
+            return min(self._timing.read_interval, _START_POLL_SECONDS)
+        left = self._timing.window - seconds
+        if left <= 0:
+            return self._timing.read_interval / 2
+        return min(self._timing.read_interval, left + 0.001)
+
+    def _seconds_at_zero(self, state: ReconcileState) -> float | None:
+        """Returns for how long all routes have been at zero without a break. ``None`` if they are not."""
+        since = state.zero_since
+        if since is None:
+            return None
+        now = asyncio.get_running_loop().time()
+        observed = self._zero_observed.get(state.ref)
+        if observed is None or observed[0] != since:
+            observed = self._zero_observed[state.ref] = (since, now)
+        return now - observed[1]
+
+    def _find_routes(self, canary: Canary, state: ReconcileState) -> list[Route]:
+        """Includes the routes without a path to the canary, because the rollback has replaced their backend."""
+        name = state.request.record_name if state.request else ""
+        originals = [
+            original for one in self._store.records(canary.ref) if one.name == name for original in one.originals
+        ]
+        found = (*self._store.routes(canary), *self._store.replaced_routes(originals))
+        return sorted({route.ref: route for route in found}.values(), key=lambda route: route.ref)
+
+    async def _read_routes(self, canary: Canary, state: ReconcileState) -> bool:
+        """Updates the store, which starts a pass if a weight was raised. Returns False if a read has failed."""
+        for route in self._find_routes(canary, state):
+            try:
+                fresh = await self._routes.read(route.ref)
+            except errors.ExternalError:
+                return False
+            if fresh is None:
+                self._store.drop_route(route.ref)
+            elif fresh.resource_version != route.resource_version:
+                self._store.put_route(fresh)
+        return True
+
+    async def _prove(self, ref: CanaryRef, canary: Canary, state: ReconcileState) -> None:
+        await self._update_zero_since(state)
+        canary = self._store.canary(ref) or canary
+        since, seconds = state.zero_since, self._seconds_at_zero(state)
+        if seconds is None or seconds < self._timing.window:
+            return
+        shared = describe_shared_paths(self._snapshots.route_statuses(canary))
+        has_pods = not (has_no_pods(self._store.workload(canary)) or controller_of(canary).reports_no_pods(canary))
+        if shared and has_pods:
+            state.proof_blocked_by = f"{shared}: the Service also selects the canary's pods, until they are gone"
+            return
+        pending = self._describe_pending_routes(canary)
+        traffic = await self._observe_traffic(canary, state)
+        if has_pods and not traffic.has_stopped and not self._store.routes_known(canary):
+            unread = self._store.unread_paths(canary)
+            state.proof_blocked_by = f"Pullback cannot read the routes of {unread}, and the canary still has pods"
+            return
+        # If the requests have stopped, the proxies have applied the routes, whatever the gateway reports.
+        unapplied = "" if traffic.has_stopped else pending or await self._describe_propagation(seconds)
+        state.proof_blocked_by = "; ".join(filter(None, (pending or unapplied, traffic.problem)))
+        # The routes or the leadership can have changed while Prometheus answered.
+        await self._update_zero_since(state)
+        if unapplied or traffic.problem or state.zero_since != since or not self._leader.is_leading:
+            return
+        statements = [self._describe_routes(canary, state, seconds)]
+        statements += [f"the canary has no pods, so {shared} reaches stable pods only"] if shared else []
+        statements += [f"not confirmed as active: {pending}"] if pending else []
+        statements += traffic.statements
+        if not traffic.has_stopped:
+            statements += self._describe_unknown_routes(canary)
+        state.proof = ZeroProof(self._clock.now(), tuple(statements))
+        self._enqueue(ref)
+
+    async def _update_zero_since(self, state: ReconcileState) -> None:
+        """A raised route ends the time at zero, also while the canary's pass waits for a write."""
+        await self._store.wait_for_updates(state.ref)
+        canary = self._store.canary(state.ref)
+        if canary is None or not all(status.at_zero for status in self._snapshots.route_statuses(canary)):
+            state.zero_since = None
+
+    # -- Prometheus
+
+    async def _observe_traffic(self, canary: Canary, state: ReconcileState) -> _Traffic:
+        metrics = self._traffic_metrics
+        if metrics is None or not metrics.has_canary_metrics(canary):
+            return _Traffic()
+        try:
+            rate = await metrics.read_canary_rate(canary)
+            if rate == 0:
+                last = await self._describe_last_request(canary, metrics, state)
+                return _Traffic(("Prometheus: the canary's request rate is 0", *last), has_stopped=True)
+            workload = self._store.workload(canary)
+            if rate is None and workload is not None and workload.ready_replicas == 0:
+                statement = "the canary has no ready endpoints, and Prometheus no series of it"
+                return _Traffic((statement,), has_stopped=True)
+            missing = await metrics.read_missing_metrics() if rate is None else ()
+        except errors.ExternalError as error:
+            return _Traffic(problem=f"Prometheus does not show that the canary's request rate is 0: {error}")
+        if missing:
+            # Without the metric, Prometheus shows neither that there are requests nor that there are none.
+            return _Traffic(
+                (f"{UNKNOWN_PREFIX} the canary's request rate: Prometheus has no metric {', '.join(missing)}",)
+            )
+        result = "no data" if rate is None else f"{rate:g} requests per second"
+        return _Traffic(problem=f"Prometheus does not show that the canary's request rate is 0: {result}")
+
+    async def _describe_last_request(
+        self, canary: Canary, metrics: protocols.TrafficMetrics, state: ReconcileState
+    ) -> tuple[str, ...]:
+        """Additional information for people. The proof does not need it."""
+        if state.request is None:
+            return ()
+        since = state.request.received_at - _LAST_REQUEST_RANGE
+        try:
+            last = await metrics.read_last_request_time(canary, since, self._clock.now())
+        except errors.ExternalError:
+            return ()
+        return () if last is None else (f"Prometheus: no request to the canary after {last:%H:%M:%SZ}",)
+
+    async def _describe_propagation(self, seconds: float) -> str:
+        """Returns why proxies can still use earlier routes. Only Istio's control plane measures the time it takes."""
+        try:
+            needed = await self._traffic_metrics.read_propagation_time() if self._traffic_metrics is not None else None
+        except errors.ExternalError:
+            needed = None
+        if needed is None or seconds >= needed:
+            return ""
+        return f"the proxies of the mesh needed up to {needed:g} s to apply recent changes"
+
+    # -- routes
+
+    def _describe_pending_routes(self, canary: Canary) -> str:
+        """Returns the routes whose status shows that the written version is not active yet."""
+        reasons = ((route.ref, routes.pending_reason(route)) for route in self._store.own_routes(canary))
+        return "; ".join(f"{ref}: {reason}" for ref, reason in reasons if reason)
+
+    def _describe_routes(self, canary: Canary, state: ReconcileState, seconds: float) -> str:
+        found = self._find_routes(canary, state)
+        names = ", ".join(f"{route.ref} at resourceVersion {route.resource_version}" for route in found)
+        read = f"routes read back at 0 for {seconds:.1f} s: {names or 'no route reaches the canary'}"
+        if self._store.routes_known(canary):
+            return read
+        unread = self._store.unread_paths(canary)
+        if has_no_pods(self._store.workload(canary)):
+            evidence = "the canary has no pods"
+        elif controller_of(canary).reports_no_pods(canary):
+            evidence = f"{canary.controller} reports 0%, and that it has removed the pods of the {canary.workload_kind}"
+        else:
+            evidence = f"{canary.controller} reports 0%"
+        return "; ".join((*([read] if found else []), evidence, f"routes of {unread} cannot be read here"))
+
+    def _describe_unknown_routes(self, canary: Canary) -> list[str]:
+        """Returns statements about routes that Pullback cannot observe or may not change."""
+        statements = []
+        if self._namespaces:
+            watched = ", ".join(self._namespaces)
+            statements.append(
+                f"{UNKNOWN_PREFIX} route objects outside the namespaces {watched}, which Pullback cannot see"
+            )
+        statuses = self._snapshots.route_statuses(canary)
+        foreign = [status.ref for status in statuses if not status.has_consent and status.sends_requests]
+        if foreign:
+            names = ", ".join(map(str, foreign))
+            statements.append(f"{UNKNOWN_PREFIX} requests by {names}, which belongs to another namespace")
+        return statements
+
+
+# -- whether Prometheus has the metrics that the proof needs
+
+_INTERVAL_SECONDS = 300.0
+_RETRY_SECONDS = 30.0
+
+
+class MetricCheck:
+    """``warning`` names the metrics that were missing twice. ``report`` is called when the warning changes.
+
+    Before the first request, a new Prometheus or mesh has no metric of requests.
+    """
+
+    def __init__(self, traffic_metrics: protocols.TrafficMetrics, report: Callable[[str], None]) -> None:
+        self._traffic_metrics = traffic_metrics
+        self._report = report
+        self.warning = ""
+
+    async def run(self) -> None:
+        """Runs until cancelled."""
+        before: tuple[str, ...] = ()
+        while True:
+            try:
+                missing = await self._traffic_metrics.read_missing_metrics()
+            except errors.ExternalError:
+                await asyncio.sleep(_RETRY_SECONDS)  # the metrics are unknown, not missing
+                continue
+            warning = describe_missing_metrics(tuple(one for one in missing if one in before))
+            before = missing
+            if warning != self.warning:
+                self.warning = warning
+                self._report(warning or "Prometheus has the metrics of proof.prometheus_query")
+            await asyncio.sleep(_RETRY_SECONDS if missing else _INTERVAL_SECONDS)
+
+
+def describe_missing_metrics(metrics: tuple[str, ...]) -> str:
+    """Empty if no metric is missing."""
+    if not metrics:
+        return ""
+    return (
+        f"Prometheus has no metric {', '.join(metrics)}, so it cannot prove that a canary's traffic has stopped; "
+        "see proof.prometheus_query"
+    )

@@ -1,0 +1,387 @@
+"""Runs the actions of chat buttons with the permissions of the person who clicks, and removes outdated buttons.
+
+A click is data from another system. So each one is compared with the record that its message is about, and with the
+present state of the canary. The API server decides whether the person may do it.
+"""
+
+import asyncio
+import dataclasses
+import shlex
+from collections.abc import AsyncIterator, Callable, Mapping
+from typing import Protocol
+
+from daemon import errors, protocols
+from daemon.core.cluster.record_updater import RevisionUpdater
+from daemon.core.cluster.store import Store
+from daemon.core.leader.election import Leadership
+from daemon.core.rollback.policy import messages
+from daemon.core.rollback.policy.messages import pullback_command
+from daemon.core.rollback.snapshot import SnapshotBuilder
+from daemon.features.actions import user_actions
+from daemon.features.actions.user_actions import ApprovalRequest, PlannedRevert
+from daemon.features.notices.notice_task import DeliveryQueue, RevisionNotices
+from daemon.features.notices.policy import notice_plan, revision_notices
+from daemon.features.revert.task import Reverter, run_until_ended
+from daemon.features.status.query_service import QueryService
+from daemon.model.canary import Canary, CanaryRef
+from daemon.model.notice import Button, Click, ClickRefusedError, Dialog, Reply, Severity
+from daemon.model.revision import CanaryRevision, GateRecord
+from daemon.model.rollback import Rollback
+from daemon.parsing import text
+from daemon.rollouts import revert_steps
+
+_REVERT_SECONDS = 300.0
+"""Time in which the result of a revert is reported. The leader continues the revert after it."""
+_MAX_REFERENCE_READS, _REFERENCE_SECONDS = 10, 0.1
+"""Slack opens a dialog only within three seconds after the click."""
+_EVIDENCE_FILE = "summary.txt"
+
+_COMMANDS = {
+    Button.RELEASE: ("release", "--reason ..."),
+    Button.REVERT: ("revert", ""),
+    Button.APPROVE: ("approve", "--reason ..."),
+}
+_ROLLBACK_BUTTONS = frozenset({Button.RELEASE, Button.REVERT, Button.SHOW_EVIDENCE})
+
+
+@dataclasses.dataclass(frozen=True, slots=True)
+class _Request:
+    """A verified click. The action runs with the permissions of the Kubernetes user ``user``."""
+
+    click: Click
+    record: Rollback | CanaryRevision
+    user: str
+
+
+class UserClient(Protocol):
+    """Reads and writes objects with the permissions of one person. Raises Rejected if a permission is missing."""
+
+    @property
+    def user(self) -> str:
+        """The name by which the API server knows the person."""
+        ...
+
+    @property
+    def reverts(self) -> protocols.RevertClient: ...
+
+    async def annotate(self, canary: Canary, values: Mapping[str, str | None]) -> Canary:
+        """Raises Conflict if the object has changed since it was observed."""
+        ...
+
+    async def request_release(self, record: Rollback, reason: str) -> Rollback:
+        """Raises Conflict if the object has changed since it was observed."""
+        ...
+
+    async def read_evidence(self, namespace: str, config_map: str) -> Mapping[str, str]:
+        """The evidence files by name. Raises NotFound."""
+        ...
+
+
+class ButtonService:
+    """Each click is reported to the observer, which writes it into the timeline of the revision."""
+
+    def __init__(
+        self,
+        *,
+        store: Store,
+        snapshots: SnapshotBuilder,
+        queries: QueryService,
+        connect: Callable[[str], UserClient],
+        observer: protocols.Observer,
+        clock: protocols.Clock,
+        clock_tolerance: float,
+    ) -> None:
+        """``connect`` returns a client with the permissions of this Kubernetes user."""
+        self._store = store
+        self._snapshots = snapshots
+        self._queries = queries
+        self._connect = connect
+        self._observer = observer
+        self._clock = clock
+        self._clock_tolerance = clock_tolerance
+
+    async def prepare(self, click: Click) -> Dialog | None:
+        """The dialog that the person has to confirm. None if the action needs no confirmation.
+
+        Raises ClickRefusedError.
+        """
+        request = await self._verify(click)
+        if click.button is Button.SHOW_EVIDENCE:
+            return None
+        try:
+            dialog = await self._build_dialog(request)
+        except errors.PullbackError as error:
+            raise self._refuse(click, request.record, str(error)) from error
+        self._report(click, request.record, "opened the dialog")
+        return dialog
+
+    async def run(self, click: Click, reason: str) -> AsyncIterator[Reply]:
+        """Carries out the action, and yields its results. Raises ClickRefusedError."""
+        request = await self._verify(click)
+        try:
+            async for reply in self._run(request, text.to_single_line(reason)):
+                self._report(click, request.record, reply.text)
+                yield reply
+        except errors.PullbackError as error:
+            raise self._refuse(click, request.record, str(error)) from error
+
+    # -- verification
+
+    async def _verify(self, click: Click) -> _Request:
+        record = self._find_record(click)
+        for _ in range(_MAX_REFERENCE_READS):
+            if record is None or _has_reference(record, click):
+                break
+            await asyncio.sleep(_REFERENCE_SECONDS)
+            record = self._find_record(click)
+        if record is None:
+            raise ClickRefusedError(
+                "Pullback has no record for this message. Either the record was deleted, or the analysis has started "
+                "again, or Pullback in another cluster uses the same Slack app."
+            )
+        for channel, user in click.users.items():
+            state = record.notice(channel)
+            if state is None or state.reference != click.message:
+                continue
+            if not user:
+                problem = f"The configuration of Pullback has no Kubernetes user for {click.person}."
+                raise self._refuse(click, record, problem)
+            return _Request(click, record, user)
+        problem = "This is not the current message about this revision. Use the buttons of the newest message."
+        raise self._refuse(click, record, problem)
+
+    def _find_record(self, click: Click) -> Rollback | CanaryRevision | None:
+        return self._find_rollback(click) if click.button in _ROLLBACK_BUTTONS else self._find_revision(click)
+
+    def _find_rollback(self, click: Click) -> Rollback | None:
+        records = self._store.records(click.canary)
+        return next((one for one in records if notice_plan.dedup_key(one) == click.key), None)
+
+    def _find_revision(self, click: Click) -> CanaryRevision | None:
+        """The key contains the number of the analysis, so a request for an earlier one has no record."""
+        return next(
+            (
+                record
+                for record in self._store.revisions(click.canary)
+                for gate in record.gates
+                if revision_notices.dedup_key(record, revision_notices.gate_notice_key(record, gate)) == click.key
+            ),
+            None,
+        )
+
+    def _find_canary(self, record: Rollback | CanaryRevision) -> Canary:
+        """Raises PullbackError if the record is not about the current revision."""
+        canary = self._store.canary(record.canary)
+        if canary is None:
+            raise errors.PullbackError(f"{record.canary} does not exist")
+        if canary.revision != record.revision:
+            raise errors.PullbackError(
+                f"{canary.ref}: this message is about revision {record.revision}; the current revision is "
+                f"{canary.revision}"
+            )
+        return canary
+
+    def _report(self, click: Click, record: Rollback | CanaryRevision, result: str) -> None:
+        user = next(filter(None, click.users.values()), "")
+        person = f"{user} ({click.person})" if user else click.person
+        self._observer.button_clicked(record.canary, record.revision, click.button, person, text.to_single_line(result))
+
+    def _refuse(self, click: Click, record: Rollback | CanaryRevision, problem: str) -> ClickRefusedError:
+        self._report(click, record, f"refused: {problem}")
+        return ClickRefusedError(problem, _describe_command(click, record))
+
+    # -- the actions
+
+    async def _build_dialog(self, request: _Request) -> Dialog:
+        match request.click.button, request.record:
+            case Button.RELEASE, Rollback() as record:
+                _require_active(record)
+                return Dialog(
+                    "Release the rollback",
+                    f"The rollback of {record.canary} ends. The canary can get requests again.",
+                )
+            case Button.REVERT, Rollback() as record:
+                planned = await self._plan_revert(record, request.user)
+                return Dialog(
+                    "Revert the release", _describe_revert(planned), requires_reason=False, choice=_choice_of(planned)
+                )
+            case Button.APPROVE, CanaryRevision() as record:
+                self._plan_approval(record, request.user, "")
+                return Dialog(
+                    "Approve the promotion",
+                    f"Revision {record.revision} of {record.canary} can become the stable version.",
+                )
+            case _, record:
+                return Dialog(
+                    "Not yet",
+                    f"{record.canary} keeps waiting, and your reason is posted in the thread. Other people can still "
+                    f"approve. To prevent the promotion: {pullback_command('pause', record.canary)}",
+                )
+
+    async def _run(self, request: _Request, reason: str) -> AsyncIterator[Reply]:
+        user = request.user
+        match request.click.button, request.record:
+            case Button.RELEASE, Rollback() as record:
+                await self._release(record, user, reason)
+                yield Reply(f"{user} released the rollback of {record.canary}: {reason}")
+            case Button.REVERT, Rollback() as record:
+                async for reply in self._revert(record, user, request.click.choice):
+                    yield reply
+            case Button.SHOW_EVIDENCE, Rollback() as record:
+                yield await self._read_evidence(record, user)
+            case Button.APPROVE, CanaryRevision() as record:
+                gate = await self._approve(record, user, reason)
+                yield Reply(f"{user} approved revision {record.revision}: {reason}\nconfirm-promotion is {gate}")
+            case _, record:
+                yield Reply(f"{user} does not approve revision {record.revision} yet: {reason}")
+
+    async def _release(self, record: Rollback, user: str, reason: str) -> None:
+        async def attempt() -> Rollback:
+            latest = self._store.record(record.canary, record.name)
+            if latest is None:
+                raise errors.PullbackError(f"Rollback {record.namespace}/{record.name} does not exist any more")
+            _require_active(latest)
+            return await self._connect(user).request_release(latest, reason)
+
+        self._store.put_record(await user_actions.retry_conflicts(attempt, "Rollback"))
+
+    async def _approve(self, record: CanaryRevision, user: str, reason: str) -> str:
+        """Returns the answer that the gate gives now."""
+
+        async def attempt() -> Canary:
+            annotations = self._plan_approval(record, user, reason)
+            return await self._connect(user).annotate(self._find_canary(record), annotations)
+
+        self._store.put_canary(await user_actions.retry_conflicts(attempt, "canary"))
+        document = self._queries.canary(self._find_canary(record))
+        return messages.describe_answer(document["gates"]["confirm-promotion"])
+
+    def _plan_approval(self, record: CanaryRevision, user: str, reason: str) -> dict[str, str | None]:
+        status = self._queries.canary_status(self._find_canary(record).ref)
+        if status is None:
+            raise errors.PullbackError(f"{record.canary} does not exist")
+        request = ApprovalRequest(reason, record.revision)
+        return user_actions.plan_approval(status, request, user, self._clock.now(), self._clock_tolerance)
+
+    async def _plan_revert(self, record: Rollback, user: str) -> PlannedRevert:
+        canary = self._find_canary(record)
+        if canary.promotion_failed:
+            raise errors.PullbackError(f"{canary.ref}: the promotion has failed; only the command can revert it")
+        weight, revisions = self._snapshots.weight(canary), self._store.revisions(canary.ref)
+        if self._snapshots.is_finishing(canary):
+            raise errors.PullbackError(f"{canary.ref}: its release is not finished; only the command can revert it")
+        planned = await user_actions.plan_revert(canary, weight, revisions, self._connect(user).reverts)
+        if planned is None:
+            raise errors.PullbackError(f"{canary.ref}: revision {canary.revision} is not promoted")
+        if planned.choice is None:
+            raise errors.PullbackError(f"{canary.ref}: an earlier revert has already written the pod template")
+        return planned
+
+    async def _revert(self, record: Rollback, user: str, choice: str) -> AsyncIterator[Reply]:
+        planned = await self._plan_revert(record, user)
+        if planned.choice is None or _choice_of(planned) != choice:
+            raise errors.PullbackError(f"{record.canary} has changed since the dialog was opened; click again")
+        reverter = Reverter(self._connect(user).reverts, self._clock)
+        await reverter.begin(planned.canary, planned.state, planned.choice, user)
+        images = ", ".join(planned.choice.template.images)
+        yield Reply(f"{user} reverts {record.canary} to {images}")
+        try:
+            async with asyncio.timeout(_REVERT_SECONDS):
+                step = await run_until_ended(reverter, planned.canary, lambda _: None)
+        except TimeoutError:
+            yield Reply(f"{record.canary} is not reverted after {_REVERT_SECONDS / 60:g} minutes")
+            return
+        if isinstance(step, revert_steps.Failed):
+            raise errors.PullbackError(f"{record.canary} is not reverted: {step.detail}")
+        yield Reply(f"{record.canary} is reverted and serves {images}. Revert the release in Git or Helm too")
+
+    async def _read_evidence(self, record: Rollback, user: str) -> Reply:
+        evidence = record.evidence
+        if evidence is None or not evidence.config_map:
+            raise errors.PullbackError(f"Rollback {record.namespace}/{record.name} has no stored evidence")
+        files = await self._connect(user).read_evidence(record.namespace, evidence.config_map)
+        summary = files.get(_EVIDENCE_FILE, "")
+        if not summary:
+            raise errors.PullbackError(f"ConfigMap {evidence.config_map} has no {_EVIDENCE_FILE}")
+        return Reply(f"Evidence in ConfigMap {record.namespace}/{evidence.config_map}", summary)
+
+
+def _has_reference(record: Rollback | CanaryRevision, click: Click) -> bool:
+    """Whether the record has a reference to a message. The leader stores it after the message is posted."""
+    return any(state.reference for state in record.notices if state.channel in click.users)
+
+
+def _require_active(record: Rollback) -> None:
+    name = f"Rollback {record.namespace}/{record.name}"
+    if record.is_finished:
+        raise errors.PullbackError(f"{name} has already ended: {record.phase}")
+    if record.released_by:
+        raise errors.PullbackError(f"{record.released_by} has already released {name}")
+
+
+def _choice_of(planned: PlannedRevert) -> str:
+    return planned.choice.template.template_hash if planned.choice is not None else ""
+
+
+def _describe_revert(planned: PlannedRevert) -> str:
+    if planned.choice is None:
+        return ""
+    workload, template = planned.state.workload, planned.choice.template
+    return (
+        f"{workload.name} runs {', '.join(workload.all_images)}. It returns to revision {template.number}: "
+        f"{', '.join(template.images)} ({planned.choice.evidence})."
+    )
+
+
+def _describe_command(click: Click, record: Rollback | CanaryRevision) -> str:
+    """The command that does the same. Empty if there is none."""
+    if click.button in _COMMANDS:
+        command, options = _COMMANDS[click.button]
+        return pullback_command(command, record.canary, options)
+    if click.button is Button.SHOW_EVIDENCE and isinstance(record, Rollback) and record.evidence is not None:
+        name, namespace = shlex.quote(record.evidence.config_map), shlex.quote(record.namespace)
+        return f"kubectl get configmap {name} -n {namespace} -o jsonpath='{{.data.summary\\.txt}}'"
+    return ""
+
+
+# -- the leader task that removes the buttons of an ended approval request
+
+
+class ApprovalRequestTask:
+    """Removes the buttons of requests in one channel, and shows who has approved. ``GateNoticeTask`` posts them."""
+
+    def __init__(
+        self,
+        *,
+        delivery_queue: DeliveryQueue,
+        store: Store,
+        recorder: RevisionUpdater,
+        clock: protocols.Clock,
+        severity: Severity,
+    ) -> None:
+        self.name = f"approval requests {delivery_queue.name}"
+        self._notices = RevisionNotices(delivery_queue, recorder)
+        self._store = store
+        self._clock = clock
+        self._severity = severity
+
+    def concerns(self, ref: CanaryRef) -> bool:
+        return self._store.canary(ref) is not None and bool(self._find_ended(ref))
+
+    async def work(self, ref: CanaryRef, leadership: Leadership) -> float | None:
+        canary = self._store.canary(ref)
+        if canary is None:
+            return None
+        for record, gate in self._find_ended(ref):
+            notice = revision_notices.build_end_notice(record, canary, gate, self._severity, self._clock.now())
+            if notice is not None:
+                await self._notices.send(record, notice, leadership, is_separate=False)
+        return None
+
+    def _find_ended(self, ref: CanaryRef) -> list[tuple[CanaryRevision, GateRecord]]:
+        now = self._clock.now()
+        found = (
+            (one, revision_notices.find_ended_request(one, self._notices.delivery_state(one), now))
+            for one in self._store.revisions(ref)
+        )
+        return [(record, gate) for record, gate in found if gate is not None]

@@ -1,0 +1,240 @@
+"""Actions of people on a canary: approve, release and revert. The commands and the buttons in chats share them.
+
+Each function checks the cluster state that the caller has read, and raises PullbackError if the action is not possible.
+"""
+
+import asyncio
+import dataclasses
+import datetime
+from collections.abc import Awaitable, Callable, Iterable
+from typing import TypeVar
+
+from daemon import errors, protocols
+from daemon.core.cluster.policy.revisions import is_under_way
+from daemon.core.rollback.policy import messages
+from daemon.features.gates.policy import approvals
+from daemon.features.revert import policy as revert_plan
+from daemon.features.revert.policy import ChosenVersion, UnknownVersion
+from daemon.features.status.query_service import CanaryStatus
+from daemon.model import annotations
+from daemon.model.canary import PRIMARY_CHANGING, Approval, Canary, CanaryPhase
+from daemon.model.gate import PromotionPolicy
+from daemon.model.revision import CanaryRevision, RevertState
+from daemon.parsing import formats, text
+from daemon.rollouts.controllers import controller_of
+
+# -- preconditions
+
+
+def require_gate_webhooks(canary: Canary) -> None:
+    """Raises PullbackError if Flagger would not ask before it raises the weight."""
+    if canary.skips_gates:
+        raise errors.PullbackError(
+            f"{canary.ref}: Flagger asks Pullback only about rollbacks; to add the gates: "
+            f"pullback protect {canary.ref.name} -n {canary.ref.namespace} --gates"
+        )
+
+
+def require_gates(canary: Canary, *, allow_manual: bool) -> None:
+    """Raises PullbackError if nothing would read the request.
+
+    ``allow_manual``: canaries without a controller and without the stage driver are accepted as well.
+    """
+    name, namespace = canary.ref.name, canary.ref.namespace
+    controller = controller_of(canary)
+    if not controller.traits.uses_gates:
+        raise errors.PullbackError(
+            f"{canary.ref}: {canary.controller} controls this canary and does not use Pullback's gates; use: "
+            + controller.commands(canary).promote
+        )
+    require_gate_webhooks(canary)
+    if canary.is_removed:
+        raise errors.PullbackError(f"{canary.ref}: the last release has removed the canary; deploy the next one first")
+    if not canary.has_controller and not (canary.stage_driven or allow_manual):
+        raise errors.PullbackError(
+            f"{canary.ref}: this canary has no controller and needs no approval; to set its weight: "
+            f"pullback promote {name} -n {namespace} --weight 100"
+        )
+
+
+def require_analysis(status: CanaryStatus, revision: str | None) -> str:
+    """The revision under analysis. Raises PullbackError if there is none, if it is not ``revision``, or if its traffic
+    must not rise."""
+    canary = status.canary
+    if canary.phase in PRIMARY_CHANGING or (
+        canary.phase is CanaryPhase.SUCCEEDED and revision in {None, canary.revision}
+    ):
+        raise errors.PullbackError(f"{canary.ref}: revision {canary.revision} is already promoted ({canary.phase})")
+    if status.rollback is not None:
+        raise errors.PullbackError(
+            f"{canary.ref}: Rollback {status.rollback} of revision {canary.revision} is active; "
+            f"to end it: pullback release {canary.ref.name} -n {canary.ref.namespace}"
+        )
+    can_start = canary.phase is CanaryPhase.AT_ZERO and bool(canary.revision)  # only a person can raise the weight
+    if not can_start and (not canary.is_under_analysis or canary.phase is CanaryPhase.WAITING or not canary.revision):
+        reason = "; Flagger has not confirmed the next revision" if canary.phase is CanaryPhase.WAITING else ""
+        raise errors.PullbackError(
+            f"{canary.ref}: no revision is under analysis (phase {canary.phase or 'unknown'}{reason})"
+        )
+    if revision is not None and revision != canary.revision:
+        raise errors.PullbackError(
+            f"{canary.ref}: revision {revision} is not under analysis; the current revision is {canary.revision}"
+        )
+    if status.succeeded:
+        raise errors.PullbackError(
+            f"{canary.ref}: revision {canary.revision} is superseded: its workload has a newer pod template"
+        )
+    return canary.revision
+
+
+# -- actions
+
+_MAX_ATTEMPTS = 6
+"""Attempts to write an object that other clients change at the same time."""
+_RETRY_SECONDS = 0.05
+"""Before the second attempt. The time doubles with each further attempt."""
+
+T = TypeVar("T")
+
+
+async def retry_conflicts(attempt: Callable[[], Awaitable[T]], kind: str) -> T:
+    """Calls ``attempt`` again after a Conflict. It must read and check the object of this ``kind`` each time."""
+    for number in range(_MAX_ATTEMPTS):
+        if number:
+            await asyncio.sleep(_RETRY_SECONDS * 2 ** (number - 1))
+        try:
+            return await attempt()
+        except errors.Conflict:
+            continue
+    raise errors.PullbackError(
+        f"conflict: other clients changed the {kind} during each of {_MAX_ATTEMPTS} attempts; nothing is written, "
+        "try again"
+    )
+
+
+# -- approve
+
+
+@dataclasses.dataclass(frozen=True, slots=True)
+class ApprovalRequest:
+    reason: str
+    revision: str | None = None
+    """None: the revision under analysis."""
+    expires: float | None = None
+    """Seconds; None: as ``policy.promotion.expires``."""
+
+
+def plan_approval(
+    status: CanaryStatus, request: ApprovalRequest, user: str, now: datetime.datetime, clock_tolerance: float
+) -> dict[str, str | None]:
+    """The annotations to write.
+
+    If other people have approved the revision, only the name is added. Their approval keeps its end. ``approved-used``
+    stays: it belongs to the approval that it repeats, and only the daemon writes it.
+    """
+    require_gates(status.canary, allow_manual=False)
+    revision = require_analysis(status, request.revision)
+    policy = status.profile.promotion if status.profile is not None else PromotionPolicy()
+    until = now + datetime.timedelta(seconds=min(request.expires or policy.expires, policy.expires))
+    reason = f"{user}: {request.reason}"
+    existing = _find_valid_approval(status, policy, now, clock_tolerance)
+    if existing is None:
+        return {
+            annotations.APPROVED: revision, annotations.APPROVED_BY: user,
+            annotations.APPROVED_UNTIL: formats.format_time(until),
+            annotations.APPROVAL_REASON: annotations.limit_text(reason),
+        }  # fmt: skip
+    if user in existing.by:
+        end = (
+            f" until {messages.describe_time(existing.expires_at.isoformat())}"
+            if existing.expires_at is not None
+            else ""
+        )
+        raise errors.PullbackError(
+            f"{status.canary.ref}: {user} has already approved revision {revision}{end}; a further approval must come "
+            "from another person"
+        )
+    names = ",".join((*existing.by, user))
+    if len(names) > annotations.MAX_TEXT_LENGTH:
+        raise errors.PullbackError(
+            f"{status.canary.ref}: {len(existing.by)} people have approved it, and the annotation has no space for "
+            "another name"
+        )
+    reasons = annotations.limit_text("; ".join(filter(None, (existing.reason, reason))))
+    added: dict[str, str | None] = {annotations.APPROVED_BY: names, annotations.APPROVAL_REASON: reasons}
+    if existing.expires_at is not None:
+        return added
+    end_time = min(until, approvals.approval_expiry(existing, status.record, policy.expires) or until)
+    return {**added, annotations.APPROVED_UNTIL: formats.format_time(end_time)}
+
+
+def _find_valid_approval(
+    status: CanaryStatus, policy: PromotionPolicy, now: datetime.datetime, clock_tolerance: float
+) -> Approval | None:
+    """The approval of the current revision, if it is still valid."""
+    approval, record = status.canary.approval, status.record
+    if approval is None or not approval.by or approval.revision != status.canary.revision:
+        return None
+    if approvals.current_approvers(approval, record, clock_tolerance) != approval.by:
+        return None
+    end = approvals.approval_expiry(approval, record, policy.expires)
+    return approval if end is None or end > now else None
+
+
+# -- revert
+
+
+@dataclasses.dataclass(frozen=True, slots=True)
+class PlannedRevert:
+    """``choice`` is the version to deploy. It is None if an earlier call has already written its pod template."""
+
+    canary: Canary
+    state: RevertState
+    choice: ChosenVersion | None
+
+
+async def plan_revert(
+    canary: Canary,
+    weight: float | None,
+    revisions: Iterable[CanaryRevision],
+    reverts: protocols.RevertClient,
+    number: int | None = None,
+) -> PlannedRevert | None:
+    """None if the revision is not promoted yet: a rollback is enough.
+
+    ``weight`` is 0 if the stable Deployment takes over the version of the canary.
+
+    ``number`` is a revision of the workload. A person who chooses it wants this version, also if the present one is not
+    promoted.
+    """
+    state = await reverts.read(canary)
+    if state.workload.revert is not None and number is None:
+        return PlannedRevert(canary, state, None)
+    is_reverting = is_under_way(state.canary, state.workload)
+    if number is None and not is_reverting and _can_roll_back(canary, weight):
+        return None
+    history, served = await reverts.read_history(canary)
+    if number is None and canary.phase is CanaryPhase.FAILED and not canary.promotion_failed:
+        others = revert_plan.without_revision(history, canary.revision)
+        versions = text.to_single_line(revert_plan.describe_history(others, state.workload))
+        raise errors.PullbackError(
+            f"{canary.ref}: revision {canary.revision} failed and was not promoted, so the previous version still "
+            f"serves; to replace that version too, {versions}"
+        )
+    choice = revert_plan.choose_version(
+        history, state.workload, revisions, served=served, number=number, revision=canary.revision
+    )
+    if isinstance(choice, UnknownVersion):
+        raise errors.PullbackError(f"{canary.ref}: {text.to_single_line(choice.problem)}")
+    return PlannedRevert(canary, state, choice)
+
+
+def _can_roll_back(canary: Canary, weight: float | None) -> bool:
+    """Whether the new version still runs as the canary.
+
+    Without a controller, a weight of 0 means that the stable Deployment has the new version, even if opt-in rules still
+    reach the canary.
+    """
+    if not canary.has_controller:
+        return bool(weight)
+    return canary.is_under_analysis

@@ -1,0 +1,1 @@
+"""Scales the canary down, and restores routes and Services. Start with ``task``."""

@@ -1,0 +1,158 @@
+"""Leader tasks that restore routes, Services and field ownership after a rollback."""
+
+import asyncio
+
+from daemon import protocols
+from daemon.core.cluster.record_updater import RecordUpdater
+from daemon.core.cluster.store import Store
+from daemon.core.leader.election import Leadership
+from daemon.core.rollback.snapshot import RELEASE_PROPAGATION_SECONDS, SnapshotBuilder
+from daemon.features.cleanup import policy
+from daemon.model.canary import Canary, CanaryRef
+from daemon.model.decision import Reason
+from daemon.model.rollback import Condition, ConditionType, Rollback, StatusPatch
+from daemon.model.route import Route
+
+_QUIET_SECONDS = 1.0
+"""Before fields are released. If another client raises the canary's weight again, Pullback writes them again."""
+
+
+class RouteRestoreTask:
+    """Restores what a finished rollback has replaced in route objects, when the next revision has pods."""
+
+    name = "route-restore"
+
+    def __init__(
+        self,
+        *,
+        store: Store,
+        snapshots: SnapshotBuilder,
+        recorder: RecordUpdater,
+        routes: protocols.RouteClient,
+        clock: protocols.Clock,
+    ) -> None:
+        self._store = store
+        self._snapshots = snapshots
+        self._recorder = recorder
+        self._routes = routes
+        self._clock = clock
+
+    def concerns(self, ref: CanaryRef) -> bool:
+        return bool(self._find_due(ref))
+
+    async def work(self, ref: CanaryRef, leadership: Leadership) -> float | None:
+        for record in self._find_due(ref):
+            # A replica that still considers the rollback active would treat the restored route as drift.
+            ended = record.timeline.completed_at or record.started_at
+            seconds = RELEASE_PROPAGATION_SECONDS - (self._clock.now() - ended).total_seconds()
+            if seconds > 0:
+                return seconds
+            canary = self._store.canary(ref)
+            if canary is not None:
+                await self._restore(canary, record, leadership)
+        return None
+
+    def _find_due(self, ref: CanaryRef) -> tuple[Rollback, ...]:
+        canary = self._store.canary(ref)
+        workload = self._store.workload(canary) if canary is not None else None
+        return policy.find_restorable(canary, workload, self._store.records(ref))
+
+    async def _restore(self, canary: Canary, record: Rollback, leadership: Leadership) -> None:
+        """Skips routes that a controller has created, because the controller writes them for each revision."""
+        managed = {route.ref for route in self._store.replaced_routes(record.originals) if route.controller_owner}
+        originals = [original for original in record.originals if original.route not in managed]
+        restored = []
+        for patch in self._snapshots.plan_restorations(canary, originals):
+            leadership.check()
+            self._store.put_route(await self._routes.write(patch, canary.backends))
+            restored.append(str(patch.route))
+        result = f"restored: {', '.join(restored)}" if restored else "nothing was left to restore"
+        text = f"revision {canary.revision} has pods; {result}"
+        condition = Condition(ConditionType.ROUTES_RESTORED, Reason.NEW_REVISION_BEGAN, text, self._clock.now())
+
+        def change(latest: Rollback) -> StatusPatch:
+            if not latest.needs_route_restore:
+                return StatusPatch()
+            return StatusPatch(conditions=(*latest.conditions, condition))
+
+        leadership.check()
+        await self._recorder.update(record.canary, record.name, change)
+
+
+class ServiceRestoreTask:
+    """Restores the selector of a canary Service that was redirected to the stable pods.
+
+    With the redirected selector, the next revision would look healthy although it gets no requests.
+    """
+
+    name = "service-restore"
+
+    def __init__(self, *, store: Store, fallback_client: protocols.FallbackClient) -> None:
+        self._store = store
+        self._fallback_client = fallback_client
+        self._redirected: set[CanaryRef] = set()
+        """Remembered because a deleted record ends the rollback, too."""
+        self._restored: set[tuple[CanaryRef, str]] = set()
+        """With the uid of the record."""
+
+    def concerns(self, ref: CanaryRef) -> bool:
+        records = self._store.records(ref)
+        if any(_has_fallback(record) and not record.is_finished for record in records):
+            self._redirected.add(ref)
+            return False
+        is_pending = any(_has_fallback(record) and (ref, record.uid) not in self._restored for record in records)
+        return is_pending or ref in self._redirected
+
+    async def work(self, ref: CanaryRef, leadership: Leadership) -> float | None:
+        canary = self._store.canary(ref)
+        if not self.concerns(ref):
+            return None
+        if canary is None:
+            return None  # only the canary object names the Service
+        if canary.canary_service:
+            leadership.check()
+            await self._fallback_client.restore_service(ref, canary.workload_namespace, canary.canary_service)
+        self._redirected.discard(ref)
+        self._restored |= {(ref, record.uid) for record in self._store.records(ref) if _has_fallback(record)}
+        return None
+
+
+def _has_fallback(record: Rollback) -> bool:
+    return any(condition.type is ConditionType.FALLBACK_APPLIED for condition in record.conditions)
+
+
+class FieldReleaseTask:
+    """Releases the ownership of route fields shortly after Pullback has written them.
+
+    Helm 4 and ``kubectl apply --server-side`` fail, in the middle of a deployment, if another manager owns a field. For
+    a canary without a controller, the next deployment is what ends the rollback, or replaces a revision that the stage
+    driver releases. Neither rollbacks nor the stage driver need the ownership.
+    """
+
+    name = "field-release"
+
+    def __init__(self, *, store: Store, routes: protocols.RouteClient) -> None:
+        self._store = store
+        self._routes = routes
+
+    def concerns(self, ref: CanaryRef) -> bool:
+        return bool(self._find_owned(ref))
+
+    async def work(self, ref: CanaryRef, leadership: Leadership) -> float | None:
+        await asyncio.sleep(_QUIET_SECONDS)
+        for route in self._find_owned(ref):
+            leadership.check()
+            self._store.put_route(await self._routes.release_fields(route.ref))
+        return None
+
+    def _find_owned(self, ref: CanaryRef) -> list[Route]:
+        """Skips routes that a controller has created, because no other client applies them."""
+        canary = self._store.canary(ref)
+        if canary is None:
+            return []
+        written = {change.route for record in self._store.records(ref) for change in record.weights}
+        finishes = (record.finish for record in self._store.revisions(ref) if record.finish is not None)
+        written |= {original.route for finish in finishes for original in finish.originals}
+        found = {route.ref: route for route in self._store.routes(canary)}
+        found |= {route: known for route in written if (known := self._store.route(route)) is not None}
+        return [route for route in found.values() if route.has_own_fields and not route.controller_owner]

@@ -1,0 +1,1 @@
+"""Compares the requests of canary and stable pods. Start with ``request_monitor``."""

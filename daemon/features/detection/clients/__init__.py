@@ -1,0 +1,1 @@
+"""Reads the request counters of pods. Start with ``request_counters``."""

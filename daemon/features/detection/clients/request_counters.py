@@ -1,0 +1,195 @@
+"""Adds up the requests of users in the metrics of one pod.
+
+An answer can have megabytes, and comes several times per second. Only the lines of known families are parsed, and the
+meaning of each set of labels is cached.
+"""
+
+import dataclasses
+import math
+import re
+from collections.abc import Iterator, Sequence
+from typing import NamedTuple
+
+from daemon import errors
+from daemon.features.detection.clients import request_families as families
+from daemon.features.detection.clients.request_families import Family, Outcome
+from daemon.model.measurements import SOURCE_SEPARATOR, RequestCounters, add_up
+
+_LABEL = re.compile(r'\s*([a-zA-Z_][a-zA-Z0-9_]*)\s*=\s*"([^"\\]*(?:\\.[^"\\]*)*)"\s*,?\s*')
+_NAME = re.compile(r"[ \t]*(?:# TYPE )?([\w:]{1,200})")
+_MAX_LIMITS = 200
+_MAX_LINE_LENGTH = 8192
+"""The memory that a regular expression needs for a label grows with its length."""
+_MAX_SERIES, _MAX_BUCKET_SERIES = 5000, 30_000
+_MAX_COUNT = 2.0**53
+_MAX_UNKNOWN = 0.001
+"""A smaller fraction of requests without a known status is left out. Spring reports some for closed connections."""
+_MAX_CACHED = 50_000
+
+
+class _Meaning(NamedTuple):
+    """Of the labels of a series."""
+
+    outcome: Outcome
+    is_monitoring: bool
+    has_path: bool
+
+
+_meanings: dict[int, _Meaning | None] = {}
+"""By hash, because the labels of a sidecar have a kilobyte. None: malformed, or about other requests."""
+
+
+def read_counters(text: str, paths: Sequence[str] = (), custom: Sequence[Family] = ()) -> RequestCounters | None:
+    """The sum over all series of one pod, without those of the ``paths`` of probes and metrics. None if no known family
+    is there. ``custom`` families come first. Raises Rejected for too many series, and for unknown statuses."""
+    answer = _Answer(text, paths, (*custom, *families.FAMILIES))
+    if (found := answer.read_first(custom) or answer.read_first(families.PROXY_FAMILIES)) is not None:
+        return found
+    # An application counts HTTP and gRPC separately, and often serves only its probes over HTTP.
+    parts = [one for one in map(answer.read_first, (families.HTTP_FAMILIES, families.GRPC_FAMILIES)) if one is not None]
+    if len(parts) < 2:
+        return parts[0] if parts else None
+    return dataclasses.replace(
+        add_up(parts), source=SOURCE_SEPARATOR.join(one.source for one in parts), is_from_application=True,
+        includes_probes=parts[0].includes_probes,
+    )  # fmt: skip
+
+
+class _Answer:
+    """The lines of the known families in one answer."""
+
+    def __init__(self, text: str, paths: Sequence[str], known: Sequence[Family]) -> None:
+        self._paths = frozenset(path.strip("/") for path in paths if families.is_only_for_monitoring(path))
+        self._has_shared_path = not all(map(families.is_only_for_monitoring, paths))
+        self._in_progress: list[float | None] = []
+        self._lines: dict[str, list[str]] = {}
+        self._declared: set[str] = set()
+        wanted = {name for one in known for name in (one.counter, one.histogram, _sum_name(one)) if name}
+        for line in text.removeprefix("\ufeff").split("\n"):
+            if line.startswith("#"):
+                if (declared := _NAME.match(line)) is not None:
+                    self._declared |= wanted & {declared[1], f"{declared[1]}_count", f"{declared[1]}_total"}
+            elif (name := line[: max(0, line.find("{"))].strip()) in wanted and len(line) <= _MAX_LINE_LENGTH:
+                self._lines.setdefault(name, []).append(line)
+            elif line.startswith(families.IN_PROGRESS) and len(line) <= _MAX_LINE_LENGTH:
+                self._in_progress.append(_split(line)[2] if name else read_count(line.partition(" ")[2]))
+            elif not name:
+                self._declared.discard(line.partition(" ")[0])  # without labels, it has no status
+
+    def read_first(self, group: Sequence[Family]) -> RequestCounters | None:
+        """Prefers a family with requests of users. One that is only declared has not counted a request yet."""
+        unused, problem = None, None
+        for family in group:
+            if family.counter not in self._lines and family.counter not in self._declared:
+                continue
+            try:
+                found = self._read(family)
+            except errors.Rejected as error:
+                problem = problem or error
+                continue
+            if found is not None and found.requests and not (unused is not None and found.includes_probes):
+                return found
+            if unused is None and family.counter in self._lines:
+                unused = found
+        if problem is not None:
+            raise problem
+        declared = (self._read(family) for family in group if family.counter in self._declared)
+        return unused or next(filter(None, declared), None)
+
+    def _read(self, family: Family) -> RequestCounters | None:
+        series = list(self._series(family, family.counter))
+        is_application = family not in families.PROXY_FAMILIES
+        if not series and (not is_application or family.counter in self._lines):
+            return None
+        counts = dict.fromkeys(Outcome, 0.0)
+        for meaning, _, value in series:
+            counts[meaning.outcome] += 0.0 if meaning.is_monitoring else value
+        if counts.pop(Outcome.UNKNOWN) > _MAX_UNKNOWN * sum(counts.values()):
+            raise errors.Rejected(
+                f"{family.counter} has requests without a known status; name its status label in detection.metrics"
+            )
+        buckets: dict[float, float] = {}
+        for meaning, bound, value in self._series(family, family.histogram):
+            limit = _number(bound) * family.seconds
+            if not meaning.is_monitoring and not math.isnan(limit) and (limit in buckets or len(buckets) < _MAX_LIMITS):
+                buckets[limit] = buckets.get(limit, 0.0) + value
+        duration = sum(value for one, _, value in self._series(family, _sum_name(family)) if not one.is_monitoring)
+        has_gauge = self._in_progress and family in families.HTTP_FAMILIES
+        has_paths = any(meaning.has_path for meaning, _, _ in series) and not self._has_shared_path
+        return RequestCounters(
+            sum(counts.values()), counts[Outcome.FAILED], tuple(sorted(buckets.items())), family.counter,
+            counts[Outcome.REJECTED], duration * family.seconds, is_application, is_application and not has_paths,
+            sum(filter(None, self._in_progress)) if has_gauge else math.inf,
+        )  # fmt: skip
+
+    def _series(self, family: Family, name: str) -> Iterator[tuple[_Meaning, str, float]]:
+        """The meaning, the label ``le`` and the value of each series."""
+        lines, context = self._lines.get(name, ()), hash((family, self._paths))
+        most = _MAX_BUCKET_SERIES if name == family.histogram else _MAX_SERIES
+        if len(lines) > most:
+            raise errors.Rejected(f"more than {most:,} series of {name}")
+        previous, meaning = None, None
+        for line in lines:
+            labels, bound, value = _split(line)
+            if labels != previous:
+                previous, key = labels, hash((context, labels))
+                try:
+                    meaning = _meanings[key]
+                except KeyError:
+                    if len(_meanings) >= _MAX_CACHED:
+                        _meanings.clear()
+                    meaning = _meanings[key] = self._interpret(family, labels)
+            if meaning is not None and value is not None:
+                yield meaning, bound, value
+
+    def _interpret(self, family: Family, text: str) -> _Meaning | None:
+        labels, end = _read_labels(text)
+        if text[end:].strip() or not labels.get(family.only[0], "").startswith(family.only[1]):
+            return None
+        return _Meaning(
+            families.find_outcome(labels, family.status, is_grpc="grpc" in family.counter),
+            families.is_monitoring(labels, self._paths),
+            "grpc_service" in labels or any("/" in path for path in families.find_paths(labels)),
+        )
+
+
+def _sum_name(family: Family) -> str:
+    return family.histogram and family.histogram.removesuffix("bucket") + "sum"
+
+
+def _split(line: str) -> tuple[str, str, float | None]:
+    """The labels without the value of ``le``, this value, and the value of the series."""
+    start = line.find("{") + 1
+    # An exemplar follows a "#" and has braces, too.
+    end = _read_labels(line, start)[1] if "#" in line else line.rfind("}")
+    if end < start or not line.startswith("}", end):
+        return "", "", None
+    value, place = read_count(line[end + 1 :]), line.rfind('le="', start, end)
+    while place > 0 and line[place - 1] not in "{, \t":
+        place = line.rfind('le="', start, place)
+    if place < 0:
+        return line[start:end], "", value
+    first, last = place + 4, line.find('"', place + 4)
+    return line[start:first] + line[last:end], line[first:last], value
+
+
+def _read_labels(text: str, position: int = 0) -> tuple[dict[str, str], int]:
+    """The labels from this position on, and the position after them."""
+    labels = {}
+    while (label := _LABEL.match(text, position)) is not None:
+        labels[label[1]], position = label[2], label.end()
+    return labels, position
+
+
+def read_count(text: str) -> float | None:
+    """The value after the labels. A time stamp or an exemplar can follow."""
+    words = text.split(None, 1)
+    value = _number(words[0]) if words else math.nan
+    return value if 0 <= value <= _MAX_COUNT else None
+
+
+def _number(text: str) -> float:
+    try:
+        return float(text)
+    except ValueError:
+        return math.nan

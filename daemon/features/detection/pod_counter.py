@@ -1,0 +1,86 @@
+"""Turns the counters of one pod into counters of its users' requests, which never decrease.
+
+An application can count probes and the reads of its metrics without a label that tells them apart. It can also restart,
+or answer from several processes that each have their own counters.
+"""
+
+import dataclasses
+import math
+
+from daemon import errors, protocols
+from daemon.model.measurements import MeasuredPod, RequestCounters, add_up
+
+_CALIBRATIONS = 5
+_DECREASE_SECONDS, _WORKERS_SECONDS = 30.0, 120.0
+"""Two decreases in the first time mean several processes. The pod is then unreadable for the second time."""
+_RESTARTED = 0.5
+"""A proxy whose counters keep more than this part has not restarted. It has removed unused series."""
+
+
+class PodCounter:
+    """``decreased_at`` is the time at which a counter of the pod last decreased."""
+
+    def __init__(self, metrics: protocols.PodMetrics) -> None:
+        self._metrics = metrics
+        self._last: RequestCounters | None = None
+        self._read_at = 0.0
+        self._total = RequestCounters()
+        self._counts_reads = True
+        """Until the counters are the same in two reads."""
+        self._calibrations = 0
+        self._due_probes = 0.0
+        self._crashes = 0
+        self._has_workers_until = -math.inf
+        self.decreased_at = -math.inf
+
+    async def read(self, pod: MeasuredPod, now: float) -> RequestCounters:
+        """The requests since the first read. Raises ExternalError."""
+        if pod.crashes != self._crashes:
+            self._crashes, self._has_workers_until, self.decreased_at = pod.crashes, -math.inf, -math.inf
+        self._add(await self._metrics.read(pod), pod, now)
+        if self._total.is_from_application and self._counts_reads and self._calibrations < _CALIBRATIONS:
+            self._calibrations += 1
+            self._add(await self._metrics.read(pod), pod, now)
+        if now < self._has_workers_until:
+            raise errors.Rejected(
+                f"pod {pod.name}: its counters fall without a restart, as with several workers behind one port; use "
+                "the multiprocess mode of its exporter (PROMETHEUS_MULTIPROC_DIR), or one worker per pod"
+            )
+        return self._total
+
+    def _add(self, counters: RequestCounters, pod: MeasuredPod, now: float) -> None:
+        last, seconds = self._last, now - self._read_at
+        self._last, self._read_at = counters, now
+        if last is None or last.source != counters.source:
+            self._total = counters.since(counters)
+            return
+        if counters.is_below(last):
+            if counters.is_from_application and now - self.decreased_at < _DECREASE_SECONDS:
+                self._has_workers_until = now + _WORKERS_SECONDS
+            self.decreased_at = now
+            if counters.is_from_application or counters.requests > _RESTARTED * last.requests:
+                return
+        new = counters.since(last)
+        if counters.is_from_application:
+            new = self._without_monitoring(new, pod, seconds)
+        self._total = dataclasses.replace(
+            add_up((self._total, new)),
+            source=counters.source,
+            is_from_application=counters.is_from_application,
+            in_progress=counters.in_progress,
+        )
+
+    def _without_monitoring(self, new: RequestCounters, pod: MeasuredPod, seconds: float) -> RequestCounters:
+        succeeded = new.requests - new.failed - new.rejected
+        self._counts_reads = self._counts_reads and succeeded >= 1
+        reads, probes = float(self._counts_reads), 0.0
+        if new.includes_probes:
+            # Each probe can come up to one period earlier than its average rate says.
+            due = min(self._due_probes, len(pod.probe_periods)) + sum(seconds / one for one in pod.probe_periods)
+            probes = max(0.0, min(math.floor(due) + len(pod.probe_periods), new.requests - new.rejected - reads))
+            self._due_probes = due - probes
+        removed = reads + probes
+        return dataclasses.replace(
+            new, requests=new.requests - removed, failed=new.failed - max(0.0, removed - succeeded),
+            buckets=tuple((limit, max(0.0, count - removed)) for limit, count in new.buckets),
+        )  # fmt: skip

@@ -1,0 +1,1 @@
+"""The statistical tests of the detection. Start with ``detection``."""

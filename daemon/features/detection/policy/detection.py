@@ -1,0 +1,527 @@
+"""Chooses the canaries to measure, compares their requests with those of stable, and finds a canary that is worse.
+
+Tests of failed, rejected and slow requests run side by side, and share the probability of a false alarm. First evidence
+is a suspicion, which holds the weight. Evidence that persists is a finding.
+"""
+
+import dataclasses
+import math
+from collections.abc import Iterable, Iterator, Mapping, Sequence
+from typing import Generic, TypeVar
+
+from daemon.features.detection.policy import latency, outcome_test, persistence, sequential_test
+from daemon.features.detection.policy.availability import Completions
+from daemon.features.detection.policy.latency import LatencyTest
+from daemon.features.detection.policy.outcome_test import OutcomeTest
+from daemon.features.detection.policy.persistence import Allowance, Tallies
+from daemon.features.detection.policy.sequential_test import NO_REQUESTS, Counts, SequentialTest
+from daemon.model.gate import CheckResult, CheckState
+from daemon.model.measurements import (
+    NO_COUNTERS,
+    DetectionLimits,
+    GatewayInterval,
+    PodInterval,
+    RequestCounters,
+    RequestFinding,
+    TrafficSplit,
+    add_up,
+)
+from daemon.parsing.formats import describe_duration
+
+_FAILURES_PART, _GATEWAY_PART, _OTHER_PART = 0.85, 0.09, 0.02
+"""How the tests share the probability of a false alarm. There are three other tests."""
+_BURST_SECONDS, _LONG_BURST_SECONDS, _DRIFT_SECONDS = 5.0, 10.0, 45.0
+"""How long a healthy pod can fail; be lost or reject requests; be a little slower."""
+_SLOW_SPELL_SECONDS = 36.0
+"""How long a healthy pod can be slow if others are not, or if stable's pods have slow spells, too."""
+_IDLE_REQUESTS = 2
+"""In progress in a pod without users: a probe, and the read of its metrics."""
+_RELATIVE_TOLERANCE = 0.5
+_REJECTED = Allowance(0.1, _LONG_BURST_SECONDS, is_burst_shared=True)
+"""Clients cause most rejections, so only a large difference counts."""
+_OVERLOAD = 1.3
+"""A canary pod with this many times the requests of a stable pod can be slow only because of them."""
+_SAME_MEAN = 0.1
+_CHANCE_DEVIATIONS = 4.0
+_MIN_SECONDS, _MIN_SECONDS_OF_ONE_POD = 2.0, 8.0
+"""The median times to a finding with very many requests."""
+_MAX_GROWTH_OF_NO_DIFFERENCE = 7.0
+"""Per second, so that a check does not pass after one interval."""
+_MAX_NO_DIFFERENCE = 1e18
+_MOST, _BY_CHANCE = 0.6, 0.01
+_POD_MEMORY_SECONDS = 10.0
+_HISTOGRAM_MEMORY_SECONDS = 300.0
+_MAX_TIMED_SECONDS = 10.0
+_RATE_MEMORY_SECONDS = 30.0
+_LONGEST_REQUEST_SECONDS = 120.0
+_DAY_SECONDS = 86_400.0
+_SUSPICIOUS_RISE = 1.0
+
+_ByPod = tuple[tuple[str, float], ...]
+
+
+@dataclasses.dataclass(frozen=True, slots=True)
+class _Timed:
+    """Histograms that are not compared yet. Envoy updates the histograms of each pod at another time, so the
+    comparison waits until both versions have requests."""
+
+    canary: tuple[PodInterval, ...] = ()
+    stable: tuple[PodInterval, ...] = ()
+    seconds: float = 0.0
+
+
+@dataclasses.dataclass(frozen=True, slots=True)
+class _Load:
+    """Sums of one version over the last seconds."""
+
+    per_pod: float = 0.0
+    timed: float = 0.0
+    duration: float = 0.0
+
+    def add(self, counters: RequestCounters, pods: int, kept: float) -> "_Load":
+        return _Load(
+            self.per_pod * kept + counters.requests / max(pods, 1),
+            self.timed * kept + _timed_requests(counters),
+            self.duration * kept + counters.duration,
+        )
+
+
+@dataclasses.dataclass(frozen=True, slots=True)
+class Comparison:
+    """All that is known of the requests of one revision. ``histogram`` is stable's, of the last minutes."""
+
+    failures: OutcomeTest = dataclasses.field(default_factory=OutcomeTest)
+    latency: LatencyTest = dataclasses.field(default_factory=lambda: LatencyTest(_BURST_SECONDS))
+    timed: _Timed = _Timed()
+    total: Counts = NO_REQUESTS
+    seconds: float = 0.0
+    failed_by_pod: _ByPod = ()
+    slow_by_pod: _ByPod = ()
+    """Requests of the canary pods, in the last seconds."""
+    histogram: RequestCounters = NO_COUNTERS
+    slow_limit: float | None = None
+    rates: tuple[float, float] = (0.0, 0.0)
+    """Requests per second of canary and stable in the last seconds."""
+    typical_latency: LatencyTest = dataclasses.field(default_factory=lambda: LatencyTest(_DRIFT_SECONDS))
+    gateway_failures: OutcomeTest = dataclasses.field(default_factory=OutcomeTest)
+    rejections: OutcomeTest = dataclasses.field(default_factory=OutcomeTest)
+    completions: Completions = dataclasses.field(default_factory=Completions)
+    loads: tuple[_Load, _Load] = (_Load(), _Load())
+    interval: float = 0.0
+    """The usual seconds between two measurements."""
+    independent_pods: int = 0
+    read_ratio: float = 1.0
+    """The fraction of the canary's pods that is read, divided by that of stable's."""
+    is_idle: bool = False
+    """All canary pods report that no request of a user is in progress."""
+
+    @property
+    def is_suspicious(self) -> bool:
+        """Whether evidence rises now."""
+        return self.completions.is_suspected or any(test.rise > _SUSPICIOUS_RISE for test, _ in self._tests())
+
+    @property
+    def evidence(self) -> float:
+        """The strongest evidence of all tests. Independent requests reach 1000 in 1 of 1000 healthy revisions."""
+        return max(test.evidence.value * part for test, part in self._tests())
+
+    def _tests(self) -> tuple[tuple[OutcomeTest, float], ...]:
+        return (
+            (self.failures, _FAILURES_PART), (self.gateway_failures, _GATEWAY_PART), (self.rejections, _OTHER_PART),
+            (self.latency.test, _OTHER_PART), (self.typical_latency.test, _OTHER_PART),
+        )  # fmt: skip
+
+
+def add_interval(
+    before: Comparison,
+    canary: Sequence[PodInterval],
+    stable: Sequence[PodInterval],
+    seconds: float,
+    limits: DetectionLimits,
+    gateway: GatewayInterval | None = None,
+    *,
+    split: TrafficSplit | None = None,
+) -> Comparison:
+    """Adds what the pods of both versions served in the same ``seconds``, and what ``gateway`` sent to them. Without
+    ``split``, the number of completed requests is not compared with the weight."""
+    of_pods = _total(canary), _total(stable)
+    served, baseline = of_pods if gateway is None else (gateway.canary, gateway.stable)
+    failed = failures_by_location(canary, stable)
+    failures = before.failures.add(
+        failed, _failures(stable), seconds, _failure_allowance(canary, limits), _threshold(limits, _FAILURES_PART)
+    )
+    completions, scales = Completions(), (1.0, 1.0)
+    # A gateway that has never counted the canary may know it by another name.
+    is_counted = (canary and stable) or (gateway and before.total.canary)
+    if split is not None and 0 < split.weight < 100 and limits.min_share and is_counted:
+        scales = scales if gateway else (split.canary_pods / len(canary), split.stable_pods / len(stable))
+        completions = before.completions.add(
+            served.requests * scales[0], baseline.requests * scales[1], seconds, split.weight
+        )
+    rejections = before.rejections
+    if served.rejected or baseline.rejected or rejections.evidence.seconds:
+        tallies = [{"": (one.requests, min(one.rejected, one.requests))} for one in (served, baseline)]
+        rejections = rejections.add(tallies[0], tallies[1], seconds, _REJECTED, _threshold(limits, _OTHER_PART))
+    kept = min(math.exp(-seconds / _RATE_MEMORY_SECONDS), before.seconds / (before.seconds + seconds))
+    recent = math.exp(-seconds / _POD_MEMORY_SECONDS)
+    return dataclasses.replace(
+        _add_durations(before, canary, stable, seconds, limits) if of_pods[1].buckets else before,
+        failures=failures,
+        gateway_failures=_add_gateway(before.gateway_failures, gateway, seconds, limits),
+        rejections=rejections,
+        completions=completions,
+        total=before.total + _to_counts(served, baseline),
+        seconds=before.seconds + seconds,
+        failed_by_pod=_by_pod(before.failed_by_pod, {pod.pod: pod.counters.failed for pod in canary}, seconds),
+        histogram=_decayed(before.histogram, of_pods[1], math.exp(-seconds / _HISTOGRAM_MEMORY_SECONDS)),
+        rates=(
+            before.rates[0] * kept + served.requests / seconds * (1 - kept),
+            before.rates[1] * kept + baseline.requests / seconds * (1 - kept),
+        ),
+        loads=(
+            before.loads[0].add(of_pods[0], len(canary), recent),
+            before.loads[1].add(of_pods[1], len(stable), recent),
+        ),
+        interval=before.interval * kept + seconds * (1 - kept),
+        independent_pods=len(failed),
+        read_ratio=scales[1] / scales[0],
+        is_idle=bool(canary) and all(pod.counters.in_progress <= _IDLE_REQUESTS for pod in canary),
+    )
+
+
+def failures_by_location(canary: Sequence[PodInterval], stable: Sequence[PodInterval]) -> Tallies:
+    """Canary pods that share a node without a stable pod count as one, because the node can make all of them fail."""
+    compared = {"", *(pod.node for pod in stable)}
+    return persistence.merge(
+        {pod.pod if pod.node in compared else f"node {pod.node}": (pod.counters.requests, _failed(pod.counters))}
+        for pod in canary
+    )
+
+
+def _failures(pods: Sequence[PodInterval]) -> Tallies:
+    return {pod.pod: (pod.counters.requests, _failed(pod.counters)) for pod in pods}
+
+
+def _add_gateway(
+    test: OutcomeTest, gateway: GatewayInterval | None, seconds: float, limits: DetectionLimits
+) -> OutcomeTest:
+    """Gateways do not tell which pod has failed, so each version counts as one pod."""
+    if gateway is None:
+        return dataclasses.replace(test, difference=None) if test.difference else test
+    canary, stable = [PodInterval("", gateway.canary, gateway.seconds_serving)], [PodInterval("", gateway.stable)]
+    allowance = _failure_allowance(canary, limits, _LONG_BURST_SECONDS if gateway.has_lost_pod else _BURST_SECONDS)
+    return test.add(_failures(canary), _failures(stable), seconds, allowance, _threshold(limits, _GATEWAY_PART))
+
+
+def _add_durations(
+    before: Comparison, canary: Sequence[PodInterval], stable: Sequence[PodInterval], seconds: float,
+    limits: DetectionLimits,
+) -> Comparison:  # fmt: skip
+    waiting = before.timed if before.timed.seconds <= _MAX_TIMED_SECONDS else _Timed()
+    canary, stable, seconds = (*waiting.canary, *canary), (*waiting.stable, *stable), waiting.seconds + seconds
+    if not all(any(_timed_requests(pod.counters) for pod in pods) for pods in (canary, stable)):
+        timed = [tuple(pod for pod in pods if _timed_requests(pod.counters)) for pods in (canary, stable)]
+        return dataclasses.replace(before, timed=_Timed(timed[0], timed[1], seconds))
+    shares, threshold = latency.find_shares(before.histogram), _threshold(limits, _OTHER_PART)
+    tail, typical = (
+        test.add(canary, stable, seconds, shares=shares, limits=limits, threshold=threshold)
+        .with_limit(choose(shares, test.limit))
+        for test, choose in ((before.latency, latency.tail_limit), (before.typical_latency, latency.typical_limit))
+    )  # fmt: skip
+    slow = {pod: tally[1] for pod, tally in latency.count_slow(canary, tail.limit).items()}
+    return dataclasses.replace(
+        before, latency=tail, typical_latency=typical, timed=_Timed(), slow_limit=tail.limit,
+        slow_by_pod=_by_pod(before.slow_by_pod, slow, seconds),
+    )  # fmt: skip
+
+
+def _timed_requests(counters: RequestCounters) -> float:
+    return counters.buckets[-1][1] if counters.buckets else 0.0
+
+
+def find_fault(comparison: Comparison, limits: DetectionLimits) -> RequestFinding | None:
+    """The finding, if the evidence suffices and persists."""
+    return next((found for found, is_confirmed in _find_differences(comparison, limits) if is_confirmed), None)
+
+
+def find_suspicion(comparison: Comparison, limits: DetectionLimits) -> str:
+    """Why the weight should not rise now. Empty if there is no reason."""
+    return next((found.text for found, _ in _find_differences(comparison, limits)), "")
+
+
+def find_doubt(comparison: Comparison, limits: DetectionLimits) -> str:
+    """Why few failures do not show that the canary is healthy, even without a suspicion. Empty if they do."""
+    if comparison.completions.is_below(limits.min_share):
+        return f"{comparison.completions.describe()}; if stable has other clients, lower detection.min_share"
+    if comparison.rejections.rise > _SUSPICIOUS_RISE:
+        return describe_counts(comparison.rejections.lifetime, "got a client error")
+    return ""
+
+
+def _find_differences(comparison: Comparison, limits: DetectionLimits) -> Iterator[tuple[RequestFinding, bool]]:
+    """Each difference, and whether it is confirmed."""
+    for test in (comparison.failures, comparison.gateway_failures):
+        if (found := test.difference) is not None:
+            notes = _describe_pod(comparison.failed_by_pod) + _describe_overload(comparison)
+            if found.is_confirmed and not (notes or found.is_clustered or test.clusters.has_bursts):
+                notes = (
+                    "; if requests fail independently, a false alarm this strong happens once in "
+                    f"{1 / limits.false_alarm:,.0f} revisions at most"
+                )
+            yield RequestFinding(describe_counts(found.counts) + notes), found.is_confirmed
+    if (found := comparison.rejections.difference) is not None:
+        text = describe_counts(found.counts, "got a client error")
+        yield RequestFinding(text), found.is_confirmed and not _are_additional(found.counts, comparison)
+    if comparison.completions.is_suspected:
+        is_confirmed = comparison.completions.is_confirmed(_request_seconds(comparison.histogram))
+        yield RequestFinding(comparison.completions.describe()), is_confirmed and not comparison.is_idle
+    for slow in (comparison.latency, comparison.typical_latency):
+        if (found := slow.test.difference) is not None and not _has_same_mean(*comparison.loads):
+            overload = _describe_overload(comparison)
+            text = describe_counts(found.counts, f"took longer than {_milliseconds(slow.limit)}")
+            text += _describe_pod(comparison.slow_by_pod) + overload
+            if slow.is_warming_up and not overload and not found.is_confirmed:
+                text += "; its pods may still warm up"
+            is_uneven = slow.test.clusters.has_bursts or found.is_clustered or _is_one_pod(comparison.slow_by_pod)
+            may_end = is_uneven and found.seconds < _SLOW_SPELL_SECONDS
+            yield RequestFinding(text, is_latency=True), found.is_confirmed and not overload and not may_end
+
+
+def _describe_pod(by_pod: _ByPod) -> str:
+    return f"; mostly on pod {max(by_pod, key=lambda one: one[1])[0]}" if _is_one_pod(by_pod) else ""
+
+
+def _describe_overload(comparison: Comparison) -> str:
+    canary, stable = comparison.loads
+    if not 0 < _OVERLOAD * stable.per_pod < canary.per_pod:
+        return ""
+    return (
+        f"; the canary may be overloaded and need more pods: each serves {canary.per_pod / stable.per_pod:.1f} times "
+        "as many requests as a stable pod"
+    )
+
+
+def _has_same_mean(canary: _Load, stable: _Load) -> bool:
+    """If most requests end just below a limit of the histogram, a tiny delay makes all of them slow."""
+    means = [one.duration / one.timed for one in (canary, stable) if one.duration and one.timed]
+    return len(means) == 2 and math.isclose(*means, rel_tol=_SAME_MEAN)
+
+
+def _are_additional(rejected: Counts, comparison: Comparison) -> bool:
+    """Whether the canary accepts the requests of its weight, and rejects others, such as those of a scanner."""
+    weight = comparison.completions.weight
+    if not weight:
+        return False
+    expected = rejected.stable * weight / (100 - weight) * comparison.read_ratio
+    if_healthy = expected * (1 - rejected.stable_failed / rejected.stable)
+    if_broken = expected * (1 - rejected.canary_failed / rejected.canary)
+    by_chance = if_healthy - _CHANCE_DEVIATIONS * math.sqrt(if_healthy * (1 + expected / rejected.stable))
+    return rejected.canary - rejected.canary_failed > min(by_chance, (if_healthy + if_broken) / 2)
+
+
+def _request_seconds(histogram: RequestCounters) -> float:
+    """The time in which stable completes half of its requests. 0 without a histogram."""
+    half = _timed_requests(histogram) / 2
+    return min(next((limit for limit, count in histogram.buckets if count >= half), 0.0), _LONGEST_REQUEST_SECONDS)
+
+
+def describe_counts(counts: Counts, outcome: str = "failed") -> str:
+    """The numbers of both versions in words."""
+    return (
+        f"{counts.canary_failed:,} of {counts.canary:,} requests {outcome} on the canary, "
+        f"{counts.stable_failed:,} of {counts.stable:,} on stable"
+    )
+
+
+def seconds_to_detection(
+    canary_rate: float, stable_rate: float, limits: DetectionLimits, failure_probability: float = 0.05,
+    *, interval: float = 0.0, canary_pods: int = 2,
+) -> float:  # fmt: skip
+    """Expected time until a canary that fails this part of its requests is found, at these requests per second.
+
+    ``interval``: the seconds between two measurements.
+    """
+    seconds = sequential_test.seconds_to_decision(
+        canary_rate=canary_rate,
+        stable_rate=stable_rate,
+        failure_probability=failure_probability,
+        tolerance=limits.tolerance,
+        threshold=_threshold(limits, _FAILURES_PART),
+    )
+    shortest = _MIN_SECONDS if canary_pods > 1 else _MIN_SECONDS_OF_ONE_POD
+    return max(seconds, shortest, interval * math.ceil(1 / outcome_test.MAX_PART)) + interval / 2
+
+
+def _threshold(limits: DetectionLimits, part: float) -> float:
+    return 1 / (limits.false_alarm * part)
+
+
+def _total(pods: Sequence[PodInterval]) -> RequestCounters:
+    return add_up(pod.counters for pod in pods)
+
+
+def _count(canary: Sequence[PodInterval], stable: Sequence[PodInterval], gateway: GatewayInterval | None) -> Counts:
+    served, baseline = (_total(canary), _total(stable)) if gateway is None else (gateway.canary, gateway.stable)
+    return _to_counts(served, baseline)
+
+
+def _to_counts(served: RequestCounters, baseline: RequestCounters) -> Counts:
+    return Counts(round(served.requests), _failed(served), round(baseline.requests), _failed(baseline))
+
+
+def _failed(counters: RequestCounters) -> int:
+    return min(round(counters.failed), round(counters.requests))
+
+
+def _failure_allowance(
+    canary: Sequence[PodInterval], limits: DetectionLimits, burst_seconds: float = _BURST_SECONDS
+) -> Allowance:
+    """The tolerance is the average over the requests: the test is valid for requests with different probabilities."""
+    requests = sum(pod.counters.requests for pod in canary)
+    cold = sum(pod.counters.requests * max(0.0, 1 - pod.seconds_serving / limits.warm_up) for pod in canary)
+    tolerance = limits.tolerance + (limits.warm_up_tolerance * cold / requests if requests else 0.0)
+    is_young = any(pod.seconds_serving < limits.longest_warm_up for pod in canary)
+    warm_up = limits.tolerance + limits.warm_up_tolerance - tolerance if is_young else 0.0
+    return Allowance(tolerance, burst_seconds, relative=_RELATIVE_TOLERANCE, warm_up=warm_up)
+
+
+def _by_pod(before: _ByPod, new: Mapping[str, float], seconds: float) -> _ByPod:
+    earlier, kept = dict(before), math.exp(-seconds / _POD_MEMORY_SECONDS)
+    return tuple((pod, earlier.get(pod, 0.0) * kept + count) for pod, count in new.items())
+
+
+def _is_one_pod(by_pod: _ByPod) -> bool:
+    """Whether one pod has more of the failures than chance explains."""
+    total = sum(count for _, count in by_pod)
+    if len(by_pod) < 2 or not total:
+        return False
+    share, expected = max(count for _, count in by_pod) / total, 1 / len(by_pod)
+    if share < max(_MOST, expected):
+        return False
+    # The Chernoff bound for independent failures that reach every pod with the same probability.
+    distance = share * math.log(share / expected)
+    if share < 1:
+        distance += (1 - share) * math.log((1 - share) / (1 - expected))
+    return len(by_pod) * math.exp(-total * distance) < _BY_CHANCE
+
+
+def _decayed(before: RequestCounters, new: RequestCounters, kept: float) -> RequestCounters:
+    earlier = dict(before.buckets)
+    buckets = tuple((limit, earlier.get(limit, 0.0) * kept + count) for limit, count in new.buckets)
+    return RequestCounters(before.requests * kept + new.requests, 0.0, buckets or before.buckets)
+
+
+def _milliseconds(limit: float | None) -> str:
+    return "usual" if limit is None else f"{limit * 1000:g} ms"
+
+
+@dataclasses.dataclass(frozen=True, slots=True)
+class NoDifference:
+    """Evidence that the canary does not fail more of its requests than stable, by some margin."""
+
+    evidence: SequentialTest = dataclasses.field(default_factory=sequential_test.for_no_difference)
+    total: Counts = NO_REQUESTS
+
+
+def add_to_no_difference(
+    before: NoDifference,
+    canary: Sequence[PodInterval],
+    stable: Sequence[PodInterval],
+    seconds: float,
+    margin: float,
+    gateway: GatewayInterval | None = None,
+) -> NoDifference:
+    """Adds one interval, as ``add_interval`` does."""
+    counts = _count(canary, stable, gateway)
+    evidence = sequential_test.update(
+        before.evidence, counts, tolerance=margin, seconds=seconds, max_growth=seconds * _MAX_GROWTH_OF_NO_DIFFERENCE
+    )
+    # Without a limit, the evidence of a healthy hour would outweigh all later failures.
+    bets = tuple(min(bet, _MAX_NO_DIFFERENCE) for bet in evidence.bets)
+    return NoDifference(dataclasses.replace(evidence, bets=bets), before.total + counts)
+
+
+def evaluate_no_difference(known: NoDifference, margin: float, certainty: float) -> CheckResult:
+    """Passes with enough evidence, and is undecided until then."""
+    wanted = f"at most {margin:.2%} more than stable, with a certainty of {certainty:.2%}"
+    if known.evidence.value >= 1 / (1 - certainty):
+        return CheckResult(CheckState.PASSED, f"{describe_counts(known.total)}: {wanted}")
+    detail = f"{describe_counts(known.total)}: not enough requests yet for {wanted}"
+    return CheckResult(CheckState.UNDECIDED, detail, no_data=not known.total.canary_failed)
+
+
+def summarize(comparison: Comparison, limits: DetectionLimits) -> str:
+    """What is known while nothing is found, and how fast a fault would be found."""
+    expected = seconds_to_detection(
+        *comparison.rates, limits, interval=comparison.interval, canary_pods=comparison.independent_pods
+    )
+    speed = "there are too few requests to find a fault"
+    if expected < _DAY_SECONDS:
+        speed = f"a canary that fails 5% of its requests is found in about {describe_duration(expected)}"
+    return f"no finding: {describe_counts(comparison.total)}; at this rate {speed}"
+
+
+# -- which canaries to measure next within a CPU budget
+
+Key = TypeVar("Key")
+
+_FIRST_COST = 0.0005
+_MIN_COST, _MAX_COST = 0.0001, 0.01
+_COST_MEMORY = 0.8
+_MIN_READS_PER_SECOND = 20.0
+_MAX_BURST_SECONDS = 1.0
+_ROUND_SECONDS = 4.0
+_MIN_PODS, _MAX_PODS = 2, 25
+
+
+@dataclasses.dataclass(frozen=True, slots=True)
+class CpuBudget:
+    """How many pods can be read now. ``cost`` is the CPU time per pod in seconds, with all other work that the process
+    does meanwhile: a busy process measures less."""
+
+    share: float
+    cost: float = _FIRST_COST
+    reads: float = 0.0
+
+    def after(self, seconds: float, cpu_seconds: float, reads: int) -> "CpuBudget":
+        """The budget after ``seconds`` with this number of read pods."""
+        cost = self.cost
+        if reads:
+            measured = min(max(cpu_seconds / reads, _MIN_COST), _MAX_COST)
+            cost = _COST_MEMORY * cost + (1 - _COST_MEMORY) * measured
+        rate = max(self.share / cost, _MIN_READS_PER_SECOND)
+        return CpuBudget(self.share, cost, min(self.reads + rate * seconds, rate * _MAX_BURST_SECONDS))
+
+    def max_pods(self, canaries: int) -> int:
+        """How many pods of each version are read, so that all canaries are measured every few seconds."""
+        rate = max(self.share / self.cost, _MIN_READS_PER_SECOND)
+        return min(max(int(rate * _ROUND_SECONDS / (2 * max(canaries, 1))), _MIN_PODS), _MAX_PODS)
+
+
+@dataclasses.dataclass(frozen=True, slots=True)
+class Candidate(Generic[Key]):
+    """A canary that can be measured. ``waited`` is in intervals, ``pods`` the number of reads."""
+
+    key: Key
+    waited: float
+    pods: int
+    is_suspicious: bool
+
+
+def choose_canaries(candidates: Iterable[Candidate[Key]], budget: CpuBudget) -> tuple[list[Key], CpuBudget]:
+    """Those with signs of a fault first, then those that waited longest. Returns the rest of the budget, too.
+
+    Suspicious canaries take at most half of the budget while others wait.
+    """
+    due = sorted((one for one in candidates if one.waited >= 1), key=lambda one: -one.waited)
+    suspicious = [one for one in due if one.is_suspicious]
+    others = [one for one in due if not one.is_suspicious]
+    chosen: list[Key] = []
+    left = budget.reads
+    for group, reserved in ((suspicious, left / 2 if others else 0.0), (others, 0.0)):
+        for one in group:
+            if left <= reserved:
+                break
+            chosen.append(one.key)
+            left -= one.pods
+    return chosen, dataclasses.replace(budget, reads=left)

@@ -1,0 +1,81 @@
+"""Starts a rollback if requests of the canary fail or are slow more often than those of stable."""
+
+from daemon import protocols
+from daemon.core.cluster.store import Store
+from daemon.core.leader.election import Leadership
+from daemon.core.rollback.policy import rollback_plan
+from daemon.core.rollback.reconcile_state import ReconcileStates
+from daemon.core.rollback.rollback_start import start_rollback
+from daemon.features.detection.request_monitor import RequestMonitor
+from daemon.model.canary import Canary, CanaryRef
+from daemon.model.decision import Reason
+from daemon.model.measurements import RequestFinding
+from daemon.model.rollback import NewRollback, Trigger
+
+REQUESTED_BY = "pullback detection"
+
+
+class DetectionTask:
+    """Implements ``leader_tasks.LeaderTask``. The record starts the rollback on every replica."""
+
+    name = "detection"
+
+    def __init__(
+        self,
+        *,
+        store: Store,
+        monitor: RequestMonitor,
+        rollback_client: protocols.RollbackClient,
+        clock: protocols.Clock,
+        dry_run: bool,
+        states: ReconcileStates | None = None,
+    ) -> None:
+        self._states = states
+        self._store = store
+        self._monitor = monitor
+        self._rollback_client = rollback_client
+        self._clock = clock
+        self._dry_run = dry_run
+
+    def concerns(self, ref: CanaryRef) -> bool:
+        canary = self._store.canary(ref)
+        return canary is not None and self._due(canary) is not None
+
+    async def work(self, ref: CanaryRef, leadership: Leadership) -> float | None:
+        canary = self._store.canary(ref)
+        finding = self._due(canary) if canary is not None else None
+        if canary is None or finding is None:
+            return None
+        leadership.check()
+        now = self._clock.now()
+        record = NewRollback(
+            namespace=ref.namespace,
+            name=rollback_plan.next_record_name(canary, self._store.records(ref), dry_run=self._dry_run),
+            canary=ref,
+            revision=canary.revision,
+            trigger=Trigger.DETECTION,
+            reason=f"{Reason.CANARY_IS_WORSE}: {finding.text}",
+            requested_by=REQUESTED_BY,
+            alert=None,
+            dry_run=self._dry_run,
+            started_at=now,
+            decided_at=now,
+            is_drill=canary.is_drill,
+            canary_kind=canary.object_kind,
+        )
+        await start_rollback(record, self._rollback_client, self._store, self._states)
+        return None
+
+    def _due(self, canary: Canary) -> RequestFinding | None:
+        """The finding, unless it has already led to a rollback or a dry run of this revision.
+
+        If a person releases a rollback of a finding, later findings about the same revision do not act.
+        """
+        finding = self._monitor.finding(canary)
+        if finding is None or not canary.is_under_analysis:
+            return None
+        records = [record for record in self._store.records(canary.ref) if record.revision == canary.revision]
+        active = any(not record.is_finished for record in records)
+        earlier = [record for record in records if record.trigger is Trigger.DETECTION]
+        is_released = any(record.released_by for record in earlier)
+        return None if active or is_released or (self._dry_run and earlier) else finding

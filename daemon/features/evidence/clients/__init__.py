@@ -1,0 +1,1 @@
+"""Collects the evidence and stores it. Start with ``collector``."""

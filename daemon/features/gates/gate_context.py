@@ -1,0 +1,209 @@
+"""Collects the facts that a gate needs: the canary, the record of its revision, its weight and its check results."""
+
+import dataclasses
+from collections.abc import Mapping
+from typing import Any
+
+from daemon import protocols
+from daemon.core.cluster.policy import revisions
+from daemon.core.cluster.store import Store
+from daemon.core.rollback.policy import preconditions
+from daemon.core.rollback.reconcile_state import ReconcileStates
+from daemon.core.rollback.snapshot import SnapshotBuilder
+from daemon.features.gates.check_runner import CheckRunner
+from daemon.features.gates.policy import gate_rules, stages
+from daemon.model.canary import Canary, Workload
+from daemon.model.decision import Decision, GateSnapshot
+from daemon.model.gate import CheckResult, CheckState, CheckStatus, CheckTarget, GateProfile, WebhookType
+from daemon.model.revision import CanaryRevision
+from daemon.rollouts.controllers import controller_of
+
+INCREASES = frozenset({WebhookType.CONFIRM_TRAFFIC_INCREASE, WebhookType.CONFIRM_PROMOTION})
+
+_WINDOW_SECONDS = 60.0
+"""Period that a rate covers when the rollout webhook asks."""
+
+
+@dataclasses.dataclass(frozen=True, slots=True)
+class GateLimits:
+    """Settings of the gates. Times are in seconds."""
+
+    profiles: Mapping[str, GateProfile]
+    """By name. One is called ``default``."""
+    response_timeout: float = 0.8
+    pre_rollout_timeout: float = 5.0
+    max_result_age: float = 10.0
+    """A traffic increase needs a result of each success criterion that is not older."""
+    clock_tolerance: float = 5.0
+    dry_run: bool = False
+
+
+@dataclasses.dataclass(frozen=True, slots=True)
+class GateResults:
+    """The known results of one gate's checks."""
+
+    checks: tuple[CheckStatus, ...] = ()
+    load: CheckStatus | None = None
+
+
+class GateContext:
+    """Reads only memory."""
+
+    def __init__(
+        self,
+        *,
+        store: Store,
+        states: ReconcileStates,
+        snapshots: SnapshotBuilder,
+        check_runner: CheckRunner | None,
+        clock: protocols.Clock,
+        cache: protocols.CacheStatus | None,
+        limits: GateLimits,
+    ) -> None:
+        """``cache`` is None for commands, which treat the objects that they have read as up to date."""
+        self._store = store
+        self._states = states
+        self._snapshots = snapshots
+        self._check_runner = check_runner
+        self._clock = clock
+        self._cache = cache
+        self._limits = limits
+
+    def build_snapshot(
+        self, webhook_type: WebhookType, canary: Canary, results: GateResults, *, ours: bool
+    ) -> GateSnapshot:
+        """``ours``: whether the webhook is about the revision that the store has."""
+        return GateSnapshot(
+            now=self._clock.now(),
+            canary=canary,
+            profile=self.profile(canary),
+            record=self.record(canary, webhook_type),
+            weight=self._snapshots.weight(canary),
+            rollback=self.active_rollback(canary),
+            fresh=self.is_current(canary),
+            ours=ours,
+            unreached=self._is_unreached(canary),
+            results=results.checks,
+            load=results.load,
+            clock_tolerance=self._limits.clock_tolerance,
+            is_revert=self._is_revert(canary),
+            skips_other_version=revisions.skips_other_version(canary, self._store.workload(canary)),
+        )
+
+    def is_current(self, canary: Canary) -> bool:
+        """Whether the cached objects of the canary are up to date."""
+        return self._cache is None or self._cache.are_all_kinds_current(canary.ref.namespace, canary.workload_namespace)
+
+    def _is_unreached(self, canary: Canary) -> bool:
+        statuses = self._snapshots.route_statuses(canary)
+        return self._store.routes_known(canary) and all(status.at_zero for status in statuses)
+
+    def _is_revert(self, canary: Canary) -> bool:
+        workload = self._store.workload(canary)
+        if workload is None or workload.revert is None:
+            return False
+        return revisions.is_known_good(workload, self._store.revisions(canary.ref))
+
+    def record(self, canary: Canary, webhook_type: WebhookType | None = None) -> CanaryRevision | None:
+        """Returns the record of the revision that this webhook is about."""
+        records = self._store.revisions(canary.ref)
+        if webhook_type is WebhookType.CONFIRM_ROLLOUT:
+            workload = self._store.workload(canary)
+            return revisions.find_by_template(records, workload.template_hash if workload is not None else "")
+        return revisions.find_current(records, canary)
+
+    def profile(self, canary: Canary) -> GateProfile | None:
+        """``None`` if the canary names an unknown profile."""
+        return self._limits.profiles.get(canary.profile or "default")
+
+    def weight(self, canary: Canary) -> float | None:
+        """Percent. ``None`` if it is unknown."""
+        return self._snapshots.weight(canary)
+
+    def stage(self, canary: Canary) -> dict[str, Any] | None:
+        """Returns the stage and its soak time for the API. ``None`` if the revision is in no stage."""
+        profile, record, weight = self.profile(canary), self.record(canary), self._snapshots.weight(canary)
+        uses_gates = controller_of(canary).traits.uses_gates and not canary.skips_gates
+        if not uses_gates or profile is None or record is None or weight is None or record.is_ended:
+            return None
+        soak = stages.find_soak(profile.stages, record.weights, weight, self._clock.now())
+        if soak is None:
+            return None
+        return {
+            "weight": soak.stage.weight,
+            "soak": soak.stage.soak,
+            "since": soak.since.isoformat(),
+            "left": round(soak.left, 1),
+        }
+
+    def check_target(
+        self, webhook_type: WebhookType, canary: Canary, profile: GateProfile | None
+    ) -> CheckTarget | None:
+        """Returns what the checks examine. ``None`` if the pod template of the revision is unknown."""
+        record, workload = self.record(canary, webhook_type), self._store.workload(canary)
+        template, images = _revision_template(record, workload)
+        if not template:
+            return None
+        weight = self._snapshots.weight(canary) or 0.0
+        window = _WINDOW_SECONDS
+        if webhook_type in INCREASES and profile is not None:
+            window = gate_rules.criteria_window(profile, record, weight, self._clock.now())
+        if webhook_type is WebhookType.CONFIRM_ROLLOUT:
+            # Flagger's status still has the previous revision.
+            canary = dataclasses.replace(canary, revision=record.revision if record is not None else "")
+        # Attempt 0 is the time before the first analysis. Its results are valid for the first attempt, too.
+        run = max(1, record.attempt) if record is not None else 1
+        version = record.version if record is not None else self._store.version(canary)
+        return CheckTarget(canary, template, images, weight, run, window, version)
+
+    def known_results(
+        self, webhook_type: WebhookType, names: tuple[str, ...], target: CheckTarget
+    ) -> tuple[CheckStatus, ...]:
+        """Returns the latest results, of this replica or from the record of the revision. Runs no check."""
+        if not names:
+            return ()
+        latest = self._check_runner.known_results(webhook_type, names, target) if self._check_runner else ()
+        by_name = {one.name: one for one in latest}
+        record = self.record(target.canary, webhook_type)
+        recorded = {one.name: one for one in (record.checks if record is not None else ()) if one.gate == webhook_type}
+        found = []
+        for name in names:
+            status, entry = by_name.get(name), recorded.get(name)
+            if (status is None or status.result is None) and entry is not None:
+                status = CheckStatus(name, CheckResult(entry.state, entry.detail), entry.at)
+            found.append(status or CheckStatus(name, None, None))
+        return tuple(found)
+
+    def active_rollback(self, canary: Canary) -> str | None:
+        """Returns the name of the record of the active rollback."""
+        return self._snapshots.active_rollback(canary, self._states.get(canary.ref))
+
+    def check_stable_ready(self, canary: Canary) -> Decision | None:
+        """Returns why the canary's traffic must not move to the stable version now."""
+        return preconditions.check_stable_ready(self._snapshots.observe(canary.ref))
+
+
+def check_names(webhook_type: WebhookType, profile: GateProfile | None) -> tuple[str, ...]:
+    """Returns the checks that the profile requires at this gate."""
+    if profile is None:
+        return ()
+    match webhook_type:
+        case WebhookType.CONFIRM_ROLLOUT:
+            return profile.confirm_rollout
+        case WebhookType.PRE_ROLLOUT:
+            return profile.pre_rollout
+        case _:
+            return profile.rollout
+
+
+def _revision_template(record: CanaryRevision | None, workload: Workload | None) -> tuple[str, tuple[str, ...]]:
+    """Returns the pod template of the revision, and its images."""
+    if record is not None:
+        return record.template_hash, record.images
+    return (workload.template_hash, workload.all_images) if workload is not None else ("", ())
+
+
+def passed_checks(record: CanaryRevision | None) -> dict[str, CheckResult]:
+    """Returns the checks that have passed for this revision on any replica."""
+    checks = record.checks if record is not None else ()
+    return {one.name: CheckResult(one.state, one.detail) for one in checks if one.state is CheckState.PASSED}

@@ -1,0 +1,285 @@
+"""Answers Flagger's webhooks within their time limit: runs the checks of a gate and applies ``policy.gate_rules``.
+
+For the ``rollback`` webhook, Flagger treats 200 to 202 as "roll back". For the others, 200 opens the gate. Flagger asks
+``rollback`` once per interval, and not while pods are not ready. Therefore Pullback writes weight 0 itself, and this
+answer only makes Flagger fail the revision, too.
+"""
+
+import asyncio
+import dataclasses
+from collections.abc import Callable, Mapping
+
+from daemon import errors, protocols
+from daemon.core.cluster.store import Store
+from daemon.core.rollback.reconcile_state import ReconcileStates, WebhookRecord
+from daemon.features.gates.check_runner import CheckRunner
+from daemon.features.gates.gate_context import (
+    INCREASES,
+    GateContext,
+    GateLimits,
+    GateResults,
+    check_names,
+    passed_checks,
+)
+from daemon.features.gates.policy import gate_rules
+from daemon.model.canary import PRIMARY_CHANGING, Canary, CanaryPhase
+from daemon.model.decision import (
+    Decision,
+    GateAnswer,
+    GateSnapshot,
+    Reason,
+    Verdict,
+    closed_as_unknown,
+    closed_gate,
+    open_gate,
+)
+from daemon.model.gate import (
+    CheckResult,
+    CheckState,
+    CheckStatus,
+    CheckTarget,
+    FlaggerWebhook,
+    GateProfile,
+    WebhookType,
+)
+
+_NOTIFICATIONS = frozenset({WebhookType.EVENT, WebhookType.POST_ROLLOUT})
+"""Webhooks that ask no question."""
+
+_RULES: Mapping[WebhookType, Callable[[GateSnapshot], GateAnswer]] = {
+    WebhookType.CONFIRM_ROLLOUT: gate_rules.confirm_rollout,
+    WebhookType.PRE_ROLLOUT: gate_rules.pre_rollout,
+    WebhookType.ROLLOUT: gate_rules.rollout,
+    WebhookType.CONFIRM_TRAFFIC_INCREASE: gate_rules.traffic_increase,
+    WebhookType.CONFIRM_PROMOTION: gate_rules.promotion,
+}
+
+_INCREASES = frozenset({WebhookType.CONFIRM_TRAFFIC_INCREASE, WebhookType.CONFIRM_PROMOTION})
+_MAX_READ_ROUTES = 2
+"""Before an increase. A controller sets the same weight in all of its routes, and the answer must not take long."""
+
+_ANALYSIS_PHASES = PRIMARY_CHANGING | {CanaryPhase.PROGRESSING, CanaryPhase.WAITING_PROMOTION}
+"""Phases in which Flagger's status has the revision that it releases."""
+
+_DRY_RUN = open_gate(Reason.DRY_RUN, "every gate is open in a dry run")
+_UNKNOWN_WORKLOAD = CheckResult(CheckState.UNDECIDED, "no result: the workload of this revision is unknown")
+
+
+class GateService:
+    """Answers webhooks of Flagger, and the same questions for the stage driver."""
+
+    def __init__(
+        self,
+        *,
+        store: Store,
+        states: ReconcileStates,
+        context: GateContext,
+        check_runner: CheckRunner | None,
+        canaries: protocols.CanaryClient | None,
+        clock: protocols.Clock,
+        observer: protocols.Observer,
+        limits: GateLimits,
+        routes: protocols.RouteClient | None = None,
+    ) -> None:
+        """Without ``check_runner`` and ``canaries``, only ``preview`` works. It uses recorded check results."""
+        self._routes = routes
+        self._store = store
+        self._states = states
+        self.context = context
+        self._check_runner = check_runner
+        self._canaries = canaries
+        self._clock = clock
+        self._observer = observer
+        self._limits = limits
+
+    async def answer(self, hook: FlaggerWebhook) -> GateAnswer:
+        """Answers within the timeouts of ``GateLimits``, and a few calls of the API server if a gate opens."""
+        canary = self._store.canary(hook.canary)
+        if canary is None:
+            answer = _DRY_RUN if self._limits.dry_run and hook.type in _RULES else _answer_without_canary(hook)
+        else:
+            answer = await self._answer(hook, canary)
+            self._states.get_or_create(hook.canary).remember_webhook(
+                WebhookRecord(self._clock.now(), hook, answer.opened, answer.decision)
+            )
+        self._observer.gate_answered(hook, answer.decision, opened=answer.opened)
+        return answer
+
+    async def evaluate(self, webhook_type: WebhookType, canary: Canary) -> GateAnswer:
+        """Answers the stage driver in the same way as Flagger: runs checks and uses approvals."""
+        answer = await self._evaluate(webhook_type, canary)
+        hook = FlaggerWebhook(webhook_type, canary.ref, canary.phase.value, "", {})
+        self._observer.gate_answered(hook, answer.decision, opened=answer.opened)
+        return answer
+
+    def preview(self, webhook_type: WebhookType, canary: Canary) -> GateAnswer:
+        """Returns the answer that the known check results give. Runs no check, uses no approval, records nothing."""
+        if webhook_type is WebhookType.ROLLBACK:
+            return self._answer_rollback(None, canary)
+        if canary.skips_gates:
+            return open_gate(Reason.OPEN, "the Canary has no webhook for this gate")
+        if canary.webhook_types and self._only_observes(canary):
+            return _DRY_RUN
+        return self._preview(webhook_type, canary, ours=True)
+
+    def _only_observes(self, canary: Canary) -> bool:
+        """A dry run holds no release. A pause, a rollback or a revert that a person has requested still applies."""
+        if not self._limits.dry_run or canary.paused or canary.analysis_skipped is not None:
+            return False
+        return self.context.active_rollback(canary) is None
+
+    def _preview(self, webhook_type: WebhookType, canary: Canary, *, ours: bool) -> GateAnswer:
+        if self._is_first_increase(webhook_type, canary):
+            acceptance = self._preview(WebhookType.PRE_ROLLOUT, canary, ours=ours)
+            if not acceptance.opened:
+                return acceptance
+        profile = self.context.profile(canary)
+        names = check_names(webhook_type, profile)
+        target = self.context.check_target(webhook_type, canary, profile)
+        if target is not None:
+            checks = self.context.known_results(webhook_type, names, target)
+        else:
+            checks = tuple(CheckStatus(name, _UNKNOWN_WORKLOAD, None) for name in names)
+        return _RULES[webhook_type](self.context.build_snapshot(webhook_type, canary, GateResults(checks), ours=ours))
+
+    # -- one answer
+
+    async def _answer(self, hook: FlaggerWebhook, canary: Canary) -> GateAnswer:
+        ours = bool(canary.checksum) and hook.checksum == canary.checksum
+        if hook.type is WebhookType.ROLLBACK:
+            return self._answer_rollback(hook, canary, ours=ours)
+        if hook.type in _NOTIFICATIONS:
+            return open_gate(Reason.RECORDED, "recorded")
+        if self._only_observes(canary):
+            return _DRY_RUN
+        if hook.type is WebhookType.CONFIRM_ROLLOUT or (ours and canary.phase in _ANALYSIS_PHASES):
+            # At confirm-rollout, Flagger's status and its checksum can still be those of the previous revision.
+            answer = await self._evaluate(hook.type, canary)
+            # Without routes, Flagger can have the provider kubernetes, which ignores the steps.
+            can_defer = (
+                hook.type is WebhookType.PRE_ROLLOUT and self._store.routes(canary) and not self.context.weight(canary)
+            )
+            return gate_rules.defer_pre_rollout(answer, canary) if can_defer else answer
+        # The webhook is about another revision, or not from Flagger. It must not start checks or use an approval.
+        return self._preview(hook.type, canary, ours=hook.type is WebhookType.ROLLOUT)
+
+    def _is_first_increase(self, webhook_type: WebhookType, canary: Canary) -> bool:
+        """Whether this webhook asks for the first traffic of a revision.
+
+        The pre-rollout checks must have passed before, even if the Canary has no pre-rollout webhook.
+        """
+        return webhook_type is WebhookType.CONFIRM_TRAFFIC_INCREASE and not self.context.weight(canary)
+
+    async def _evaluate(self, webhook_type: WebhookType, canary: Canary, *, timeout: float | None = None) -> GateAnswer:
+        """``timeout``: seconds to wait for checks. By default the timeout of this webhook type."""
+        if self._is_first_increase(webhook_type, canary):
+            acceptance = await self._evaluate(WebhookType.PRE_ROLLOUT, canary, timeout=self._limits.response_timeout)
+            if not acceptance.opened:
+                return acceptance
+        if timeout is None:
+            is_pre_rollout = webhook_type is WebhookType.PRE_ROLLOUT
+            timeout = self._limits.pre_rollout_timeout if is_pre_rollout else self._limits.response_timeout
+        results = await self._run_checks(webhook_type, canary, timeout)
+        # A rollback can have started while the checks ran.
+        canary = self._store.canary(canary.ref) or canary
+        answer = _RULES[webhook_type](self.context.build_snapshot(webhook_type, canary, results, ours=True))
+        if answer.opened and webhook_type in _INCREASES and canary.has_controller:
+            answer = await self._check_routes(canary) or answer
+        if answer.decision.reason is Reason.APPROVED and answer.opened:
+            answer = await self._use_approval(canary, results)
+        return dataclasses.replace(
+            answer, results=results.checks + ((results.load,) if results.load is not None else ())
+        )
+
+    async def _run_checks(self, webhook_type: WebhookType, canary: Canary, timeout: float) -> GateResults:
+        profile = self.context.profile(canary)
+        target = self.context.check_target(webhook_type, canary, profile)
+        names = check_names(webhook_type, profile)
+        not_run = tuple(CheckStatus(name, _UNKNOWN_WORKLOAD if target is None else None, None) for name in names)
+        if profile is None or target is None or self._check_runner is None:
+            return GateResults(not_run)
+        # The load starts even if no check runs. A later call reads its result.
+        load = None
+        if _needs_load(webhook_type, profile, target):
+            load = self._check_runner.start_load(webhook_type, profile.load, target)
+        if not names or self._is_soaking(webhook_type, canary):
+            # Not "passed": the soak time can be over when the answer is evaluated.
+            return GateResults(not_run, load)
+        checks = await self._check_runner.run(
+            webhook_type,
+            names,
+            target,
+            timeout=timeout,
+            passed=passed_checks(self.context.record(canary, webhook_type)),
+            max_age=self._limits.max_result_age if webhook_type in INCREASES else None,
+        )
+        return GateResults(checks, load)
+
+    def _is_soaking(self, webhook_type: WebhookType, canary: Canary) -> bool:
+        """Whether the gate stays closed whatever the checks find."""
+        return (
+            webhook_type in INCREASES
+            and gate_rules.find_blocker(self.context.build_snapshot(webhook_type, canary, GateResults(), ours=True))
+            is not None
+        )
+
+    async def _check_routes(self, canary: Canary) -> GateAnswer | None:
+        """A watch can be late without an error. The soak time of an earlier weight must not open the gate."""
+        weight = self.context.weight(canary)
+        routes = sorted(self._store.own_routes(canary), key=lambda route: not route.controller_owner)
+        try:
+            for known in routes[:_MAX_READ_ROUTES]:
+                if self._routes is not None and (fresh := await self._routes.read(known.ref)) is not None:
+                    self._store.put_route(fresh)
+        except errors.ExternalError as error:
+            return closed_as_unknown(f"the current weight is unknown: {error}")
+        return None if self.context.weight(canary) == weight else closed_as_unknown("the weight has just changed")
+
+    async def _use_approval(self, canary: Canary, results: GateResults) -> GateAnswer:
+        record, approval = self.context.record(canary), canary.approval
+        if record is None or record.started_at is None or approval is None or self._canaries is None:
+            return closed_as_unknown("the use of the approval cannot be recorded")
+        if set(approval.used_by) != set(approval.by):
+            try:
+                async with asyncio.timeout(self._limits.response_timeout):
+                    used = await self._canaries.mark_approval_used(canary.ref, approval, record.started_at)
+                self._store.put_canary(used)
+            except (errors.ExternalError, TimeoutError) as error:
+                return closed_as_unknown(f"the use of the approval could not be recorded: {error}")
+        # A rollback can have started during the write.
+        canary = self._store.canary(canary.ref) or canary
+        return gate_rules.promotion(
+            self.context.build_snapshot(WebhookType.CONFIRM_PROMOTION, canary, results, ours=True)
+        )
+
+    def _answer_rollback(self, hook: FlaggerWebhook | None, canary: Canary, *, ours: bool = True) -> GateAnswer:
+        if self.context.active_rollback(canary) is None:
+            return closed_gate(
+                Verdict.IGNORE, Reason.NO_ROLLBACK, f"no rollback of revision {canary.revision} is active"
+            )
+        if not ours and hook is not None:
+            return closed_as_unknown(
+                f"checksum {hook.checksum or '(none)'} is not that of revision {canary.revision} ({canary.checksum})"
+            )
+        refusal = self.context.check_stable_ready(canary)
+        if refusal is not None:
+            # Flagger would send all requests to the primary. It treats one with 0 replicas as ready.
+            return closed_gate(refusal.verdict, refusal.reason, refusal.detail)
+        request = self._states.get_or_create(canary.ref).request
+        return GateAnswer(
+            opened=True,
+            decision=Decision(Verdict.ROLL_BACK, Reason.ROLLBACK_ACTIVE, request.reason if request else ""),
+        )
+
+
+def _needs_load(webhook_type: WebhookType, profile: GateProfile, target: CheckTarget) -> bool:
+    return bool(profile.load) and webhook_type in {WebhookType.ROLLOUT, *INCREASES} and target.weight > 0
+
+
+def _answer_without_canary(hook: FlaggerWebhook) -> GateAnswer:
+    if hook.type in _NOTIFICATIONS:
+        return open_gate(Reason.RECORDED, "recorded")
+    detail = f"canary {hook.canary} is unknown"
+    if hook.type is WebhookType.ROLLBACK:
+        return closed_gate(Verdict.IGNORE, Reason.NO_ROLLBACK, detail)
+    return closed_as_unknown(detail)

@@ -1,0 +1,1 @@
+"""Decides whether a gate is open. Start with ``gate_rules``."""

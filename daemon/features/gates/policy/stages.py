@@ -1,0 +1,59 @@
+"""Computes the present stage of a release and the rest of its soak time.
+
+Both follow from the recorded weight changes, so all replicas get the same result, also after a restart. The weights are
+those of the routes, because Flagger's ``status.canaryWeight`` can be wrong.
+"""
+
+import dataclasses
+import datetime
+from collections.abc import Sequence
+
+from daemon.model.gate import Stage
+from daemon.model.revision import WeightRecord
+from daemon.model.weights import FULL_PERCENT, TOLERANCE_PERCENT, is_same_weight
+
+
+@dataclasses.dataclass(frozen=True, slots=True)
+class Soak:
+    """The soak of the present stage. ``lasted`` and ``left`` are seconds; ``left`` is 0 when the soak is over."""
+
+    stage: Stage
+    since: datetime.datetime
+    lasted: float
+    left: float
+
+
+def find_stage(stages: Sequence[Stage], weight: float) -> Stage | None:
+    """The stage of a weight. ``None`` below the first stage."""
+    reached = [stage for stage in stages if stage.weight <= weight + TOLERANCE_PERCENT]
+    return max(reached, key=lambda stage: stage.weight, default=None)
+
+
+def find_soak(
+    stages: Sequence[Stage], weights: Sequence[WeightRecord], weight: float, now: datetime.datetime
+) -> Soak | None:
+    """The soak at ``weight``. ``None`` if the weight is not recorded yet, or belongs to no stage.
+
+    The soak starts when the weight enters the stage. Changes within the stage do not restart it. If the weight leaves
+    the stage and returns, the soak restarts.
+    """
+    stage = find_stage(stages, weight)
+    if stage is None or not weights or not is_same_weight(weights[-1].weight, weight):
+        return None
+    since = weights[-1].since
+    for record in reversed(weights):
+        if find_stage(stages, record.weight) != stage:
+            break
+        since = record.since
+    lasted = max(0.0, (now - since).total_seconds())
+    return Soak(stage, since, lasted, max(0.0, stage.soak - lasted))
+
+
+def next_step_weight(steps: Sequence[float], weight: float) -> float:
+    """The weight that the controller sets next: its next step, or 100%.
+
+    From a weight that is none of its steps, Flagger continues with 100%.
+    """
+    if weight > TOLERANCE_PERCENT and not any(is_same_weight(step, weight) for step in steps):
+        return FULL_PERCENT
+    return min((step for step in steps if step > weight + TOLERANCE_PERCENT), default=FULL_PERCENT)

@@ -1,0 +1,1 @@
+"""Suspends Argo CD or Flux during a rollback. Start with ``policy``."""

@@ -1,0 +1,1 @@
+"""Writes ``CanaryRevision`` objects and their timeline. Start with ``revision_recorder``."""

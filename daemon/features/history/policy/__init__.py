@@ -1,0 +1,1 @@
+"""Computes the next state of a ``CanaryRevision``. Start with ``revision_updates``."""

@@ -1,0 +1,82 @@
+"""Records what people write into the annotations of a canary."""
+
+import dataclasses
+import datetime
+from collections.abc import Iterator
+
+from daemon.features.history.policy import timeline
+from daemon.model.canary import AdvanceRequest, Canary
+from daemon.model.revision import AnnotationRecord, CanaryRevision, EntryKind, RevisionPhase, TimelineEntry
+
+
+def record_annotations(record: CanaryRevision, canary: Canary, now: datetime.datetime) -> CanaryRevision:
+    """The record with the present annotations, and a timeline entry for each change."""
+    before = record.annotations
+    if record.is_ended or record.phase is RevisionPhase.PENDING or record.revision != canary.revision:
+        return record
+    approval = canary.approval
+    # If only a name is removed, the approval of the other people keeps its age.
+    is_known = approval is not None and approval.find_earlier_approvers(before.approval) == approval.by
+    is_outdated = approval is not None and bool(approval.find_earlier_approvers(before.stale_approval))
+    advance = advance_value(canary.advance_request)
+    after = AnnotationRecord(
+        paused="true" if canary.paused else "",
+        advance=advance,
+        approval=approval.key if approval is not None else "",
+        approval_at=None if approval is None or not approval.key else before.approval_at if is_known else now,
+        stale_approval=before.stale_approval if is_outdated else "",
+        stale_advance=before.stale_advance if advance == before.stale_advance else "",
+    )
+    if after == before:
+        return record
+    changed = dataclasses.replace(record, annotations=after)
+    for key, text in _describe_changes(before, after, canary):
+        changed = timeline.add_entry(changed, TimelineEntry(now, EntryKind.ACTION, key, text))
+    return changed
+
+
+def _describe_changes(before: AnnotationRecord, after: AnnotationRecord, canary: Canary) -> Iterator[tuple[str, str]]:
+    """The key and the text of a timeline entry for each change."""
+    because = f": {canary.action_reason}" if canary.action_reason else ""
+    if after.paused != before.paused:
+        reason = f": {canary.paused_reason}" if canary.paused_reason else ""
+        paused = f"paused by {canary.paused_by or 'a person'}{reason}"
+        yield ("paused", paused) if after.paused else ("resumed", f"resumed by a person{because}")
+    advance, approval = canary.advance_request, canary.approval
+    is_for_revision = advance is not None and advance.revision in {"", canary.revision}
+    is_new = after.advance not in {before.advance, after.stale_advance}
+    if advance is not None and is_for_revision and is_new:
+        person = advance.by or "an unnamed person"
+        yield f"advance {after.advance}", f"soak times up to {advance.weight:g}% skipped by {person}{because}"
+    is_approved = approval is not None and approval.revision == canary.revision
+    if approval is not None and is_approved and after.approval != before.approval and after.approval:
+        until = f" until {approval.expires_at:%Y-%m-%d %H:%M:%SZ}" if approval.expires_at is not None else ""
+        people = ", ".join(approval.by) or "an unnamed person"
+        yield f"approval {after.approval}", f"revision {approval.revision} approved by {people}{until}"
+    if before.approval.startswith(f"{canary.revision} ") and not after.approval:
+        yield "approval withdrawn", "approval withdrawn"
+
+
+def advance_value(advance: AdvanceRequest | None) -> str:
+    """The value of the annotation ``advance-to``. Empty if there is none."""
+    return advance.raw if advance is not None else ""
+
+
+def unbound_advance(canary: Canary) -> str:
+    """The value of ``advance-to`` if it names no revision. Else empty."""
+    return "" if canary.advance_request is None or canary.advance_request.revision else canary.advance_request.raw
+
+
+def is_advance_outdated(record: CanaryRevision | None, canary: Canary) -> bool:
+    """Whether ``advance-to`` is older than the revision. Pullback removes it, so that people can request it again."""
+    if record is None or record.is_ended or record.revision != canary.revision or not record.annotations.stale_advance:
+        return False
+    return advance_value(canary.advance_request) == record.annotations.stale_advance
+
+
+def is_advance_for_revision(record: CanaryRevision | None, canary: Canary) -> bool:
+    """Whether an ``advance-to`` without a revision was written during this revision, and so is for it."""
+    value = unbound_advance(canary)
+    if not value or record is None or record.is_ended or record.revision != canary.revision:
+        return False
+    return record.annotations.advance == value and record.annotations.stale_advance != value

@@ -1,0 +1,340 @@
+"""Computes the next state of a ``CanaryRevision`` record from an observation of the canary. All replicas agree on it.
+
+A revision starts as ``Pending`` and is identified by its pod template. When its analysis starts, it gets the revision
+name of the controller. If the same template is analysed again, this is a new attempt, and its soak times restart.
+"""
+
+import dataclasses
+import datetime
+from collections.abc import Iterable
+
+from daemon.core.cluster.policy import discovery
+from daemon.core.cluster.policy.revisions import ANALYSED_PHASES, MIN_RUN_INTERVAL, is_new_run
+from daemon.core.correlation import missed_alerts
+from daemon.features.history.policy import timeline
+from daemon.features.history.policy.annotations import advance_value, record_annotations, unbound_advance
+from daemon.features.history.policy.timeline import PendingEntries
+from daemon.model.canary import Canary, CanaryPhase, Workload
+from daemon.model.decision import Reason
+from daemon.model.revision import (
+    AnnotationRecord,
+    CanaryRevision,
+    EntryKind,
+    GateRecord,
+    NewRevision,
+    RevisionPhase,
+    TimelineEntry,
+    WeightRecord,
+)
+from daemon.model.rollback_status import shorten_name
+from daemon.model.route import OriginalValue
+from daemon.model.weights import is_same_weight
+from daemon.rollouts.controllers import controller_of
+
+_MAX_WEIGHTS = 100
+_TEMPLATE_DIGITS = 10
+
+
+@dataclasses.dataclass(frozen=True, slots=True)
+class RevisionObservation:
+    """One canary at one time.
+
+    ``weight`` is its percentage on the routes, ``None`` if unknown. ``version`` is the highest resource version of the
+    routes. ``known_as`` is the version of the workload as people call it. ``stable`` is the stable Deployment of a
+    canary without a controller.
+    """
+
+    now: datetime.datetime
+    canary: Canary
+    workload: Workload | None
+    weight: float | None
+    version: str = ""
+    known_as: str = ""
+    stable: Workload | None = None
+    opt_in_rules: tuple[OriginalValue, ...] | None = None
+    """What a rollback would replace. ``None`` if one can have begun."""
+
+
+# -- which record
+
+
+def record_name(canary: Canary, template: str) -> str:
+    """``<canary>-<first digits of the template hash>``"""
+    return shorten_name(canary.ref.name, f"-{template[:_TEMPLATE_DIGITS].lower()}")
+
+
+def plan_new_record(
+    observed: RevisionObservation, records: Iterable[CanaryRevision], *, asked: bool
+) -> NewRevision | None:
+    """The record to create for a revision under analysis. ``asked``: a webhook is about the next revision already."""
+    canary, workload = observed.canary, observed.workload
+    if workload is None or not workload.template_hash or canary.deleting:
+        return None
+    known = tuple(records)
+    if any(record.template_hash == workload.template_hash for record in known):
+        return None
+    is_bound = bool(canary.revision) and any(record.revision == canary.revision for record in known)
+    if not asked and (is_bound or canary.phase not in ANALYSED_PHASES):
+        return None  # the controller has not started the analysis of this template
+    return NewRevision(
+        namespace=canary.ref.namespace,
+        name=record_name(canary, workload.template_hash),
+        canary=canary.ref,
+        canary_uid=canary.uid,
+        template_hash=workload.template_hash,
+        images=workload.all_images,
+        canary_kind=canary.object_kind,
+        version=observed.known_as,
+    )
+
+
+# -- the next state
+
+
+def update_record(
+    record: CanaryRevision, records: Iterable[CanaryRevision], observed: RevisionObservation, pending: PendingEntries
+) -> CanaryRevision:
+    updated = _start_analysis(_return_to_pending(record, observed), tuple(records), observed)
+    updated = _record_opt_in_rules(_record_weight(updated, observed), observed)
+    updated = _record_revert(_end_revision(updated, observed), observed)
+    updated = record_annotations(updated, observed.canary, observed.now)
+    return _add_pending(updated, pending)
+
+
+def _return_to_pending(record: CanaryRevision, observed: RevisionObservation) -> CanaryRevision:
+    """A superseded revision without an analysis is pending again if the workload has its template again.
+
+    This also corrects a replica with an outdated cache, which marked the revision as superseded too early.
+    """
+    is_present = observed.workload is not None and observed.workload.template_hash == record.template_hash
+    if record.phase is not RevisionPhase.SUPERSEDED or record.attempt or not is_present:
+        return record
+    without_gates = dataclasses.replace(record, gates=())
+    return _change_phase(without_gates, RevisionPhase.PENDING, observed, "the workload has this template again")
+
+
+def _start_analysis(
+    record: CanaryRevision, records: tuple[CanaryRevision, ...], observed: RevisionObservation
+) -> CanaryRevision:
+    canary, workload = observed.canary, observed.workload
+    if canary.phase not in ANALYSED_PHASES or not canary.revision or workload is None:
+        return record
+    bound = next((one for one in records if one.revision == canary.revision), None)
+    # If the pods have the revision in a label, it also identifies a template that returns in another spelling.
+    has_label = bool(controller_of(canary).traits.revision_label)
+    is_same = workload.template_hash == record.template_hash or (has_label and record.revision == canary.revision)
+    stable_revision = canary.promoted_revision if has_label else ""
+    if not is_same or (bound is not None and bound.name != record.name):
+        return record
+    route_annotations = {**record.route_annotations, **discovery.build_route_annotations(canary)}
+    stable_template = observed.stable.template_hash if observed.stable is not None else stable_revision
+    if record.revision == canary.revision and not is_new_run(record, canary):
+        return dataclasses.replace(
+            record,
+            config_hash=record.config_hash or canary.config_hash,
+            workload_revision=workload.revision_number or record.workload_revision,
+            stable_template=record.stable_template or stable_template,
+            route_annotations=route_annotations,
+        )
+    started = dataclasses.replace(
+        record,
+        route_annotations=route_annotations,
+        revision=canary.revision,
+        phase=RevisionPhase.ANALYSING,
+        attempt=record.attempt + 1,
+        started_at=_find_start(record, records, observed),
+        promoted_at=None,
+        config_hash=canary.config_hash,
+        workload_revision=workload.revision_number,
+        stable_template=stable_template,
+        weights=(),
+        checks=() if record.attempt else record.checks,
+        gates=(),
+        annotations=_reset_annotations(record, canary),
+    )
+    attempt = f" (attempt {started.attempt})" if record.attempt else ""
+    text = f"analysis of revision {canary.revision} started{attempt}"
+    return timeline.add_entry(started, TimelineEntry(observed.now, EntryKind.PHASE, f"run {started.attempt}", text))
+
+
+def _find_start(
+    record: CanaryRevision, records: tuple[CanaryRevision, ...], observed: RevisionObservation
+) -> datetime.datetime:
+    """A controller can keep the start time of the analysis that this one replaces."""
+    started_at = observed.canary.analysis_started_at or observed.now
+    deployed_at = observed.workload.template_changed_at if observed.workload is not None else None
+    is_inherited = any(
+        one.started_at >= started_at
+        if one.started_at is not None
+        # The status of the earlier record was never written.
+        else started_at - MIN_RUN_INTERVAL <= one.created_at <= record.created_at
+        for one in records
+        if one.name != record.name
+    )
+    return max(started_at, deployed_at) if is_inherited and deployed_at is not None else started_at
+
+
+def _reset_annotations(record: CanaryRevision, canary: Canary) -> AnnotationRecord:
+    """Annotations that are older than the revision, or than this analysis of it, do not apply to it."""
+    is_repeated = record.attempt > 0
+    advance = advance_value(canary.advance_request) if is_repeated else unbound_advance(canary)
+    return AnnotationRecord(
+        approval=record.annotations.approval,
+        approval_at=record.annotations.approval_at,  # a new attempt does not extend an approval
+        stale_approval=canary.approval.key if canary.approval is not None and is_repeated else "",
+        stale_advance=advance,
+    )
+
+
+def _end_revision(record: CanaryRevision, observed: RevisionObservation) -> CanaryRevision:
+    canary, workload = observed.canary, observed.workload
+    if record.is_ended or _is_outdated(record, canary):
+        return record
+    if record.phase is RevisionPhase.ANALYSING and record.revision == canary.revision:
+        if canary.phase is CanaryPhase.SUCCEEDED:
+            promoted_at = canary.analysis_started_at or observed.now
+            return _promote(record, observed, promoted_at, "promoted: it is the stable version now")
+        if canary.phase is CanaryPhase.FAILED:
+            return _change_phase(record, RevisionPhase.FAILED, observed, "failed: the controller has stopped it")
+        if record.finish is not None and canary.phase is CanaryPhase.AT_ZERO:
+            return _promote(record, observed, record.finish.at, "promoted: the stable Deployment runs it now")
+        return _end_release_by_deployment(record, observed)
+    is_overtaken = record.phase is RevisionPhase.ANALYSING and canary.phase in ANALYSED_PHASES and bool(canary.revision)
+    is_replaced = (
+        record.phase is RevisionPhase.PENDING
+        and workload is not None
+        and workload.template_hash != record.template_hash
+    )
+    if is_overtaken and record.revision == canary.promoted_revision:
+        # The promotion was not observed, and the next analysis has already started.
+        return _promote(record, observed, observed.now, "promoted")
+    if is_overtaken or is_replaced:
+        return _change_phase(record, RevisionPhase.SUPERSEDED, observed, "replaced by another revision")
+    return record
+
+
+def _end_release_by_deployment(record: CanaryRevision, observed: RevisionObservation) -> CanaryRevision:
+    """A person or a pipeline ends a release without a controller, usually with one ``helm upgrade``."""
+    canary, stable = observed.canary, observed.stable
+    if canary.has_controller or canary.phase is not CanaryPhase.AT_ZERO or stable is None:
+        return record
+    if stable.all_images == record.images and stable.template_hash != record.stable_template:
+        return _promote(record, observed, observed.now, f"promoted: {stable.name} runs it now")
+    if canary.is_removed:
+        text = f"cancelled: the canary is removed, and {stable.name} runs another version"
+        return _change_phase(record, RevisionPhase.CANCELLED, observed, text)
+    return record
+
+
+def _record_revert(record: CanaryRevision, observed: RevisionObservation) -> CanaryRevision:
+    is_discovered = not observed.canary.has_controller
+    workload = observed.stable if is_discovered else observed.workload
+    revert = workload.revert if workload is not None else None
+    if revert is None or record.phase is not RevisionPhase.PROMOTED:
+        return record
+    # The stable Deployment has other labels in its pod template than the canary's.
+    is_replaced = (
+        record.revision == revert.revision
+        if is_discovered or controller_of(observed.canary).traits.revision_label
+        else record.template_hash == revert.replaced_template_hash
+    )
+    if not is_replaced or (record.promoted_at is not None and record.promoted_at > revert.at):
+        return record
+    text = f"reverted by {revert.by}: {revert.reason or 'the previous version is restored'}"
+    return _change_phase(record, RevisionPhase.REVERTED, observed, text)
+
+
+def _is_outdated(record: CanaryRevision, canary: Canary) -> bool:
+    """Whether the cache of this replica still has the canary as it was before the recorded analysis."""
+    if canary.analysis_started_at is None or record.started_at is None:
+        return False
+    return record.started_at - canary.analysis_started_at > MIN_RUN_INTERVAL
+
+
+def _promote(
+    record: CanaryRevision, observed: RevisionObservation, promoted_at: datetime.datetime, text: str
+) -> CanaryRevision:
+    return _change_phase(dataclasses.replace(record, promoted_at=promoted_at), RevisionPhase.PROMOTED, observed, text)
+
+
+def _change_phase(
+    record: CanaryRevision, phase: RevisionPhase, observed: RevisionObservation, text: str
+) -> CanaryRevision:
+    entry = TimelineEntry(observed.now, EntryKind.PHASE, phase.value, text)
+    return timeline.add_entry(dataclasses.replace(record, phase=phase), entry)
+
+
+def _record_weight(record: CanaryRevision, observed: RevisionObservation) -> CanaryRevision:
+    weight = observed.weight
+    if record.phase is not RevisionPhase.ANALYSING or record.revision != observed.canary.revision or weight is None:
+        return record
+    last = record.weights[-1] if record.weights else None
+    if last is not None and (is_same_weight(last.weight, weight) or _is_older(observed.version, last.version)):
+        return record
+    weights = (*record.weights, WeightRecord(weight, observed.now, observed.version))[-_MAX_WEIGHTS:]
+    previous = f"{last.weight:g}% -> " if last is not None else ""
+    entry = TimelineEntry(observed.now, EntryKind.STAGE, f"{weight:g}", f"{previous}{weight:g}% of traffic")
+    return timeline.add_entry(dataclasses.replace(record, weights=weights), entry)
+
+
+def _record_opt_in_rules(record: CanaryRevision, observed: RevisionObservation) -> CanaryRevision:
+    """Replicas with different caches must not overwrite each other, so outdated routes do not count."""
+    rules = observed.opt_in_rules
+    is_current = record.phase is RevisionPhase.ANALYSING and record.revision == observed.canary.revision
+    is_newer = observed.version != record.opt_in_version and not _is_older(observed.version, record.opt_in_version)
+    if rules is None or rules == record.opt_in_rules or not (is_current and is_newer):
+        return record
+    return dataclasses.replace(record, opt_in_rules=rules, opt_in_version=observed.version)
+
+
+def _is_older(version: str, other: str) -> bool:
+    return version.isdigit() and other.isdigit() and int(version) < int(other)
+
+
+# -- observations of this replica
+
+
+def _add_pending(record: CanaryRevision, pending: PendingEntries) -> CanaryRevision:
+    updated = record
+    for entry in pending.entries:
+        updated = timeline.add_entry(updated, entry)
+    if pending.gates:
+        gates = {gate.hook: gate for gate in record.gates}
+        for gate in pending.gates:
+            gates[gate.hook] = _merge_gate(gates.get(gate.hook), gate)
+        updated = dataclasses.replace(updated, gates=tuple(gates[hook] for hook in sorted(gates)))
+    if pending.checks:
+        checks = {(check.gate, check.name): check for check in (*record.checks, *pending.checks)}
+        updated = dataclasses.replace(updated, checks=tuple(checks[key] for key in sorted(checks)))
+    if pending.missed_alerts:
+        missed = missed_alerts.merge(record.missed_alerts, pending.missed_alerts)
+        updated = dataclasses.replace(updated, missed_alerts=missed)
+    if pending.digests:
+        digests = {digest.image: digest for digest in (*record.digests, *pending.digests)}
+        updated = dataclasses.replace(updated, digests=tuple(digests[image] for image in sorted(digests)))
+    return updated
+
+
+def _merge_gate(before: GateRecord | None, gate: GateRecord) -> GateRecord:
+    """``closed_since`` stays if only the reason changes. Soak times do not count, because their end is known."""
+    if before is not None and (before.opened, before.reason) == (gate.opened, gate.reason):
+        return dataclasses.replace(before, detail=gate.detail)
+    if gate.opened or gate.reason == Reason.SOAKING:
+        return dataclasses.replace(gate, closed_since=None)
+    closed_since = before.closed_since if before is not None and not before.opened else None
+    return dataclasses.replace(gate, closed_since=closed_since or gate.at)
+
+
+def is_same_status(before: CanaryRevision, after: CanaryRevision) -> bool:
+    """Whether two records differ only in details, times and counts."""
+    return _without_details(before) == _without_details(after)
+
+
+def _without_details(record: CanaryRevision) -> CanaryRevision:
+    time = record.created_at
+    return dataclasses.replace(
+        record,
+        timeline=tuple(dataclasses.replace(one, text="", count=1, last_at=None) for one in record.timeline),
+        gates=tuple(dataclasses.replace(one, detail="", at=time) for one in record.gates),
+        checks=tuple(dataclasses.replace(one, detail=str(one.holds_weight), at=time) for one in record.checks),
+    )

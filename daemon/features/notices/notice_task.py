@@ -1,0 +1,422 @@
+"""Delivers notices of rollbacks, promotions and closed gates to the configured channels. Leader tasks.
+
+A notice is marked as begun in the record before it is sent, and as delivered afterwards. After a crash between the two,
+it is sent again with the same key. A channel that can search its messages first checks whether it has this one.
+"""
+
+import asyncio
+import contextlib
+import dataclasses
+import datetime
+from collections import defaultdict
+from collections.abc import Awaitable, Callable, Sequence
+
+from daemon import errors, protocols
+from daemon.concurrency import fencing
+from daemon.core.cluster.record_updater import RecordUpdater, RevisionUpdater
+from daemon.core.cluster.store import Store
+from daemon.core.leader.election import Leadership
+from daemon.core.rollback.policy import messages
+from daemon.core.rollback.reconcile_state import ReconcileState
+from daemon.core.rollback.snapshot import SnapshotBuilder
+from daemon.features.notices.policy import notice_plan, revision_notices, rollback_summary
+from daemon.features.notices.unstored_deliveries import UnstoredDeliveries
+from daemon.model.canary import Canary, CanaryRef
+from daemon.model.notice import DeliveryState, Notice, NoticeSummary, Severity
+from daemon.model.revision import CanaryRevision, GateRecord
+from daemon.model.rollback import Rollback, StatusPatch
+
+_CONCURRENCY = 2
+"""Simultaneous notices to one channel, for all canaries."""
+_MAX_NOTICES = 50
+"""Of one rollback in one call. A rollback has fewer."""
+
+
+UpdateDelivery = Callable[[Callable[[DeliveryState], DeliveryState]], Awaitable[DeliveryState]]
+"""Applies a change to the delivery state in the latest version of a record. Returns the new state."""
+
+
+class DeliveryQueue:
+    """Sends the notices of one channel, so that a slow channel delays no other."""
+
+    def __init__(
+        self, name: str, channel: protocols.Notifier, *, observer: protocols.Observer, clock: protocols.Clock
+    ) -> None:
+        """``name`` is the channel's name in the settings."""
+        self.name = name
+        self.channel = channel
+        self._observer = observer
+        self._clock = clock
+        self._slots = asyncio.Semaphore(_CONCURRENCY)
+        self._turns = defaultdict[str, asyncio.Lock](asyncio.Lock)
+        """By namespace. Each one waits for a slot with one notice, so many notices of one delay no other."""
+        self.unstored = UnstoredDeliveries()
+        self._not_before = 0.0
+        """Time of the event loop until which the channel accepts no notice."""
+
+    async def send(
+        self,
+        ref: CanaryRef,
+        notice: Notice,
+        *,
+        plan: Callable[[], tuple[Notice, ...]],
+        update: UpdateDelivery,
+        leadership: Leadership,
+        is_separate: bool = False,
+    ) -> None:
+        """Sends a notice unless another leader has delivered it.
+
+        ``plan`` returns all notices that are due according to the latest record. ``is_separate``: the notice does not
+        continue a thread or incident of earlier ones. Raises the ExternalError of an attempt that can be repeated.
+        """
+        async with self._turns[ref.namespace], self._slots:
+            await self._wait_for_channel()
+            leadership.check()
+            update = _keep_finished(notice, self.unstored.include_in(update))
+            state, uncertain = await self._mark_begun(notice, plan, update)
+            if notice.key in state.finished_keys:
+                self.unstored.require_stored(state)
+                return  # another leader has delivered it, and the informer has not shown that yet
+            leadership.check()
+            reference = "" if is_separate else state.reference
+            try:
+                with fencing.fenced(leadership.check):
+                    new_reference = await self.channel.deliver(notice, reference, uncertain=uncertain)
+            except errors.ExternalError as error:
+                leadership.check()
+                self._observer.notice_sent(ref, self.name, notice.key, error)
+                await self._record_failure(notice, error, update)
+                return
+            self._observer.notice_sent(ref, self.name, notice.key, None)
+            await update(lambda one: notice_plan.mark_delivered(one, notice, new_reference, self._clock.now()))
+
+    async def send_together(
+        self, ref: CanaryRef, notices: Sequence[Notice], reference: str, update: UpdateDelivery, leadership: Leadership
+    ) -> bool:
+        """Sends notices to an idempotent channel, with one write of the record. Returns whether all are delivered.
+
+        ``send`` repeats the first one that has failed, and records its error.
+        """
+        delivered: list[Notice] = []
+
+        def change(state: DeliveryState) -> DeliveryState:
+            now = self._clock.now()
+            for notice in delivered:
+                if notice.key not in state.finished_keys:
+                    state = notice_plan.mark_started(notice_plan.mark_planned(state, (notice,), now), notice)
+                    state = notice_plan.mark_delivered(state, notice, reference, now)
+            return state
+
+        async with self._turns[ref.namespace], self._slots:
+            await self._wait_for_channel()
+            with contextlib.suppress(errors.ExternalError):
+                for notice in notices:
+                    leadership.check()
+                    reference = await self.channel.deliver(notice, reference, uncertain=True) or reference
+                    self._observer.notice_sent(ref, self.name, notice.key, None)
+                    delivered.append(notice)
+            if delivered:
+                await self.unstored.include_in(update)(change)
+        return len(delivered) == len(notices)
+
+    async def _mark_begun(
+        self, notice: Notice, plan: Callable[[], tuple[Notice, ...]], update: UpdateDelivery
+    ) -> tuple[DeliveryState, bool]:
+        """Also returns whether the channel may have the notice already.
+
+        Both come from the version of the record that this write replaces.
+        """
+        uncertain = False
+
+        def change(state: DeliveryState) -> DeliveryState:
+            nonlocal uncertain
+            uncertain = notice_plan.is_possibly_delivered(state, notice)
+            return notice_plan.mark_started(
+                notice_plan.mark_planned(state, plan() or (notice,), self._clock.now()), notice
+            )
+
+        return await update(change), uncertain
+
+    async def _wait_for_channel(self) -> None:
+        seconds = self._not_before - asyncio.get_running_loop().time()
+        if seconds > 0:
+            await asyncio.sleep(seconds)
+
+    async def _record_failure(self, notice: Notice, error: errors.ExternalError, update: UpdateDelivery) -> None:
+        if isinstance(error, errors.Rejected):
+            await update(lambda one: notice_plan.mark_rejected(one, notice, str(error), self._clock.now()))
+            return
+        if isinstance(error, errors.RateLimited):
+            # The limit is for the channel, so the notices of all canaries wait.
+            until = asyncio.get_running_loop().time() + error.retry_after
+            self._not_before = max(self._not_before, until)
+        await update(lambda one: dataclasses.replace(one, error=str(error)))
+        raise error
+
+
+def _keep_finished(notice: Notice, update: UpdateDelivery) -> UpdateDelivery:
+    """If another leader has delivered the notice in the meantime, its entry does not change."""
+
+    async def update_unless_finished(change: Callable[[DeliveryState], DeliveryState]) -> DeliveryState:
+        return await update(lambda one: one if notice.key in one.finished_keys else change(one))
+
+    return update_unless_finished
+
+
+class RollbackNoticeTask:
+    """Sends the notices of rollbacks to one channel."""
+
+    def __init__(
+        self,
+        *,
+        delivery_queue: DeliveryQueue,
+        store: Store,
+        snapshots: SnapshotBuilder,
+        recorder: RecordUpdater,
+        clock: protocols.Clock,
+        style: rollback_summary.SummaryOptions,
+        drills: bool = False,
+        manual_incidents: bool = True,
+    ) -> None:
+        """``drills``: whether chats get notices of drills. ``manual_incidents``: see ``notice_plan.plan_notices``."""
+        self.name = f"notice {delivery_queue.name}"
+        self._delivery_queue = delivery_queue
+        self._store = store
+        self._snapshots = snapshots
+        self._recorder = recorder
+        self._clock = clock
+        self._style = style
+        self._drills = drills
+        self._manual_incidents = manual_incidents
+
+    def concerns(self, ref: CanaryRef) -> bool:
+        channel, now = self._channel, self._clock.now()
+        return any(
+            record.is_accepted and notice_plan.has_due_notices(record, channel, now)
+            for record in self._store.records(ref)
+        )
+
+    async def work(self, ref: CanaryRef, leadership: Leadership) -> float | None:
+        failure: errors.ExternalError | None = None
+        # Newest first: a notice of an old rollback that the channel does not accept must not delay new ones.
+        for name in [record.name for record in reversed(self._store.records(ref))]:
+            try:
+                await self._send_due(ref, name, leadership)
+            except errors.ExternalError as error:
+                failure = failure or error
+        if failure is not None:
+            raise failure
+        return None
+
+    async def _send_due(self, ref: CanaryRef, name: str, leadership: Leadership) -> None:
+        for _ in range(_MAX_NOTICES):
+            record = self._store.record(ref, name)
+            due = self._plan_next(record) if record is not None else ()
+            if record is None or not due:
+                return
+            await self._send(record, due, leadership)
+
+    def _plan_next(self, record: Rollback) -> tuple[Notice, ...]:
+        """New notices come before those whose delivery only remains to be stored."""
+        stored = self._delivery_state(record)
+        known = self._delivery_queue.unstored.add_to(stored)
+        new = self._plan_due(dataclasses.replace(record, notices=(known,))) if known != stored else ()
+        return new or self._plan_due(record)
+
+    def _plan_due(self, record: Rollback) -> tuple[Notice, ...]:
+        if not record.is_accepted:
+            return ()
+        return notice_plan.plan_notices(record, self._channel, lambda: self._summarize(record), self._clock.now())
+
+    @property
+    def _channel(self) -> notice_plan.Channel:
+        channel = self._delivery_queue.channel
+        return notice_plan.Channel(
+            self._delivery_queue.name, channel.style, channel.closes_incidents, self._drills, self._manual_incidents
+        )
+
+    def _summarize(self, record: Rollback) -> NoticeSummary:
+        canary = self._store.canary(record.canary)
+        # With an empty state, because building a snapshot changes the state.
+        snapshot = self._snapshots.build(record.canary, ReconcileState(record.canary))
+        commands = messages.zero_commands(snapshot)
+        return rollback_summary.build_summary(record, canary, commands, snapshot.revert_command, self._style)
+
+    async def _send(self, record: Rollback, due: Sequence[Notice], leadership: Leadership) -> None:
+        ref, name = record.canary, record.name
+
+        async def update(change: Callable[[DeliveryState], DeliveryState]) -> DeliveryState:
+            def change_record(latest: Rollback) -> StatusPatch:
+                state = change(self._delivery_state(latest))
+                others = tuple(one for one in latest.notices if one.channel != state.channel)
+                return StatusPatch(notices=(*others, state))
+
+            return self._delivery_state(await self._recorder.update(ref, name, change_record))
+
+        def plan() -> tuple[Notice, ...]:
+            latest = self._store.record(ref, name)
+            return self._plan_due(latest) if latest is not None else ()
+
+        queue, stored = self._delivery_queue, self._delivery_state(record)
+        is_settled = not stored.pending and queue.unstored.add_to(stored) == stored
+        can_merge = is_settled and getattr(queue.channel, "is_idempotent", False)
+        if not (can_merge and await queue.send_together(ref, due, stored.reference, update, leadership)):
+            await queue.send(ref, due[0], plan=plan, update=update, leadership=leadership)
+
+    def _delivery_state(self, record: Rollback) -> DeliveryState:
+        channel = self._delivery_queue.name
+        return record.notice(channel) or DeliveryState(channel, notice_plan.dedup_key(record))
+
+
+class RevisionNotices:
+    """Sends notices about revisions to one channel, and keeps their delivery state in the ``CanaryRevision``."""
+
+    def __init__(self, delivery_queue: DeliveryQueue, recorder: RevisionUpdater) -> None:
+        self._delivery_queue = delivery_queue
+        self._recorder = recorder
+
+    async def send(
+        self, record: CanaryRevision, notice: Notice, leadership: Leadership, *, is_separate: bool = True
+    ) -> None:
+        """``is_separate``: a new message, not an update of the last one."""
+
+        async def update(change: Callable[[DeliveryState], DeliveryState]) -> DeliveryState:
+            def change_record(latest: CanaryRevision) -> CanaryRevision:
+                state = change(self.delivery_state(latest))
+                others = tuple(one for one in latest.notices if one.channel != state.channel)
+                return dataclasses.replace(latest, notices=(*others, state))
+
+            return self.delivery_state(await self._recorder.update(record.canary, record.name, change_record))
+
+        await self._delivery_queue.send(
+            record.canary,
+            notice,
+            plan=lambda: (notice,),
+            update=update,
+            leadership=leadership,
+            is_separate=is_separate,
+        )
+
+    def delivery_state(self, record: CanaryRevision) -> DeliveryState:
+        channel = self._delivery_queue.name
+        dedup_key = f"pullback/{record.namespace}/{record.name}/{record.uid}"
+        return record.notice(channel) or DeliveryState(channel, dedup_key)
+
+
+class PromotionNoticeTask:
+    """Reports to one channel that a revision is the stable version, or that a person must finish its release."""
+
+    def __init__(
+        self,
+        *,
+        delivery_queue: DeliveryQueue,
+        store: Store,
+        recorder: RevisionUpdater,
+        clock: protocols.Clock,
+        severity: Severity,
+    ) -> None:
+        self.name = f"promotions {delivery_queue.name}"
+        self._style = delivery_queue.channel.style
+        self._notices = RevisionNotices(delivery_queue, recorder)
+        self._store = store
+        self._clock = clock
+        self._severity = severity
+
+    def concerns(self, ref: CanaryRef) -> bool:
+        return bool(self._find_unreported(ref))
+
+    async def work(self, ref: CanaryRef, leadership: Leadership) -> float | None:
+        canary = self._store.canary(ref)
+        if canary is None:
+            return None
+        for record in self._find_unreported(ref):
+            if revision_notices.must_be_finished(record, canary):
+                notice = revision_notices.build_finish_notice(
+                    record, canary, self._style, self._severity, self._clock.now()
+                )
+            else:
+                notice = revision_notices.build_promotion_notice(
+                    record, self._store.revisions(ref), canary, self._style, self._severity
+                )
+            if notice is not None:
+                await self._notices.send(record, notice, leadership)
+        return None
+
+    def _find_unreported(self, ref: CanaryRef) -> list[CanaryRevision]:
+        now, canary = self._clock.now(), self._store.canary(ref)
+        stable = self._store.stable_workload(canary) if canary is not None else None
+        if canary is None or (stable is not None and stable.has_status and stable.pending_rollout):
+            return []  # the stable version is changing
+        return [
+            one
+            for one in self._store.revisions(ref)
+            if (key := revision_notices.release_notice_key(one, canary, now))
+            and key not in self._notices.delivery_state(one).finished_keys
+        ]
+
+
+class GateNoticeTask:
+    """Reports to one channel that a gate stays closed."""
+
+    def __init__(
+        self,
+        *,
+        delivery_queue: DeliveryQueue,
+        store: Store,
+        recorder: RevisionUpdater,
+        clock: protocols.Clock,
+        severity: Severity,
+        closed_notice_after: float,
+        requests_approvals: bool = False,
+    ) -> None:
+        """``closed_notice_after``: seconds for which the gate must be closed.
+
+        ``requests_approvals``: a notice about a missing approval is sent immediately, because the channel has a button
+        to approve.
+        """
+        self.name = f"gates {delivery_queue.name}"
+        self._style = delivery_queue.channel.style
+        self._notices = RevisionNotices(delivery_queue, recorder)
+        self._store = store
+        self._clock = clock
+        self._severity = severity
+        self._closed_notice_after = closed_notice_after
+        self._requests_approvals = requests_approvals
+
+    def concerns(self, ref: CanaryRef) -> bool:
+        return bool(self._find_unreported(ref))
+
+    async def work(self, ref: CanaryRef, leadership: Leadership) -> float | None:
+        """Returns the seconds until the next notice is due."""
+        for _ in range(len(self._find_unreported(ref))):
+            unreported = self._find_unreported(ref)
+            if not unreported:
+                return None
+            record, canary, gate = unreported[0]
+            now = self._clock.now()
+            seconds = (self._notice_time(gate) - now).total_seconds()
+            if seconds > 0:
+                return seconds
+            notice = revision_notices.build_gate_notice(record, canary, gate, self._style, self._severity, now)
+            if notice is None:
+                return None
+            await self._notices.send(record, notice, leadership)
+        return None
+
+    def _find_unreported(self, ref: CanaryRef) -> list[tuple[CanaryRevision, Canary, GateRecord]]:
+        """Returns the gate first whose notice is due first."""
+        canary = self._store.canary(ref)
+        if canary is None:
+            return []
+        found = [
+            (record, canary, gate)
+            for record in self._store.revisions(ref)
+            for gate in revision_notices.closed_gates(record, canary)
+            if revision_notices.gate_notice_key(record, gate) not in self._notices.delivery_state(record).finished_keys
+        ]
+        return sorted(found, key=lambda one: self._notice_time(one[2]))
+
+    def _notice_time(self, gate: GateRecord) -> datetime.datetime:
+        return revision_notices.gate_notice_time(
+            gate, self._closed_notice_after, requests_approvals=self._requests_approvals
+        )

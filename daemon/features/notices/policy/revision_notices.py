@@ -1,0 +1,381 @@
+"""Builds notices about revisions: closed gates, approval requests, missed alerts, a canary at 100%, and promotions.
+
+Each channel gets each of these notices once per analysis. Incident services get none, because it is not
+known that users are affected.
+"""
+
+import bisect
+import dataclasses
+import datetime
+import itertools
+from collections.abc import Iterable, Iterator
+
+from daemon.core.correlation import missed_alerts, versions
+from daemon.core.rollback.policy.messages import pullback_command
+from daemon.model.canary import Canary, CanaryPhase
+from daemon.model.decision import Reason
+from daemon.model.gate import ACCEPTANCE_GATES, WebhookType
+from daemon.model.notice import (
+    Button,
+    ChannelStyle,
+    DeliveryState,
+    Fact,
+    Notice,
+    NoticeAction,
+    NoticeSummary,
+    RollbackState,
+    Severity,
+)
+from daemon.model.revision import CanaryRevision, EntryKind, GateRecord, MissedAlert, RevisionPhase, TimelineEntry
+from daemon.model.weights import FULL_PERCENT, is_same_weight
+from daemon.parsing import formats
+from daemon.parsing.formats import describe_duration
+
+_ANALYSED_PHASES = frozenset({CanaryPhase.PROGRESSING, CanaryPhase.WAITING_PROMOTION})
+_WAITING_GATES = {
+    RevisionPhase.PENDING: frozenset({WebhookType.CONFIRM_ROLLOUT}),
+    RevisionPhase.ANALYSING: frozenset({WebhookType.CONFIRM_TRAFFIC_INCREASE, WebhookType.CONFIRM_PROMOTION}),
+}
+"""The gates at which a revision can wait without end. At the other gates Flagger counts failures and stops."""
+_APPROVAL_REASONS = frozenset({
+    Reason.APPROVAL_MISSING, Reason.APPROVAL_OF_ANOTHER_REVISION, Reason.APPROVAL_EXPIRED, Reason.APPROVAL_USED,
+})  # fmt: skip
+
+_MAX_PROMOTION_AGE = datetime.timedelta(hours=1)
+"""A new channel gets no notices about earlier promotions."""
+_FAILED_CHECK_DELAY = datetime.timedelta(seconds=30)
+"""A check before the first request, such as a migration, that still fails after this time needs a person."""
+_UNDECIDED_SECONDS = 900.0
+"""A check that cannot run, or a suspicion that lasts, usually needs a person."""
+_MAX_STAGES = 12
+
+
+# -- closed gates
+
+
+def closed_gates(record: CanaryRevision, canary: Canary | None) -> tuple[GateRecord, ...]:
+    """The gates at which the revision waits now, the longest time first. Soak times do not count."""
+    if canary is None or canary.suspended:
+        return ()
+    if record.phase is RevisionPhase.ANALYSING and (
+        record.revision != canary.revision or canary.phase not in _ANALYSED_PHASES
+    ):
+        return ()
+    waiting = _WAITING_GATES.get(record.phase, frozenset())
+    if waiting and not canary.has_controller:
+        waiting |= frozenset(ACCEPTANCE_GATES)  # at 0%, nothing counts their failures
+    closed = [gate for gate in record.gates if gate.hook in waiting and gate.closed_since is not None]
+    return tuple(sorted(closed, key=lambda gate: (gate.closed_since or gate.at, gate.hook)))
+
+
+def gate_notice_key(record: CanaryRevision, gate: GateRecord) -> str:
+    return f"gate-{gate.hook}-{record.attempt}"
+
+
+def gate_notice_time(gate: GateRecord, delay: float, *, requests_approvals: bool = False) -> datetime.datetime:
+    """When the gate has been closed for ``delay`` seconds. ``requests_approvals``: now, if it waits for an approval."""
+    if gate.reason == Reason.CHECK_UNDECIDED:
+        delay = min(delay, _UNDECIDED_SECONDS)
+    is_request = requests_approvals and waits_for_approval(gate)
+    due_at = gate.at if is_request else formats.add_seconds(gate.closed_since or gate.at, delay)
+    is_rejected = gate.reason == Reason.CHECK_FAILED and gate.hook in ACCEPTANCE_GATES
+    return min(due_at, gate.at + _FAILED_CHECK_DELAY) if is_rejected else due_at
+
+
+def waits_for_approval(gate: GateRecord) -> bool:
+    """Whether the promotion only needs an approval."""
+    return not gate.opened and gate.hook == WebhookType.CONFIRM_PROMOTION and gate.reason in _APPROVAL_REASONS
+
+
+def dedup_key(record: CanaryRevision, key: str) -> str:
+    """Identifies a notice about a revision in external systems."""
+    return f"pullback/{record.namespace}/{record.name}/{record.uid}/{key}"
+
+
+def build_gate_notice(
+    record: CanaryRevision,
+    canary: Canary,
+    gate: GateRecord,
+    style: ChannelStyle,
+    severity: Severity,
+    now: datetime.datetime,
+) -> Notice | None:
+    """``None`` for an incident service."""
+    closed_since = gate.closed_since or gate.at
+    is_named = record.version or record.revision
+    revision = versions.describe_revision(record.version, record.revision) if is_named else "the next revision"
+    duration = describe_duration((now - closed_since).total_seconds())
+    title = f"{canary.ref} has waited at {gate.hook} for {duration}"
+    commands = [pullback_command("status", canary.ref), pullback_command("timeline", canary.ref)]
+    stage_facts: tuple[Fact, ...] = ()
+    if gate.hook == WebhookType.CONFIRM_PROMOTION:
+        commands.insert(0, pullback_command("approve", canary.ref, "--reason ..."))
+        stage_facts = tuple(_stage_facts(record, now))
+    if waits_for_approval(gate):
+        title = f"{canary.ref} waits for an approval"
+    summary = _build_summary(
+        record, canary, gate_notice_key(record, gate), severity,
+        state=RollbackState.AT_ZERO,
+        title=title,
+        summary=f"{revision} waits: {gate.reason}: {gate.detail}",
+        facts=(
+            Fact("Gate", gate.hook),
+            Fact("Closed since", f"{closed_since:%Y-%m-%d %H:%M:%SZ}"),
+            Fact("Reason", f"{gate.reason}: {gate.detail}"),
+            Fact("Phase", str(canary.phase)),
+            *stage_facts,
+        ),
+        commands=tuple(commands),
+        received_at=closed_since,
+        buttons=(Button.APPROVE, Button.NOT_YET) if waits_for_approval(gate) else (),
+    )  # fmt: skip
+    return _build_notice(gate_notice_key(record, gate), summary, style, now)
+
+
+# -- alerts without a match
+
+
+def build_missed_alert_notice(
+    record: CanaryRevision, canary: Canary, missed: MissedAlert, style: ChannelStyle, severity: Severity
+) -> Notice | None:
+    """``None`` for an incident service."""
+    key, candidates = missed_alerts.notice_key(record, missed), ", ".join(map(str, missed.candidates))
+    commands = tuple(pullback_command("rollback", ref, "--reason unmatched-alert") for ref in missed.candidates)
+    summary = _build_summary(
+        record, canary, key, severity,
+        state=RollbackState.ACTION_REQUIRED,
+        title=f"{missed.alertname} fires, but no canary was rolled back",
+        summary=f"{missed_alerts.describe(missed)} If it concerns one of the candidates, roll that one back.",
+        facts=(Fact("Alert", missed.alertname), Fact("Reason", missed.reason), Fact("Candidates", candidates)),
+        commands=commands,
+        received_at=missed.at,
+    )  # fmt: skip
+    notice = _build_notice(key, summary, style, missed.at)
+    # A Kubernetes Event has only this text.
+    return notice and dataclasses.replace(notice, text=f"{summary.description} {' or '.join(commands)}")
+
+
+# -- promotions
+
+
+@dataclasses.dataclass(frozen=True, slots=True)
+class StageSummary:
+    """One weight of the analysis, its duration in seconds, and the last result of each check."""
+
+    weight: float
+    duration: float
+    checks: tuple[str, ...]
+
+
+def promotion_notice_key(record: CanaryRevision) -> str:
+    return f"promoted-{record.attempt}"
+
+
+def finish_notice_key(record: CanaryRevision) -> str:
+    return f"finish-{record.attempt}"
+
+
+def release_notice_key(record: CanaryRevision, canary: Canary, now: datetime.datetime) -> str:
+    """The key of the notice about the end of the release. Empty if there is nothing to report."""
+    if must_be_finished(record, canary):
+        return finish_notice_key(record)
+    return promotion_notice_key(record) if is_recently_promoted(record, now) else ""
+
+
+def must_be_finished(record: CanaryRevision, canary: Canary) -> bool:
+    """Whether the stage driver has raised the canary to 100%. A person must then make its version the stable one."""
+    if not canary.stage_driven or record.phase is not RevisionPhase.ANALYSING or record.revision != canary.revision:
+        return False
+    return bool(record.weights) and is_same_weight(record.weights[-1].weight, FULL_PERCENT)
+
+
+def build_finish_notice(
+    record: CanaryRevision, canary: Canary, style: ChannelStyle, severity: Severity, now: datetime.datetime
+) -> Notice | None:
+    """``None`` for an incident service."""
+    since, version = record.weights[-1].since, image_versions(record)
+    summary = _build_summary(
+        record, canary, finish_notice_key(record), severity,
+        state=RollbackState.COMPLETED,
+        title=f"{canary.ref} has passed all stages",
+        summary=f"{version} gets all requests since {since:%H:%M:%SZ}. To finish the release, make it stable.",
+        facts=(Fact("Version", version), Fact("Revision", record.revision), *_stage_facts(record, now)),
+        commands=(pullback_command("finish", canary.ref), pullback_command("timeline", canary.ref)),
+        received_at=record.started_at or since,
+    )  # fmt: skip
+    return _build_notice(finish_notice_key(record), summary, style, since)
+
+
+def is_recently_promoted(record: CanaryRevision, now: datetime.datetime) -> bool:
+    """Whether the promotion is new enough for a notice."""
+    promoted_at = record.promoted_at if record.phase is RevisionPhase.PROMOTED else None
+    return promoted_at is not None and now - promoted_at < _MAX_PROMOTION_AGE
+
+
+def build_promotion_notice(
+    record: CanaryRevision, records: Iterable[CanaryRevision], canary: Canary, style: ChannelStyle, severity: Severity
+) -> Notice | None:
+    """``None`` for an incident service."""
+    promoted_at = record.promoted_at
+    if promoted_at is None:
+        return None
+    previous = _find_previous(record, promoted_at, records)
+    new, old = image_versions(record), image_versions(previous) if previous is not None else ""
+    is_revert = previous is not None and previous.phase is RevisionPhase.REVERTED
+    reverts = () if is_revert else (pullback_command("revert", canary.ref),)
+    started_at = record.started_at or promoted_at
+    duration = describe_duration(max(0.0, (promoted_at - started_at).total_seconds()))
+    replaced = f", which replaces {old}" if old else ""
+    summary = _build_summary(
+        record, canary, promotion_notice_key(record), severity,
+        state=RollbackState.COMPLETED,
+        title=f"{canary.ref} " + (f"was reverted to {new}" if is_revert else f"was promoted to {new}"),
+        summary=f"{new} is the stable version since {promoted_at:%H:%M:%SZ}{replaced}. It took {duration}.",
+        facts=tuple(_promotion_facts(record, new, old, duration)),
+        commands=(*reverts, pullback_command("timeline", canary.ref)),
+        received_at=started_at,
+    )  # fmt: skip
+    return _build_notice(promotion_notice_key(record), summary, style, promoted_at)
+
+
+def summarize_stages(record: CanaryRevision, now: datetime.datetime | None = None) -> tuple[StageSummary, ...]:
+    """The stages of the analysis. The weight 0 after the promotion is not a stage.
+
+    ``now`` is the end of the last stage if the revision is not promoted.
+    """
+    if not record.weights:
+        return ()
+    weights = list(record.weights)
+    while len(weights) > 1 and is_same_weight(weights[-1].weight, 0):
+        weights.pop()
+    end = record.weights[len(weights)].since if len(weights) < len(record.weights) else record.promoted_at or now
+    ends = [*(one.since for one in weights[1:]), end or weights[-1].since]
+    checks = sorted((one for one in record.timeline if one.kind is EntryKind.CHECK), key=lambda one: one.at)
+    times = [one.at for one in checks]
+    summaries, stop = [], 0
+    for one, until in zip(weights, ends, strict=True):
+        # An entry belongs to at most one stage, even if the times of the weights are not in order.
+        start = bisect.bisect_left(times, one.since, stop)
+        stop = bisect.bisect_left(times, until, start)
+        seconds = max(0.0, (until - one.since).total_seconds())
+        summaries.append(StageSummary(one.weight, seconds, tuple(_last_results(checks[start:stop]))))
+    return tuple(summaries)
+
+
+def _last_results(entries: Iterable[TimelineEntry]) -> Iterator[str]:
+    """The last entry of each check. The timeline starts a new entry for a check at every stage."""
+    last = {one.key.rpartition(" ")[0]: one.text for one in sorted(entries, key=lambda one: one.last_at or one.at)}
+    yield from (text for _, text in sorted(last.items()))
+
+
+def image_versions(record: CanaryRevision) -> str:
+    """The tags of the images."""
+    tags = dict.fromkeys(versions.image_tag(image) or image for image in record.images)
+    return ", ".join(tags) or record.revision
+
+
+def _find_previous(
+    record: CanaryRevision, promoted_at: datetime.datetime, records: Iterable[CanaryRevision]
+) -> CanaryRevision | None:
+    others = (one for one in records if one.name != record.name)
+    earlier = [one for one in others if one.promoted_at is not None and one.promoted_at < promoted_at]
+    return max(earlier, key=lambda one: (one.promoted_at or one.created_at, one.name), default=None)
+
+
+def _promotion_facts(record: CanaryRevision, new: str, old: str, duration: str) -> Iterator[Fact]:
+    yield Fact("Version", f"{old} → {new}" if old else new)
+    yield Fact("Revision", record.revision)
+    yield Fact("Duration", duration)
+    yield from _stage_facts(record, None)
+    actions = [one.text for one in record.timeline if one.kind is EntryKind.ACTION]
+    if actions:
+        yield Fact("By people", "; ".join(actions[-3:]))
+
+
+# -- both
+
+
+def _stage_facts(record: CanaryRevision, now: datetime.datetime | None) -> Iterator[Fact]:
+    for stage in itertools.islice(summarize_stages(record, now), _MAX_STAGES):
+        checks = "; ".join(stage.checks) or "no check"
+        yield Fact(f"At {stage.weight:g}%", f"{describe_duration(stage.duration)}: {checks}")
+
+
+def _build_summary(
+    record: CanaryRevision,
+    canary: Canary,
+    key: str,
+    severity: Severity,
+    *,
+    state: RollbackState,
+    title: str,
+    summary: str,
+    facts: tuple[Fact, ...],
+    commands: tuple[str, ...],
+    received_at: datetime.datetime,
+    buttons: tuple[Button, ...] = (),
+) -> NoticeSummary:
+    return NoticeSummary(
+        dedup_key=dedup_key(record, key),
+        namespace=canary.ref.namespace,
+        canary=canary.ref.name,
+        revision=record.revision,
+        record=record.name,
+        canary_uid=canary.uid,
+        record_uid="",
+        state=state,
+        severity=severity,
+        title=title,
+        description=summary,
+        facts=facts,
+        links=(),
+        commands=commands,
+        received_at=received_at,
+        buttons=buttons,
+        canary_kind=canary.object_kind,
+    )
+
+
+def _build_notice(key: str, summary: NoticeSummary, style: ChannelStyle, at: datetime.datetime) -> Notice | None:
+    if style is ChannelStyle.INCIDENT:
+        return None
+    action = NoticeAction.POST if style is ChannelStyle.CHAT else NoticeAction.EVENT
+    return Notice(key, action, summary, at, summary.title)
+
+
+# -- the last update of an approval request, which has no buttons
+
+_MAX_AGE = datetime.timedelta(hours=24)
+"""Older messages do not change."""
+
+
+def find_ended_request(record: CanaryRevision, state: DeliveryState, now: datetime.datetime) -> GateRecord | None:
+    """The gate of a delivered request that needs no answer any more. None if there is no such request.
+
+    The last delivered notice must be the request, because ``state`` has the reference to that message only.
+    """
+    gate = record.gate(WebhookType.CONFIRM_PROMOTION)
+    if gate is None or not (gate.opened or record.is_ended) or now - gate.at > _MAX_AGE:
+        return None
+    is_last = state.delivered[-1:] == (gate_notice_key(record, gate),)
+    return gate if is_last and _end_key(record, gate) not in state.finished_keys else None
+
+
+def build_end_notice(
+    record: CanaryRevision, canary: Canary, gate: GateRecord, severity: Severity, now: datetime.datetime
+) -> Notice | None:
+    notice = build_gate_notice(record, canary, gate, ChannelStyle.CHAT, severity, now)
+    if notice is None:
+        return None
+    revision = versions.describe_revision(record.version, record.revision)
+    title, result = f"{canary.ref} was approved", gate.detail
+    if not gate.opened:
+        title, result = f"{canary.ref} needs no approval any more", f"{record.phase} without an approval"
+    summary = dataclasses.replace(
+        notice.summary, state=RollbackState.COMPLETED, title=title, description=f"{revision}: {result}", buttons=()
+    )
+    return dataclasses.replace(notice, key=_end_key(record, gate), summary=summary, text=title)
+
+
+def _end_key(record: CanaryRevision, gate: GateRecord) -> str:
+    return f"{gate_notice_key(record, gate)}-ended"

@@ -1,0 +1,250 @@
+"""Builds the summary of a rollback that notices show: reason, state, times, links, and the next commands.
+
+The summary is plain text. Each notifier adds the markup of its channel.
+"""
+
+import dataclasses
+import datetime
+import shlex
+import string
+import urllib.parse
+from collections.abc import Iterable, Iterator, Mapping, Sequence
+
+from daemon.core.correlation import versions
+from daemon.core.rollback.policy.messages import pullback_command
+from daemon.features.notices.policy import notice_plan
+from daemon.model.canary import Canary, CanaryRef
+from daemon.model.decision import NO_TRAFFIC_CHANGE_REASONS, UNKNOWN_PREFIX, Reason
+from daemon.model.notice import Button, Fact, Link, NoticeSummary, RollbackState, Severity
+from daemon.model.rollback import ConditionType, Rollback, RollbackPhase
+from daemon.model.rollback_status import evidence_config_map_name
+from daemon.parsing.text import without_credentials
+
+_VALUE_ANNOTATIONS = ("value", "current_value", "current")
+_THRESHOLD_ANNOTATIONS = ("threshold", "limit")
+_RUNBOOK_ANNOTATIONS = ("runbook_url", "runbook")
+_DASHBOARD_ANNOTATIONS = ("dashboard_url", "dashboard")
+_MAX_URL_LENGTH = 2000
+_MAX_PATCH_COMMANDS = 6
+"""With these, the other commands still fit into one chat message."""
+
+
+@dataclasses.dataclass(frozen=True, slots=True)
+class SummaryOptions:
+    """Settings for all summaries."""
+
+    severity: Severity = Severity.P1
+    """Of a rollback whose record has no severity."""
+    dashboard: str = ""
+    """URL with ``$namespace``, ``$canary`` and ``$revision``. It is used if the alert has no dashboard annotation."""
+
+
+def build_summary(
+    record: Rollback, canary: Canary | None, zero_commands: Sequence[str], revert_command: str, options: SummaryOptions
+) -> NoticeSummary:
+    """``zero_commands`` set the routes to 0 without Pullback. ``revert_command`` restores the last good version."""
+    state = find_state(record)
+    commands = tuple(_list_commands(record, zero_commands, revert_command, state))
+    return NoticeSummary(
+        dedup_key=notice_plan.dedup_key(record),
+        namespace=record.namespace,
+        canary=record.canary.name,
+        revision=record.revision,
+        record=record.name,
+        canary_uid=canary.uid if canary else "",
+        record_uid=record.uid,
+        state=state,
+        severity=record.severity or options.severity,
+        title=_build_title(record, state),
+        description=_build_text(record),
+        facts=tuple(Fact(name, value) for name, value in _list_facts(record) if value),
+        links=_list_links(record, options),
+        commands=commands,
+        received_at=record.started_at,
+        buttons=tuple(_list_buttons(record, can_revert=revert_command in commands)),
+        dry_run=record.dry_run,
+        is_drill=record.is_drill,
+        canary_kind=canary.object_kind if canary else record.canary_kind,
+    )
+
+
+def find_state(record: Rollback) -> RollbackState:
+    if record.phase is RollbackPhase.FAILED:
+        is_promoted = has_reason(record, Reason.REVISION_PROMOTED)
+        return RollbackState.ACTION_REQUIRED if is_promoted else RollbackState.COMPLETED
+    if record.is_finished:
+        return RollbackState.COMPLETED
+    if record.phase is RollbackPhase.ESCALATED:
+        return RollbackState.ACTION_REQUIRED
+    return RollbackState.AT_ZERO if record.timeline.zeroed_at else RollbackState.IN_PROGRESS
+
+
+def is_after_promotion(record: Rollback) -> bool:
+    """Whether no traffic is moved, because the stable version has the new template already."""
+    return has_reason(record, *NO_TRAFFIC_CHANGE_REASONS - {Reason.STABLE_NOT_READY}, Reason.REVISION_PROMOTED)
+
+
+def has_reason(record: Rollback, *reasons: Reason) -> bool:
+    """Whether the rollback has ended or escalated for one of these reasons. Conditions have reasons in CamelCase."""
+    found = {condition.reason.replace("-", "").lower() for condition in record.conditions
+             if condition.type in {ConditionType.COMPLETED, ConditionType.ESCALATED}}  # fmt: skip
+    return any(reason.replace("-", "") in found for reason in reasons)
+
+
+def _build_title(record: Rollback, state: RollbackState) -> str:
+    prefix = f"{notice_plan.DRILL_PREFIX}: " if record.is_drill else ""
+    if record.dry_run:
+        return f"DRY RUN: {prefix}{record.canary} would be rolled back"
+    return prefix + _describe_state(record, state)
+
+
+def _describe_state(record: Rollback, state: RollbackState) -> str:
+    name = str(record.canary)
+    match record.phase, state:
+        case _, RollbackState.ACTION_REQUIRED:
+            return f"Action required: {name}"
+        case RollbackPhase.COMPLETED, _:
+            return f"{name} was rolled back"
+        case RollbackPhase.FAILED, _:
+            return f"Rollback of {name} ended without effect"
+        case RollbackPhase.PROVED, _:
+            is_partial = any(statement.startswith(UNKNOWN_PREFIX) for statement in record.proof)
+            return f"{name} is at 0%, proved" + (" as far as Pullback can observe" if is_partial else "")
+        case RollbackPhase.ZEROED, _:
+            return f"{name} is at 0%"
+        case _:
+            return f"Rolling back {name}"
+
+
+def _build_text(record: Rollback) -> str:
+    annotations = _alert_annotations(record)
+    description = annotations.get("summary") or annotations.get("description") or ""
+    revision = versions.describe_revision(record.version, record.revision)
+    parts = [f"{revision[0].upper()}{revision[1:]}: {record.reason}.", description, record.message]
+    return " ".join(part if part.endswith((".", "!", "?")) else part + "." for part in parts if part)
+
+
+def _alert_annotations(record: Rollback) -> Mapping[str, str]:
+    return record.alert.annotations if record.alert else {}
+
+
+def _first_value(annotations: Mapping[str, str], names: Iterable[str]) -> str:
+    return next((annotations[name] for name in names if annotations.get(name)), "")
+
+
+# -- facts
+
+
+def _list_facts(record: Rollback) -> Iterator[tuple[str, str]]:
+    alert, timeline, annotations = record.alert, record.timeline, _alert_annotations(record)
+    yield "Alert", alert.labels.get("alertname", "") if alert else ""
+    yield "Value", _first_value(annotations, _VALUE_ANNOTATIONS)
+    yield "Threshold", _first_value(annotations, _THRESHOLD_ANNOTATIONS)
+    yield "Requested by", record.requested_by
+    yield "Traffic before", ", ".join(f"{one.before:g}% on {one.route} {one.path}" for one in record.weights[:5])
+    if alert is not None:
+        yield "Firing → received", _describe_duration(alert.starts_at, record.started_at)
+    yield "Received → 0%", _describe_duration(record.started_at, timeline.zeroed_at)
+    yield "Received → proved", _describe_duration(record.started_at, timeline.proved_at)
+    yield "Received → completed", _describe_duration(record.started_at, timeline.completed_at)
+    yield "Proof", "; ".join(record.proof)
+    if record.drift_corrections:
+        yield "Drift", notice_plan.describe_drift(record)
+    yield "Evidence", _describe_evidence(record)
+    if record.cleanup is not None:
+        yield "Cleanup", f"{record.cleanup.state}: {record.cleanup.detail}"
+    for follow_up in record.follow_ups:
+        yield str(follow_up.kind), f"{follow_up.state}: {follow_up.detail}"
+    yield "Canary found by", alert.matched_by if alert else ""
+
+
+def _describe_duration(since: datetime.datetime, until: datetime.datetime | None) -> str:
+    if until is None:
+        return ""
+    seconds = max(0.0, (until - since).total_seconds())
+    return f"{seconds:.3f} s" if seconds < 10 else f"{seconds:.0f} s"
+
+
+def _describe_evidence(record: Rollback) -> str:
+    evidence = record.evidence
+    if evidence is None:
+        config_map = _evidence_config_map(record)
+        return f"will be stored in ConfigMap {config_map}" if config_map else ""
+    stored = f"ConfigMap {evidence.config_map}, {evidence.pods} pods" if evidence.config_map else "none"
+    return f"{stored} (missing: {'; '.join(evidence.missing)})" if evidence.missing else stored
+
+
+def _evidence_config_map(record: Rollback) -> str:
+    """The ConfigMap that has the evidence, or will have it. Empty if there will be none.
+
+    An incident opens before the evidence is stored, and gets no update.
+    """
+    if record.evidence is not None:
+        return record.evidence.config_map
+    return "" if record.is_finished or record.dry_run else evidence_config_map_name(record.name)
+
+
+# -- links
+
+
+def _list_links(record: Rollback, options: SummaryOptions) -> tuple[Link, ...]:
+    alert, annotations = record.alert, _alert_annotations(record)
+    dashboard = string.Template(options.dashboard).safe_substitute(
+        namespace=urllib.parse.quote(record.namespace, safe=""),
+        canary=urllib.parse.quote(record.canary.name, safe=""),
+        revision=urllib.parse.quote(record.revision, safe=""),
+    )
+    candidates = (
+        ("Runbook", _first_value(annotations, _RUNBOOK_ANNOTATIONS)),
+        ("Dashboard", _first_value(annotations, _DASHBOARD_ANNOTATIONS) or dashboard),
+        ("Alert", alert.generator_url if alert else ""),
+        ("Alertmanager", alert.external_url if alert else ""),
+    )
+    return tuple(Link(name, without_credentials(url)) for name, url in candidates if is_link(url))
+
+
+def is_link(url: str) -> bool:
+    """Whether the URL is safe to show as a link: http or https, with a host, without spaces and markup characters."""
+    if not url or len(url) > _MAX_URL_LENGTH:
+        return False
+    if any(character.isspace() or ord(character) < 33 or character in "<>\"'|`" for character in url):
+        return False
+    try:
+        parts = urllib.parse.urlsplit(url)
+        return parts.scheme in {"http", "https"} and bool(parts.hostname)
+    except ValueError:
+        return False
+
+
+# -- buttons and commands
+
+
+def _list_buttons(record: Rollback, *, can_revert: bool) -> Iterator[Button]:
+    if not (record.is_finished or record.released_by or record.dry_run):
+        yield Button.RELEASE
+    if can_revert:
+        yield Button.REVERT
+    if record.evidence is not None and record.evidence.config_map:
+        yield Button.SHOW_EVIDENCE
+
+
+def limit_zero_commands(commands: Sequence[str], canary: CanaryRef) -> tuple[str, ...]:
+    """The first commands, and one that prints all of them: a channel omits commands that are too long."""
+    return (*commands[:_MAX_PATCH_COMMANDS], pullback_command("plan", canary)) if commands else ()
+
+
+def _list_commands(
+    record: Rollback, zero_commands: Sequence[str], revert_command: str, state: RollbackState
+) -> Iterator[str]:
+    moves_no_traffic = has_reason(record, *NO_TRAFFIC_CHANGE_REASONS, Reason.REVISION_PROMOTED)
+    if state is RollbackState.ACTION_REQUIRED and moves_no_traffic:
+        # Without ready stable pods, a revert would replace the only pods that work.
+        if revert_command and not has_reason(record, Reason.STABLE_NOT_READY):
+            yield revert_command
+    elif state is RollbackState.ACTION_REQUIRED:
+        yield from limit_zero_commands(zero_commands, record.canary)
+    namespace = shlex.quote(record.namespace)
+    yield f"kubectl describe rollback {shlex.quote(record.name)} -n {namespace}"
+    config_map = _evidence_config_map(record)
+    if config_map:
+        yield f"kubectl get configmap {shlex.quote(config_map)} -n {namespace} -o jsonpath='{{.data.summary\\.txt}}'"

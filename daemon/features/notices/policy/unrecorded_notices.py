@@ -1,0 +1,92 @@
+"""Plans the notices about a rollback whose record the API server does not store.
+
+All other notices come from the record. But the fault that blocks a route write often blocks every write, for example
+a policy engine that is down, or a full etcd.
+"""
+
+from daemon.core.correlation import versions
+from daemon.core.rollback.policy import evaluation, messages
+from daemon.features.notices.policy import rollback_summary
+from daemon.features.notices.policy.notice_plan import NoticeEvent
+from daemon.model.decision import NO_TRAFFIC_CHANGE_REASONS, CanarySnapshot, Decision, Reason, RollbackRequest, Verdict
+from daemon.model.notice import ChannelStyle, Fact, Notice, NoticeAction, NoticeSummary, RollbackState, Severity
+from daemon.model.rollback import Rollback
+
+UNRECORDED = "unrecorded"
+
+_ESCALATION_SECONDS = 3.0
+"""Time for further attempts to store an escalation. The canary can still have traffic."""
+_PATIENCE_SECONDS = 15.0
+"""The same for a rollback that works. A short fault of the API server must not cause a second incident."""
+_TRAFFIC_MUST_STAY = NO_TRAFFIC_CHANGE_REASONS | {Reason.REVISION_PROMOTED}
+_ACTIONS = {
+    ChannelStyle.CHAT: NoticeAction.POST,
+    ChannelStyle.INCIDENT: NoticeAction.OPEN,
+    ChannelStyle.EVENTS: NoticeAction.EVENT,
+}
+
+
+def find_due_key(request: RollbackRequest, record: Rollback | None, seconds: float, *, is_escalated: bool) -> str:
+    """The key of the notice after the record's writes have failed for ``seconds``. Empty if none is needed."""
+    if request.dry_run or request.is_drill:
+        return ""
+    if is_escalated:
+        is_stored = record is not None and record.timeline.escalated_at is not None
+        return "" if is_stored or seconds < _ESCALATION_SECONDS else f"{UNRECORDED}-{NoticeEvent.ESCALATED}"
+    is_stored = record is not None and record.is_accepted
+    return "" if is_stored or seconds < _PATIENCE_SECONDS else UNRECORDED
+
+
+def build_notice(
+    snapshot: CanarySnapshot, key: str, problem: str, style: ChannelStyle, severity: Severity
+) -> Notice | None:
+    """``problem`` is the error of the record's last write. ``None`` if the rollback has ended.
+
+    All replicas compute the same ``dedup_key``, so an incident service opens one incident.
+    """
+    request, canary = snapshot.request, snapshot.canary
+    if request is None or canary is None:
+        return None
+    decision = evaluation.evaluate_active(snapshot)
+    revision = versions.describe_revision(snapshot.version, request.revision)
+    summary = NoticeSummary(
+        dedup_key=f"pullback/{canary.ref.namespace}/{request.record_name}/{key}",
+        namespace=canary.ref.namespace,
+        canary=canary.ref.name,
+        revision=request.revision,
+        record=request.record_name,
+        canary_uid=canary.uid,
+        record_uid="",
+        state=RollbackState.ACTION_REQUIRED,
+        severity=request.severity or severity,
+        title=f"Action required: {canary.ref} {_describe_state(snapshot, decision)}, "
+        "and its rollback cannot be recorded",
+        description=f"Rollback of {revision}: {request.reason}. {_describe_escalation(decision)}"
+        f"The API server does not store the record: {problem}. Pullback keeps trying.",
+        facts=(Fact("Requested by", request.requested_by),),
+        links=(),
+        commands=_list_commands(snapshot, request, decision),
+        received_at=request.received_at,
+        canary_kind=canary.object_kind,
+    )
+    return Notice(key, _ACTIONS[style], summary, snapshot.now, summary.description)
+
+
+def _describe_state(snapshot: CanarySnapshot, decision: Decision) -> str:
+    if decision.reason in _TRAFFIC_MUST_STAY:
+        return "cannot be rolled back"
+    return "has its routes at 0%" if snapshot.receives_no_traffic else "can still get traffic"
+
+
+def _describe_escalation(decision: Decision) -> str:
+    needs_person = decision.verdict is Verdict.ESCALATE or decision.reason in _TRAFFIC_MUST_STAY
+    return f"{decision.reason}: {decision.detail}. " if needs_person else ""
+
+
+def _list_commands(snapshot: CanarySnapshot, request: RollbackRequest, decision: Decision) -> tuple[str, ...]:
+    if decision.reason in _TRAFFIC_MUST_STAY:
+        # Without ready stable pods, a revert would replace the only pods that work.
+        return () if decision.reason is Reason.STABLE_NOT_READY else (snapshot.revert_command,)
+    if snapshot.receives_no_traffic:
+        return ()
+    return rollback_summary.limit_zero_commands(messages.zero_commands(snapshot), request.canary)

@@ -1,0 +1,148 @@
+"""Notifies people of a rollback whose record cannot be written.
+
+Every replica does this for its own rollbacks: no other one knows of them, and there may be no leader.
+"""
+
+import asyncio
+import dataclasses
+from collections import Counter, defaultdict
+from collections.abc import Mapping
+
+from daemon import errors, protocols
+from daemon.concurrency import backoff
+from daemon.concurrency.time_slices import iterate_in_slices
+from daemon.core.cluster.store import Store
+from daemon.core.rollback.reconcile_state import ReconcileStates
+from daemon.core.rollback.snapshot import SnapshotBuilder
+from daemon.features.notices.policy import unrecorded_notices
+from daemon.model.canary import CanaryRef
+from daemon.model.decision import RollbackRequest
+from daemon.model.notice import Notice, Severity
+from daemon.model.steps import CreateRollback, StepResult, UpdateRollback
+from daemon.protocols import Observer
+
+_CHECK_SECONDS = 1.0
+_CONCURRENCY = 2
+"""Simultaneous notices to one channel."""
+_BACKOFF_INITIAL_SECONDS, _BACKOFF_MAX_SECONDS = 1.0, 60.0
+
+
+@dataclasses.dataclass(slots=True)
+class _Failure:
+    """The failed writes of one rollback's record. ``since`` is the time of the event loop when they began."""
+
+    request: RollbackRequest
+    since: float
+    problem: str
+    """The error of the last write. Empty if this write has succeeded."""
+    started: set[tuple[str, str]] = dataclasses.field(default_factory=set)
+    """Channel and key of each notice that is delivered, rejected, or on its way."""
+    failed_deliveries: Counter[str] = dataclasses.field(default_factory=Counter)
+    """By channel."""
+
+
+class UnrecordedRollbacks(Observer):
+    """Collects the failed writes. ``run`` sends each notice once, in the background (invariant 2)."""
+
+    def __init__(
+        self,
+        *,
+        store: Store,
+        states: ReconcileStates,
+        snapshots: SnapshotBuilder,
+        channels: Mapping[str, protocols.Notifier],
+        observer: protocols.Observer,
+        random_source: protocols.Random,
+        severity: Severity,
+    ) -> None:
+        self._store = store
+        self._states = states
+        self._snapshots = snapshots
+        self._channels = channels
+        self._observer = observer
+        self._random_source = random_source
+        self._severity = severity
+        self._slots = {name: asyncio.Semaphore(_CONCURRENCY) for name in channels}
+        self._turns = defaultdict[tuple[str, str], asyncio.Lock](asyncio.Lock)
+        """By channel and namespace. Each namespace waits for a slot with one notice, so it delays no other one."""
+        self._failures: dict[CanaryRef, _Failure] = {}
+        self._has_failures = asyncio.Event()
+
+    def step_done(self, canary: CanaryRef, result: StepResult) -> None:
+        if not isinstance(result.step, CreateRollback | UpdateRollback) or isinstance(result.error, errors.Conflict):
+            return
+        failure, request = self._find_failure(canary), self._find_request(canary)
+        if request is None or result.step.rollback.name != request.record_name:
+            return
+        now = asyncio.get_running_loop().time()
+        if failure is not None:
+            failure.since = failure.since if failure.problem else now
+            failure.problem = "" if result.error is None else str(result.error)
+        elif result.error is not None:
+            self._failures[canary] = _Failure(request, now, str(result.error))
+            self._has_failures.set()
+
+    async def run(self) -> None:
+        """Runs until cancelled."""
+        async with asyncio.TaskGroup() as deliveries:
+            while True:
+                await self._has_failures.wait()
+                await asyncio.sleep(_CHECK_SECONDS)
+                async for ref in iterate_in_slices(self._failures):
+                    try:
+                        self._start_deliveries(ref, deliveries)
+                    except Exception as error:  # noqa: BLE001 - reported; the other canaries still get their notices
+                        self._observer.reconcile_failed(ref, error)
+                if not self._failures:
+                    self._has_failures.clear()
+
+    def _find_request(self, ref: CanaryRef) -> RollbackRequest | None:
+        state = self._states.get(ref)
+        return state.request if state is not None else None
+
+    def _find_failure(self, ref: CanaryRef) -> _Failure | None:
+        """Forgets the failure of a rollback that has ended."""
+        failure, request = self._failures.get(ref), self._find_request(ref)
+        if failure is not None and (request is None or request.received_at != failure.request.received_at):
+            del self._failures[ref]
+        return self._failures.get(ref)
+
+    def _start_deliveries(self, ref: CanaryRef, deliveries: asyncio.TaskGroup) -> None:
+        failure, state = self._find_failure(ref), self._states.get(ref)
+        if failure is None or not failure.problem or state is None or state.request is None:
+            return
+        record = self._store.record(ref, state.request.record_name)
+        seconds = asyncio.get_running_loop().time() - failure.since
+        is_escalated = state.escalated or bool(state.write_refused or state.abort_refused)
+        key = unrecorded_notices.find_due_key(state.request, record, seconds, is_escalated=is_escalated)
+        due = [name for name in self._channels if key and (name, key) not in failure.started]
+        if not due:
+            return
+        snapshot = self._snapshots.build(ref, state)
+        for name in due:
+            failure.started.add((name, key))
+            style = self._channels[name].style
+            notice = unrecorded_notices.build_notice(snapshot, key, failure.problem, style, self._severity)
+            if notice is not None:
+                deliveries.create_task(self._deliver(ref, name, notice, failure))
+
+    async def _deliver(self, ref: CanaryRef, channel: str, notice: Notice, failure: _Failure) -> None:
+        """Makes one attempt. If another one is needed, the next check builds the notice again from the latest state."""
+        try:
+            async with self._turns[channel, ref.namespace], self._slots[channel]:
+                if failure.problem:
+                    await self._channels[channel].deliver(notice, "", uncertain=True)
+                    self._observer.notice_sent(ref, channel, notice.key, None)
+                    return
+        except errors.ExternalError as error:
+            self._observer.notice_sent(ref, channel, notice.key, error)
+            if isinstance(error, errors.Rejected):
+                return
+            attempts = failure.failed_deliveries[channel]
+            failure.failed_deliveries[channel] += 1
+            delay = backoff.delay(attempts, _BACKOFF_INITIAL_SECONDS, _BACKOFF_MAX_SECONDS, self._random_source)
+            await asyncio.sleep(max(delay, error.retry_after if isinstance(error, errors.RateLimited) else 0.0))
+        except Exception as error:  # noqa: BLE001 - reported; a notifier must not stop the daemon
+            self._observer.reconcile_failed(ref, error)
+            return
+        failure.started.discard((channel, notice.key))

@@ -1,0 +1,53 @@
+"""Remembers sent notices until their record shows them, so that a failure to store it does not repeat them."""
+
+import dataclasses
+from collections.abc import Awaitable, Callable
+
+from daemon import errors
+from daemon.model.notice import DeliveryState
+
+_MAX_RECORDS = 10_000
+
+_Change = Callable[[DeliveryState], DeliveryState]
+_Update = Callable[[_Change], Awaitable[DeliveryState]]
+
+
+class UnstoredDeliveries:
+    """For one channel. A write can fail, and with an outdated definition it succeeds without storing the state."""
+
+    def __init__(self) -> None:
+        self._states: dict[str, DeliveryState] = {}
+
+    def add_to(self, stored: DeliveryState) -> DeliveryState:
+        """The state with the deliveries that it lacks."""
+        known = self._states.get(stored.dedup_key)
+        if known is None or known.finished_keys <= stored.finished_keys:
+            return stored
+        return dataclasses.replace(
+            known,
+            delivered=tuple(dict.fromkeys((*stored.delivered, *known.delivered))),
+            rejected=tuple(dict.fromkeys((*stored.rejected, *known.rejected))),
+        )
+
+    def include_in(self, update: _Update) -> _Update:
+        """An update that also writes the deliveries that are not stored yet."""
+
+        async def update_with_known(change: _Change) -> DeliveryState:
+            stored = await update(lambda one: self._remember(change(self.add_to(one))))
+            known = self.add_to(stored)
+            if known is stored:
+                self._states.pop(stored.dedup_key, None)
+            return known
+
+        return update_with_known
+
+    def require_stored(self, state: DeliveryState) -> None:
+        """Raises Unavailable, so that the caller writes again after a backoff."""
+        if state.dedup_key in self._states:
+            raise errors.Unavailable(f"the API server does not store which notices {state.channel} has received")
+
+    def _remember(self, state: DeliveryState) -> DeliveryState:
+        self._states[state.dedup_key] = state
+        if len(self._states) > _MAX_RECORDS:
+            del self._states[next(iter(self._states))]
+        return state

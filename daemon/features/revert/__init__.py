@@ -1,0 +1,1 @@
+"""Deploys the last good version after a promotion. Start with ``policy``."""

@@ -1,0 +1,140 @@
+"""Writes earlier pod templates, and lets the controller promote them without an analysis."""
+
+import datetime
+from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
+from typing import Any
+
+from daemon import errors
+from daemon.kubernetes import deployments, pod_selectors
+from daemon.kubernetes.adapter import ControllerAdapter, release_own_fields
+from daemon.kubernetes.adapters import ADAPTERS
+from daemon.kubernetes.client import KubernetesClient
+from daemon.model import annotations as model_annotations
+from daemon.model.canary import Canary, CanaryRef, Revert
+from daemon.model.resources import DEPLOYMENTS, Resource
+from daemon.model.revision import PodTemplate, RevertState
+from daemon.model.route import PatchOperation
+from daemon.ownership import Actor
+
+
+class KubernetesRevertClient:
+    """Implements ``protocols.RevertClient``."""
+
+    def __init__(self, client: KubernetesClient, find_actor: Callable[[Canary], Actor]) -> None:
+        """``find_actor`` returns the actor for which objects of a canary are written."""
+        self._client = client
+        self._find_actor = find_actor
+
+    # Reading
+
+    async def read(self, canary: Canary) -> RevertState:
+        return await self._adapter(canary).read_revert_state(canary)
+
+    async def read_history(self, canary: Canary) -> tuple[tuple[PodTemplate, ...], tuple[PodTemplate, ...]]:
+        return await self._adapter(canary).read_history(canary)
+
+    def _adapter(self, canary: Canary) -> ControllerAdapter:
+        return ADAPTERS[canary.controller](self._client, self._find_actor(canary))
+
+    # Pod templates
+
+    async def write_template(self, canary: Canary, state: RevertState, template: PodTemplate, revert: Revert) -> None:
+        resource, document = await self._adapter(canary).read_workload(canary)
+        current, metadata = document["spec"]["template"], document["metadata"]
+        if deployments.template_hash(current) != state.workload.template_hash:
+            raise errors.Conflict(f"the pod template of {state.workload.name} has changed")
+        value = deployments.write_revert(revert)
+        annotate = PatchOperation("add", model_annotations.json_pointer(deployments.REVERTED), value)
+        if not metadata.get("annotations"):
+            annotate = PatchOperation("add", "/metadata/annotations", {deployments.REVERTED: value})
+        operations = (*_replace_template(current, template.document), annotate)
+        await self._patch(canary, resource, metadata["namespace"], metadata["name"], operations)
+
+    async def restore_stable(self, canary: Canary, images: tuple[str, ...]) -> None:
+        """Writes the earlier pod template with these images to Flagger's primary, after a failed promotion."""
+        namespace, name = canary.workload_namespace, canary.stable_workload
+        document = await self._client.get(DEPLOYMENTS, namespace, name)
+        if deployments.read_deployment(document).all_images == images:
+            return
+        _, stable_history = await self.read_history(canary)
+        matching = [template for template in stable_history if template.images == images]
+        if not matching:
+            raise errors.Rejected(f"{name} has no earlier version with {', '.join(images)}")
+        operations = _replace_template(document["spec"]["template"], matching[-1].document)
+        await self._patch(canary, DEPLOYMENTS, namespace, name, operations)
+
+    async def promote_to_stable(self, canary: Canary, expected_template_hash: str) -> tuple[str, ...]:
+        """Writes the canary's pod template to the stable Deployment, which also gets at least as many replicas.
+
+        It is for canaries without a controller. Raises Conflict if the stable Deployment has another pod template than
+        expected. Returns the fields that it has added. A deployment tool does not own them, so it never removes them.
+        """
+        namespace, name = canary.workload_namespace, canary.stable_workload
+        source = await self._client.get(DEPLOYMENTS, namespace, canary.workload)
+        _, stable = await self._adapter(canary).read_workload(canary)
+        current = stable["spec"]["template"]
+        if deployments.template_hash(current) != expected_template_hash:
+            raise errors.Conflict(f"the pod template of {name} has changed")
+        selected = await pod_selectors.read_selected_labels(self._client, canary, stable, source)
+        template = build_stable_template(current, source["spec"]["template"], selected)
+        operations = _replace_template(current, template)
+        replicas = source["spec"].get("replicas", 1)
+        if stable["spec"].get("replicas", 1) < replicas:
+            operations.append(PatchOperation("add", "/spec/replicas", replicas))
+        await self._patch(canary, DEPLOYMENTS, namespace, name, operations)
+        return tuple(_find_added(current, template, "template"))
+
+    async def _patch(
+        self, canary: Canary, resource: Resource, namespace: str, name: str, operations: Sequence[PatchOperation]
+    ) -> None:
+        """Patches an object, then gives up the ownership of its fields: the next deployment changes them again."""
+        document = await self._client.patch(self._find_actor(canary), resource, namespace, name, operations)
+        await release_own_fields(self._client, self._find_actor(canary), resource, CanaryRef(namespace, name), document)
+
+    # Analysis
+
+    async def skip_analysis(self, canary: Canary, template_hash: str, now: datetime.datetime) -> Canary:
+        return await self._adapter(canary).skip_analysis(canary, template_hash, now)
+
+    async def restore_analysis(self, canary: Canary) -> Canary:
+        return await self._adapter(canary).restore_analysis(canary)
+
+
+def build_stable_template(
+    stable: Mapping[str, Any], canary: Mapping[str, Any], selected: Collection[str] | None = None
+) -> dict[str, Any]:
+    """The canary's pod template for the stable Deployment.
+
+    The labels of the stable pods stay, except for version labels that are not ``selected`` by a Service or a subset.
+    """
+    stable_metadata, canary_metadata = stable.get("metadata") or {}, canary.get("metadata") or {}
+    annotations = {**(stable_metadata.get("annotations") or {}), **(canary_metadata.get("annotations") or {})}
+    labels = {**(canary_metadata.get("labels") or {}), **(stable_metadata.get("labels") or {})}
+    if selected is not None:
+        versions = {
+            name: value for name, value in pod_selectors.read_labels(canary).items() if name.endswith("version")
+        }
+        labels = pod_selectors.keep_selected(labels | versions, stable, selected)
+    metadata = {"labels": labels} | ({"annotations": annotations} if annotations else {})
+    return {"metadata": metadata, "spec": canary["spec"]}
+
+
+def _find_added(before: Any, after: Any, path: str) -> Iterator[str]:
+    """Entries of lists count by their name, as in a server-side apply."""
+    fields = _by_name(after)
+    if before is None and (not fields or "name" in fields):
+        yield path
+        return
+    for name, value in fields.items():
+        if value is not None:
+            yield from _find_added(_by_name(before).get(name), value, f"{path}.{name}")
+
+
+def _by_name(value: Any) -> Mapping[str, Any]:
+    if isinstance(value, list):
+        return {one["name"]: one for one in value if isinstance(one, Mapping) and "name" in one}
+    return value if isinstance(value, Mapping) else {}
+
+
+def _replace_template(current: Mapping[str, Any], new: Mapping[str, Any]) -> list[PatchOperation]:
+    return [PatchOperation("test", "/spec/template", current), PatchOperation("replace", "/spec/template", new)]

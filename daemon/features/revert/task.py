@@ -1,0 +1,234 @@
+"""Reverts a promoted revision: brings an earlier pod template back and lets the controller promote it at once.
+
+``Reverter`` executes the steps for the command ``pullback revert``. ``RevertTask`` is a leader task that finishes an
+interrupted revert, and starts one if ``promotion.on_alert`` says so.
+"""
+
+import asyncio
+import contextlib
+from collections.abc import Awaitable, Callable
+from typing import TypeVar
+
+from daemon import errors, protocols
+from daemon.core.cluster.policy.revisions import is_known_good
+from daemon.core.cluster.store import Store
+from daemon.core.leader.election import Leadership
+from daemon.core.rollback.snapshot import SnapshotBuilder
+from daemon.features.revert import policy
+from daemon.features.revert.policy import ChosenVersion
+from daemon.model import steps
+from daemon.model.canary import Canary, CanaryPhase, CanaryRef, Revert
+from daemon.model.decision import Reason
+from daemon.model.gate import OnAlert
+from daemon.model.revision import RevertState
+from daemon.model.rollback import Rollback, Trigger
+from daemon.rollouts import revert_steps
+from daemon.rollouts.controllers import controller_of
+
+REQUESTED_BY = "pullback (promotion.on_alert)"
+
+_STEP_SECONDS = 2.0
+"""Between two steps of the leader task."""
+_POLL_SECONDS = 0.5
+"""Between two steps of the command."""
+_MAX_ATTEMPTS, _RETRY_SECONDS = 6, 0.1
+
+T = TypeVar("T")
+
+
+class Reverter:
+    """Executes one step for each call. All steps are idempotent."""
+
+    def __init__(
+        self, reverts: protocols.RevertClient, clock: protocols.Clock, *, replaces_flagger: bool = False
+    ) -> None:
+        """``replaces_flagger``: if Flagger does not promote the version, write it to the stable Deployment."""
+        self._reverts = reverts
+        self._clock = clock
+        self._replaces_flagger = replaces_flagger
+
+    async def begin(self, canary: Canary, state: RevertState, choice: ChosenVersion, by: str, reason: str = "") -> None:
+        """Writes the pod template. Raises Conflict if the workload has another one than in ``state``."""
+        revert = Revert(
+            template_hash=choice.template.template_hash,
+            replaced_template_hash=state.workload.template_hash,
+            revision=state.canary.revision,
+            by=by,
+            reason=reason,
+            at=self._clock.now(),
+        )
+        skips_first = policy.skips_analysis_first(state)
+        if skips_first:
+            await _retry(lambda: self._reverts.skip_analysis(canary, revert.template_hash, revert.at))
+        try:
+            await self._reverts.write_template(canary, state, choice.template, revert)
+        except errors.ExternalError:
+            if skips_first:
+                # The leader also does this, but a daemon is not required.
+                with contextlib.suppress(errors.ExternalError):
+                    await _retry(lambda: self._reverts.restore_analysis(canary))
+            raise
+
+    async def advance(self, canary: Canary) -> revert_steps.RevertStep:
+        """Executes and returns the next step. After a conflict, the step is decided again."""
+        return await _retry(lambda: self._advance(canary))
+
+    async def _advance(self, canary: Canary) -> revert_steps.RevertStep:
+        state = await self._reverts.read(canary)
+        step = policy.plan_revert(state)
+        match step:
+            case revert_steps.SkipAnalysis() | revert_steps.PromoteFully():
+                await self._reverts.skip_analysis(canary, state.workload.template_hash, self._clock.now())
+            case revert_steps.RestoreAnalysis():
+                await self._reverts.restore_analysis(canary)
+            case steps.Wait() if self._replaces_flagger and policy.has_stalled(state, self._clock.now()):
+                return await self._deploy_to_stable(canary, state)
+            case steps.Wait() | revert_steps.Finished() | revert_steps.Failed():
+                pass
+        return step
+
+    async def _deploy_to_stable(self, canary: Canary, state: RevertState) -> revert_steps.RevertStep:
+        images = state.workload.all_images
+        if state.stable is None or state.stable.all_images != images:
+            try:
+                await self._reverts.restore_stable(canary, images)
+            except errors.Rejected as error:
+                return steps.Wait(f"Flagger does not promote the version, and {error}")
+            return steps.Wait(f"{canary.stable_workload} gets the version, because Flagger does not promote it")
+        if state.pending_stable_rollout:
+            return steps.Wait(f"{canary.stable_workload}: {state.pending_stable_rollout}")
+        return revert_steps.Finished(
+            f"Flagger has not promoted the version yet ({state.canary.phase}), so {canary.stable_workload} was changed "
+            "directly; when Flagger and Pullback run again, they end the revert and restore spec.skipAnalysis"
+        )
+
+
+async def _retry(write: Callable[[], Awaitable[T]]) -> T:
+    """Repeats a write after a conflict, because controllers write the same objects."""
+    for _ in range(_MAX_ATTEMPTS - 1):
+        try:
+            return await write()
+        except errors.Conflict:
+            await asyncio.sleep(_RETRY_SECONDS)
+    return await write()
+
+
+async def run_until_ended(
+    reverter: Reverter, canary: Canary, report: Callable[[str], None]
+) -> revert_steps.Finished | revert_steps.Failed:
+    """Executes all steps. ``report`` is called with what the revert waits for, when that changes."""
+    reported = ""
+    while True:
+        try:
+            step = await reverter.advance(canary)
+        except (errors.Conflict, errors.Unavailable) as error:
+            step = steps.Wait(str(error))
+        if isinstance(step, revert_steps.Finished | revert_steps.Failed):
+            return step
+        if isinstance(step, steps.Wait) and step.detail != reported:
+            reported = step.detail
+            report(reported)
+        if isinstance(step, steps.Wait | revert_steps.PromoteFully):
+            await asyncio.sleep(_POLL_SECONDS)
+
+
+class RevertTask:
+    """Implements ``LeaderTask``."""
+
+    name = "revert"
+
+    def __init__(
+        self,
+        *,
+        store: Store,
+        snapshots: SnapshotBuilder,
+        reverts: protocols.RevertClient,
+        clock: protocols.Clock,
+        dry_run: bool,
+    ) -> None:
+        self._store = store
+        self._snapshots = snapshots
+        self._reverts = reverts
+        self._reverter = Reverter(reverts, clock)
+        self._clock = clock
+        self._dry_run = dry_run
+
+    def concerns(self, ref: CanaryRef) -> bool:
+        canary = self._store.canary(ref)
+        if canary is None or canary.deleting or self._dry_run:
+            return False
+        return canary.analysis_skipped is not None or self._is_interrupted(canary) or self._is_requested(canary)
+
+    async def work(self, ref: CanaryRef, leadership: Leadership) -> float | None:
+        canary = self._store.canary(ref)
+        if canary is None or not self.concerns(ref):
+            return None
+        if policy.is_restore_due(canary, self._store.workload(canary), self._clock.now()):
+            leadership.check()
+            self._store.put_canary(await self._reverts.restore_analysis(canary))
+        elif self._is_interrupted(canary) and await self._has_good_template(canary):
+            leadership.check()
+            await self._reverter.advance(canary)
+        elif self._is_requested(canary):
+            leadership.check()
+            await self._begin(canary)
+        return _STEP_SECONDS
+
+    def _is_interrupted(self, canary: Canary) -> bool:
+        """Whether a revert has begun and not ended.
+
+        The version must have a record of an earlier promotion. Otherwise, any user who can annotate a
+        Deployment could skip the analysis of its Canary.
+        """
+        workload = self._store.workload(canary)
+        if workload is None or workload.revert is None or canary.promotion_failed:
+            return False
+        if self._clock.now() - workload.revert.at > policy.MAX_REVERT_DURATION or revert_steps.has_ended(
+            canary, workload
+        ):
+            return False
+        is_named_by_pods = bool(controller_of(canary).traits.revision_label)  # see _has_good_template
+        return is_named_by_pods or is_known_good(workload, self._store.revisions(canary.ref))
+
+    async def _has_good_template(self, canary: Canary) -> bool:
+        """A restored template of a Rollout has another hash than its record. Its ReplicaSet connects the two."""
+        workload, records = self._store.workload(canary), self._store.revisions(canary.ref)
+        if workload is None or is_known_good(workload, records):
+            return workload is not None
+        history, _ = await self._reverts.read_history(canary)
+        revisions = (one.revision for one in history if one.template_hash == workload.template_hash)
+        return any(is_known_good(workload, records, revision) for revision in revisions)
+
+    def _is_requested(self, canary: Canary) -> bool:
+        """Whether an alert about the promoted revision requests a revert.
+
+        The result of a revert is never reverted without a person.
+        """
+        if canary.phase is not CanaryPhase.SUCCEEDED:
+            return False
+        if self._snapshots.promotion_policy(canary).on_alert is not OnAlert.REVERT:
+            return False
+        workload = self._store.workload(canary)
+        if workload is None or workload.revert is not None or self._snapshots.bake_ends_at(canary) is None:
+            return False
+        return any(_is_alert_after_promotion(record, canary) for record in self._store.records(canary.ref))
+
+    async def _begin(self, canary: Canary) -> None:
+        state = await self._reverts.read(canary)
+        if state.workload.revert is not None or state.canary.revision != canary.revision:
+            return  # the store is not up to date
+        history, _ = await self._reverts.read_history(canary)
+        choice = policy.choose_version(
+            history, state.workload, self._store.revisions(canary.ref), revision=canary.revision
+        )
+        if isinstance(choice, policy.UnknownVersion):
+            raise errors.Rejected(f"{canary.ref} is not reverted: {choice.problem}")
+        await self._reverter.begin(canary, state, choice, REQUESTED_BY)
+
+
+def _is_alert_after_promotion(record: Rollback, canary: Canary) -> bool:
+    """Whether the record is about an alert after the latest promotion."""
+    if record.dry_run or record.is_drill or record.revision != canary.revision or canary.analysis_started_at is None:
+        return False
+    after = record.started_at >= canary.analysis_started_at
+    return after and record.trigger is Trigger.ALERT and record.reason.startswith(Reason.ALERT_AFTER_PROMOTION)

@@ -1,0 +1,1 @@
+"""Raises and finishes canaries without a controller. Start with ``policy``."""

@@ -1,0 +1,402 @@
+"""Manages canaries without a controller: runs checks, raises the weight by stages or on request, and ends releases.
+
+Leader tasks. Each pass starts from the current routes and the revision record, so it continues after a restart or a
+change of the leader. A write fails if a route has changed since it was read, for example because of a rollback.
+"""
+
+import dataclasses
+import datetime
+
+from daemon import errors, protocols
+from daemon.core.cluster.policy import revisions
+from daemon.core.cluster.record_updater import RevisionUpdater
+from daemon.core.cluster.store import Store
+from daemon.core.leader.election import Leadership
+from daemon.core.rollback.policy import rollback_plan
+from daemon.core.rollback.reconcile_state import ReconcileStates
+from daemon.core.rollback.rollback_start import start_rollback
+from daemon.core.rollback.snapshot import SnapshotBuilder
+from daemon.features.gates.gate_context import GateContext, check_names
+from daemon.features.gates.gate_service import GateService
+from daemon.features.history.policy.timeline import PendingEntries
+from daemon.features.history.revision_recorder import CURRENT_REVISION, RevisionRecorder
+from daemon.features.stage_driver import policy
+from daemon.features.stage_driver.policy import (
+    AskGates,
+    CheckFailures,
+    CheckHealth,
+    RecordPausedWeight,
+    RemoveAdvance,
+    RestartStages,
+    RestorePausedWeight,
+    StageInput,
+    StartRollback,
+)
+from daemon.model import steps
+from daemon.model.canary import Canary, CanaryRef
+from daemon.model.decision import Reason
+from daemon.model.gate import ACCEPTANCE_GATES, WebhookType
+from daemon.model.revision import CanaryRevision, EntryKind, Finish, TimelineEntry
+from daemon.model.rollback import NewRollback, Rollback, Trigger
+from daemon.model.route import describe_needed_pods
+from daemon.model.weights import is_same_weight
+from daemon.routing import routes
+
+STAGE_DRIVER = "pullback stage driver"
+CRITERIA = "pullback success criteria"
+"""Who requests the rollback of a canary whose weight only people change."""
+
+
+@dataclasses.dataclass(frozen=True, slots=True)
+class StageDriverTiming:
+    """``interval``: seconds between two passes. ``failure_threshold``: failed measurements in a row that start a
+    rollback.
+    """
+
+    interval: float = 10.0
+    failure_threshold: int = 3
+
+
+class StageDriver:
+    """Implements ``LeaderTask``."""
+
+    name = "stage-driver"
+
+    def __init__(
+        self,
+        *,
+        store: Store,
+        snapshots: SnapshotBuilder,
+        gates: GateService,
+        routes: protocols.RouteClient,
+        canaries: protocols.CanaryClient,
+        rollback_client: protocols.RollbackClient,
+        revision_recorder: RevisionRecorder,
+        clock: protocols.Clock,
+        dry_run: bool,
+        timing: StageDriverTiming,
+        states: ReconcileStates | None = None,
+    ) -> None:
+        self._states = states
+        self._store = store
+        self._snapshots = snapshots
+        self._gates = gates
+        self._context = gates.context
+        self._routes = routes
+        self._canaries = canaries
+        self._rollback_client = rollback_client
+        self._revision_recorder = revision_recorder
+        self._clock = clock
+        self._dry_run = dry_run
+        self._timing = timing
+        self._failures: dict[CanaryRef, CheckFailures] = {}
+        """A restart resets the count. The rollback then comes later, never earlier."""
+        self._accepted: dict[CanaryRef, tuple[str, frozenset[WebhookType]]] = {}
+        """A revision, and the acceptance gates that have opened for it."""
+        self._increases: dict[CanaryRef, tuple[Leadership, tuple[str, float]]] = {}
+        """The revision and the weight of the last increase. An entry is valid only during the same leadership."""
+        self._zeroed: dict[CanaryRef, tuple[str, datetime.datetime]] = {}
+        """A revision whose routes another replica has set to 0, and since when its record is missing."""
+
+    def concerns(self, ref: CanaryRef) -> bool:
+        canary = self._store.canary(ref)
+        if canary is None:
+            self._failures.pop(ref, None)
+            self._accepted.pop(ref, None)
+            self._increases.pop(ref, None)
+            self._zeroed.pop(ref, None)
+        return canary is not None and policy.is_relevant(canary, self._gates_with_checks(canary))
+
+    async def work(self, ref: CanaryRef, leadership: Leadership) -> float | None:
+        canary = self._store.canary(ref)
+        if canary is None or not policy.is_relevant(canary, self._gates_with_checks(canary)):
+            return None
+        weight = self._snapshots.weight(canary)
+        step = policy.plan_stage(self._build_input(canary, weight, leadership))
+        match step:
+            case AskGates(health, gates, ahead):
+                healthy = await self._is_healthy(canary, weight or 0.0, health)
+                if healthy and await self._are_open(canary, gates):
+                    leadership.check()
+                    self._increases[ref] = leadership, (canary.revision, ahead)
+                    await self._set_weight(canary, weight, ahead)
+            case CheckHealth(health):
+                await self._is_healthy(canary, weight or 0.0, health)
+            case RecordPausedWeight(held):
+                leadership.check()
+                self._store.put_canary(await self._canaries.save_paused_weight(canary, held))
+            case RestorePausedWeight(held):
+                leadership.check()
+                await self._set_weight(canary, weight, held)
+                by = canary.paused_by or "a person"
+                self._record_reset(canary, weight or 0.0, held, f"the canary is paused by {by}")
+            case RestartStages():
+                self._failures.pop(ref, None)  # earlier failures must not count in the restarted stages
+                leadership.check()
+                await self._set_weight(canary, weight, 0.0)
+                self._record_reset(canary, weight or 0.0, 0.0, "a new revision starts with the first stage")
+            case RemoveAdvance():
+                leadership.check()
+                self._store.put_canary(await self._canaries.remove_advance_request(canary))
+            case StartRollback(detail):
+                leadership.check()
+                await self._start_rollback(canary, detail)
+            case steps.Wait():
+                if self._context.is_current(canary) and not canary.stage_driven:
+                    return None  # the next change of the canary starts this task again
+        return self._timing.interval
+
+    def _awaits_record(self, canary: Canary, weight: float | None) -> bool:
+        ref, now, records = canary.ref, self._clock.now(), self._store.records(canary.ref)
+        revision, since = self._zeroed.pop(ref, (canary.revision, None))
+        if weight != 0 or revision != canary.revision or any(one.is_active for one in records):
+            return False
+        if since is None and not policy.is_zeroed_by_other_replica(
+            canary, self._store.routes(canary), records, now, has_lost_opt_in=self._has_lost_opt_in(canary)
+        ):
+            return False
+        self._zeroed[ref] = revision, since or now
+        return now - (since or now) < policy.RECORD_PATIENCE
+
+    def _has_lost_opt_in(self, canary: Canary) -> bool:
+        record = self._context.record(canary)
+        is_closed = all(status.at_zero for status in self._snapshots.route_statuses(canary))
+        return is_closed and record is not None and bool(record.opt_in_rules)
+
+    def _gates_with_checks(self, canary: Canary) -> frozenset[WebhookType]:
+        profile = self._context.profile(canary)
+        return frozenset(kind for kind in (*ACCEPTANCE_GATES, WebhookType.ROLLOUT) if check_names(kind, profile))
+
+    def _build_input(self, canary: Canary, weight: float | None, leadership: Leadership) -> StageInput:
+        failures = self._failures.get(canary.ref, CheckFailures()).at(canary.revision, weight or 0.0)
+        record, stable = self._context.record(canary), self._store.stable_workload(canary)
+        state = StageInput(
+            canary=canary,
+            weight=weight,
+            profile=self._context.profile(canary),
+            record=record,
+            rollback=self._context.active_rollback(canary),
+            workload=self._store.workload(canary),
+            fresh=not self._awaits_record(canary, weight) and self._context.is_current(canary),
+            failed=failures.describe(self._timing.failure_threshold),
+            checked=self._gates_with_checks(canary),
+            accepted=self._accepted_gates(canary),
+            finishing=self._snapshots.is_finishing(canary),
+        )
+        known = self._increases.get(canary.ref)
+        increase = known[1] if known is not None and known[0] is leadership else None
+        if canary.staged_weight is not None and is_same_weight(canary.staged_weight[1], weight or 0.0):
+            increase = canary.staged_weight
+        restarts = policy.must_restart(state, self._store.revisions(canary.ref), stable, increase)
+        return dataclasses.replace(state, restarts=restarts)
+
+    def _accepted_gates(self, canary: Canary) -> frozenset[WebhookType]:
+        """Returns the acceptance gates that have opened, from the record and from memory if there is no record yet."""
+        record, known = self._context.record(canary), self._accepted.get(canary.ref)
+        recorded = [record.gate(kind) for kind in ACCEPTANCE_GATES] if record is not None else []
+        opened = frozenset(WebhookType(gate.hook) for gate in recorded if gate is not None and gate.opened)
+        return opened | (known[1] if known is not None and known[0] == canary.revision else frozenset())
+
+    async def _is_healthy(self, canary: Canary, weight: float, gates: tuple[WebhookType, ...]) -> bool:
+        """Runs the checks of these gates and counts failures.
+
+        A check without a result does not count as a failure (invariant 8), but the weight is not raised either.
+        """
+        healthy = True
+        for gate in gates:
+            answer = await self._gates.evaluate(gate, canary)
+            failures = self._failures.get(canary.ref, CheckFailures()).at(canary.revision, weight)
+            self._failures[canary.ref] = failures.add(answer.results)
+            if answer.opened and gate in ACCEPTANCE_GATES:
+                self._accepted[canary.ref] = (canary.revision, self._accepted_gates(canary) | {gate})
+            healthy = healthy and answer.opened and answer.decision.reason is not Reason.CHECK_FAILED
+        return healthy
+
+    async def _are_open(self, canary: Canary, gates: tuple[WebhookType, ...]) -> bool:
+        for gate in gates:
+            answer = await self._gates.evaluate(gate, canary)
+            if not answer.opened:
+                return False
+        return True
+
+    def _record_reset(self, canary: Canary, before: float, after: float, reason: str) -> None:
+        if self._dry_run:
+            return
+        text = f"{before:g}% was set back to {after:g}%: {reason}"
+        entry = TimelineEntry(self._clock.now(), EntryKind.ACTION, f"set back {before:g} {after:g}", text)
+        self._revision_recorder.add_entries(canary.ref, CURRENT_REVISION, PendingEntries(entries=(entry,)))
+
+    async def _set_weight(self, canary: Canary, expected: float | None, weight: float) -> None:
+        """Does nothing if the revision or the weight has changed since the decision, or if a rollback is active.
+
+        Raises Conflict if a route has changed.
+        """
+        latest = self._store.canary(canary.ref)
+        if latest is None or latest.revision != canary.revision or self._context.active_rollback(latest) is not None:
+            return
+        if self._snapshots.weight(latest) != expected or self._store.has_updates(latest.workload_namespace):
+            return
+        patches = [routes.plan_weight(route, latest.backends, weight) for route in self._store.routes(latest)]
+        planned = [patch for patch in patches if patch is not None]
+        if not planned:
+            raise errors.Rejected(f"no route of {canary.ref} splits traffic by weight between stable and canary")
+        if self._dry_run:
+            return
+        for patch in planned:
+            marked = policy.add_staged_weight(patch, latest, weight)
+            self._store.put_route(await self._routes.write(marked, latest.backends))
+
+    async def _start_rollback(self, canary: Canary, detail: str) -> None:
+        # If a person releases the rollback, the count starts again.
+        self._failures.pop(canary.ref, None)
+        records = self._store.records(canary.ref)
+        if self._dry_run and any(_is_same_dry_run(record, canary.revision) for record in records):
+            return
+        now = self._clock.now()
+        record = NewRollback(
+            namespace=canary.ref.namespace,
+            name=rollback_plan.next_record_name(canary, records, dry_run=self._dry_run),
+            canary=canary.ref,
+            revision=canary.revision,
+            trigger=Trigger.CRITERIA,
+            reason=f"{Reason.CHECK_FAILED}: {detail}",
+            requested_by=STAGE_DRIVER if canary.stage_driven else CRITERIA,
+            alert=None,
+            dry_run=self._dry_run,
+            started_at=now,
+            decided_at=now,
+            canary_kind=canary.object_kind,
+        )
+        await start_rollback(record, self._rollback_client, self._store, self._states)
+
+
+def _is_same_dry_run(record: Rollback, revision: str) -> bool:
+    """A dry run changes nothing, so the criteria fail again and again. One record for each revision is enough."""
+    return record.dry_run and record.trigger is Trigger.CRITERIA and record.revision == revision
+
+
+# -- the end of a release
+#
+# `pullback finish` uses the same input as this leader task.
+
+_STEP_SECONDS = 2.0
+"""Between two steps."""
+_IDLE_SECONDS = 10.0
+"""Between two checks while there is nothing to do."""
+
+
+class FinishTask:
+    """Implements ``LeaderTask``."""
+
+    name = "finish"
+
+    def __init__(
+        self,
+        *,
+        store: Store,
+        snapshots: SnapshotBuilder,
+        context: GateContext,
+        recorder: RevisionUpdater,
+        routes: protocols.RouteClient,
+        workloads: protocols.WorkloadClient,
+        clock: protocols.Clock,
+        dry_run: bool,
+    ) -> None:
+        self._store = store
+        self._snapshots = snapshots
+        self._context = context
+        self._recorder = recorder
+        self._routes = routes
+        self._workloads = workloads
+        self._clock = clock
+        self._dry_run = dry_run
+
+    def concerns(self, ref: CanaryRef) -> bool:
+        canary = self._store.canary(ref)
+        if canary is None or self._dry_run or canary.has_controller:
+            return False
+        if canary.is_removed and not all(status.at_zero for status in self._snapshots.route_statuses(canary)):
+            return True
+        return policy.needs_finish_plan(canary) or self._find_finished(canary) is not None
+
+    async def work(self, ref: CanaryRef, leadership: Leadership) -> float | None:
+        canary = self._store.canary(ref)
+        if canary is None or not self.concerns(ref):
+            return None
+        state = self.build_input(canary)
+        step = policy.plan_finish(state)
+        if isinstance(step, steps.Wait):
+            return _IDLE_SECONDS if step.seconds is None else step.seconds
+        leadership.check()
+        match step:
+            case policy.CloseRoutes(record):
+                await self._send_to_stable(canary, record)
+            case steps.ScaleCanaryToZero(_, workload):
+                assert state.record is not None  # noqa: S101 - this step needs a record
+                for autoscaler in await self._workloads.list_autoscalers(workload):
+                    await self._workloads.pause_autoscaler(ref, autoscaler)
+                # Recorded first, so that the next revision gets its pods even after a crash.
+                await self._record_replicas(state.record, workload.replicas)
+                await self._workloads.scale(ref, workload, 0)
+            case steps.RestoreReplicas(_, workload, replicas):
+                await self._workloads.scale(ref, workload, replicas)
+            case policy.RestoreOptInRules(finished):
+                await self._restore_routes(canary, finished)
+        return _STEP_SECONDS
+
+    def build_input(self, canary: Canary) -> policy.FinishInput:
+        return policy.FinishInput(
+            now=self._clock.now(),
+            canary=canary,
+            weight=self._snapshots.weight(canary),
+            at_zero=all(status.at_zero for status in self._snapshots.route_statuses(canary)),
+            workload=self._store.workload(canary),
+            stable=self._store.stable_workload(canary),
+            record=revisions.find_current(self._store.revisions(canary.ref), canary),
+            finished=self._find_finished(canary),
+            needed_pods=describe_needed_pods(self._snapshots.route_statuses(canary)),
+            rollback=self._context.active_rollback(canary),
+            fresh=self._context.is_current(canary),
+        )
+
+    def _find_finished(self, canary: Canary) -> CanaryRevision | None:
+        """Returns the record of an earlier revision whose changes are not restored yet."""
+        records = self._store.revisions(canary.ref)
+        return next((one for one in records if one.finish is not None and one.revision != canary.revision), None)
+
+    async def _send_to_stable(self, canary: Canary, record: CanaryRevision) -> None:
+        """Raises Conflict if a route has changed since it was read."""
+        statuses = self._snapshots.route_statuses(canary)
+        patches = [status.zero for status in statuses if status.zero is not None]
+        originals = tuple(original for patch in patches for original in patch.originals)
+
+        def change(latest: CanaryRevision) -> CanaryRevision:
+            # After the scale-down, a deployment can have written the routes again. The first original values stay.
+            finish = latest.finish or Finish(self._clock.now())
+            new = (one for one in originals if one not in finish.originals)
+            kept = rollback_plan.limit_originals((*finish.originals, *new))
+            return dataclasses.replace(latest, finish=dataclasses.replace(finish, at=self._clock.now(), originals=kept))
+
+        await self._recorder.update(canary.ref, record.name, change)
+        for patch in patches:
+            self._store.put_route(await self._routes.write(patch, canary.backends))
+
+    async def _record_replicas(self, record: CanaryRevision, replicas: int) -> None:
+        def change(latest: CanaryRevision) -> CanaryRevision:
+            if latest.finish is None:
+                return latest
+            return dataclasses.replace(latest, finish=dataclasses.replace(latest.finish, scaled_from=replicas))
+
+        await self._recorder.update(record.canary, record.name, change)
+
+    async def _restore_routes(self, canary: Canary, finished: CanaryRevision) -> None:
+        originals = finished.finish.originals if finished.finish is not None else ()
+        for ref in dict.fromkeys(one.route for one in originals):
+            route = self._store.route(ref)
+            patch = routes.plan_restore(route, canary.backends, originals) if route is not None else None
+            if patch is not None:
+                try:
+                    self._store.put_route(await self._routes.write(patch, canary.backends))
+                except (errors.NotFound, errors.Rejected):
+                    continue  # a deleted route, or a refused write, does not concern the other routes
+        await self._recorder.update(canary.ref, finished.name, lambda latest: dataclasses.replace(latest, finish=None))

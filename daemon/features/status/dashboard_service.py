@@ -1,0 +1,226 @@
+"""Read-only answers for the dashboard: an overview of all canaries, one canary, and one rollback."""
+
+import contextlib
+from collections import Counter
+from collections.abc import Awaitable, Callable, Iterator
+from typing import Any
+
+from daemon import errors, protocols
+from daemon.concurrency.time_slices import iterate_in_slices
+from daemon.core.cluster.store import Store
+from daemon.core.rollback.policy import messages
+from daemon.core.rollback.reconcile_state import ReconcileState
+from daemon.core.rollback.snapshot import SnapshotBuilder
+from daemon.features.gates.gate_service import GateService
+from daemon.features.history.policy import timeline
+from daemon.features.notices.policy import rollback_summary
+from daemon.features.status.chart_service import ChartService
+from daemon.features.status.health_cache import (
+    ChangeFeed,
+    HealthCache,
+    HealthReader,
+    KnownHealth,
+    Ranking,
+    Subscription,
+    health_document,
+)
+from daemon.features.status.policy import canary_health
+from daemon.features.status.policy.canary_health import CanaryHealth, HealthState
+from daemon.features.status.query_service import QueryService, rollback_document, timestamp
+from daemon.model.canary import Canary, CanaryFilter, CanaryRef, Workload
+from daemon.model.rollback import Rollback, RollbackFilter
+from daemon.model.weights import FULL_PERCENT, is_same_weight
+
+MAX_ROLLBACKS = 50
+"""Rollbacks of one canary that its page shows."""
+
+ListPods = Callable[[Canary, tuple[Workload | None, Workload | None]], Awaitable[list[dict[str, Any]]]]
+
+
+class DashboardService:
+    """Reads memory only, except for charts and pods."""
+
+    def __init__(
+        self,
+        *,
+        store: Store,
+        snapshots: SnapshotBuilder,
+        gates: GateService,
+        queries: QueryService,
+        changes: ChangeFeed,
+        charts: ChartService,
+        clock: protocols.Clock,
+        summary_options: rollback_summary.SummaryOptions,
+        list_pods: ListPods | None = None,
+    ) -> None:
+        self._list_pods = list_pods
+        self._store = store
+        self._snapshots = snapshots
+        self._context = gates.context
+        self._health = HealthReader(store, snapshots, gates)
+        self._queries = queries
+        self._clock = clock
+        self._summary_options = summary_options
+        self._changes = changes
+        self._healths = HealthCache(store, self._health.read, changes)
+        self._ranking: Ranking = ()
+        self._pages: dict[CanaryFilter, dict[str, Any]] = {}
+        self._charts = charts
+
+    @contextlib.contextmanager
+    def subscribe(self) -> Iterator[Subscription | None]:
+        """None if there are too many subscribers."""
+        with self._changes.subscribe() as subscription:
+            yield subscription
+
+    async def overview(self, wanted: CanaryFilter) -> dict[str, Any]:
+        """One page of canaries, the most urgent first, and how many canaries are in each state."""
+        ranking = await self._healths.read()
+        if ranking is not self._ranking:
+            self._ranking = ranking
+            self._pages.clear()
+        page = self._pages.get(wanted)
+        if page is None:
+            page = await self._page(ranking, wanted)
+            if ranking is self._ranking:
+                self._pages[wanted] = page
+        return page | {"now": timestamp(self._clock.now())}
+
+    async def _page(self, known: Ranking, wanted: CanaryFilter) -> dict[str, Any]:
+        search = wanted.search.lower()
+        chosen = [
+            one for one in known
+            if wanted.namespace in {None, one.canary.ref.namespace} and search in str(one.canary.ref).lower()
+        ]  # fmt: skip
+        counts = Counter(one.health.state.value for one in chosen)
+        found = [one for one in chosen if not wanted.attention or one.health.state in canary_health.NEEDS_ATTENTION]
+        page = found[wanted.offset : wanted.offset + wanted.limit]
+        return {
+            "total": len(found),
+            "offset": wanted.offset,
+            "states": {state.value: counts[state.value] for state in canary_health.HealthState},
+            "affectingUsers": sum(one.health.affects_users for one in chosen),
+            "namespaces": sorted({one.canary.ref.namespace for one in known}),
+            "canaries": [self._row(one) async for one in iterate_in_slices(page)],
+        }
+
+    def canary(self, ref: CanaryRef) -> dict[str, Any] | None:
+        """The answer of ``QueryService``, with the health and the rollbacks of the canary."""
+        document, canary = self._queries.canary_with_revisions(ref), self._store.canary(ref)
+        if document is None or canary is None:
+            return None
+        records = RollbackFilter(limit=MAX_ROLLBACKS).select(self._store.records(ref))
+        return document | {
+            "now": timestamp(self._clock.now()),
+            "health": health_document(self._health.read(canary)),
+            "weightBefore": self._weight_before(canary),
+            "stable": self._store.stable_version(canary) or None,
+            "stages": self._list_stages(canary),
+            "steps": list(canary.weight_steps),
+            "rollbacks": [rollback_document(record) for record in records],
+            "markers": [
+                {
+                    "at": timestamp(one.at),
+                    "lane": one.lane.value,
+                    "tone": one.tone.value,
+                    "label": one.label,
+                    "text": one.text,
+                }
+                for one in timeline.list_markers(self._store.revisions(ref))
+            ],
+        }
+
+    async def pods(self, ref: CanaryRef) -> dict[str, Any] | None:
+        """The pods of both versions. ``problem`` says why there are none."""
+        canary = self._store.canary(ref)
+        if canary is None or self._list_pods is None:
+            return None
+        try:
+            pods = await self._list_pods(canary, (self._store.workload(canary), self._store.stable_workload(canary)))
+        except errors.ExternalError as error:
+            return {"pods": [], "problem": str(error)}
+        return {"pods": pods, "problem": None}
+
+    def _list_stages(self, canary: Canary) -> list[dict[str, Any]]:
+        """Empty between releases."""
+        profile, state = self._context.profile(canary), self._health.read(canary).state
+        uses_profile = canary.has_gates and not canary.skips_gates
+        soaks = {one.weight: one.soak for one in profile.stages} if profile and uses_profile else {}
+        planned = canary.weight_steps or tuple(soaks)
+        has_failed = state is HealthState.ROLLED_BACK
+        record = self._context.record(canary)
+        weights = [one.weight for one in record.weights] if record is not None else []
+        reached = max(weights, default=self._weight_before(canary)) if has_failed else self._snapshots.weight(canary)
+        if not planned or reached is None or state is HealthState.IDLE:
+            return []
+        listed = sorted({0.0, *planned, FULL_PERCENT})
+        current = max(one for one in listed if one <= reached or is_same_weight(one, reached))
+        marked = {current: "failed" if has_failed else "current"}
+        return [
+            {"weight": one, "soak": soaks.get(one, 0), "state": marked.get(one, "passed" if one < current else "ahead")}
+            for one in listed
+        ]
+
+    async def rollback(self, namespace: str, name: str) -> dict[str, Any] | None:
+        """The record with its alert, links, and the commands that a person can run next."""
+        records = self._store.all_records()
+        record = next((one for one in records if (one.namespace, one.name) == (namespace, name)), None)
+        if record is None:
+            return None
+        canary = self._store.canary(record.canary)
+        snapshot = self._snapshots.build(record.canary, ReconcileState(record.canary))
+        manual = messages.zero_commands(snapshot)
+        summary = rollback_summary.build_summary(record, canary, manual, snapshot.revert_command, self._summary_options)
+        first_failure, last_request = await self._charts.first_failure_and_last_request(record)
+        return rollback_document(record) | {
+            "now": timestamp(self._clock.now()),
+            "state": summary.state.value,
+            "title": summary.title,
+            "cause": canary_health.describe_cause(record),
+            "firstFailure": timestamp(first_failure),
+            "lastRequests": await self._charts.count_last_requests(record),
+            "lastRequest": timestamp(last_request),
+            "alert": _alert_document(record),
+            "links": [{"name": one.name, "url": one.url} for one in summary.links],
+            "commands": list(summary.commands),
+            "current": canary is not None and canary.revision == record.revision,
+            "health": health_document(self._health.read(canary)) if canary is not None else None,
+        }
+
+    def _weight_before(self, canary: Canary) -> float | None:
+        """The highest weight on a route before the newest rollback of the revision; None without a rollback."""
+        records = [one for one in self._store.records(canary.ref) if one.revision == canary.revision]
+        return max((one.before for one in records[-1].weights), default=None) if records else None
+
+    def _row(self, known: KnownHealth) -> dict[str, Any]:
+        if known.row is None:
+            known.row = self._overview_row(known.canary, known.health)
+        return known.row
+
+    def _overview_row(self, canary: Canary, health: CanaryHealth) -> dict[str, Any]:
+        return {
+            "namespace": canary.ref.namespace,
+            "name": canary.ref.name,
+            "controller": "stage driver" if canary.stage_driven else canary.controller.value,
+            "phase": canary.phase.value,
+            "revision": canary.revision,
+            "version": self._queries.version(canary) or None,
+            "stable": self._store.stable_version(canary) or None,
+            "weight": self._queries.weight(canary),
+            "weightBefore": self._weight_before(canary),
+            "stage": self._context.stage(canary),
+            "rollback": self._context.active_rollback(canary),
+            "health": health_document(health),
+        }
+
+
+def _alert_document(record: Rollback) -> dict[str, Any] | None:
+    alert = record.alert
+    if alert is None:
+        return None
+    return {
+        "name": alert.labels.get("alertname", ""),
+        "labels": dict(alert.labels),
+        "annotations": dict(alert.annotations),
+        "startsAt": timestamp(alert.starts_at),
+    }

@@ -1,0 +1,227 @@
+"""Keeps the health of all canaries up to date for the dashboard and for ``pullback status``.
+
+The cost does not grow with the number of open pages.
+"""
+
+import asyncio
+import dataclasses
+from collections.abc import Callable, Iterator, Sequence
+from contextlib import contextmanager
+from typing import Any
+
+from daemon.concurrency.time_slices import iterate_in_slices
+from daemon.core.cluster.store import Store
+from daemon.core.rollback.snapshot import SnapshotBuilder
+from daemon.features.gates.gate_service import GateService
+from daemon.features.gates.policy import stages
+from daemon.features.status.policy import canary_health
+from daemon.features.status.policy.canary_health import CanaryHealth
+from daemon.features.status.query_service import timestamp
+from daemon.model.canary import Canary, CanaryPhase, CanaryRef
+from daemon.model.decision import GateAnswer, Reason
+from daemon.model.gate import ACCEPTANCE_GATES, WebhookType
+from daemon.model.revision import RevisionPhase
+from daemon.model.weights import FULL_PERCENT
+from daemon.rollouts.controllers import controller_of
+
+# -- which canaries have changed
+
+MAX_SUBSCRIBERS = 64
+MAX_CHANGES = 100
+"""Canaries that one report names. With more changes, everything counts as changed."""
+
+
+class Subscription:
+    """The changes since the last report, up to a limit."""
+
+    def __init__(self, limit: int = MAX_CHANGES) -> None:
+        self._limit = limit
+        self._changed: set[CanaryRef] = set()
+        self._event = asyncio.Event()
+        self.closed = False
+
+    def add(self, ref: CanaryRef) -> None:
+        if len(self._changed) <= self._limit:
+            self._changed.add(ref)
+        self._event.set()
+
+    def close(self) -> None:
+        self.closed = True
+        self._event.set()
+
+    async def wait(self) -> None:
+        """Returns when something has changed, or when the feed is closed."""
+        await self._event.wait()
+
+    def take(self) -> frozenset[CanaryRef] | None:
+        """The canaries that have changed since the last call; None if there are too many to name."""
+        changed = frozenset(self._changed)
+        self._changed.clear()
+        if not self.closed:
+            self._event.clear()
+        return changed if len(changed) <= self._limit else None
+
+
+class ChangeFeed:
+    """Passes the changes of a store to its subscribers. Without subscribers a change costs one function call."""
+
+    def __init__(self) -> None:
+        self._subscriptions: set[Subscription] = set()
+        self._followers: list[Subscription] = []
+        self._closed = False
+
+    def handle_change(self, ref: CanaryRef) -> None:
+        for subscription in (*self._followers, *self._subscriptions):
+            subscription.add(ref)
+
+    def handle_deleted_record(self, ref: CanaryRef, name: str) -> None:
+        """Does nothing, because ``handle_change`` follows."""
+
+    def follow_forever(self, limit: int) -> Subscription:
+        """For a part of this process, which takes no subscriber's place."""
+        subscription = Subscription(limit)
+        self._followers.append(subscription)
+        return subscription
+
+    @contextmanager
+    def subscribe(self) -> Iterator[Subscription | None]:
+        """None if there are too many subscribers, or if the feed is closed."""
+        if self._closed or len(self._subscriptions) >= MAX_SUBSCRIBERS:
+            yield None
+            return
+        subscription = Subscription()
+        self._subscriptions.add(subscription)
+        try:
+            yield subscription
+        finally:
+            self._subscriptions.discard(subscription)
+
+    def close(self) -> None:
+        """Ends every subscription. The clients connect to another replica, or to this one after its restart."""
+        self._closed = True
+        for subscription in self._subscriptions:
+            subscription.close()
+
+
+# -- the health of one canary
+
+
+class HealthReader:
+    """Reads memory only."""
+
+    def __init__(self, store: Store, snapshots: SnapshotBuilder, gates: GateService) -> None:
+        self._store = store
+        self._snapshots = snapshots
+        self._gates = gates
+
+    def read(self, canary: Canary) -> CanaryHealth:
+        """Evaluates the newest rollback of the revision, and the gate that the revision must pass next."""
+        records = [one for one in self._store.records(canary.ref) if one.revision == canary.revision]
+        revisions = self._store.revisions(canary.ref)
+        if any(one.phase is RevisionPhase.REVERTED for one in revisions if one.revision == canary.revision):
+            records = []  # the revert has solved the problem
+        weight = self._snapshots.weight(canary) if records or canary.is_under_analysis else None
+        has_gate = controller_of(canary).traits.uses_gates and canary.is_under_analysis and not canary.paused
+        gate = self._find_failed_acceptance(canary) or (self._next_gate(canary, weight or 0.0) if has_gate else None)
+        return canary_health.evaluate(canary, records[-1] if records else None, weight, gate, revisions)
+
+    def _find_failed_acceptance(self, canary: Canary) -> GateAnswer | None:
+        """Without a controller, no phase shows that a revision waits at one of its first gates."""
+        record = None if canary.has_controller else self._gates.context.record(canary, WebhookType.CONFIRM_ROLLOUT)
+        if record is None or record.is_ended:
+            return None
+        answers = (self._gates.preview(gate, canary) for gate in ACCEPTANCE_GATES if record.gate(gate) is not None)
+        return next((one for one in answers if one.decision.reason is Reason.CHECK_FAILED), None)
+
+    def _next_gate(self, canary: Canary, weight: float) -> GateAnswer:
+        if canary.phase is CanaryPhase.WAITING:
+            return self._gates.preview(WebhookType.CONFIRM_ROLLOUT, canary)
+        profile = self._gates.context.profile(canary)
+        if not canary.has_controller and not weight and profile is not None and profile.confirm_rollout:
+            first = self._gates.preview(WebhookType.CONFIRM_ROLLOUT, canary)
+            if not first.opened:
+                return first
+        steps = canary.weight_steps
+        if canary.stage_driven and profile is not None:
+            steps = tuple(one.weight for one in profile.stages)
+        is_last = bool(steps) and stages.next_step_weight(steps, weight) >= FULL_PERCENT
+        promotes = is_last or canary.phase is CanaryPhase.WAITING_PROMOTION
+        kind = WebhookType.CONFIRM_PROMOTION if promotes else WebhookType.CONFIRM_TRAFFIC_INCREASE
+        return self._gates.preview(kind, canary)
+
+
+def health_document(health: CanaryHealth) -> dict[str, Any]:
+    """Returns the health as JSON values."""
+    return {
+        "state": health.state.value,
+        "why": health.why,
+        "since": timestamp(health.since),
+        "affectsUsers": health.affects_users,
+        "nextStep": health.next_step,
+        "command": health.command or None,
+        "alternative": None if health.alternative is None else {
+            "condition": health.alternative[0], "command": health.alternative[1],
+        },
+    }  # fmt: skip
+
+
+# -- the health of all canaries
+
+MIN_INTERVAL_SECONDS = 0.3
+MAX_AGE_SECONDS = 10.0
+"""Soak times and results of checks change without a change of the store."""
+_MAX_AGED = 20
+"""Canaries that one reading evaluates again because of their age: alerts must not wait for all of them."""
+_MAX_CHANGES = 100_000
+
+
+@dataclasses.dataclass(slots=True)
+class KnownHealth:
+    """``row`` is the canary as the overview shows it. It is None until a request needs it."""
+
+    canary: Canary
+    health: CanaryHealth
+    at: float
+    row: dict[str, Any] | None = None
+
+
+Ranking = Sequence[KnownHealth]
+
+
+class HealthCache:
+    """Evaluates a canary again when it has changed, and otherwise every few seconds while requests arrive."""
+
+    def __init__(self, store: Store, evaluate: Callable[[Canary], CanaryHealth], changes: ChangeFeed) -> None:
+        self._store = store
+        self._evaluate = evaluate
+        self._changes = changes.follow_forever(_MAX_CHANGES)
+        self._known: dict[CanaryRef, KnownHealth] = {}
+        self._next: asyncio.Task[Ranking] | None = None
+        self._last = float("-inf")
+
+    async def read(self) -> Ranking:
+        """All canaries, the most urgent first. Requests that arrive within a short time share one evaluation."""
+        if self._next is None:
+            self._next = asyncio.get_running_loop().create_task(self._read_later())
+        return await asyncio.shield(self._next)
+
+    async def _read_later(self) -> Ranking:
+        loop = asyncio.get_running_loop()
+        await asyncio.sleep(max(0.0, self._last + MIN_INTERVAL_SECONDS - loop.time()))
+        # A request that arrives from now on can be about a later change, so it starts the next evaluation.
+        self._next, self._last = None, loop.time()
+        changed = self._changes.take()
+        if changed is None:
+            self._known.clear()
+        for ref in changed or ():
+            self._known.pop(ref, None)
+        found = []
+        aged = 0
+        async for canary in iterate_in_slices(self._store.canaries()):
+            known = self._known.get(canary.ref)
+            if known is not None and aged < _MAX_AGED and loop.time() - known.at > MAX_AGE_SECONDS:
+                known, aged = None, aged + 1
+            if known is None:
+                known = self._known[canary.ref] = KnownHealth(canary, self._evaluate(canary), loop.time())
+            found.append(known)
+        return sorted(found, key=lambda one: (one.health.rank, one.canary.ref))

@@ -1,0 +1,393 @@
+"""The health of a canary in words for people on call: what happened, since when, why, and what to do next. Pure."""
+
+import dataclasses
+import datetime
+import enum
+import shlex
+from collections.abc import Iterable, Sequence
+
+from daemon.core.correlation import missed_alerts
+from daemon.core.rollback.policy import messages
+from daemon.features.notices.policy import rollback_summary
+from daemon.model.canary import PRIMARY_CHANGING, Canary, CanaryPhase
+from daemon.model.decision import GateAnswer, Reason, without_reason
+from daemon.model.notice import RollbackState
+from daemon.model.revision import CanaryRevision, EntryKind, RevisionPhase
+from daemon.model.rollback import Rollback, RollbackPhase, Trigger
+from daemon.model.weights import FULL_PERCENT, is_same_weight
+from daemon.rollouts.controllers import controller_of
+
+
+class HealthState(enum.StrEnum):
+    """The states, the most urgent first. ``CanaryHealth.rank`` puts canaries that affect users before the others."""
+
+    ACTION_REQUIRED = "action-required"
+    """Pullback cannot protect the users. A person must act now."""
+    ROLLING_BACK = "rolling-back"
+    """Pullback is setting the canary to 0%."""
+    ROLLED_BACK = "rolled-back"
+    """The revision failed, and the canary is at 0%."""
+    BLOCKED = "blocked"
+    """An alert or a failed check prevents a higher weight. The canary can still have traffic."""
+    WAITING_FOR_APPROVAL = "waiting-for-approval"
+    """The promotion needs the approval of a person."""
+    PAUSED = "paused"
+    """A person paused the canary."""
+    PROGRESSING = "progressing"
+    """A revision is under analysis."""
+    IDLE = "idle"
+    """No revision is under analysis."""
+
+
+NEEDS_ATTENTION = frozenset(HealthState) - {HealthState.PROGRESSING, HealthState.IDLE}
+"""States that are unhealthy, or that wait for a person."""
+
+_AT_STABLE = "All requests go to stable."
+_FIX = "Deploy a corrected version. The canary gets no requests until then."
+_STATISTICS = "; a false alarm"
+"""The reason of a detected problem continues with its probability, which people on call do not need."""
+_ENDED = frozenset({CanaryPhase.FAILED, CanaryPhase.AT_ZERO})
+_PROMOTED = frozenset({CanaryPhase.FINALISING, CanaryPhase.SUCCEEDED})
+"""Phases in which the stable version has the new template and all requests."""
+_BEGINNINGS = {HealthState.ACTION_REQUIRED: RollbackPhase.ESCALATED, HealthState.ROLLED_BACK: RollbackPhase.ZEROED}
+_RANKS = {state: rank for rank, state in enumerate(HealthState)}
+_APPROVAL = frozenset({Reason.APPROVAL_MISSING, Reason.APPROVAL_EXPIRED, Reason.APPROVAL_USED,
+                       Reason.APPROVAL_OF_ANOTHER_REVISION})  # fmt: skip
+_BLOCKING = frozenset({Reason.CHECK_FAILED, Reason.UNKNOWN_PROFILE, Reason.WEIGHT_IS_NO_STEP, Reason.ALERT_PAUSES})
+
+
+@dataclasses.dataclass(frozen=True, slots=True)
+class CanaryHealth:
+    """``why`` and ``next_step`` are sentences. ``command`` does the next step; empty if no command does it.
+
+    ``why`` begins with what Pullback knows. Texts of alerts and people come after that. ``since`` is when the canary
+    came into this state; None if that is unknown. ``alternative`` is a condition, and the command for the case that it
+    is true.
+    """
+
+    state: HealthState
+    why: str
+    since: datetime.datetime | None
+    next_step: str
+    command: str = ""
+    alternative: tuple[str, str] | None = None
+    affects_users: bool = False
+    """Users get a version for which an alert fires or a rollback is necessary."""
+
+    @property
+    def rank(self) -> tuple[bool, int, float]:
+        """Sorts the most urgent first, and the newest first within a state."""
+        is_urgent = self.affects_users or self.state in {HealthState.ACTION_REQUIRED, HealthState.ROLLING_BACK}
+        return not is_urgent, _RANKS[self.state], -self.since.timestamp() if self.since is not None else 0.0
+
+
+def evaluate(
+    canary: Canary, rollback: Rollback | None, weight: float | None, gate: GateAnswer | None,
+    revisions: Iterable[CanaryRevision] = (),
+) -> CanaryHealth:  # fmt: skip
+    """``rollback`` is the newest one of the canary's revision, and ``gate`` the answer to the next question of the
+    controller. ``gate`` is only needed for a canary under analysis. ``revisions`` are those of the canary."""
+    revisions = tuple(revisions)
+    found = None
+    if rollback is not None and not rollback.dry_run:
+        found = _rollback_health(canary, rollback, weight, _last_good_version(canary, revisions))
+    elif rollback is not None and weight and rollback.trigger is not Trigger.MANUAL and not rollback.is_drill:
+        return CanaryHealth(
+            HealthState.ACTION_REQUIRED,
+            f"Dry run: Pullback would have rolled it back, but it has {weight:g}% of the requests. "
+            f"{describe_cause(rollback)}",
+            rollback.started_at,
+            "Roll it back to protect the users.",
+            _command("rollback", canary, "--reason REASON"),
+            affects_users=True,
+        )
+    missed = next((one for record in revisions for one in missed_alerts.find_open(record, canary)), None)
+    if found is None and missed is not None:
+        return CanaryHealth(
+            HealthState.ACTION_REQUIRED,
+            missed_alerts.describe(missed),
+            missed.at,
+            "If the alert concerns this canary, roll it back.",
+            _command("rollback", canary, "--reason REASON"),
+        )
+    health = found or _failure(canary, _last_good_version(canary, revisions)) or _release_health(canary, weight, gate)
+    return dataclasses.replace(health, since=_find_start(health, canary, rollback, gate, revisions) or health.since)
+
+
+def add_rejected_webhook(health: CanaryHealth, canary: Canary, rejected_at: datetime.datetime) -> CanaryHealth:
+    """The health of a canary whose webhooks Pullback rejects: its gates are open, but Flagger cannot pass them."""
+    if not canary.is_under_analysis or health.state not in {HealthState.PROGRESSING, HealthState.WAITING_FOR_APPROVAL}:
+        return health
+    command = f"pullback hooks -n {shlex.quote(canary.ref.namespace)}"
+    return CanaryHealth(
+        HealthState.BLOCKED,
+        "Pullback rejects the credentials of its webhooks. The weight does not rise.",
+        rejected_at,
+        "Replace the webhooks of the Canary with the output of this command.",
+        command,
+        alternative=_roll_back(canary),
+    )
+
+
+def describe_weight(canary: Canary, weight: float, rollback: Rollback | None, record: CanaryRevision | None) -> str:
+    """What determines the weight. ``rollback`` is the newest one of the revision, and ``record`` the revision."""
+    if rollback is not None and rollback.is_active:
+        return f"Rollback {rollback.name} is active" if weight else f"kept at 0% by Rollback {rollback.name}"
+    if not weight and canary.phase in _ENDED:
+        if record is not None and record.finish is not None:
+            return f"set by Pullback, because {canary.stable_workload} runs this version"
+        is_active = rollback is not None and not (rollback.dry_run or rollback.released_by)
+        if rollback is not None and is_active and rollback.timeline.zeroed_at is not None:
+            if rollback.trigger is Trigger.CONTROLLER:
+                return f"set by {canary.controller}, because the revision failed"
+            return f"set by Pullback with Rollback {rollback.name}"
+    if canary.has_controller:
+        return f"controlled by {canary.controller}"
+    return f"controlled by {'the stage driver' if canary.stage_driven else 'people or a pipeline'}"
+
+
+def _last_good_version(canary: Canary, revisions: Sequence[CanaryRevision]) -> str:
+    """The version that ``pullback revert`` restores. Empty if no record shows it."""
+    promoted = [(one.promoted_at, one.version) for one in revisions if one.promoted_at is not None
+                and one.phase is RevisionPhase.PROMOTED and one.revision != canary.revision]  # fmt: skip
+    return max(promoted, default=(None, ""))[1]
+
+
+def _find_start(
+    health: CanaryHealth,
+    canary: Canary,
+    rollback: Rollback | None,
+    gate: GateAnswer | None,
+    revisions: Sequence[CanaryRevision],
+) -> datetime.datetime | None:
+    """The time that the timeline shows for the beginning of the state."""
+    alerts = [f"{one.fingerprint} True " for one in canary.active_alert_pauses]
+    match health.state:
+        case HealthState.ACTION_REQUIRED | HealthState.ROLLED_BACK if rollback is not None:
+            phase = _BEGINNINGS[health.state]
+            kind, keys = EntryKind.ROLLBACK, [f"{rollback.name} {phase}"]
+        case HealthState.PAUSED:
+            kind, keys = EntryKind.ACTION, ["paused"]
+        case HealthState.BLOCKED if alerts:
+            kind, keys = EntryKind.ALERT, alerts
+        case HealthState.BLOCKED | HealthState.WAITING_FOR_APPROVAL if gate is not None:
+            answers = (answer for one in revisions if one.revision == canary.revision for answer in one.gates)
+            closed = (one.closed_since for one in answers if one.reason == gate.decision.reason)
+            return min(filter(None, closed), default=None)
+        case _:
+            return None
+    entries = (entry for one in revisions for entry in one.timeline if entry.kind is kind)
+    prefixes, lengths = set(keys), set(map(len, keys))
+    return max((one.at for one in entries if any(one.key[:length] in prefixes for length in lengths)), default=None)
+
+
+def _rollback_health(canary: Canary, rollback: Rollback, weight: float | None, last_good: str) -> CanaryHealth | None:
+    cause, timeline = describe_cause(rollback), rollback.timeline
+    if rollback_summary.find_state(rollback) is RollbackState.ACTION_REQUIRED:
+        return _escalation(canary, rollback, weight, last_good)
+    if not rollback.is_finished:
+        if timeline.zeroed_at is None:
+            return CanaryHealth(
+                HealthState.ROLLING_BACK,
+                f"The canary is not at 0% yet. {cause}",
+                rollback.started_at,
+                "Nothing. Pullback sets the canary to 0% now.",
+                affects_users=bool(weight),
+            )
+        return CanaryHealth(
+            HealthState.ROLLED_BACK, f"{_AT_STABLE} {cause}", timeline.zeroed_at, _FIX, alternative=_release(canary)
+        )
+    over = rollback.released_by or rollback.phase is not RollbackPhase.COMPLETED or bool(weight)
+    if over or canary.phase not in _ENDED:
+        return None
+    return CanaryHealth(HealthState.ROLLED_BACK, f"{_AT_STABLE} {cause}", timeline.zeroed_at, _FIX)
+
+
+def _escalation(canary: Canary, rollback: Rollback, weight: float | None, last_good: str) -> CanaryHealth:
+    """A rollback that needs a person."""
+    cause, since = describe_cause(rollback), rollback.timeline.escalated_at or rollback.started_at
+    if rollback_summary.is_after_promotion(rollback) or canary.phase in PRIMARY_CHANGING:
+        version = rollback.version or "the new version"
+        has_all = canary.phase in _PROMOTED or is_same_weight(weight or 0.0, FULL_PERCENT)
+        traffic = f"all requests go to {version}" if has_all else f"stable runs {version} too"
+        why = f"Users are affected: {traffic}. The promotion has begun, so only a revert helps. {cause}"
+        return CanaryHealth(
+            HealthState.ACTION_REQUIRED,
+            why,
+            since,
+            _bring_back(last_good),
+            _command("revert", canary),
+            ("If the alert is wrong, end the rollback. No request moves:", _command("release", canary)),
+            affects_users=True,
+        )
+    traffic = f"Users are affected: {weight:g}% of the requests go to the canary. " if weight else ""
+    if rollback_summary.has_reason(rollback, Reason.STABLE_NOT_READY):
+        step, command = "Repair the stable version. Pullback then sets the canary to 0%.", ""
+    elif weight:
+        step, command = "Set the canary to 0% with these commands.", _command("plan", canary)
+    else:
+        step, command = "Find out whether the canary gets requests.", _command("plan", canary)
+    return CanaryHealth(
+        HealthState.ACTION_REQUIRED,
+        f"{traffic}{_sentence(without_reason(rollback.message))} {cause}",
+        since,
+        step,
+        command,
+        affects_users=bool(weight),
+    )
+
+
+def _failure(canary: Canary, last_good: str) -> CanaryHealth | None:
+    if canary.phase is not CanaryPhase.FAILED:
+        return None
+    since = canary.analysis_started_at
+    if canary.promotion_failed:
+        return CanaryHealth(
+            HealthState.ACTION_REQUIRED,
+            "The promotion failed while the canary had all requests.",
+            since,
+            _bring_back(last_good),
+            _command("revert", canary),
+        )
+    return CanaryHealth(
+        HealthState.ROLLED_BACK, f"{canary.controller} ended the analysis: the revision failed.", since, _FIX
+    )
+
+
+def _release_health(canary: Canary, weight: float | None, gate: GateAnswer | None) -> CanaryHealth:
+    alerts = canary.active_alert_pauses
+    if alerts and canary.is_under_analysis:
+        names, since = ", ".join(sorted({one.alertname for one in alerts})), min(one.starts_at for one in alerts)
+        effect = "Without gates, the weight still rises." if canary.skips_gates else "The weight does not rise."
+        if weight:
+            why = f"{names} fires, and {weight:g}% of the requests go to the canary. {effect}"
+            return CanaryHealth(
+                HealthState.BLOCKED,
+                why,
+                since,
+                "Roll it back to protect the users.",
+                _command("rollback", canary, "--reason REASON"),
+                affects_users=True,
+            )
+        return CanaryHealth(
+            HealthState.BLOCKED,
+            f"{names} fires. {effect}",
+            since,
+            "Correct the cause. The analysis continues when the alert ends.",
+        )
+    if canary.paused and not canary.skips_gates:
+        person = f"Paused by {canary.paused_by or 'a person'}"
+        why = f"{person}: {canary.paused_reason}" if canary.paused_reason else person
+        return CanaryHealth(
+            HealthState.PAUSED, _sentence(why), None, "Resume it when the reason is gone.", _command("resume", canary)
+        )
+    if canary.phase in PRIMARY_CHANGING:
+        return CanaryHealth(
+            HealthState.PROGRESSING, "The revision becomes the stable version.", canary.analysis_started_at, "Nothing."
+        )
+    if not canary.is_under_analysis and (gate is None or gate.decision.reason is not Reason.CHECK_FAILED):
+        return CanaryHealth(HealthState.IDLE, "No revision is under analysis.", None, "Nothing.")
+    return _analysis_health(canary, weight, gate)
+
+
+def _analysis_health(canary: Canary, weight: float | None, gate: GateAnswer | None) -> CanaryHealth:
+    since = canary.analysis_started_at
+    if canary.analysis_skipped is not None:
+        return CanaryHealth(
+            HealthState.PROGRESSING, "A revert deploys this version, without an analysis.", since, "Nothing."
+        )
+    if not controller_of(canary).traits.uses_gates:
+        return CanaryHealth(
+            HealthState.PROGRESSING, "No problem is known.", since, f"{canary.controller} controls the next step."
+        )
+    is_blocked = gate is not None and not gate.opened and gate.decision.reason in _BLOCKING
+    is_manual = not canary.has_controller and not canary.stage_driven
+    has_all = weight is not None and is_same_weight(weight, FULL_PERCENT)
+    if not canary.has_controller and has_all and not is_blocked:
+        return CanaryHealth(
+            HealthState.PROGRESSING,
+            "The canary has all requests.",
+            since,
+            "Finish the release.",
+            _command("finish", canary),
+        )
+    if gate is not None and not gate.opened:
+        reason, detail = gate.decision.reason, _sentence(_without_command(gate.decision.detail))
+        if reason in _APPROVAL:
+            return CanaryHealth(
+                HealthState.WAITING_FOR_APPROVAL,
+                detail,
+                None,
+                "Approve the promotion to 100%.",
+                _command("approve", canary, "--reason REASON"),
+            )
+        if reason in _BLOCKING:
+            return CanaryHealth(HealthState.BLOCKED, detail, None, "Correct the cause.", alternative=_roll_back(canary))
+        if is_manual:
+            return CanaryHealth(
+                HealthState.PROGRESSING,
+                detail,
+                since,
+                "Wait, then set the next weight.",
+                _command("promote", canary, "--weight PERCENT"),
+            )
+        return CanaryHealth(HealthState.PROGRESSING, detail, since, "Nothing. The analysis continues by itself.")
+    if is_manual:
+        return CanaryHealth(
+            HealthState.PROGRESSING,
+            "No controller changes its weight.",
+            since,
+            "Set the next weight.",
+            _command("promote", canary, "--weight PERCENT"),
+        )
+    return CanaryHealth(
+        HealthState.PROGRESSING, "No problem is known.", since, "Nothing. The analysis continues by itself."
+    )
+
+
+def began_at(rollback: Rollback) -> datetime.datetime:
+    """When the alert began to fire; without an alert, when the rollback was requested."""
+    return rollback.alert.starts_at if rollback.alert is not None else rollback.started_at
+
+
+def describe_cause(rollback: Rollback) -> str:
+    """Why the canary was rolled back: one sentence, with the summary of the alert if it has one."""
+    alert = rollback.alert
+    if alert is None:
+        if rollback.trigger is not Trigger.MANUAL:
+            return _sentence(without_reason(rollback.reason).partition(_STATISTICS)[0])
+        by = f"Requested by {rollback.requested_by}: " if rollback.requested_by else ""
+        return _sentence(f"{by}{rollback.reason}")
+    summary = alert.annotations.get("summary") or alert.annotations.get("description") or "the alert fires"
+    return _sentence(f"{alert.labels.get('alertname', 'Alert')}: {summary}")
+
+
+def _without_command(detail: str) -> str:
+    """``CanaryHealth.command`` has the command."""
+    return detail.partition(": pullback ")[0].removesuffix("; revert the workload")
+
+
+def _bring_back(version: str) -> str:
+    return f"Bring {version or 'the last good version'} back."
+
+
+def _release(canary: Canary) -> tuple[str, str]:
+    is_manual = not canary.has_controller and not canary.stage_driven
+    client = "a person or a pipeline" if is_manual else "its controller"
+    return (f"If the rollback is wrong, end it. The weight stays 0% until {client} raises it:",
+            _command("release", canary))  # fmt: skip
+
+
+def _roll_back(canary: Canary) -> tuple[str, str]:
+    return "If the canary harms users, roll it back:", _command("rollback", canary, "--reason REASON")
+
+
+def _command(verb: str, canary: Canary, more: str = "") -> str:
+    return messages.pullback_command(verb, canary.ref, more)
+
+
+def _sentence(words: str) -> str:
+    words = words.strip()
+    if not words:
+        return ""
+    return words[0].upper() + words[1:] + ("" if words.endswith((".", "!", "?", "…")) else ".")

@@ -1,0 +1,368 @@
+"""Answers read-only queries of the HTTP API, the dashboard and the commands with plain JSON values."""
+
+import dataclasses
+import datetime
+from collections.abc import AsyncIterator, Callable, Sequence
+from typing import Any
+
+from daemon import protocols
+from daemon.concurrency.time_slices import iterate_in_slices
+from daemon.core.cluster.policy import empty_routes
+from daemon.core.cluster.store import Store
+from daemon.core.rollback.policy import messages
+from daemon.core.rollback.reconcile_state import ReconcileStates, WebhookRecord
+from daemon.core.rollback.snapshot import SnapshotBuilder
+from daemon.features.gates.gate_service import GateService
+from daemon.features.notices.policy import notice_plan, revision_notices
+from daemon.features.status.policy import canary_health
+from daemon.model.canary import PRIMARY_CHANGING, UNDER_ANALYSIS, Canary, CanaryPhase, CanaryRef
+from daemon.model.gate import GateProfile, WebhookType
+from daemon.model.notice import DeliveryState
+from daemon.model.revision import DETECTION_GATE, CanaryRevision
+from daemon.model.rollback import Rollback, RollbackFilter
+from daemon.model.weights import FULL_PERCENT, is_same_weight
+from daemon.rollouts.controllers import controller_of
+
+_GATES = (
+    WebhookType.CONFIRM_ROLLOUT,
+    WebhookType.PRE_ROLLOUT,
+    WebhookType.ROLLOUT,
+    WebhookType.CONFIRM_TRAFFIC_INCREASE,
+    WebhookType.CONFIRM_PROMOTION,
+    WebhookType.ROLLBACK,
+)
+_SETTLED_PHASES = frozenset({CanaryPhase.INITIALIZED, CanaryPhase.SUCCEEDED})
+"""The stable version has the revision of the canary."""
+IN_PROGRESS_PHASES = UNDER_ANALYSIS | PRIMARY_CHANGING
+
+
+@dataclasses.dataclass(frozen=True, slots=True)
+class CanaryStatus:
+    """The facts that decide whether a person may change a canary, for example approve its promotion."""
+
+    canary: Canary
+    profile: GateProfile | None
+    """``None`` if the canary names an unknown profile."""
+    record: CanaryRevision | None
+    weight: float | None
+    """``None`` if it is unknown."""
+    rollback: str | None
+    """The name of the record of the active rollback."""
+    succeeded: bool
+    """Whether the workload has a newer pod template than this revision."""
+
+
+class QueryService:
+    """Reads the store and the gates. Long lists do not block the event loop."""
+
+    def __init__(
+        self,
+        *,
+        store: Store,
+        states: ReconcileStates,
+        snapshots: SnapshotBuilder,
+        gates: GateService,
+        clock: protocols.Clock,
+    ) -> None:
+        self._store = store
+        self._states = states
+        self._snapshots = snapshots
+        self._context = gates.context
+        self._gates = gates
+        self._clock = clock
+
+    async def canaries(self, is_selected: Callable[[Canary], bool] = lambda _: True) -> AsyncIterator[dict[str, Any]]:
+        """Ordered by namespace and name."""
+        found = sorted(filter(is_selected, self._store.canaries()), key=lambda canary: canary.ref)
+        async for canary in iterate_in_slices(found):
+            yield self.canary(canary)
+
+    async def weights(self) -> AsyncIterator[tuple[Canary, float]]:
+        """Every canary with its weight in percent."""
+        async for canary in iterate_in_slices(self._store.canaries()):
+            yield canary, self.weight(canary)
+
+    def canary(self, canary: Canary) -> dict[str, Any]:
+        """Returns one canary. Its gates have the answers that they would give now."""
+        statuses = self._snapshots.route_statuses(canary)
+        state = self._states.get(canary.ref)
+        record = self._context.record(canary)
+        rollbacks = [one for one in self._store.records(canary.ref) if one.revision == canary.revision]
+        weight, uses_gates = self.weight(canary), controller_of(canary).traits.uses_gates
+        weight_reason = canary_health.describe_weight(canary, weight, rollbacks[-1] if rollbacks else None, record)
+        if unread := self._store.unread_paths(canary):
+            weight_reason += f"; from the status of {canary.controller}, as Pullback cannot read the routes of {unread}"
+        return {
+            "namespace": canary.ref.namespace,
+            "name": canary.ref.name,
+            "kind": canary.object_kind.kind,
+            "controller": "stage driver" if canary.stage_driven else canary.controller.value,
+            "phase": canary.phase.value,
+            "revision": canary.revision,
+            "version": self.version(canary) or None,
+            "weight": weight,
+            "weightReason": weight_reason,
+            "routes": [
+                {"route": str(status.ref), "paths": [dataclasses.asdict(path) for path in status.paths]}
+                for status in statuses
+            ],
+            "emptyRoutes": empty_routes.find_empty(self._store.destinations(canary)),
+            "rollback": state.request.record_name if state and state.request else None,
+            "profile": canary.profile or "default",
+            "stage": self._context.stage(canary),
+            "gates": {one.value: self._gate(one, canary) for one in _GATES} if uses_gates else {},
+            "paused": canary.paused,
+            "pause": {"by": canary.paused_by or None, "reason": canary.paused_reason or None}
+            if canary.paused else None,
+            "alerts": [
+                {"alertname": pause.alertname, "since": timestamp(pause.starts_at)}
+                for pause in canary.active_alert_pauses
+            ],
+            "pausedBy": [pause.alertname for pause in canary.active_alert_pauses],
+            "approval": approval_document(canary),
+            "advance": None if canary.advance_request is None else {
+                "to": canary.advance_request.weight,
+                "by": canary.advance_request.by,
+                "revision": canary.advance_request.revision,
+            },
+            "record": record.name if record is not None else None,
+            "requests": None if record is None else next(
+                (one.detail for one in record.checks if one.gate == DETECTION_GATE), None
+            ),
+            "next": self._next_command(canary),
+            "hooks": [_webhook_document(webhook) for webhook in state.hooks] if state else [],
+        }  # fmt: skip
+
+    def _next_command(self, canary: Canary) -> str | None:
+        """Returns the command that finishes the release, or that reverts it after its promotion."""
+        workload = self._store.workload(canary)
+        is_reverted = workload is not None and workload.revert is not None
+        if self._snapshots.bake_ends_at(canary) is not None and not is_reverted:
+            return messages.pullback_command("revert", canary.ref)
+        if not canary.has_controller and is_same_weight(self.weight(canary), FULL_PERCENT):
+            return messages.pullback_command("finish", canary.ref)
+        return None
+
+    def canary_with_revisions(self, ref: CanaryRef) -> dict[str, Any] | None:
+        """Returns a canary with the timelines of its revisions, newest first. ``None`` if the canary does not exist."""
+        canary = self._store.canary(ref)
+        if canary is None:
+            return None
+        records = sorted(self._store.revisions(ref), key=lambda one: one.started_at or one.created_at, reverse=True)
+        return self.canary(canary) | {"revisions": [revision_document(record) for record in records]}
+
+    def canary_status(self, ref: CanaryRef) -> CanaryStatus | None:
+        """Returns ``None`` if the canary does not exist."""
+        canary = self._store.canary(ref)
+        if canary is None:
+            return None
+        record, workload = self._context.record(canary), self._store.workload(canary)
+        template_hash = workload.template_hash if workload is not None else ""
+        return CanaryStatus(
+            canary=canary,
+            profile=self._context.profile(canary),
+            record=record,
+            weight=self._snapshots.weight(canary),
+            rollback=self._context.active_rollback(canary),
+            succeeded=bool(template_hash) and record is not None and template_hash != record.template_hash,
+        )
+
+    def _gate(self, webhook_type: WebhookType, canary: Canary) -> dict[str, Any]:
+        """Returns the answer that the gate would give now, and the last answer of any replica."""
+        answer = self._gates.preview(webhook_type, canary)
+        record = self._context.record(canary, webhook_type)
+        last = record.gate(webhook_type.value) if record is not None else None
+        return {
+            "open": answer.opened,
+            "reason": answer.decision.reason.value,
+            "detail": answer.decision.detail,
+            "answered": None if last is None else {
+                "open": last.opened, "reason": last.reason, "detail": last.detail, "at": timestamp(last.at),
+            },
+        }  # fmt: skip
+
+    def version(self, canary: Canary) -> str:
+        """Returns the version of the revision. The workload can already have the next one."""
+        revisions = self._store.revisions(canary.ref)
+        recorded = next((one.version for one in revisions if one.revision == canary.revision), "")
+        if canary.phase not in _SETTLED_PHASES:
+            return self._store.version(canary) or recorded
+        return recorded or self._store.stable_version(canary) or self._store.version(canary)
+
+    def weight(self, canary: Canary) -> float:
+        """Returns the weight in percent. It comes from the controller's status only if the routes are unknown."""
+        return self._snapshots.weight(canary) or 0.0
+
+    async def rollbacks(self, selection: RollbackFilter) -> AsyncIterator[dict[str, Any]]:
+        """Newest first."""
+        async for record in iterate_in_slices(selection.select(self._store.all_records())):
+            yield rollback_document(record)
+
+    async def undelivered(self, channels: Sequence[str]) -> dict[str, int]:
+        """Counts the rollbacks with undelivered notices for each of these channels. Rejected ones count for a day."""
+        now = self._clock.now()
+        counts = dict.fromkeys(channels, 0)
+        async for record in iterate_in_slices(self._store.all_records()):
+            for notice in notice_plan.undelivered_states(record, now):
+                if notice.channel in counts:  # a record can name a channel that was removed from the settings
+                    counts[notice.channel] += 1
+        return counts
+
+    async def closed_gates(self) -> list[tuple[CanaryRef, str, float]]:
+        """Returns canary, webhook type and seconds for each gate that is closed for another reason than a soak time."""
+        now = self._clock.now()
+        found = []
+        async for record in iterate_in_slices(self._store.all_revisions()):
+            for gate in revision_notices.closed_gates(record, self._store.canary(record.canary)):
+                since = gate.closed_since or gate.at
+                found.append((record.canary, gate.hook, max(0.0, (now - since).total_seconds())))
+        return found
+
+
+def _webhook_document(webhook: WebhookRecord) -> dict[str, Any]:
+    return {
+        "at": timestamp(webhook.at),
+        "type": webhook.hook.type.value,
+        "phase": webhook.hook.phase,
+        "checksum": webhook.hook.checksum,
+        "answer": 200 if webhook.opened else 403,
+        "reason": webhook.decision.reason.value,
+    }
+
+
+def rollback_document(record: Rollback) -> dict[str, Any]:
+    """Returns a ``Rollback`` as JSON values."""
+    timeline = record.timeline
+    onset = record.alert.starts_at if record.alert else None
+    return {
+        "namespace": record.namespace,
+        "name": record.name,
+        "canary": record.canary.name,
+        "revision": record.revision,
+        "version": record.version or None,
+        "phase": record.phase.value,
+        "trigger": record.trigger.value,
+        "reason": record.reason,
+        "requestedBy": record.requested_by,
+        "dryRun": record.dry_run,
+        "onset": timestamp(onset),
+        "received": timestamp(record.started_at),
+        "decided": timestamp(timeline.decided_at),
+        "zeroed": timestamp(timeline.zeroed_at),
+        "proved": timestamp(timeline.proved_at),
+        "escalated": timestamp(timeline.escalated_at),
+        "completed": timestamp(timeline.completed_at),
+        "secondsToZero": _seconds(record.started_at, timeline.zeroed_at),
+        "secondsToProof": _seconds(record.started_at, timeline.proved_at),
+        "driftCorrections": record.drift_corrections,
+        "weights": [
+            {"route": str(one.route), "path": one.path, "before": one.before, "after": one.after}
+            for one in record.weights
+        ],
+        "proof": list(record.proof),
+        "severity": record.severity.value if record.severity else None,
+        "evidence": _evidence_document(record),
+        "cleanup": None if record.cleanup is None else {
+            "state": record.cleanup.state.value, "detail": record.cleanup.detail, "at": timestamp(record.cleanup.at),
+        },
+        "followUps": [
+            {"kind": one.kind.value, "name": one.name, "state": one.state.value, "detail": one.detail,
+             "at": timestamp(one.at)} for one in record.follow_ups
+        ],
+        "notices": [_notice_document(notice) for notice in record.notices],
+        "message": record.message,
+    }  # fmt: skip
+
+
+def revision_document(record: CanaryRevision) -> dict[str, Any]:
+    """Returns a ``CanaryRevision`` as JSON values."""
+    return {
+        "namespace": record.namespace,
+        "name": record.name,
+        "canary": record.canary.name,
+        "revision": record.revision or None,
+        "version": record.version or None,
+        "phase": record.phase.value,
+        "attempt": record.attempt,
+        "started": timestamp(record.started_at),
+        "promoted": timestamp(record.promoted_at),
+        "images": [
+            {"image": image, "digest": next((one.digest for one in record.digests if one.image == image), None)}
+            for image in record.images
+        ],
+        "weights": [{"weight": one.weight, "since": timestamp(one.since)} for one in record.weights],
+        "checks": [
+            {
+                "gate": one.gate,
+                "name": one.name,
+                "state": one.state.value,
+                "detail": one.detail,
+                "at": timestamp(one.at),
+            }
+            for one in record.checks
+        ],
+        "answered": {
+            one.hook: {
+                "open": one.opened, "reason": one.reason, "detail": one.detail, "at": timestamp(one.at),
+                "closedSince": timestamp(one.closed_since),
+            } for one in record.gates
+        },
+        "timeline": [
+            {
+                "at": timestamp(one.at),
+                "kind": one.kind.value,
+                "text": one.text,
+                "count": one.count,
+                "last": timestamp(one.last_at),
+            }
+            for one in record.timeline
+        ],
+        "droppedEntries": record.dropped_entries,
+    }  # fmt: skip
+
+
+def approval_document(canary: Canary) -> dict[str, Any] | None:
+    approval = canary.approval
+    if approval is None:
+        return None
+    return {
+        "revision": approval.revision,
+        "by": list(approval.by),
+        "until": timestamp(approval.expires_at),
+        "used": timestamp(approval.used_at),
+        "reason": approval.reason or None,
+    }
+
+
+def _evidence_document(record: Rollback) -> dict[str, Any] | None:
+    evidence = record.evidence
+    if evidence is None:
+        return None
+    return {
+        "configMap": evidence.config_map or None,
+        "at": timestamp(evidence.at),
+        "pods": evidence.pods,
+        "missing": list(evidence.missing),
+    }
+
+
+def _notice_document(notice: DeliveryState) -> dict[str, Any]:
+    return {
+        "channel": notice.channel,
+        "pending": list(notice.pending),
+        "delivered": list(notice.delivered),
+        "rejected": list(notice.rejected),
+        "attempts": notice.attempts,
+        "deliveredAt": timestamp(notice.delivered_at),
+        "rejectedAt": timestamp(notice.rejected_at),
+        "error": notice.error or None,
+    }
+
+
+def timestamp(time: datetime.datetime | None) -> str | None:
+    """Formats a time as RFC 3339."""
+    return None if time is None else time.isoformat()
+
+
+def _seconds(since: datetime.datetime, until: datetime.datetime | None) -> float | None:
+    return None if until is None else round((until - since).total_seconds(), 4)

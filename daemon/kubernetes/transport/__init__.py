@@ -1,0 +1,4 @@
+"""How a request reaches the API server: connection, credentials and the order of writes.
+
+Start with ``connection``.
+"""

@@ -1,1 +1,0 @@
-"""Decisions and plans as pure functions: no I/O and no clock."""
