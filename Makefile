@@ -34,7 +34,7 @@ coverage: $(VENV)/installed  ## which lines the unit and component tests run
 test-slow: $(VENV)/installed   ## tests that take 30 seconds or more
 	PULLBACK_KILLS=200 $(PYTEST) -m 'slow and not real' $(ARGS)
 
-WITH_API_SERVER := assets=$$($(BIN)/python -m tests.real_programs) && KUBEBUILDER_ASSETS=$$assets
+WITH_API_SERVER := assets=$$($(BIN)/python -m tests.support.cluster.real_programs) && KUBEBUILDER_ASSETS=$$assets
 
 test-real: $(VENV)/installed  ## tests with real Helm, kubectl, Traefik and cosign; installs them with micromamba
 	$(WITH_API_SERVER) $(PYTEST) -m real -n 2 --dist loadfile $(ARGS)
@@ -69,7 +69,7 @@ image:                  ## the container image; needs Docker
 	docker build -t pullback:dev .
 
 generate: $(VENV)/installed ## files that are generated from the code
-	$(BIN)/python -m tests.generate
+	$(BIN)/python -m tests.support.docs.generate
 
 ui:                     ## the built files of the dashboard; needs Node.js 20 or newer
 	cd daemon/dashboard/ui && npm ci --ignore-scripts --no-audit --no-fund && npm run --silent build

@@ -10,7 +10,7 @@ from collections.abc import AsyncIterator
 import hypothesis
 import pytest
 
-pytest_plugins = ["tests.cluster", "tests.cli_runner", "tests.canary_setup"]
+pytest_plugins = ["tests.support.cluster.api", "tests.support.cluster.cli_runner", "tests.support.cluster.canary_setup"]
 # These need programs that no test installs. `make test-controllers` names the directory.
 collect_ignore = ["controllers"]
 

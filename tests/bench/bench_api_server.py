@@ -12,15 +12,15 @@ import time
 import aiohttp
 from prometheus_client.parser import text_string_to_metric_families
 
-from tests import builders
-from tests.apiserver import ControlPlane
 from tests.bench.processes import NAMESPACE, Launcher, launch
 from tests.bench.relay_server import set_to_zero
 from tests.bench.results import Figure, median
-from tests.canary_setup import DEPLOYMENTS, ROUTES, CanarySetup
-from tests.cluster import CRDS
-from tests.daemon_runner import TOKEN
-from tests.real_programs import real_program
+from tests.support.builders import objects as builders
+from tests.support.cluster.api import CRDS
+from tests.support.cluster.apiserver import ControlPlane
+from tests.support.cluster.canary_setup import DEPLOYMENTS, ROUTES, CanarySetup
+from tests.support.cluster.daemon_runner import TOKEN
+from tests.support.cluster.real_programs import real_program
 
 BENCH = "api-server"
 CONNECTIONS = 200

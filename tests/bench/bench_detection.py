@@ -12,16 +12,16 @@ from types import SimpleNamespace
 from typing import Any, cast
 
 import aiohttp
-from daemon.clients.pod_metrics import PodMetricsClient
-from daemon.controller.reconcile_state import ReconcileStates
-from daemon.controller.request_monitor import MonitorTiming, RequestMonitor
 
 from daemon import protocols
+from daemon.core.rollback.reconcile_state import ReconcileStates
+from daemon.features.detection.clients.pod_metrics import PodMetricsClient
+from daemon.features.detection.request_monitor import MonitorTiming, RequestMonitor
 from daemon.model.canary import Canary, CanaryRef, Workload
 from daemon.model.measurements import DetectionLimits, MeasuredPod
 from daemon.sandbox.programs.processes import free_port
 from tests.bench.results import Figure, median
-from tests.unit import samples
+from tests.support.builders import samples
 
 _CANARIES, _PODS = 500, 5
 _WARM_UP_SECONDS, _MEASURED_SECONDS, _GROWTH_SECONDS = 15.0, 30.0, 60.0

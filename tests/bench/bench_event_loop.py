@@ -10,15 +10,15 @@ import os
 from collections.abc import Callable
 from pathlib import Path
 
-from tests import builders
 from tests.bench import timed_daemon
 from tests.bench.cluster import INTRUDER, TEAM
 from tests.bench.processes import NAMESPACE, Launcher, Process, launch
 from tests.bench.results import Figure
 from tests.bench.senders import burst, reasons, request
-from tests.builders import Json
-from tests.component.tenant_objects import destination_rule, rollback, to, virtual_service
-from tests.unit.observed_cluster import within
+from tests.support.builders import objects as builders
+from tests.support.builders.objects import Json
+from tests.support.builders.tenant_objects import destination_rule, rollback, to, virtual_service
+from tests.support.cluster.observed_cluster import within
 
 COUNT = int(os.environ.get("PULLBACK_BENCH_OBJECTS", "1000"))
 LIMIT_MS = 100

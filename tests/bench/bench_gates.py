@@ -7,12 +7,12 @@ import itertools
 import json
 from pathlib import Path
 
-from tests import builders
 from tests.bench.bench_intake import CANARY, requests, roll_back
 from tests.bench.processes import NAMESPACE, Process, launch
 from tests.bench.results import Figure, percentile
 from tests.bench.senders import burst
-from tests.daemon_runner import webhook_credentials
+from tests.support.builders import objects as builders
+from tests.support.cluster.daemon_runner import webhook_credentials
 
 CANARIES = 20
 CALLS_PER_MINUTE = 5_000

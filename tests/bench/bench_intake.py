@@ -5,13 +5,13 @@ from __future__ import annotations
 from dataclasses import dataclass, field
 from pathlib import Path
 
-from tests import builders
 from tests.bench.processes import NAMESPACE, Launcher, Process, launch
 from tests.bench.results import Figure, median
 from tests.bench.senders import Burst, burst, reasons, request
-from tests.builders import Json
-from tests.canary_setup import ROLLBACKS
-from tests.daemon_runner import TOKEN, eventually
+from tests.support.builders import objects as builders
+from tests.support.builders.objects import Json
+from tests.support.cluster.canary_setup import ROLLBACKS
+from tests.support.cluster.daemon_runner import TOKEN, eventually
 
 CANARY = "canary-0"
 CANARIES = 10

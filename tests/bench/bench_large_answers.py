@@ -7,16 +7,16 @@ from types import SimpleNamespace
 
 import aiohttp
 from aiohttp import web
-from daemon.clients.pod_metrics import PodMetricsClient
-from daemon.controller.reconcile_state import ReconcileStates
-from daemon.controller.request_monitor import MonitorTiming, RequestMonitor
 
 from daemon import protocols
+from daemon.core.rollback.reconcile_state import ReconcileStates
+from daemon.features.detection.clients.pod_metrics import PodMetricsClient
+from daemon.features.detection.request_monitor import MonitorTiming, RequestMonitor
 from daemon.model.measurements import DetectionLimits, MeasuredPod
 from daemon.sandbox.programs.processes import free_port
 from tests.bench.results import Figure, median
-from tests.daemon_runner import eventually
-from tests.unit import samples
+from tests.support.builders import samples
+from tests.support.cluster.daemon_runner import eventually
 
 _RATE, _HEALTHY_SECONDS, _RUNS = 25, 8.0, 3
 _LABELS = 'reporter="destination",' + "".join(f'destination_label_{one}="a-usual-value",' for one in range(23))

@@ -12,12 +12,12 @@ from typing import Any
 
 import aiohttp
 
-from tests import builders
 from tests.bench.processes import NAMESPACE, Launcher, Process, launch
 from tests.bench.results import Figure, percentile
-from tests.builders import Json
-from tests.canary_setup import ROLLBACKS, ROUTES
-from tests.daemon_runner import TOKEN, eventually
+from tests.support.builders import objects as builders
+from tests.support.builders.objects import Json
+from tests.support.cluster.canary_setup import ROLLBACKS, ROUTES
+from tests.support.cluster.daemon_runner import TOKEN, eventually
 
 ROUNDS = int(os.environ.get("PULLBACK_BENCH_ROUNDS", "500"))
 WARM_UP = 20

@@ -8,13 +8,13 @@ from collections.abc import Sequence
 from dataclasses import dataclass, field
 from pathlib import Path
 
-from tests import builders
 from tests.bench.bench_intake import AlertTimings, records, roll_back
 from tests.bench.processes import NAMESPACE, Launcher, Process, launch
 from tests.bench.results import Figure, median
 from tests.bench.senders import burst, reasons, request
-from tests.builders import Json
-from tests.daemon_runner import TOKEN
+from tests.support.builders import objects as builders
+from tests.support.builders.objects import Json
+from tests.support.cluster.daemon_runner import TOKEN
 
 SMALL = 100
 LARGE = int(os.environ.get("PULLBACK_BENCH_CANARIES", "10000"))

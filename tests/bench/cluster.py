@@ -9,9 +9,9 @@ import signal
 from pathlib import Path
 
 from daemon.sandbox.kubernetes_api import KubernetesApi
-from tests import builders
-from tests.builders import Json
-from tests.cluster import CRDS
+from tests.support.builders import objects as builders
+from tests.support.builders.objects import Json
+from tests.support.cluster.api import CRDS
 
 NAMESPACE, INTRUDER, TEAM = "bench", "intruder", "team"
 

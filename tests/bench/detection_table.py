@@ -3,7 +3,7 @@
 import argparse
 import statistics
 
-from tests.traffic_models import FAULTS, MODELS, delay, false_rollback
+from tests.support.traffic.traffic_models import FAULTS, MODELS, delay, false_rollback
 
 
 def _delays(fault, runs, **options):

@@ -16,9 +16,9 @@ import yaml
 
 from daemon.sandbox.programs.processes import ChildProcess, Children, free_ports, wait_until_ready
 from tests.bench.cluster import NAMESPACE
-from tests.builders import Json
-from tests.cluster import ROOT
-from tests.daemon_runner import TOKEN, WEBHOOK_SECRET
+from tests.support.builders.objects import Json
+from tests.support.cluster.api import ROOT
+from tests.support.cluster.daemon_runner import TOKEN, WEBHOOK_SECRET
 
 __all__ = ["NAMESPACE", "Launcher", "Process", "launch"]
 

@@ -14,7 +14,7 @@ import yaml
 from aiohttp import web
 
 from tests.bench.cluster import NAMESPACE
-from tests.canary_setup import ROUTES
+from tests.support.cluster.canary_setup import ROUTES
 
 RECORDS = f"/apis/pullback.dev/v1alpha1/namespaces/{NAMESPACE}/rollbacks"
 CONNECTIONS = 16

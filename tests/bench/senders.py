@@ -9,8 +9,8 @@ from dataclasses import dataclass
 from typing import Any
 
 from tests.bench.processes import Process
-from tests.builders import Json
-from tests.daemon_runner import TOKEN
+from tests.support.builders.objects import Json
+from tests.support.cluster.daemon_runner import TOKEN
 
 CONNECTIONS = 4
 TIMEOUT = 60.0

@@ -10,7 +10,7 @@ from typing import Any
 
 import yaml
 
-from tests.cluster import ROOT
+from tests.support.cluster.api import ROOT
 
 CHART = ROOT / "helm" / "pullback"
 

@@ -10,8 +10,8 @@ import pytest
 from kubernetes_asyncio.client import models
 
 from tests.chart.rendering import MATRIX, Manifest, Values, render
-from tests.chart.test_manifests import CLUSTER_SCOPED
-from tests.cluster import Cluster
+from tests.support.builders.chart_values import CLUSTER_SCOPED
+from tests.support.cluster.api import Cluster
 
 PLURALS = {"NetworkPolicy": "networkpolicies", "ValidatingAdmissionPolicy": "validatingadmissionpolicies"}
 """Plurals that do not only add an s."""

@@ -11,7 +11,7 @@ import pytest
 import yaml
 
 from tests.chart.rendering import CHART, EVERYTHING, MATRIX, MINIMAL, of, render, the
-from tests.cluster import ROOT
+from tests.support.cluster.api import ROOT
 
 CONFIG = ROOT / "config"
 

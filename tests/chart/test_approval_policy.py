@@ -12,8 +12,8 @@ from collections.abc import Mapping
 from typing import Any
 
 import pytest
-from daemon.policy import discovery
 
+from daemon.core.cluster.policy import discovery
 from daemon.kubernetes import rollback_client
 from daemon.model import annotations as model_annotations
 from daemon.model.resources import CANARIES, ROLLOUTS

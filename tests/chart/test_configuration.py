@@ -9,10 +9,11 @@ from typing import Any
 import pytest
 import yaml
 
-from daemon import notifiers, settings
+from daemon import settings
 from daemon.app.server import build_authenticators
+from daemon.features.notices import notifiers
 from tests.chart.rendering import EVERYTHING, MATRIX, MINIMAL, SLACK, Manifest, Values, container, render, the
-from tests.chart.test_manifests import all_values
+from tests.support.builders.chart_values import all_values
 
 ROOM = "/etc/pullback"
 

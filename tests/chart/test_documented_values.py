@@ -7,10 +7,10 @@ from typing import Any
 import pytest
 import yaml
 
-from daemon import checks
+from daemon.features.gates import checks
 from daemon.settings import Settings
 from tests.chart.rendering import MINIMAL, render
-from tests.documents import documents
+from tests.support.docs.documents import documents
 
 CHART_VALUES = {"config", "people", "prometheusRule", "rbac", "secrets"}
 EXAMPLES = [

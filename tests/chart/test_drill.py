@@ -13,11 +13,11 @@ from daemon.app.dependencies import SystemClock
 from daemon.drill.objects import NAME
 from daemon.drill.runner import Drill, DrillOptions
 from daemon.kubernetes.client import KubernetesClient
-from tests.canary_setup import CanarySetup
 from tests.chart.rendering import EVERYTHING, MINIMAL, Manifest, of, render, the
-from tests.cluster import Cluster
-from tests.component.fake_alertmanager import FakeAlertmanager
-from tests.daemon_runner import configuration, running
+from tests.support.cluster.api import Cluster
+from tests.support.cluster.canary_setup import CanarySetup
+from tests.support.cluster.daemon_runner import configuration, running
+from tests.support.servers.fake_alertmanager import FakeAlertmanager
 
 URLS = ["http://alertmanager.monitoring:9093"]
 ON = {**MINIMAL, "drill": {"enabled": True, "alertmanagerUrls": URLS}}

@@ -7,7 +7,7 @@ from typing import Any
 
 import pytest
 
-from daemon.kubernetes import gitops_client
+from daemon.features.gitops import clients as gitops_client
 from tests.chart.rendering import MINIMAL, Manifest, of, refusal, render, texts, the
 
 SUSPEND: dict[str, Any] = {"follow_ups": {"gitops": "suspend"}}

@@ -9,7 +9,7 @@ from typing import Any
 import pytest
 
 from tests.chart.rendering import MINIMAL, Manifest, of, refusal, render, texts, the
-from tests.cluster import ROOT
+from tests.support.cluster.api import ROOT
 
 CONFIGURED = {"follow_ups": {"helm": {"shop/web": {"release": "web"}}}}
 ALLOWED: dict[str, Any] = {

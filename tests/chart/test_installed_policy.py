@@ -9,15 +9,15 @@ from collections.abc import AsyncIterator
 import pytest
 
 from daemon.model import annotations as model_annotations
-from tests import builders
-from tests.apiserver import ControlPlane
-from tests.builders import Json, pullback_annotations
-from tests.canary_setup import CANARIES, ROLLBACKS, CanarySetup
 from tests.chart.rendering import render, the
-from tests.cluster import Cluster
-from tests.component.shared_cluster import RELEASE, SharedCluster, shared_cluster
-from tests.component.tenant_objects import INGRESSES, ingress, rollback
-from tests.daemon_runner import eventually
+from tests.support.builders import objects as builders
+from tests.support.builders.objects import Json, pullback_annotations
+from tests.support.builders.tenant_objects import INGRESSES, ingress, rollback
+from tests.support.cluster.api import Cluster
+from tests.support.cluster.apiserver import ControlPlane
+from tests.support.cluster.canary_setup import CANARIES, ROLLBACKS, CanarySetup
+from tests.support.cluster.daemon_runner import eventually
+from tests.support.cluster.shared_cluster import RELEASE, SharedCluster, shared_cluster
 
 __all__ = ["shared_cluster"]
 

@@ -9,10 +9,7 @@ from typing import Any
 import pytest
 
 from tests.chart.rendering import EVERYTHING, MATRIX, MINIMAL, Manifest, Values, of, render, texts, the
-
-CLUSTER_SCOPED = {
-    "ClusterRole", "ClusterRoleBinding", "ValidatingAdmissionPolicy", "ValidatingAdmissionPolicyBinding",
-}  # fmt: skip
+from tests.support.builders.chart_values import CLUSTER_SCOPED, all_values
 
 KINDS = {
     "AlertmanagerConfig": "monitoring.coreos.com/v1alpha1",
@@ -32,8 +29,6 @@ KINDS = {
     "ValidatingAdmissionPolicy": "admissionregistration.k8s.io/v1",
     "ValidatingAdmissionPolicyBinding": "admissionregistration.k8s.io/v1",
 }
-
-all_values = pytest.mark.parametrize("values", MATRIX.values(), ids=MATRIX)
 
 
 @all_values

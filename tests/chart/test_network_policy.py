@@ -6,7 +6,7 @@ from typing import Any
 
 import pytest
 
-from daemon import checks
+from daemon.features.gates import checks
 from tests.chart.rendering import MINIMAL, of, render, the
 
 Rules = list[dict[str, Any]]

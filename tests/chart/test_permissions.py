@@ -10,41 +10,10 @@ import pytest
 
 from daemon.model import resources
 from daemon.model.resources import Resource
-from daemon.routing.kinds import ROUTE_KINDS
 from tests.chart.rendering import MATRIX, MINIMAL, Manifest, Values, of, render, the
-from tests.chart.test_manifests import all_values
-from tests.cluster import ROOT
-
-READ = {"get", "list", "watch"}
-Permissions = dict[str, set[str]]
-
-ROUTES = {f"{version.plural}.{version.group}" for kind in ROUTE_KINDS.values() for version in kind.resources}
-
-# Permissions of the daemon in the namespaces of canaries, with the module that needs them.
-DAEMON: Permissions = {
-    "canaries.flagger.app": READ | {"patch"},  # canary_client.py
-    **dict.fromkeys(ROUTES, READ | {"patch"}),  # route_client.py
-    "destinationrules.networking.istio.io": READ,
-    "referencegrants.gateway.networking.k8s.io": READ,
-    "rollouts.argoproj.io": READ | {"patch"},  # argo_rollouts.py, canary_client.py
-    "rollouts/status.argoproj.io": {"patch"},
-    "replicasets.apps": {"list", "watch"},  # a watch; pod_templates.py
-    "deployments.apps": READ,  # a watch; evidence/, checks/
-    "deployments/scale.apps": {"patch"},  # workload_client.py
-    "rollbacks.pullback.dev": READ | {"create", "delete"},  # rollback_client.py
-    "rollbacks/status.pullback.dev": {"patch"},
-    "canaryrevisions.pullback.dev": READ | {"create", "delete"},  # revision_client.py
-    "canaryrevisions/status.pullback.dev": {"patch"},
-    "horizontalpodautoscalers.autoscaling": {"list", "patch"},  # workload_client.py
-    "scaledobjects.keda.sh": {"list", "patch"},
-    "pods": {"list"},  # evidence/, checks/job.py
-    "pods/log": {"get"},
-    "events": {"list", "create"},  # evidence/, notifiers/kubernetes_events.py
-    "configmaps": {"get", "create"},  # evidence/, checks/job.py
-}
-JOBS: Permissions = {"jobs.batch": {"get", "create"}}  # checks/job.py
-REDIRECT: Permissions = {"services": {"get", "patch"}}  # workload_client.py
-REVERTS: Permissions = {"deployments.apps": READ | {"patch"}, "services": {"list"}}  # revert_client.py
+from tests.support.builders.chart_permissions import DAEMON, JOBS, READ, REDIRECT, REVERTS, ROUTES, Permissions
+from tests.support.builders.chart_values import all_values
+from tests.support.cluster.api import ROOT
 
 EVIDENCE: Permissions = {"configmaps": {"get"}}
 """The ClusterRole `view` of Kubernetes contains it. People who click on "Show evidence" need it."""

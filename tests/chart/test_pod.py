@@ -8,7 +8,7 @@ from typing import Any
 import pytest
 
 from tests.chart.rendering import EVERYTHING, MATRIX, MINIMAL, Values, container, render, the
-from tests.chart.test_manifests import all_values
+from tests.support.builders.chart_values import all_values
 
 NEWER = {"config": {"log": {"level": "debug"}}}
 

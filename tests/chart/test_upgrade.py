@@ -5,11 +5,10 @@ import shutil
 import pytest
 import yaml
 
-from daemon import settings
-from daemon.model import errors
-from tests import released
+from daemon import errors, settings
 from tests.chart.rendering import CHART, MINIMAL, of, refusal, render, texts, the
-from tests.cluster import ROOT
+from tests.support.cluster import released
+from tests.support.cluster.api import ROOT
 
 
 def configuration(manifests):

@@ -6,10 +6,10 @@ from pathlib import Path
 
 import pytest
 
-from tests.apiserver import ControlPlane
-from tests.cluster import CRDS, TEST_NAMESPACE
 from tests.controllers.real_release import RealRelease, process
-from tests.real_programs import real_program
+from tests.support.cluster.api import CRDS, TEST_NAMESPACE
+from tests.support.cluster.apiserver import ControlPlane
+from tests.support.cluster.real_programs import real_program
 
 REPLACED = {"canaries.flagger.app.yaml", "rollouts.argoproj.io.yaml"}
 

@@ -5,10 +5,10 @@
 
 from daemon.kubernetes.flagger import build_webhooks
 from daemon.server.authentication import webhook_password
-from tests.apiserver import free_port
 from tests.controllers.real_release import NAME
-from tests.daemon_runner import WEBHOOK_SECRET
-from tests.traffic_observer import is_ready
+from tests.support.cluster.apiserver import free_port
+from tests.support.cluster.daemon_runner import WEBHOOK_SECRET
+from tests.support.traffic.traffic_observer import is_ready
 
 ROLLOUT, ROUTE = f"Rollout/{NAME}", f"VirtualService/{NAME}"
 STABLE, CANARY = f"{NAME}-stable", f"{NAME}-canary"

@@ -7,9 +7,11 @@ import json
 import os
 import subprocess
 
-from tests import builders, controller_recordings, traffic_observer
-from tests.apiserver import free_port
-from tests.daemon_runner import running
+from tests.support.builders import objects as builders
+from tests.support.cluster import controller_recordings
+from tests.support.cluster.apiserver import free_port
+from tests.support.cluster.daemon_runner import running
+from tests.support.traffic import traffic_observer
 
 NAME = "cart"
 API_VERSIONS = {

@@ -1,5 +1,5 @@
 """Fixtures for the end-to-end tests."""
 
-from tests.external_services import alerting_binaries, children, envoy, session, versions, webhook
+from tests.support.servers.external_services import alerting_binaries, children, envoy, session, versions, webhook
 
 __all__ = ["alerting_binaries", "children", "envoy", "session", "versions", "webhook"]

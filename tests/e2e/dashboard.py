@@ -17,7 +17,7 @@ from aiohttp import web
 
 from daemon.sandbox.demo.shop import NAME, NAMESPACE
 from daemon.sandbox.demo.stack import Stack
-from tests.external_services import CHECKOUT
+from tests.support.servers.external_services import CHECKOUT
 
 Json = dict[str, Any]
 

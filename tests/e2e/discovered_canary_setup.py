@@ -30,7 +30,7 @@ from daemon.sandbox.programs.alertmanager import Alertmanager, start_alertmanage
 from daemon.sandbox.programs.packages import AlertingBinaries
 from daemon.sandbox.programs.processes import Children, free_ports, wait_until_ready
 from daemon.sandbox.programs.prometheus import Prometheus, Workload, start_prometheus
-from tests.builders import Json
+from tests.support.builders.objects import Json
 
 VERSIONS = ("v3", "v4", "v5")
 """The stable version and two canary versions."""

@@ -19,7 +19,7 @@ from daemon.sandbox.demo.shop import NAME, NAMESPACE
 from daemon.sandbox.demo.stack import start_stack
 from daemon.sandbox.programs.packages import default_cache, find_alerting
 from tests.e2e.dashboard import Grafana, opened, panels
-from tests.external_services import CHECKOUT
+from tests.support.servers.external_services import CHECKOUT
 
 Json = dict[str, Any]
 

@@ -19,8 +19,8 @@ from playwright.async_api import Page
 from daemon.sandbox.demo.shop import NAME, NAMESPACE
 from daemon.sandbox.demo.stack import LoadProfile, start_stack
 from daemon.sandbox.programs.packages import default_cache, find_alerting
-from tests import browser
-from tests.external_services import CHECKOUT
+from tests.support.servers import browser
+from tests.support.servers.external_services import CHECKOUT
 
 ERROR_SHARE = 0.2
 HEALTHY_SECONDS, AFTER_SECONDS = 20.0, 4.0

@@ -13,9 +13,9 @@ from daemon.model.alert_delivery import choose_drill_labels
 from daemon.model.alert_routing import find_routes
 from daemon.sandbox.programs.alertmanager import start_alertmanager
 from tests.chart.rendering import EVERYTHING, render, the
-from tests.daemon_runner import eventually, running
-from tests.e2e.test_rules import run
-from tests.external_services import ALERTMANAGER_CONFIG
+from tests.support.cluster.daemon_runner import eventually, running
+from tests.support.servers.external_services import ALERTMANAGER_CONFIG
+from tests.support.servers.promtool import run
 
 pytestmark = pytest.mark.e2e
 

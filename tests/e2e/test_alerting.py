@@ -18,8 +18,8 @@ from daemon.sandbox.programs.alertmanager import start_alertmanager
 from daemon.sandbox.programs.packages import AlertingBinaries
 from daemon.sandbox.programs.processes import Children
 from daemon.sandbox.programs.prometheus import Workload, start_prometheus, write_rules
-from tests.daemon_runner import eventually
-from tests.external_services import ALERTMANAGER_CONFIG, CHECKOUT, RULES, Versions, Webhook, routes
+from tests.support.cluster.daemon_runner import eventually
+from tests.support.servers.external_services import ALERTMANAGER_CONFIG, CHECKOUT, RULES, Versions, Webhook, routes
 
 pytestmark = pytest.mark.e2e
 

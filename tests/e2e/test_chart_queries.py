@@ -10,8 +10,8 @@ import yaml
 
 from daemon.model.measurements import ChartMetric
 from daemon.sandbox.programs.packages import AlertingBinaries
-from tests.e2e.test_rules import run
-from tests.unit.clients.test_prometheus import CANARY, Prometheus, read
+from tests.support.servers.chart_prometheus import CANARY, Prometheus, read
+from tests.support.servers.promtool import run
 
 pytestmark = pytest.mark.e2e
 

@@ -12,12 +12,11 @@ import pytest
 import yaml
 from aiohttp import web
 
-from daemon import settings
-from daemon.model import errors
+from daemon import errors, settings
 from daemon.sandbox.programs.packages import AlertingBinaries
 from daemon.sandbox.programs.processes import Children, free_port, wait_until_ready
-from tests.check_setup import build_target, run, run_failing, run_passing, run_undecided, serving
-from tests.external_services import eventually
+from tests.support.servers.check_setup import build_target, run, run_failing, run_passing, run_undecided, serving
+from tests.support.servers.external_services import eventually
 
 pytestmark = pytest.mark.e2e
 

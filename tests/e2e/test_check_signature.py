@@ -8,10 +8,10 @@ import subprocess
 import pytest
 from aiohttp import test_utils, web
 
-from daemon.model import errors
-from tests.check_setup import build_target, run, run_failing, run_passing, run_undecided
-from tests.e2e.test_check_image import HTPASSWD, docker_config, program, registries
-from tests.real_programs import real_program
+from daemon import errors
+from tests.support.cluster.real_programs import real_program
+from tests.support.servers.check_setup import build_target, run, run_failing, run_passing, run_undecided
+from tests.support.servers.real_registries import HTPASSWD, docker_config, program, registries
 
 __all__ = ["program", "registries"]
 

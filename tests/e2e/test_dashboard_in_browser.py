@@ -10,11 +10,13 @@ from pathlib import Path
 import pytest
 from playwright.async_api import Browser, Page, expect
 
-from tests import browser, builders, daemon_runner, dashboard_setup
-from tests.canary_setup import CANARIES, CanarySetup
-from tests.component.test_revert import image, promoted, ticking
-from tests.daemon_runner import TOKEN, Daemon, eventually
-from tests.dashboard_setup import ANN, EVE, NAMESPACE, Release
+from tests.support.builders import objects as builders
+from tests.support.cluster import daemon_runner, dashboard_setup
+from tests.support.cluster.canary_setup import CANARIES, CanarySetup
+from tests.support.cluster.daemon_runner import TOKEN, Daemon, eventually
+from tests.support.cluster.dashboard_setup import ANN, EVE, NAMESPACE, Release
+from tests.support.cluster.revert_setup import image, promoted, ticking
+from tests.support.servers import browser
 
 pytestmark = pytest.mark.e2e
 

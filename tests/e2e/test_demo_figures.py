@@ -13,7 +13,7 @@ from playwright.async_api import expect
 from daemon.sandbox.demo import shop
 from daemon.sandbox.demo.playground import Playground
 from daemon.sandbox.demo.stack import CHECKOUT, LoadProfile, start_stack
-from tests import browser
+from tests.support.servers import browser
 
 pytestmark = [pytest.mark.e2e, pytest.mark.slow, pytest.mark.timeout(400)]
 

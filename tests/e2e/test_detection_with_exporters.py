@@ -6,14 +6,15 @@ import functools
 
 import aiohttp
 import pytest
-from daemon.clients.pod_metrics import PodMetricsClient
-from daemon.controller.pod_counter import PodCounter
-from daemon.kubernetes.pod_client import read_pod
 
-from daemon.model import errors
-from tests import builders, exporters
-from tests.component.request_pods import PODS, add_pods
-from tests.daemon_runner import eventually, running
+from daemon import errors
+from daemon.features.detection.clients.pod_client import read_pod
+from daemon.features.detection.clients.pod_metrics import PodMetricsClient
+from daemon.features.detection.pod_counter import PodCounter
+from tests import exporters
+from tests.support.builders import objects as builders
+from tests.support.cluster.daemon_runner import eventually, running
+from tests.support.servers.request_pods import PODS, add_pods
 
 pytestmark = [pytest.mark.e2e, pytest.mark.real]
 

@@ -1,7 +1,7 @@
 """The release of tests/data/release with real requests: v4.0.0-ga fails at 25%, and v4.0.1-ga becomes the stable
 version.
 
-tests/component/test_documented_release.py tests the other stages.
+tests/component/features/stage_driver/test_documented_release.py tests the other stages.
 """
 
 from __future__ import annotations
@@ -20,13 +20,13 @@ from daemon.sandbox.demo import application
 from daemon.sandbox.demo.load import Load
 from daemon.sandbox.programs.packages import AlertingBinaries
 from daemon.sandbox.programs.prometheus import Workload
-from tests.builders import Json
-from tests.component import documented_release
-from tests.component.documented_release import CANARY, FIXED, NAME, NEW, OLD, STABLE
-from tests.daemon_runner import eventually
 from tests.e2e.discovered_canary_setup import CAPTAIN, IN_FLIGHT, Lab, start_stack
-from tests.e2e.test_staged_without_controller import ERROR_RATE, SERIES
-from tests.kubernetes_calls import MERGE, call
+from tests.support.builders.error_rate_check import ERROR_RATE, SERIES
+from tests.support.builders.objects import Json
+from tests.support.cluster import documented_release
+from tests.support.cluster.daemon_runner import eventually
+from tests.support.cluster.documented_release import CANARY, FIXED, NAME, NEW, OLD, STABLE
+from tests.support.cluster.kubernetes_calls import MERGE, call
 
 pytestmark = pytest.mark.e2e
 

@@ -12,7 +12,7 @@ from daemon.sandbox.demo.load import Load
 from daemon.sandbox.kubernetes_api import KubernetesApi
 from daemon.sandbox.mesh.control_plane import Mesh
 from daemon.sandbox.mesh.envoy import Envoy, RoutesRejectedError
-from tests.external_services import eventually, routes, virtual_service
+from tests.support.servers.external_services import eventually, routes, virtual_service
 
 pytestmark = pytest.mark.e2e
 

@@ -14,9 +14,9 @@ from daemon.sandbox.mesh.control_plane import HTTP_ROUTE, VIRTUAL_SERVICE, Mesh
 from daemon.sandbox.mesh.envoy import Envoy
 from daemon.sandbox.mesh.gateway_routes import translate_http_routes
 from daemon.sandbox.mesh.gateway_status import CONTROLLER
-from tests import gateway_api_evaluator
-from tests.builders import Json
-from tests.external_services import eventually, virtual_service
+from tests.support.builders.objects import Json
+from tests.support.servers.external_services import eventually, virtual_service
+from tests.support.traffic import gateway_api_evaluator
 
 pytestmark = pytest.mark.e2e
 

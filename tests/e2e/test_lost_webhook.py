@@ -15,16 +15,16 @@ from daemon.clients.alertmanager import AlertmanagerAlerts
 from daemon.sandbox.programs.alertmanager import start_alertmanager
 from daemon.sandbox.programs.packages import AlertingBinaries
 from daemon.sandbox.programs.processes import Children
-from tests import notifier_servers
-from tests.builders import Json
-from tests.canary_setup import CanarySetup
-from tests.cluster import Cluster
-from tests.component.notice_setup import notice_servers
-from tests.component.test_leader_killed import replica
-from tests.component.test_notices import accept_failure, wait_for_completion
-from tests.daemon_runner import eventually
-from tests.external_services import ALERTMANAGER_CONFIG
-from tests.notifier_servers import Recorder, Request
+from tests.support.builders.objects import Json
+from tests.support.cluster.api import Cluster
+from tests.support.cluster.canary_setup import CanarySetup
+from tests.support.cluster.daemon_runner import eventually
+from tests.support.cluster.replica_process import replica
+from tests.support.cluster.rollback_steps import accept_failure, wait_for_completion
+from tests.support.servers import notifier_servers
+from tests.support.servers.external_services import ALERTMANAGER_CONFIG
+from tests.support.servers.notice_setup import notice_servers
+from tests.support.servers.notifier_servers import Recorder, Request
 
 pytestmark = pytest.mark.e2e
 

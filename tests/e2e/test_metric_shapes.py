@@ -4,7 +4,7 @@ import pytest
 import yaml
 
 from tests.e2e.dashboard import questions
-from tests.e2e.test_rules import RULES, run
+from tests.support.servers.promtool import RULES, run
 
 pytestmark = pytest.mark.e2e
 

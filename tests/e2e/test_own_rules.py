@@ -9,10 +9,10 @@ from daemon.sandbox.demo.application import Behaviour, set_behaviour
 from daemon.sandbox.demo.load import Load
 from daemon.sandbox.programs.processes import free_port, wait_until_ready
 from daemon.sandbox.programs.prometheus import STATISTICS, shorten_rules
-from tests.component import discovered_canary
-from tests.component.discovered_canary import NAME
 from tests.e2e.discovered_canary_setup import IN_FLIGHT, start_stack
-from tests.external_services import CHECKOUT
+from tests.support.cluster import discovered_canary
+from tests.support.cluster.discovered_canary import NAME
+from tests.support.servers.external_services import CHECKOUT
 
 pytestmark = pytest.mark.e2e
 

@@ -14,7 +14,7 @@ import aiohttp
 import pytest
 
 from daemon.sandbox.programs.processes import Children, StartFailedError, free_port, wait_until_ready
-from tests.external_services import CHECKOUT, eventually
+from tests.support.servers.external_services import CHECKOUT, eventually
 
 pytestmark = pytest.mark.e2e
 

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import re
-import subprocess
 from collections.abc import Iterator
 from pathlib import Path
 from typing import Any
@@ -14,11 +13,11 @@ import yaml
 from daemon.model.alert import Matcher
 from daemon.sandbox.programs.packages import AlertingBinaries
 from daemon.sandbox.programs.prometheus import write_rules
-from tests.external_services import ALERTMANAGER_CONFIG, CHECKOUT
+from tests.support.servers.external_services import ALERTMANAGER_CONFIG, CHECKOUT
+from tests.support.servers.promtool import RULES, run
 
 pytestmark = pytest.mark.e2e
 
-RULES = sorted((CHECKOUT / "config" / "prometheus").glob("*.yaml"))
 CASES = sorted((CHECKOUT / "tests" / "data" / "prometheus").glob("*_test.yaml"))
 RUNBOOK = CHECKOUT / "docs" / "runbook.md"
 ABOUT_CANARIES = ("application-rules", "business-rules", "canary-rules")
@@ -30,12 +29,6 @@ def alerts(*stems: str) -> Iterator[dict[str, Any]]:
         if not stems or path.stem in stems:
             for group in yaml.safe_load(path.read_text("utf-8"))["groups"]:
                 yield from (rule for rule in group["rules"] if "alert" in rule)
-
-
-def run(*argv: str | Path) -> str:
-    done = subprocess.run(list(map(str, argv)), capture_output=True, text=True, timeout=60, check=False)
-    assert done.returncode == 0, done.stdout + done.stderr
-    return done.stdout + done.stderr
 
 
 def test_promtool_accepts_every_rule_file(alerting_binaries: AlertingBinaries, tmp_path: Path) -> None:

@@ -16,7 +16,7 @@ from daemon.sandbox.demo.stack import ROUTE, RULES, LoadProfile, Stack, start_st
 from daemon.sandbox.programs.alertmanager import with_receiver
 from daemon.sandbox.programs.packages import AlertingBinaries
 from daemon.sandbox.programs.prometheus import DURATION, MILLISECONDS, SHIPPED_SCRAPE_SECONDS
-from tests.daemon_runner import eventually
+from tests.support.cluster.daemon_runner import eventually
 
 pytestmark = [pytest.mark.e2e, pytest.mark.slow]
 

@@ -20,9 +20,10 @@ from daemon.sandbox.demo import application
 from daemon.sandbox.demo.load import Load
 from daemon.sandbox.programs.packages import AlertingBinaries
 from daemon.sandbox.programs.prometheus import Workload
-from tests import builders
-from tests.builders import Json
 from tests.e2e.discovered_canary_setup import CAPTAIN, IN_FLIGHT, STABLE, Lab, between, http_route, start_stack
+from tests.support.builders import objects as builders
+from tests.support.builders.error_rate_check import ERROR_RATE, SERIES
+from tests.support.builders.objects import Json
 
 pytestmark = pytest.mark.e2e
 
@@ -36,8 +37,6 @@ ENDLESS = [(weight, "1h" if weight == BREAKS_AT else soak) for weight, soak in S
 """A long soak time, so that the criteria end this stage."""
 RATE, INTERNAL_RATE = 60.0, 10.0
 INTERNAL = "X-Summit-Employee"
-SERIES = 'istio_requests_total{destination_workload="$workload",destination_workload_namespace="$namespace"'
-ERROR_RATE = f'(sum(rate({SERIES},response_code=~"5.."}}[3s])) or vector(0)) / sum(rate({SERIES}}}[3s]))'
 ERRORS = 0.3
 """The fraction of errors of the failing version. The criterion allows 0.05."""
 

@@ -17,10 +17,10 @@ import pytest
 from daemon.sandbox.demo.load import Load
 from daemon.sandbox.mesh.gateway_status import CONTROLLER
 from daemon.sandbox.programs.packages import AlertingBinaries
-from tests import builders
-from tests.builders import Json
-from tests.component import discovered_canary
 from tests.e2e.discovered_canary_setup import IN_FLIGHT, STABLE, Lab, between, http_route, start_stack
+from tests.support.builders import objects as builders
+from tests.support.builders.objects import Json
+from tests.support.cluster import discovered_canary
 
 pytestmark = pytest.mark.e2e
 

@@ -1,7 +1,8 @@
 """The I/O of the controller that exists only in tests."""
 
+from daemon import errors
 from daemon.kubernetes.adapter import ObjectReader
-from daemon.model import annotations, errors
+from daemon.model import annotations
 from daemon.model.canary import Canary, CanaryPhase, CanaryRef
 from daemon.model.resources import ObjectKind
 from tests.example_controller.controller import EXAMPLE, RELEASES

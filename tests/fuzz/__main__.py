@@ -12,8 +12,8 @@ from typing import Any
 import hypothesis
 
 from tests.fuzz.mutations import mutated
+from tests.fuzz.parsing import CORPUS, parsed
 from tests.fuzz.targets import TARGETS, Target
-from tests.fuzz.test_parsers import CORPUS, parsed
 
 _ROUND = 100
 """Documents per target before the next target."""

@@ -17,36 +17,39 @@ from typing import Any, cast
 
 import yaml
 import yarl
-from daemon.checks import job, templates, workflow
-from daemon.checks.registry import ImageNotFoundError, ImageReference, RegistryClient, RegistryOptions, parse_image
-from daemon.evidence import store
-from daemon.model.matchers import parse_matchers
-from daemon.notifiers import slack, slack_buttons
-from daemon.policy import detection
-from daemon.policy.alert_expression import correlate_alert
 
-from daemon import settings
+from daemon import errors, settings
 from daemon.app.dependencies import SystemClock
-from daemon.clients import pod_metrics
 from daemon.clients.alertmanager import AlertmanagerAlerts, BadRequestError, parse_webhook
 from daemon.clients.http_client import HttpResponse
 from daemon.clients.prometheus import PrometheusCanaryMetrics, PrometheusTrafficMetrics
+from daemon.core.correlation.alert_expression import correlate_alert
+from daemon.core.leader import clients as lease_client
 from daemon.doctor import documents, promql
+from daemon.features.detection.clients import pod_client, pod_metrics
+from daemon.features.detection.policy import detection
+from daemon.features.evidence.clients import store
+from daemon.features.gates.checks import job, templates, workflow
+from daemon.features.gates.checks.registry import (
+    ImageNotFoundError,
+    ImageReference,
+    RegistryClient,
+    RegistryOptions,
+    parse_image,
+)
+from daemon.features.gitops import clients as gitops_client
+from daemon.features.helm import clients as helm_client
+from daemon.features.notices.notifiers import slack, slack_buttons
 from daemon.kubernetes import (
     argo_rollouts,
     event_recorder,
     flagger,
-    gitops_client,
-    helm_client,
-    lease_client,
-    pod_client,
-    responses,
     revision_client,
     rollback_client,
     status_fields,
     workload_client,
 )
-from daemon.model import errors, json_reader
+from daemon.kubernetes.transport import responses
 from daemon.model.alert import DefaultMode
 from daemon.model.alert_delivery import PollSelection
 from daemon.model.gate import WebhookType
@@ -62,14 +65,16 @@ from daemon.model.measurements import (
 )
 from daemon.model.rollback_status import FollowUpKind
 from daemon.model.route import RouteRef
+from daemon.parsing import json_reader
+from daemon.parsing.matchers import parse_matchers
 from daemon.routing import routes
 from daemon.routing.kinds import ROUTE_KINDS, gateway_api, istio
 from daemon.server import webhooks
-from tests import builders, check_setup, route_samples
-from tests.component import argo_rollout_setup, discovered_canary
-from tests.controller_recordings import objects_at
-from tests.unit import samples
-from tests.unit.policy import test_correlation
+from tests.support.builders import identities, route_samples, samples
+from tests.support.builders import objects as builders
+from tests.support.cluster import argo_rollout_setup, discovered_canary
+from tests.support.cluster.controller_recordings import objects_at
+from tests.support.servers import check_setup
 
 DOMAIN = "cluster.local"
 
@@ -434,7 +439,7 @@ _ALERTMANAGER = {
 
 
 def _correlate(document: Any) -> object:
-    canaries = test_correlation.index(fallback=DefaultMode.AUTO)
+    canaries = identities.index(fallback=DefaultMode.AUTO)
     labels, url = status_fields.read_text_mapping(document, "labels"), status_fields.read_text(document, "url")
     return correlate_alert(labels, url, canaries, lambda one, _: canaries.correlate(one))
 

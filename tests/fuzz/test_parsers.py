@@ -10,19 +10,10 @@ import pytest
 from hypothesis import strategies as st
 
 from tests.fuzz.mutations import mutated
-from tests.fuzz.targets import TARGETS, Target
+from tests.fuzz.parsing import CORPUS, parsed
+from tests.fuzz.targets import TARGETS
 
-CORPUS = Path(__file__).parent / "corpus"
 DOCUMENTS = {name: mutated(target.samples) for name, target in TARGETS.items()}
-
-
-def parsed(target: Target, document: object) -> bool:
-    """Return whether the parser accepts the document. Other exceptions fail the test."""
-    try:
-        target.read(document)
-    except target.raises:
-        return False
-    return True
 
 
 @pytest.mark.parametrize("name", TARGETS)

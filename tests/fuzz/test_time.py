@@ -12,8 +12,8 @@ from typing import Any
 import pytest
 
 from tests.fuzz.mutations import TEXTS, Path, places, widened
+from tests.fuzz.parsing import parsed
 from tests.fuzz.targets import TARGETS, Target
-from tests.fuzz.test_parsers import parsed
 
 ELEMENTS, CHARACTERS = 500, 5_000
 GROWTH = 4

@@ -5,10 +5,10 @@ import asyncio
 from daemon.kubernetes.flagger import build_webhooks
 from daemon.sandbox.flagger.canary import Canary
 from daemon.server.authentication import webhook_password
-from tests import builders, daemon_runner
-from tests.component import discovered_canary, flagger_recordings
 from tests.histories import argo
 from tests.histories.argo import REPLICA_SETS, ROLLOUTS, ROUTES
+from tests.support.builders import objects as builders
+from tests.support.cluster import daemon_runner, discovered_canary, flagger_recordings
 
 DEPLOYMENTS, CANARIES, ROLLBACKS = "deployments.apps", "canaries.flagger.app", "rollbacks.pullback.dev"
 _FLAGGER_INTERVAL = 10

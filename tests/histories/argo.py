@@ -7,7 +7,7 @@ during a pause, and starts no revision during a pause. It can be down, and it ca
 import functools
 import json
 
-from tests import controller_recordings
+from tests.support.cluster import controller_recordings
 
 ROLLOUTS, REPLICA_SETS = "rollouts.argoproj.io", "replicasets.apps"
 ROUTES = "virtualservices.networking.istio.io"

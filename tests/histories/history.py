@@ -6,10 +6,11 @@ import datetime
 
 import aiohttp
 
-from tests import builders, daemon_runner
 from tests.histories import faults
 from tests.histories.applications import ROUTES, WithArgoRollouts
 from tests.histories.observer import Observer, shares
+from tests.support.builders import objects as builders
+from tests.support.cluster import daemon_runner
 
 RECOVERY_SECONDS = 120
 """After the last fault, Pullback has this time to finish its work."""

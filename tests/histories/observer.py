@@ -7,8 +7,8 @@ seconds old, and no fault has kept it from the replicas since.
 import copy
 import datetime
 
-from tests import simulation
 from tests.histories.applications import ROLLBACKS, ROUTES
+from tests.support.simulation import network as simulation
 
 PROOF_AGE_SECONDS = 8
 """A proof describes the last read of the routes, which precedes it by at most this time."""

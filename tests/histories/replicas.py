@@ -10,8 +10,9 @@ from daemon.app import runtime
 from daemon.app.dependencies import Dependencies
 from daemon.app.lifecycle import Lifecycle
 from daemon.telemetry.logs import Logs
-from tests import daemon_runner, simulation
-from tests.apiserver import free_port
+from tests.support.cluster import daemon_runner
+from tests.support.cluster.apiserver import free_port
+from tests.support.simulation import network as simulation
 
 SETTINGS = {
     # The last stage never ends, so that no alert arrives after a promotion.

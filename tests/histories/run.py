@@ -19,13 +19,13 @@ import pytest
 from daemon.sandbox.flagger import Flagger
 from daemon.sandbox.kubelet import FakeKubelet
 from daemon.sandbox.kubernetes_api import KubernetesApi, managed_fields, schemas
-from tests import simulation
-from tests.cluster import CRDS
 from tests.histories import applications, faults
 from tests.histories.applications import CANARIES, DEPLOYMENTS, REPLICA_SETS, ROLLBACKS, ROLLOUTS, ROUTES
 from tests.histories.history import History
 from tests.histories.observer import shares
 from tests.histories.replicas import Replicas
+from tests.support.cluster.api import CRDS
+from tests.support.simulation import network as simulation
 
 HISTORIES = 40
 FAULT_SECONDS = 80

@@ -6,7 +6,7 @@ import sys
 
 import pytest
 
-from tests.cluster import ROOT
+from tests.support.cluster.api import ROOT
 
 
 @pytest.mark.parametrize("seed", [0, *(pytest.param(seed, marks=pytest.mark.slow) for seed in range(1, 6))])

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import ast
+import re
 import subprocess
 import sys
 from collections.abc import Iterator
@@ -77,7 +78,8 @@ def test_the_example_configuration_contains_the_defaults() -> None:
 
 
 def test_the_example_configuration_of_gates_is_valid() -> None:
-    from daemon import checks, settings  # noqa: PLC0415
+    from daemon import settings  # noqa: PLC0415
+    from daemon.features.gates import checks  # noqa: PLC0415
 
     example = settings.load(CHECKOUT / "config/gates.yaml", {})
     checks.validate(example.gates.checks)
@@ -107,3 +109,12 @@ def test_no_function_has_over_60_lines() -> None:
         if isinstance(node, ast.FunctionDef | ast.AsyncFunctionDef) and (node.end_lineno or 0) - node.lineno + 1 > 60
     }
     assert not too_long, "split the function"
+
+
+def test_no_test_imports_a_test() -> None:
+    importing = {
+        str(path.relative_to(CHECKOUT))
+        for path in (CHECKOUT / "tests").rglob("*.py")
+        if re.search(r"^\s*from tests\S*(\.| import .*\b)test_", path.read_text("utf-8"), re.MULTILINE)
+    }
+    assert importing == set()

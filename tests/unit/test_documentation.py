@@ -13,12 +13,13 @@ import tomllib
 import pytest
 import yaml
 
-from daemon import checks, notifiers
+from daemon.features.gates import checks
+from daemon.features.notices import notifiers
 from daemon.routing.kinds import FLAGGER_PROVIDERS, ROUTE_KINDS
 from daemon.server.api import DashboardServer, QueryApi
 from daemon.server.http_server import HealthEndpoints
 from daemon.server.webhooks import Webhooks
-from tests.documents import DOCS, ROOT, Document, command_parser, documents
+from tests.support.docs.documents import DOCS, ROOT, Document, command_parser, documents
 
 PAGES = documents()
 COMMANDS = sorted({(command, str(page)) for page in PAGES for command in page.commands})

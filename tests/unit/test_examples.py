@@ -12,8 +12,8 @@ from typing import Any
 
 import pytest
 import yaml
-from daemon.policy import discovery
 
+from daemon.core.cluster.policy import discovery
 from daemon.kubernetes import argo_rollouts, flagger
 from daemon.model import annotations as model_annotations
 from daemon.model.gate import WebhookType
@@ -25,9 +25,9 @@ from daemon.routing.kinds import ROUTE_KINDS
 from daemon.sandbox.kubernetes_api.schemas import prune, validation_errors
 from daemon.sandbox.mesh.istio_routes import translate
 from daemon.settings import Settings
-from tests import istio_evaluator
-from tests.backends import canary_backends, parse, restore
-from tests.route_samples import SAMPLES
+from tests.support.builders.backends import canary_backends, parse, restore
+from tests.support.builders.route_samples import SAMPLES
+from tests.support.traffic import istio_evaluator
 
 Json = dict[str, Any]
 
@@ -294,7 +294,7 @@ def test_each_kind_of_route_has_an_example_whose_canary_is_found(kind: str) -> N
     example = SAMPLES[kind].example
     found = {name: one for name, one in routes_with_canaries().items() if name.split()[0] == kind}
     assert found.keys() == {f"{kind} {example.name}"}, (
-        f"expected one {kind} with a canary in a folder of config/: the Example of SAMPLES in tests/route_samples.py"
+        f"expected one {kind} with a canary in a folder of config/: the Example of SAMPLES in route_samples.py"
     )
     [(_, route, told)] = found.values()
     assert set(map(str, told.canary)) == {example.canary}

@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 from daemon.options import Regex, Seconds
-from tests import generate, reference
+from tests.support.docs import generate, reference
 
 
 @pytest.mark.parametrize("path", generate.FILES)

@@ -6,10 +6,11 @@ import dataclasses
 import datetime
 from collections.abc import Sequence
 
-from daemon.policy import evaluation, rollback_plan, versions
 from hypothesis import HealthCheck, assume, given, settings
 from hypothesis import strategies as st
 
+from daemon.core.correlation import versions
+from daemon.core.rollback.policy import evaluation, rollback_plan
 from daemon.model.alert import Alert, AlertAction, LabelNames, Matcher, PolicyRule
 from daemon.model.canary import PRIMARY_CHANGING, Canary, CanaryPhase, CanaryRef, Workload
 from daemon.model.decision import (

@@ -3,43 +3,18 @@
 from __future__ import annotations
 
 import argparse
-import ast
 import re
 import shlex
-from collections.abc import Iterator
-from pathlib import Path
 
 import pytest
 
 from daemon.cli.main import main
+from tests.support.docs.printed_texts import CHECKOUT, CONFIG_FILES, PAGES, texts
 
-CHECKOUT = Path(__file__).parents[2]
-PAGES = [CHECKOUT / "README.md", CHECKOUT / "helm/pullback/templates/NOTES.txt", *(CHECKOUT / "docs").glob("*.md")]
-CONFIG_FILES = [*sorted((CHECKOUT / "config").rglob("*.yaml")), CHECKOUT / "helm/pullback/values.yaml"]
-"""Includes the alert rules, whose annotations contain commands."""
 WORD = r"(?:\"[^\"]*\"|[^\s`(),;|]+)"
 OPTIONS = rf"(?: --?[a-z][a-z-]*(?: {WORD})?)*"
 PRINTED = re.compile(rf"\bpullback ([a-z][a-z-]+)( VALUE| [A-Z][A-Za-z.]+)?({OPTIONS})")
 DOCUMENTED = re.compile(rf"(?:^ *|`)pullback ([a-z][a-z-]+)( (?![-#]){WORD})?({OPTIONS})", re.MULTILINE)
-
-
-def texts(path: Path, *, docstrings: bool = True) -> Iterator[str]:
-    """Yield the texts in a module, with VALUE instead of the fields of f-strings."""
-    source = path.read_text("utf-8")
-    if "pullback" not in source and "kubectl" not in source:
-        return
-    tree = ast.parse(source)
-    inside = {id(part) for node in ast.walk(tree) if isinstance(node, ast.JoinedStr) for part in node.values}
-    if not docstrings:
-        inside |= {id(node.value) for node in ast.walk(tree) if isinstance(node, ast.Expr)}
-    for node in ast.walk(tree):
-        if isinstance(node, ast.JoinedStr):
-            yield "".join(str(part.value) if isinstance(part, ast.Constant) else "VALUE" for part in node.values)
-        elif isinstance(node, ast.Constant) and isinstance(node.value, str) and id(node) not in inside:
-            yield node.value
-        elif isinstance(node, ast.Call) and ast.unparse(node.func).endswith("pullback_command"):
-            command, _, *options = [part.value if isinstance(part, ast.Constant) else "" for part in node.args]
-            yield " ".join(["pullback", str(command), "VALUE -n VALUE", *map(str, options)])
 
 
 def find_commands() -> list[str]:

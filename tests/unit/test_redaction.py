@@ -7,12 +7,12 @@ import re
 import string
 
 import pytest
-from daemon.evidence.store import fit_texts, keep_beginning, keep_end
-from daemon.evidence.summary import compare_templates
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from daemon.model import errors
+from daemon import errors
+from daemon.features.evidence.clients.store import fit_texts, keep_beginning, keep_end
+from daemon.features.evidence.clients.summary import compare_templates
 from daemon.redaction import (
     DEFAULT_PATTERNS,
     MAX_LINE_LENGTH,
@@ -21,7 +21,7 @@ from daemon.redaction import (
     compile_patterns,
     remove_control_characters,
 )
-from tests import cpu_time
+from tests.support.simulation import cpu_time
 
 REDACTOR = Redactor(compile_patterns(DEFAULT_PATTERNS))
 SECRET = "hunter2Xyz9"

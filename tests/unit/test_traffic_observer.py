@@ -1,7 +1,7 @@
 """The observer of the release tests finds outages."""
 
 from tests.controllers.drivers import CANARY, STABLE, service, virtual_service, workload
-from tests.traffic_observer import find_outages
+from tests.support.traffic.traffic_observer import find_outages
 
 
 def written(kind, name, spec, ready=0):

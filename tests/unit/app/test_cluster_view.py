@@ -12,10 +12,10 @@ import pytest
 from daemon.model.canary import CanaryPhase, CanaryRef
 from daemon.model.route import CanaryBackends, Route, RouteRef, RouteStatus
 from daemon.routing import routes
-from tests import builders
-from tests.builders import Json
-from tests.component import argo_rollout_setup, discovered_canary
-from tests.unit.observed_cluster import NAME, SHOP, ObservedCluster, rollback_document
+from tests.support.builders import objects as builders
+from tests.support.builders.objects import Json
+from tests.support.cluster import argo_rollout_setup, discovered_canary
+from tests.support.cluster.observed_cluster import NAME, SHOP, ObservedCluster, rollback_document
 
 
 def release(service: str = NAME) -> list[Json]:

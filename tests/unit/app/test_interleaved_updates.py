@@ -9,11 +9,11 @@ from hypothesis import example, given, settings
 from hypothesis import strategies as st
 
 from daemon.model.canary import CanaryRef
-from tests import builders
-from tests.builders import Json
-from tests.component.tenant_objects import destination_rule, gateway_route, to, virtual_service
-from tests.unit.observed_cluster import SHOP, ChangedCanaries, ObservedCluster, within
-from tests.unit.stepped_loop import SteppedLoop
+from tests.support.builders import objects as builders
+from tests.support.builders.objects import Json
+from tests.support.builders.tenant_objects import destination_rule, gateway_route, to, virtual_service
+from tests.support.cluster.observed_cluster import SHOP, ChangedCanaries, ObservedCluster, within
+from tests.support.simulation.stepped_loop import SteppedLoop
 
 
 def split(*services: str) -> Json:

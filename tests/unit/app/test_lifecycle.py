@@ -12,7 +12,7 @@ import pytest
 
 from daemon.app import lifecycle
 from daemon.app.lifecycle import Lifecycle
-from tests import simulation
+from tests.support.simulation import network as simulation
 
 
 def build_lifecycle() -> tuple[Lifecycle, list[str]]:

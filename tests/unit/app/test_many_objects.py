@@ -10,19 +10,31 @@ from collections import Counter
 from collections.abc import Callable
 
 import pytest
-from daemon.controller.canary_discovery import CanaryDiscovery
-from daemon.controller.indexes import MAX_CANARY_BACKENDS, MAX_FOREIGN_BACKENDS, MAX_FOREIGN_ROUTES
-from daemon.policy.discovery import CANARY_TOO_LARGE, MAX_DECLARED_BACKENDS, MAX_DECLARING_ROUTES, RouteClaim
 
+from daemon.core.cluster.canary_discovery import CanaryDiscovery
+from daemon.core.cluster.indexes import MAX_CANARY_BACKENDS, MAX_FOREIGN_BACKENDS, MAX_FOREIGN_ROUTES
+from daemon.core.cluster.policy.discovery import (
+    CANARY_TOO_LARGE,
+    MAX_DECLARED_BACKENDS,
+    MAX_DECLARING_ROUTES,
+    RouteClaim,
+)
 from daemon.model.canary import CanaryRef
 from daemon.model.route import CanaryBackends, RouteRef
 from daemon.routing.kind import MAX_BACKENDS
-from tests import builders
-from tests.builders import Json
-from tests.component.tenant_objects import gateway_route, to, virtual_service
-from tests.cpu_time import GROWTH, is_linear
-from tests.unit.observed_cluster import NAME, SHOP, ChangedCanaries, ObservedCluster, rollback_document, within
-from tests.unit.stepped_loop import SteppedLoop
+from tests.support.builders import objects as builders
+from tests.support.builders.objects import Json
+from tests.support.builders.tenant_objects import gateway_route, to, virtual_service
+from tests.support.cluster.observed_cluster import (
+    NAME,
+    SHOP,
+    ChangedCanaries,
+    ObservedCluster,
+    rollback_document,
+    within,
+)
+from tests.support.simulation.cpu_time import GROWTH, is_linear
+from tests.support.simulation.stepped_loop import SteppedLoop
 
 INTRUDER = "intruder"
 Build = Callable[[int], tuple[ObservedCluster, Json]]

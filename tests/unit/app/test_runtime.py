@@ -6,7 +6,7 @@ import gc
 from pathlib import Path
 
 from daemon.app import runtime
-from tests.daemon_runner import configuration
+from tests.support.cluster.daemon_runner import configuration
 
 
 async def test_a_full_garbage_collection_is_rare(tmp_path: Path) -> None:

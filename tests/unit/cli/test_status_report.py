@@ -7,14 +7,14 @@ import os
 import re
 
 import pytest
-from daemon.policy.canary_health import CanaryHealth, HealthState
 
 from daemon.cli import status_report, terminal
 from daemon.cli.status_reader import CanaryRow, Overview
+from daemon.features.status.policy.canary_health import CanaryHealth, HealthState
 from daemon.kubernetes.event_recorder import WebhookRejection
 from daemon.model.canary import CanaryRef
-from tests.cluster import ROOT
-from tests.unit import samples
+from tests.support.builders import samples
+from tests.support.cluster.api import ROOT
 
 SCREEN = os.terminal_size((100, 24))
 HOSTILE = "\x1b[31mred\x1b]0;title\x07 \u202e<b>שלום</b>\r\n会議中です" + "x" * 300

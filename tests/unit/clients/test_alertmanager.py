@@ -10,8 +10,8 @@ import aiohttp
 import pytest
 from aiohttp import test_utils, web
 
+from daemon import errors
 from daemon.clients import alertmanager
-from daemon.model import errors
 from daemon.model.alert import Alert, AlertGroup
 
 

@@ -2,22 +2,17 @@
 
 from __future__ import annotations
 
-import json
 from typing import Any
 
-import aiohttp
 import promql_parser
 import pytest
-from aiohttp import web
 
-from daemon.clients.prometheus import PrometheusCanaryMetrics
-from daemon.model import errors, measurements
+from daemon import errors
+from daemon.model import measurements
 from daemon.model.measurements import ChartMetric, ChartRange, ChartSource, SourceLabel
-from tests.component.test_query_api import HandlerServer
-from tests.unit import samples
+from tests.support.builders import samples
+from tests.support.servers.chart_prometheus import CANARY, Prometheus, read
 
-SPAN = ChartRange(1000, 1060, 15)
-CANARY = ChartSource(SourceLabel.WORKLOAD, "shop", "podinfo")
 STABLE = ChartSource(SourceLabel.WORKLOAD, "shop", "podinfo-primary")
 SERVICE = ChartSource(SourceLabel.SERVICE, "shop", 'a"b.c')
 
@@ -25,24 +20,6 @@ SERVICE = ChartSource(SourceLabel.SERVICE, "shop", 'a"b.c')
 def series(source: ChartSource, *values: tuple[int, str]) -> dict[str, Any]:
     labels = {"destination_workload_namespace": source.namespace, source.label.value: source.name}
     return {"metric": labels, "values": [list(one) for one in values]}
-
-
-class Prometheus:
-    """Answers every query with the same result."""
-
-    def __init__(self, result: Any, status: int = 200) -> None:
-        self.result, self.status = result, status
-        self.queries: list[str] = []
-
-    async def answer(self, request: web.BaseRequest) -> web.Response:
-        self.queries.append(str((await request.post())["query"]))
-        return web.Response(status=self.status, text=json.dumps({"status": "success", "data": {"result": self.result}}))
-
-
-async def read(prometheus: Prometheus, metric: ChartMetric, *sources: ChartSource) -> measurements.Readings:
-    async with HandlerServer(prometheus.answer) as server, aiohttp.ClientSession() as session:
-        metrics = PrometheusCanaryMetrics(session, url=server.make_url(""), window=60, timeout=30)
-        return await metrics.read(metric, frozenset(sources), SPAN)
 
 
 @pytest.mark.parametrize("metric", ChartMetric)

@@ -2,21 +2,11 @@
 
 from __future__ import annotations
 
-from typing import Any
-
 import pytest
 import yaml
 
-from tests.unit.doctor.examination import examine, find_one, problem_ids
-
-GOOD = ("sum by (namespace, workload, version) (rate(http_requests_total{code=~'5..'}[1m])) / "
-        "sum by (namespace, workload, version) (rate(http_requests_total[1m])) > 0.01")  # fmt: skip
-
-
-def rule(expr: str = GOOD, *, severity: str = "critical", interval: str = "15s", **more: Any) -> str:
-    labels = {"severity": severity, **more.pop("labels", {})}
-    body = {"alert": "CanaryHighErrorRate", "expr": expr, "labels": labels, **more}
-    return yaml.safe_dump({"groups": [{"name": "g", "interval": interval, "rules": [body]}]})
+from tests.support.builders.doctor_rules import GOOD, rule
+from tests.support.builders.examination import examine, find_one, problem_ids
 
 
 def test_a_correct_rule_has_no_problems() -> None:

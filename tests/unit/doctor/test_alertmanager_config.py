@@ -9,23 +9,9 @@ import yaml
 
 from daemon.doctor import alertmanager_config
 from daemon.doctor.alertmanager_config import UNKNOWN
-from tests.unit.doctor.examination import CHECKOUT, examine, find_one, problem_ids
-from tests.unit.doctor.test_alert_rules import rule
-
-SHIPPED = yaml.safe_load((CHECKOUT / "config/alertmanager/alertmanager.yaml").read_text())
-
-
-def changed(route: dict[str, Any] | None = None, hook: dict[str, Any] | None = None) -> str:
-    """The shipped configuration with a changed route and webhook of Pullback. None removes a field."""
-    document = yaml.safe_load(yaml.safe_dump(SHIPPED))
-    for target, fields in (
-        (document["route"]["routes"][0], route),
-        (document["receivers"][1]["webhook_configs"][0], hook),
-    ):
-        target.update(fields or {})
-        for name in [name for name, value in target.items() if value is None]:
-            del target[name]
-    return yaml.safe_dump(document)
+from tests.support.builders.doctor_alertmanager import SHIPPED, changed
+from tests.support.builders.doctor_rules import rule
+from tests.support.builders.examination import examine, find_one, problem_ids
 
 
 def test_the_shipped_configuration_has_no_problems() -> None:

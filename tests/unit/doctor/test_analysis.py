@@ -8,7 +8,7 @@ import pytest
 
 from daemon import settings
 from daemon.doctor import analysis, examination
-from tests.unit.doctor.examination import CHECKOUT, build_context, examine, find_one, problem_ids
+from tests.support.builders.examination import CHECKOUT, build_context, examine, find_one, problem_ids
 
 DESIGN_DOCUMENT = {
     "error-rate": "100 - sum(rate(http_requests_total{status!~'5..'}[1m])) / sum(rate(http_requests_total[1m])) * 100",

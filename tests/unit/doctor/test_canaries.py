@@ -10,9 +10,9 @@ import yaml
 from daemon.doctor import engine
 from daemon.doctor.examination import Finding
 from daemon.routing.kinds import FLAGGER_PROVIDERS, ROUTE_KINDS
-from tests.unit.doctor.examination import build_context, examine, find_one, parse, problem_ids
-from tests.unit.doctor.test_flagger_config import ALL, canary
-from tests.unit.doctor.test_route_config import gateway, opted_in, service, split, to
+from tests.support.builders.doctor_canaries import ALL, canary
+from tests.support.builders.doctor_routes import gateway, opted_in, service, split, to
+from tests.support.builders.examination import build_context, examine, find_one, parse, problem_ids
 
 NGINX = "nginx.ingress.kubernetes.io/"
 

@@ -7,8 +7,8 @@ import yaml
 from daemon import settings
 from daemon.doctor import cluster_state
 from daemon.settings.rollbacks import FollowUpSettings
-from tests.chart.test_permissions import DAEMON, JOBS, REDIRECT, REVERTS
-from tests.unit.doctor.examination import parse
+from tests.support.builders.chart_permissions import DAEMON, JOBS, REDIRECT, REVERTS
+from tests.support.builders.examination import parse
 
 
 def list_verbs(**groups: object) -> dict[str, set[str]]:

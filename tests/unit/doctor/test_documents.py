@@ -6,11 +6,12 @@ from pathlib import Path
 
 import pytest
 
+from daemon import errors
 from daemon.doctor import documents, runbook_scripts
 from daemon.doctor.documents import Script
-from daemon.model import errors, formats
-from tests import cpu_time
-from tests.unit.doctor.examination import examine_files
+from daemon.parsing import formats
+from tests.support.builders.examination import examine_files
+from tests.support.simulation import cpu_time
 
 
 def test_documents_have_the_lines_of_their_values() -> None:

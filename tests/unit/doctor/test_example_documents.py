@@ -5,8 +5,8 @@ from __future__ import annotations
 import pytest
 
 from daemon.doctor.examination import FindingSeverity
-from tests.route_samples import SAMPLES
-from tests.unit.doctor.examination import CHECKOUT, DATA, examine_files, find_one, problem_ids
+from tests.support.builders.examination import CHECKOUT, DATA, examine_files, find_one, problem_ids
+from tests.support.builders.route_samples import SAMPLES
 
 DEFECTS = [
     ("another service answers the rollback webhook", "hooks/other-rollback-hook", "canary-hooks.yaml:10"),

@@ -10,7 +10,8 @@ import yaml
 
 from daemon.kubernetes import flagger
 from daemon.server.authentication import webhook_password
-from tests.unit.doctor.examination import examine, find_one, problem_ids
+from tests.support.builders.doctor_canaries import ALL, OURS, canary
+from tests.support.builders.examination import examine, find_one, problem_ids
 
 WHOLE = "sum(rate(errors[1m])) / sum(rate(requests[1m]))"
 
@@ -91,18 +92,6 @@ def test_queries_of_metric_templates_are_examined() -> None:
 
 def test_an_invalid_query() -> None:
     assert "canary/invalid-query" in problem_ids(examine(canary(ALL, metrics=[metric("sum(")])))
-
-
-OURS = "http://shop:secret@pullback.pullback/webhooks/flagger/"
-KINDS = ("rollback", "confirm-traffic-increase", "confirm-promotion", "event")
-ALL = [{"name": kind, "type": kind, "timeout": "5s", "url": OURS + kind} for kind in KINDS]
-
-
-def canary(hooks: list[dict[str, Any]], **analysis: Any) -> str:
-    return yaml.safe_dump({
-        "apiVersion": "flagger.app/v1beta1", "kind": "Canary", "metadata": {"name": "shop", "namespace": "shop"},
-        "spec": {"analysis": {"interval": "1m", "threshold": 5, "webhooks": hooks, **analysis}},
-    })  # fmt: skip
 
 
 def hook(url: str, **fields: Any) -> dict[str, Any]:

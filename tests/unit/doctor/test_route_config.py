@@ -8,28 +8,9 @@ import pytest
 import yaml
 
 from daemon.routing.kinds import ROUTE_KINDS
-from tests.unit.doctor.examination import CHECKOUT, examine, find_one, problem_ids
-from tests.unit.doctor.test_flagger_config import ALL, canary
-
-
-def to(host: str, weight: int | None = None, subset: str = "") -> dict[str, Any]:
-    destination = {"host": host, **({"subset": subset} if subset else {})}
-    return {"destination": destination, **({} if weight is None else {"weight": weight})}
-
-
-def service(*rules: Any, name: str = "shop", hosts: tuple[str, ...] = ("shop",), **spec: Any) -> str:
-    return yaml.safe_dump({
-        "apiVersion": "networking.istio.io/v1", "kind": "VirtualService",
-        "metadata": {"name": name, "namespace": "shop"}, "spec": {"hosts": list(hosts), "http": list(rules), **spec},
-    })  # fmt: skip
-
-
-def split(stable: int = 95, canary: int = 5) -> dict[str, Any]:
-    return {"route": [to("shop-primary", stable), to("shop-canary", canary)]}
-
-
-def opted_in(*entries: dict[str, Any]) -> dict[str, Any]:
-    return {"match": [{"headers": {"x-canary": {"exact": "true"}}}], "route": list(entries)}
+from tests.support.builders.doctor_canaries import ALL, canary
+from tests.support.builders.doctor_routes import gateway, opted_in, service, split, to
+from tests.support.builders.examination import CHECKOUT, examine, find_one, problem_ids
 
 
 @pytest.mark.parametrize(
@@ -100,14 +81,6 @@ def test_conflicting_documents_are_found_for_every_route_kind(kind: str) -> None
     header = {"apiVersion": ROUTE_KINDS[kind].resources[0].api_version, "kind": kind, "spec": {}}
     copies = [yaml.safe_dump({**header, "metadata": {"name": "shop", "labels": {"copy": one}}}) for one in "ab"]
     assert problem_ids(examine(*copies)) == ["routes/duplicate-object"]
-
-
-def gateway(*backends: dict[str, Any], kind: str = "HTTPRoute", version: str = "v1", **metadata: Any) -> str:
-    return yaml.safe_dump({
-        "apiVersion": f"gateway.networking.k8s.io/{version}", "kind": kind,
-        "metadata": {"name": "shop", "namespace": "shop", **metadata},
-        "spec": {"rules": [{"matches": [{"path": {"value": "/"}}], "backendRefs": list(backends)}]},
-    })  # fmt: skip
 
 
 def test_unsupported_kinds_matter_only_with_a_canary() -> None:

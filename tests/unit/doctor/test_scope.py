@@ -5,9 +5,9 @@ import base64
 import pytest
 import yaml
 
-from tests.unit.doctor.examination import examine, examine_files, find_one, problem_ids
-from tests.unit.doctor.test_alert_rules import rule
-from tests.unit.doctor.test_alertmanager_config import SHIPPED, changed
+from tests.support.builders.doctor_alertmanager import SHIPPED, changed
+from tests.support.builders.doctor_rules import rule
+from tests.support.builders.examination import examine, examine_files, find_one, problem_ids
 
 DISK = "groups: [{name: g, rules: [{alert: DiskFull, expr: min(free) < 1, for: 1h, labels: {severity: critical}}]}]"
 *FIRST_ROUTES, LAST_ROUTE = SHIPPED["route"]["routes"]

@@ -6,8 +6,8 @@ import pytest
 import yaml
 
 from daemon.doctor import engine
-from tests.unit.doctor.examination import CHECKOUT, build_context, examine, find_one, parse, problem_ids
-from tests.unit.doctor.test_alert_rules import GOOD, rule
+from tests.support.builders.doctor_rules import GOOD, rule
+from tests.support.builders.examination import CHECKOUT, build_context, examine, find_one, parse, problem_ids
 
 ROUTE = (CHECKOUT / "config/alertmanager/alertmanager.yaml").read_text()
 PROMETHEUS = "global: {scrape_interval: 30s, evaluation_interval: 20s}\nalerting: {alertmanagers: [{}]}"

@@ -8,7 +8,7 @@ from typing import Any, cast
 
 from daemon.kubernetes.canary_client import KubernetesCanaryClient
 from daemon.model.canary import Canary, CanaryPhase
-from tests.unit import samples
+from tests.support.builders import samples
 
 
 class FakeClient:

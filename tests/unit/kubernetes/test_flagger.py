@@ -6,10 +6,11 @@ import datetime
 from typing import Any
 
 import pytest
-from daemon.policy import approvals
 from hypothesis import given
 from hypothesis import strategies as st
 
+from daemon.features.gates.policy import approvals
+from daemon.features.history.policy.annotations import record_annotations
 from daemon.kubernetes import flagger
 from daemon.kubernetes.flagger import read_canary
 from daemon.model import annotations as model_annotations
@@ -17,7 +18,7 @@ from daemon.model.canary import Canary
 from daemon.model.decision import Reason
 from daemon.model.gate import PromotionPolicy
 from daemon.model.revision import AnnotationRecord
-from tests.unit import revision_samples, samples
+from tests.support.builders import revision_samples, samples
 
 UNTIL = "2026-11-23T11:00:00Z"
 KEY = f"rev2 ann {UNTIL}"
@@ -125,7 +126,7 @@ def test_an_approval_from_before_the_analysis_does_not_count(by: str) -> None:
     seen = AnnotationRecord(
         approval=f"rev2 ann,ben {UNTIL}", approval_at=samples.ANALYSIS_START, stale_approval=f"rev2 ann,ben {UNTIL}"
     )
-    record = approvals.record_annotations(revision_samples.record(annotations=seen), result, samples.after(60))
+    record = record_annotations(revision_samples.record(annotations=seen), result, samples.after(60))
     assert record.annotations.approval_at == samples.ANALYSIS_START  # nor does it count for longer
     assert (
         approvals.evaluate_approval(result, record, PromotionPolicy(approvals=1), samples.after(60), 5.0).reason

@@ -6,9 +6,8 @@ import json
 from collections.abc import AsyncIterator
 from typing import Any, cast
 
-from daemon.kubernetes.responses import Page, decode_page
-
 from daemon.kubernetes.client import KubernetesClient
+from daemon.kubernetes.transport.responses import Page, decode_page
 from daemon.model.resources import PODS
 
 PAGES = 100

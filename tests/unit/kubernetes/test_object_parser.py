@@ -4,10 +4,10 @@ from __future__ import annotations
 
 import pytest
 
+from daemon import errors
 from daemon.kubernetes import object_parser, revision_client, workload_client
-from daemon.model import errors
-from tests import builders
 from tests.fuzz.targets import TARGETS
+from tests.support.builders import objects as builders
 
 
 def test_an_unreadable_object_does_not_affect_the_others() -> None:

@@ -10,7 +10,7 @@ from typing import Any, cast
 from hypothesis import given
 from hypothesis import strategies as st
 
-from daemon.kubernetes import responses
+from daemon.kubernetes.transport import responses
 
 
 class Stream:

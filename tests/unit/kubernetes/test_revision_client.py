@@ -29,7 +29,7 @@ from daemon.model.revision import (
     changes,
 )
 from daemon.model.route import OriginalValue
-from tests.unit import revision_samples, samples
+from tests.support.builders import revision_samples, samples
 
 NEW = NewRevision("shop", "podinfo-t2", samples.REF, "c-1", "t2", ("registry.example:5000/podinfo:v2",))
 EMPTY = revision_samples.record(

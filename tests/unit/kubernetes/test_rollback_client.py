@@ -24,7 +24,7 @@ from daemon.model.rollback import (
 )
 from daemon.model.rollback_status import FollowUp, FollowUpKind, FollowUpState
 from daemon.model.route import OriginalValue, WeightChange
-from tests.unit import samples
+from tests.support.builders import samples
 
 ORIGINAL = OriginalValue(samples.ROUTE, "http", 1, "beta", "mirrors", 0, {"host": "podinfo-canary"}, None)
 WEIGHT = WeightChange(samples.ROUTE, "http[0]", 12.5, 0)

@@ -9,7 +9,7 @@ import yaml
 from daemon.model.alert import AlertAction, find_rule
 from daemon.model.alert_delivery import PollSelection
 from daemon.settings import Settings
-from tests.unit import samples
+from tests.support.builders import samples
 
 FRIDAY_EVENING = datetime.datetime(2026, 7, 31, 22, 30, tzinfo=datetime.UTC)
 

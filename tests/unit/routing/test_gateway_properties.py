@@ -12,9 +12,10 @@ from hypothesis import strategies as st
 from daemon.model.route import CanaryBackends, PatchOperation, RoutePatch, RouteStatus
 from daemon.routing import routes
 from daemon.routing.backends import infer_backends
-from tests import gateway_api_evaluator, gateway_strategies, istio_evaluator
-from tests.backends import parse, restore
-from tests.gateway_strategies import BACKENDS, ORPHANED
+from tests.support.builders import gateway_strategies
+from tests.support.builders.backends import parse, restore
+from tests.support.builders.gateway_strategies import BACKENDS, ORPHANED
+from tests.support.traffic import gateway_api_evaluator, istio_evaluator
 
 Document = dict[str, Any]
 

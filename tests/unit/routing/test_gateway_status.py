@@ -5,7 +5,7 @@ from typing import Any
 import pytest
 
 from daemon.routing import routes
-from tests.backends import parse
+from tests.support.builders.backends import parse
 
 Json = dict[str, Any]
 

@@ -8,7 +8,7 @@ from typing import Any
 import pytest
 
 from daemon.routing import routes
-from tests.route_samples import SAMPLES, backends
+from tests.support.builders.route_samples import SAMPLES, backends
 
 NAMESPACE = "shop"
 

@@ -23,8 +23,8 @@ from daemon.model.route import (
 from daemon.routing import routes
 from daemon.routing.backends import infer_backends
 from daemon.routing.kinds import ROUTE_KINDS
-from tests import gateway_api_evaluator, istio_evaluator
-from tests.backends import canary_backends, parse, restore, whole_services
+from tests.support.builders.backends import canary_backends, parse, restore, whole_services
+from tests.support.traffic import gateway_api_evaluator, istio_evaluator
 
 Json = dict[str, Any]
 

@@ -18,11 +18,11 @@ from daemon.model.route import (
 )
 from daemon.routing import routes
 from daemon.routing.backends import CANARY_ANNOTATION, infer_backends
-from tests import istio_evaluator
-from tests.backends import parse, restore, whole_services
-from tests.nginx_ingress_evaluator import Controller
-from tests.unit.routing import ingresses
-from tests.unit.routing.ingresses import BACKENDS, PREFIX, Document, backend, canary, main, nginx, rule
+from tests.support.builders import ingresses
+from tests.support.builders.backends import parse, restore, whole_services
+from tests.support.builders.ingresses import BACKENDS, PREFIX, Document, backend, canary, main, nginx, rule
+from tests.support.traffic import istio_evaluator
+from tests.support.traffic.nginx_ingress_evaluator import Controller
 
 POINTER = "/metadata/annotations/nginx.ingress.kubernetes.io~1"
 OWN = RouteRef("Ingress", "test", "podinfo-canary")

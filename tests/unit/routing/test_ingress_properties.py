@@ -11,11 +11,11 @@ from hypothesis import strategies as st
 from daemon.model.route import PatchOperation, RoutePatch, RouteStatus
 from daemon.routing import routes
 from daemon.routing.backends import infer_backends
-from tests import istio_evaluator
-from tests.backends import parse, restore
-from tests.nginx_ingress_evaluator import Controller
-from tests.unit.routing import ingresses
-from tests.unit.routing.ingresses import BACKENDS, PREFIX
+from tests.support.builders import ingresses
+from tests.support.builders.backends import parse, restore
+from tests.support.builders.ingresses import BACKENDS, PREFIX
+from tests.support.traffic import istio_evaluator
+from tests.support.traffic.nginx_ingress_evaluator import Controller
 
 Document = dict[str, Any]
 

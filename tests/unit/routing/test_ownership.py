@@ -16,9 +16,8 @@ from daemon.ownership import Grants
 from daemon.routing import routes
 from daemon.routing.backends import role_of
 from daemon.routing.kinds import ROUTE_KINDS
-from tests import gateway_strategies, route_samples, route_strategies
-from tests.backends import parse
-from tests.unit.routing import ingresses
+from tests.support.builders import gateway_strategies, ingresses, route_samples, route_strategies
+from tests.support.builders.backends import parse
 
 Document = dict[str, Any]
 

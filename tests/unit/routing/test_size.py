@@ -13,8 +13,8 @@ from daemon.model.route import Backend, CanaryBackends, Route
 from daemon.routing import routes
 from daemon.routing.kind import MAX_BACKENDS, TOO_LARGE
 from daemon.routing.kinds import ROUTE_KINDS
-from tests.backends import parse
-from tests.unit.routing import ingresses
+from tests.support.builders import ingresses
+from tests.support.builders.backends import parse
 
 Document = dict[str, Any]
 

@@ -5,8 +5,8 @@ import random
 import pytest
 
 from daemon.routing import routes
-from tests.backends import parse
-from tests.route_samples import backends
+from tests.support.builders.backends import parse
+from tests.support.builders.route_samples import backends
 
 CANARY, STABLE, OTHER = "podinfo-canary", "podinfo-primary", "other"
 

@@ -19,8 +19,8 @@ from daemon.model.route import (
     WeightChange,
 )
 from daemon.routing import routes
-from tests import istio_evaluator
-from tests.backends import canary_backends, parse, restore
+from tests.support.builders.backends import canary_backends, parse, restore
+from tests.support.traffic import istio_evaluator
 
 Json = dict[str, Any]
 

@@ -10,9 +10,10 @@ from hypothesis import strategies as st
 
 from daemon.model.route import CanaryBackends, PatchOperation, RoutePatch, RouteStatus
 from daemon.routing import routes
-from tests import istio_evaluator, route_strategies
-from tests.backends import parse, restore
-from tests.route_strategies import BACKENDS, ORPHANED
+from tests.support.builders import route_strategies
+from tests.support.builders.backends import parse, restore
+from tests.support.builders.route_strategies import BACKENDS, ORPHANED
+from tests.support.traffic import istio_evaluator
 
 Document = dict[str, Any]
 

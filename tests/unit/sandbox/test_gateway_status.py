@@ -9,8 +9,8 @@ from hypothesis import given
 from daemon.routing import routes
 from daemon.sandbox.mesh.gateway_routes import UnsupportedRouteError, translate_http_routes
 from daemon.sandbox.mesh.gateway_status import CONTROLLER, accepted_parents, rejected_parents
-from tests import gateway_strategies
-from tests.backends import parse
+from tests.support.builders import gateway_strategies
+from tests.support.builders.backends import parse
 
 Json = dict[str, Any]
 KNOWN = {"web-stable", "web-canary"}

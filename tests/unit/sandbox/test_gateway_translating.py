@@ -19,7 +19,8 @@ from daemon.sandbox.mesh.gateway_routes import (
     translate_http_routes,
 )
 from daemon.sandbox.mesh.istio_routes import reachable_clusters
-from tests import gateway_api_evaluator, gateway_strategies
+from tests.support.builders import gateway_strategies
+from tests.support.traffic import gateway_api_evaluator
 
 Json = dict[str, Any]
 KNOWN = {"web-stable", "web-canary", "audit", "web.other.svc.cluster.local"}

@@ -6,10 +6,10 @@ import base64
 from pathlib import Path
 
 import pytest
-from daemon.model.errors import ConfigurationError
 from hypothesis import HealthCheck, given, settings
 from hypothesis import strategies as st
 
+from daemon.errors import ConfigurationError
 from daemon.server.authentication import TokenAuthenticator, WebhookAuthenticator, webhook_password
 
 

@@ -2,10 +2,9 @@
 
 import pytest
 
-from daemon import settings
-from daemon.model import errors
+from daemon import errors, settings
 from daemon.options import FileSecret
-from tests import released
+from tests.support.cluster import released
 
 
 @pytest.mark.parametrize("commit", released.COMMITS)

@@ -8,11 +8,11 @@ from typing import Any
 
 import pytest
 import yaml
-from daemon.model.errors import ConfigurationError
 from hypothesis import given
 from hypothesis import strategies as st
 
-from daemon import checks
+from daemon.errors import ConfigurationError
+from daemon.features.gates import checks
 from daemon.model import gate
 from daemon.model.alert import AlertAction, LabelNames
 from daemon.settings import Settings, load

@@ -14,7 +14,7 @@ from daemon.model.gitops import GitOpsOwner, WeightDrift
 from daemon.model.rollback_status import FollowUpKind
 from daemon.model.steps import SetRouteToZero, StepResult
 from daemon.telemetry.logs import Logs, configure
-from tests.unit import samples
+from tests.support.builders import samples
 
 APPS = GitOpsOwner(FollowUpKind.KUSTOMIZATION, "flux-system", "apps")
 BY = WeightDrift(APPS, "kustomize-controller", samples.ROUTE, (), "add this")

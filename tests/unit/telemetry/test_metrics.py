@@ -9,11 +9,11 @@ import itertools
 from collections.abc import AsyncIterator, Sequence
 
 import pytest
-from daemon.policy import rollback_plan
 from prometheus_client.parser import text_string_to_metric_families
 from structlog.testing import CapturingLogger
 
-from daemon.model import errors
+from daemon import errors
+from daemon.core.rollback.policy import rollback_plan
 from daemon.model.alert import AlertSource, MalformedAlert
 from daemon.model.canary import Canary, CanaryPhase, CanaryRef
 from daemon.model.decision import Decision, Reason, Verdict
@@ -22,7 +22,7 @@ from daemon.model.rollback import RollbackPhase, Timeline, Trigger
 from daemon.model.steps import CreateRollback, StepResult
 from daemon.telemetry import observers
 from daemon.telemetry.metrics import GaugeValues, Metrics, PrometheusExporter
-from tests.unit import samples
+from tests.support.builders import samples
 
 
 class Clock:

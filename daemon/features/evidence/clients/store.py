@@ -168,7 +168,7 @@ _Evidence = tuple[EvidenceRecord, Mapping[str, str]]
 
 
 class ConfigMapEvidenceStore:
-    """Implements ``EvidenceStore`` of ``daemon.controller.evidence_task``."""
+    """Implements ``EvidenceStore`` of ``daemon.features.evidence.task``."""
 
     def __init__(
         self,

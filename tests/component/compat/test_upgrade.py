@@ -1,0 +1,116 @@
+"""The daemon continues the work of earlier releases, and works with their custom resource definitions."""
+
+import json
+
+import aiohttp
+import pytest
+
+from daemon.sandbox.kubernetes_api import KubernetesApi
+from tests.support.builders import objects as builders
+from tests.support.cluster import released
+from tests.support.cluster.api import CRDS, Cluster
+from tests.support.cluster.canary_setup import AUTOSCALERS, CanarySetup
+from tests.support.cluster.cli_runner import pullback
+from tests.support.cluster.daemon_runner import eventually, running
+from tests.support.cluster.discovered_canary import NAME, weights_by_rule
+from tests.support.servers.notice_setup import notice_servers
+
+__all__ = ["pullback"]
+
+REVISIONS = "/apis/pullback.dev/v1alpha1/namespaces/{}/canaryrevisions"
+HTTP_ROUTES = "/apis/gateway.networking.k8s.io/v1/namespaces/{}/httproutes"
+INGRESSES = "/apis/networking.k8s.io/v1/namespaces/{}/ingresses"
+STAGES = {"stages": [{"weight": 5, "soak": "30m"}, {"weight": 25, "soak": "30m"}]}
+outdated = pytest.mark.parametrize("cluster", [released.DATA / "definitions-66a7de6.yaml"], indirect=True, ids=[""])
+
+
+@pytest.fixture
+async def cluster(request, tmp_path):
+    async with KubernetesApi([CRDS[0], getattr(request, "param", CRDS[1])], ["held", "running", "gateway"]) as api:
+        yield Cluster(api.kubeconfig(tmp_path / "kubeconfig"), api.url, api)
+
+
+def paths(document, path):
+    if isinstance(document, list):
+        return {found for one in document for found in paths(one, path)} | {path}
+    fields = document.items() if isinstance(document, dict) else ()
+    return {found for name, one in fields for found in paths(one, f"{path}.{name}")} | {path}
+
+
+@pytest.mark.parametrize("commit", released.COMMITS)
+async def test_rollbacks_and_releases_of_an_earlier_release_continue(cluster, http, tmp_path, pullback, commit):
+    await released.load_state(http, commit)
+    held, soaking, gateway = (CanarySetup(http, name) for name in ("held", "running", "gateway"))
+    (before,) = (await soaking.get(REVISIONS, ""))["items"]
+    async with (
+        notice_servers(tmp_path) as servers,
+        running(cluster, tmp_path, notices=servers.notices, policy=STAGES) as daemon,
+    ):
+        await gateway.set_weight(30)
+        await gateway.wait_for_zero()
+        output = set((await daemon.get("/metrics"))[1].splitlines())
+        output |= paths(json.loads((await daemon.get("/api/v1/rollbacks"))[1]), "rollbacks")
+        for command in (
+            "status",
+            f"timeline {NAME} -n running",
+            f"release {NAME} -n held",
+            "release podinfo -n gateway",
+        ):
+            code, out, err = await pullback(*command.split(), "-o", "json")
+            assert code == 0, err
+            output |= paths(json.loads(out), command.split()[0])
+
+        async def has_ended():
+            scaler = await held.get(AUTOSCALERS, "canary")
+            is_restored = "Disabled" not in str(scaler["spec"]) and not scaler["metadata"].get("annotations")
+            return is_restored and servers.event_keys().count("completed") == 2 and len(servers.pager.events) >= 2
+
+        await eventually(has_ended)
+        canary = json.loads((await daemon.get(f"/api/v1/canaries/running/{NAME}"))[1])
+
+    assert set(servers.event_keys()) == {"completed"}
+    assert [one["event_action"] for one in servers.pager.events] == ["resolve", "resolve"]
+    assert (await weights_by_rule(held))["x-canary"] == {"canary": 100}
+    assert list((await weights_by_rule(held, f"{NAME}-opt-in")).values()) == [{"canary": 100}, {"stable": 100}]
+    assert (await gateway.get(HTTP_ROUTES, "testers"))["spec"]["rules"][0]["backendRefs"][0]["name"] == "podinfo-canary"
+    ingress = (await gateway.get(INGRESSES, "testers"))["spec"]["rules"][0]["http"]["paths"]
+    assert [one["backend"]["service"]["name"] for one in ingress] == ["podinfo-primary", "podinfo-canary"]
+    assert canary["gates"]["confirm-traffic-increase"]["reason"] == "soaking"
+    (after,) = (await soaking.get(REVISIONS, ""))["items"]
+    assert after["status"]["weights"] == before["status"]["weights"]
+    assert set((released.DATA / f"output-{commit}.txt").read_text().splitlines()) - output == set()
+
+
+@outdated
+async def test_with_outdated_definitions_a_rollback_works_and_notifies_once(cluster, setup, tmp_path, pullback):
+    await setup.add_canary()
+    async with notice_servers(tmp_path) as servers, running(cluster, tmp_path, notices=servers.notices) as daemon:
+        code, out, err = await pullback("rollback", "podinfo", "-n", setup.namespace, "--reason", "errors")
+        assert (code, await setup.weights()) == (0, [100, 0]), out + err
+
+        async def is_reported():
+            return "proved" in servers.event_keys() and "outdated custom" in (await daemon.get("/readyz"))[1]
+
+        await eventually(is_reported)
+        code, out, _ = await pullback("doctor")
+
+    assert (code, "fail  cluster/definitions" in out) == (1, True)
+    assert (len(servers.pager.events), len(servers.slack.messages), servers.webhook.repeated) == (1, 1, [])
+    assert len(servers.slack.edits) <= 3
+
+
+async def test_the_shared_password_works_only_with_its_setting(cluster, setup, tmp_path):
+    await setup.add_canary()
+    (tmp_path / "password").write_text("shared")
+
+    async def call(daemon, password):
+        headers = {"Authorization": aiohttp.encode_basic_auth("pullback", password)}
+        async with daemon.http.post(
+            "/webhooks/flagger/event", json=builders.hook(setup.namespace), headers=headers
+        ) as answer:
+            return answer.status
+
+    async with running(cluster, tmp_path, web={"flagger": {"password_files": [tmp_path / "password"]}}) as daemon:
+        assert (await call(daemon, "shared"), await call(daemon, "wrong")) == (200, 401)
+    async with running(cluster, tmp_path) as daemon:
+        assert await call(daemon, "shared") == 401

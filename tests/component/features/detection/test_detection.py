@@ -1,0 +1,142 @@
+"""The daemon reads the pods of a canary and of stable, and finds a canary that fails more requests."""
+
+from __future__ import annotations
+
+import json
+from pathlib import Path
+from typing import Any
+
+from daemon.doctor import analysis
+from daemon.doctor.examination import FindingSeverity
+from daemon.kubernetes.client import KubernetesClient
+from tests.support.builders import objects as builders
+from tests.support.cluster.api import Cluster
+from tests.support.cluster.canary_setup import CanarySetup
+from tests.support.cluster.daemon_runner import Daemon, configuration, eventually, running
+from tests.support.servers.request_pods import RequestPod, add_pods, served
+
+_QUICK = {"warm_up": 0.1, "interval": 0.2}
+
+
+async def _status(daemon: Daemon, setup: CanarySetup) -> Any:
+    status, body = await daemon.get(f"/api/v1/canaries/{setup.namespace}/podinfo")
+    assert status == 200, body
+    return json.loads(body)
+
+
+async def _until_measured(daemon: Daemon, setup: CanarySetup) -> str:
+    async def known() -> Any:
+        return (await _status(daemon, setup))["requests"]
+
+    text: str = await eventually(known)
+    return text
+
+
+async def test_a_canary_that_fails_more_requests_is_set_to_zero(
+    cluster: Cluster, setup: CanarySetup, tmp_path: Path
+) -> None:
+    canary, stable = [RequestPod(25), RequestPod(25)], [RequestPod(200), RequestPod(200)]
+    async with served(*canary, *stable):
+        await setup.add_canary()
+        await add_pods(setup, canary, stable)
+        async with running(cluster, tmp_path, detection={**_QUICK, "mode": "act"}) as daemon:
+            assert "no finding" in await _until_measured(daemon, setup)
+            assert await setup.records() == []
+            for pod in canary:
+                pod.set_errors(0.2)
+            record = await setup.record("Proved")
+            assert await setup.weights() == [100, 0]
+            assert record["spec"]["trigger"] == "Detection"
+            assert record["spec"]["requestedBy"] == "pullback detection"
+            reason = record["spec"]["reason"]
+            assert reason.startswith("canary-is-worse: ")
+            assert "requests failed on the canary, 0 of " in reason
+            assert "a false alarm this strong happens once in " in reason
+
+
+async def test_in_the_mode_report_a_finding_changes_no_route(
+    cluster: Cluster, setup: CanarySetup, tmp_path: Path
+) -> None:
+    canary, stable = [RequestPod(50, errors=1.0)], [RequestPod(400)]
+    async with served(*canary, *stable):
+        await setup.add_canary()
+        await add_pods(setup, canary, stable)
+        async with running(cluster, tmp_path, detection=_QUICK) as daemon:
+
+            async def found() -> Any:
+                shown = await _status(daemon, setup)
+                entries = [entry["text"] for entry in shown["revisions"][0]["timeline"]] if shown["revisions"] else []
+                return "requests failed on the canary" in (shown["requests"] or "") and [
+                    text for text in entries if text.startswith("requests: ")
+                ]
+
+            assert "a false alarm this strong" in (await eventually(found))[0]
+            assert await setup.records() == []
+            assert await setup.weights() == [90, 10]
+            _, metrics = await daemon.get("/metrics")
+            assert 'pullback_detection_findings_total{what="failures"} 1.0' in metrics
+            assert f'pullback_detection_evidence{{canary="podinfo",namespace="{setup.namespace}"}}' in metrics
+
+
+async def test_slow_unreadable_and_restarted_pods_neither_stop_the_measurement_nor_are_evidence(
+    cluster: Cluster, setup: CanarySetup, tmp_path: Path
+) -> None:
+    canary = [RequestPod(25), RequestPod(25, delay=5.0)]
+    stable = [RequestPod(200), RequestPod(200, status=503), RequestPod(200, errors=0.01)]
+    async with served(*canary, *stable):
+        await setup.add_canary()
+        await add_pods(setup, canary, stable)
+        async with running(cluster, tmp_path, detection={**_QUICK, "mode": "act", "timeout": 0.3}) as daemon:
+            assert "no finding" in await _until_measured(daemon, setup)
+            canary[0].restart()
+            stable[0].restart()
+            before = canary[0].reads
+
+            async def measured_again() -> bool:
+                return canary[0].reads > before + 5
+
+            await eventually(measured_again)
+            _, metrics = await daemon.get("/metrics")
+            assert f'unreadable_pods{{canary="podinfo",namespace="{setup.namespace}"}} 2.0' in metrics
+            assert await setup.records() == []
+            canary[0].set_errors(1.0)
+            await setup.record("Proved")
+
+
+async def test_doctor_reads_the_pods_and_gives_the_time_to_find_a_fault(
+    cluster: Cluster, setup: CanarySetup, tmp_path: Path
+) -> None:
+    canary, stable = [RequestPod(50)], [RequestPod(450)]
+    async with served(*canary, *stable):
+        await setup.add_canary()
+        await add_pods(setup, canary, stable)
+        configured = configuration(cluster.kubeconfig, tmp_path, kubernetes={"namespaces": [setup.namespace]})
+        client = await KubernetesClient.connect(kubeconfig=cluster.kubeconfig, context=None, timeout=10.0)
+        async with client:
+            (finding,) = await analysis.examine_detection(configured, client)
+            assert (finding.id, finding.severity) == ("detection/speed", FindingSeverity.OK)
+            assert "5% errors are found in about" in finding.observed
+            canary[0].status = 404
+            (finding,) = await analysis.examine_detection(configured, client)
+            assert (finding.id, finding.severity) == ("detection/pods", FindingSeverity.WARN)
+            assert "HTTP 404" in finding.observed
+
+
+async def test_first_evidence_closes_the_gate_until_it_ends(cluster, setup, tmp_path):
+    canary, stable = RequestPod(50), RequestPod(450)
+    async with served(canary, stable):
+        await setup.add_canary()
+        await add_pods(setup, [canary], [stable])
+        async with running(cluster, tmp_path, detection={**_QUICK, "mode": "act"}) as daemon:
+
+            async def answer(expected):
+                status, text = await daemon.hook("confirm-traffic-increase", builders.hook(setup.namespace))
+                return status == expected and text
+
+            await _until_measured(daemon, setup)
+            await eventually(lambda: answer(200))
+            canary.status = 503
+            assert "detection holds the weight: no pod of canary can be read" in await eventually(lambda: answer(403))
+            canary.status = 200
+            await eventually(lambda: answer(200), within=30, every=0.2)
+            assert await setup.records() == []

@@ -1,0 +1,142 @@
+"""The end of a release whose subsets select pods by version, with rules for opt-in and internal users."""
+
+import datetime
+import json
+
+import pytest
+
+from daemon.cli import route_check
+from daemon.features.stage_driver import policy as stage_plan
+from tests.support.builders import objects as builders
+from tests.support.cluster import discovered_canary, documented_release
+from tests.support.cluster.canary_setup import DEPLOYMENTS, ROUTES
+from tests.support.cluster.daemon_runner import eventually, running
+from tests.support.cluster.discovered_canary import NAME, RULES
+from tests.support.cluster.documented_release import COLLECTIONS
+from tests.support.cluster.finish_setup import CANARY, STABLE, image, kubelet, phases
+
+SCALED_OBJECTS = "/apis/keda.sh/v1alpha1/namespaces/{}/scaledobjects"
+
+
+@pytest.fixture(autouse=True)
+def without_propagation_delay(monkeypatch):
+    monkeypatch.setattr(stage_plan, "PROPAGATION_DELAY", datetime.timedelta(seconds=0.2))
+
+
+async def set_subsets(setup, **versions):
+    subsets = [{"name": name, "labels": {"version": version}} for name, version in versions.items()]
+    await setup.merge(RULES, NAME, {"spec": {"subsets": subsets}})
+
+
+async def deploy(setup, track, version):
+    template = discovered_canary.workload(setup.namespace, "canary", version)["spec"]["template"]
+    template["metadata"]["labels"]["track"] = track
+    await setup.merge(DEPLOYMENTS, f"{NAME}-{track}", {"spec": {"template": template}})
+
+
+async def images_behind_stable(setup):
+    subsets = (await setup.get(RULES, NAME))["spec"]["subsets"]
+    async with setup.http.get(DEPLOYMENTS.format(setup.namespace)) as response:
+        ready = [
+            one["spec"]["template"] for one in (await response.json())["items"] if one["status"].get("readyReplicas")
+        ]
+    selected = [one for one in ready if subsets[0]["labels"].items() <= one["metadata"]["labels"].items()]
+    return {one["spec"]["containers"][0]["image"] for one in selected}
+
+
+async def wait_for_phase(setup, phase):
+    async def is_reached():
+        return await phases(setup) == [phase]
+
+    await eventually(is_reached)
+
+
+async def wait_for_escalation(daemon, setup, version):
+    async def is_escalated():
+        _, answer = await daemon.alert(builders.webhook(builders.alert(setup.namespace, "", version=version)))
+        return answer["alerts"][0]["reason"] == "alert-after-promotion"
+
+    await eventually(is_escalated, within=20)
+
+
+@pytest.mark.parametrize("canary_subset", [{}, {"canary": "v4"}], ids=["subset removed", "subset stays"])
+async def test_a_promotion_by_a_deployment_is_noticed_and_reverted(cluster, setup, tmp_path, pullback, canary_subset):
+    await discovered_canary.create_release(setup, weight=100)
+    await setup.create(COLLECTIONS["HTTPRoute"], documented_release.rendered()[-1])
+    await set_subsets(setup, stable="v3", canary="v4")
+    old_image = await image(setup, STABLE)
+    async with kubelet(cluster, setup), running(cluster, tmp_path) as daemon:
+        await wait_for_phase(setup, "Analysing")
+        await deploy(setup, "stable", "v4")
+        await set_subsets(setup, stable="v4", **canary_subset)
+        await setup.merge(ROUTES, NAME, {"spec": {"http": [{"route": [discovered_canary.to("stable")]}]}})
+        await setup.delete(DEPLOYMENTS, CANARY)
+
+        async def has_no_path():
+            return not documented_release.has_path_to_canary(
+                await documented_release.read_rules(setup.http, setup.namespace)
+            )
+
+        await wait_for_phase(setup, "Promoted")
+        await eventually(has_no_path)
+        _, out, _ = await pullback("status", "-n", setup.namespace, "-o", "json")
+        assert [(one["name"], one["weight"]) for one in json.loads(out)["canaries"]] == [(NAME, 0)]
+        await wait_for_escalation(daemon, setup, "v4")
+
+        code, out, err = await pullback("revert", NAME, "-n", setup.namespace, "--yes")
+
+        assert code == 0, (out, err)
+        assert await images_behind_stable(setup) == {old_image}
+        await wait_for_phase(setup, "Reverted")
+
+
+@pytest.mark.parametrize(("by_version", "label"), [(False, "v4"), (True, "v3")])
+async def test_after_finish_an_alert_about_the_stable_pods_counts(
+    cluster, setup, tmp_path, pullback, by_version, label
+):
+    await discovered_canary.create_release(setup, weight=100)
+    if by_version:
+        await set_subsets(setup, stable="v3", canary="v4")
+    async with kubelet(cluster, setup), running(cluster, tmp_path) as daemon:
+        code, out, err = await pullback("finish", NAME, "-n", setup.namespace, "--yes")
+
+        assert (code, "fields of the canary" in err) == (0, False), (out, err)
+        labels = (await setup.get(DEPLOYMENTS, STABLE))["spec"]["template"]["metadata"]["labels"]
+        assert labels == {"app": NAME, "track": "stable", "version": label}
+        assert await images_behind_stable(setup) == {await image(setup, CANARY)}
+        await wait_for_escalation(daemon, setup, label)
+
+
+async def test_finish_names_added_fields_and_pauses_keda_until_the_next_revision(cluster, setup, tmp_path, pullback):
+    await discovered_canary.create_release(setup, weight=100)
+    container = {"name": "app", "image": await image(setup, CANARY), "env": [{"name": "DEBUG", "value": "1"}]}
+    await setup.merge(DEPLOYMENTS, CANARY, {"spec": {"template": {"spec": {"containers": [container]}}}})
+    spec = {"scaleTargetRef": {"name": CANARY}, "minReplicaCount": 2, "triggers": [{"type": "cpu", "metadata": {}}]}
+    scaler = {"apiVersion": "keda.sh/v1alpha1", "kind": "ScaledObject", "metadata": {"name": CANARY}, "spec": spec}
+    await setup.create(SCALED_OBJECTS, scaler)
+
+    async def is_active():
+        metadata = (await setup.get(SCALED_OBJECTS, CANARY))["metadata"]
+        return "autoscaling.keda.sh/paused-replicas" not in metadata.get("annotations", {})
+
+    async with kubelet(cluster, setup), running(cluster, tmp_path):
+        code, out, err = await pullback("finish", NAME, "-n", setup.namespace, "--yes")
+        assert code == 0, (out, err)
+        assert "template.spec.containers.app.env.DEBUG;" in err
+        assert not await is_active()
+        await deploy(setup, "canary", "v5")
+        await eventually(is_active)
+
+
+async def test_a_route_without_pods_is_reported_and_fails_a_revert(cluster, setup, pullback, monkeypatch):
+    monkeypatch.setattr(route_check, "_MAX_SECONDS", 0)
+    await discovered_canary.create_release(setup, weight=0)
+    await set_subsets(setup, stable="v9", canary="v4")
+    problem = f"sends requests to {NAME}/stable, which has no ready pod"
+    async with kubelet(cluster, setup) as pods:
+        await deploy(setup, "stable", "v5")
+        await pods.settle()
+        for command in (["status", NAME, "-n", setup.namespace], ["doctor"]):
+            assert problem in (await pullback(*command, "-o", "json"))[1]
+        code, out, _ = await pullback("revert", NAME, "-n", setup.namespace, "--yes", "--to-revision", "1")
+        assert (code, problem in out) == (1, True), out

@@ -1,0 +1,208 @@
+"""From an existing Flagger canary to protection, a rollback, an upgrade and the removal.
+
+Helm, the API server, Prometheus and Alertmanager are real. The daemon runs with the configuration, the Secrets and the
+permissions of the chart. Flagger and the kubelet are simulators.
+"""
+
+import asyncio
+import base64
+import contextlib
+import shutil
+import subprocess
+
+import pytest
+import yaml
+
+from daemon.sandbox.demo import shop
+from daemon.sandbox.demo.stack import serve_command
+from daemon.sandbox.flagger import Flagger
+from daemon.sandbox.kubelet import FakeKubelet
+from daemon.sandbox.programs.processes import Children
+from tests.chart.rendering import CHART
+from tests.support.cluster import released
+from tests.support.cluster.api import CRDS, ROOT
+from tests.support.cluster.apiserver import DAEMON, INTRUDER, ControlPlane, free_port
+from tests.support.cluster.canary_setup import CANARIES, DEPLOYMENTS, CanarySetup
+from tests.support.cluster.cli_runner import pullback
+from tests.support.cluster.daemon_runner import eventually
+from tests.support.cluster.real_programs import real_program
+from tests.support.servers.external_services import alerting_binaries
+from tests.support.servers.monitoring_setup import OPERATOR, run_monitoring, write_operator_definitions
+
+__all__ = ["alerting_binaries", "pullback"]
+pytestmark = [pytest.mark.real, pytest.mark.timeout(400)]
+
+CORE = "/api/v1/namespaces/{}"
+INSTALL = "-n pullback --create-namespace --set rbac.namespaces={shop}"
+
+
+@pytest.fixture
+def control_plane(tmp_path):
+    definitions = [CRDS[0], write_operator_definitions(tmp_path / "operator.yaml")]
+    with ControlPlane(real_program("kube-apiserver").parent, tmp_path, definitions, "shop") as plane:
+        yield plane
+
+
+@pytest.fixture
+def shell(control_plane, tmp_path):
+    async def run(command):
+        program, *words = command.split()
+        environment = {"KUBECONFIG": str(control_plane.kubeconfig), "HOME": str(tmp_path)}
+        done = await asyncio.to_thread(
+            subprocess.run,
+            [real_program(program), *words],
+            env=environment,
+            capture_output=True,
+            text=True,
+            check=False,
+        )
+        assert done.returncode == 0, done.stderr
+        return done.stdout
+
+    return run
+
+
+async def run_pod(own, kubeconfig, folder, port):
+    """Runs the daemon as its Deployment describes it, and again when the pod template changes."""
+    for number in range(10):
+        template = (await own.get(DEPLOYMENTS, "pullback"))["spec"]["template"]
+        root = folder / f"pod-{number}"
+        data = (await own.get(CORE, "configmaps/pullback"))["data"]
+        files = {f"config/{name}": text.replace("/etc/pullback", str(root)) for name, text in data.items()}
+        volume = next(one for one in template["spec"]["volumes"] if one["name"] == "secrets")
+        for source in (one["secret"] for one in volume["projected"]["sources"]):
+            secret = (await own.get(CORE, f"secrets/{source['name']}"))["data"]
+            files |= {
+                f"secrets/{one['path']}": base64.b64decode(secret[one["key"]]).decode() for one in source["items"]
+            }
+        for name, text in files.items():
+            (root / name).parent.mkdir(parents=True, exist_ok=True)
+            (root / name).write_text(text)
+        environment = {
+            "KUBECONFIG": str(kubeconfig), "PULLBACK_WEB__HOST": "127.0.0.1", "PULLBACK_WEB__PORT": str(port),
+            "PULLBACK_LEASE__NAMESPACE": "pullback", "PULLBACK_LIFECYCLE__SHUTDOWN_DELAY": "0",
+        }  # fmt: skip
+
+        async def has_changed(template=template):
+            return (await own.get(DEPLOYMENTS, "pullback"))["spec"]["template"] != template
+
+        async with Children(root) as children:
+            await children.start(
+                "pullback", serve_command(root / "config/pullback.yaml"), environment=environment, folder=ROOT
+            )
+            await eventually(has_changed, within=400, every=0.3)
+
+
+async def cancel(task):
+    task.cancel()
+    with contextlib.suppress(asyncio.CancelledError):
+        await task
+
+
+async def test_protect_roll_back_upgrade_and_remove(control_plane, http, shell, pullback, alerting_binaries, tmp_path):
+    app, own, watchers = (CanarySetup(http, name) for name in ("shop", "pullback", "monitoring"))
+    port = free_port()
+    protect = ("protect", "shop/podinfo", "--url", f"http://127.0.0.1:{port}", "--timeout", "60s")
+
+    async def run(*words, code=0, **options):
+        result, out, err = await pullback(*words, **options)
+        assert result == code, out + err
+        return out
+
+    async def reach(phase, weight=0):
+        async def tick():
+            await flagger.read_canaries()
+            await flagger.tick("shop", "podinfo")
+            status = (await app.get(CANARIES, "podinfo")).get("status", {})
+            return status.get("phase") == phase and status.get("canaryWeight", 0) >= weight
+
+        await eventually(tick, every=0.3)
+
+    async def deploy(version):
+        await app.merge(DEPLOYMENTS, "podinfo", {"spec": {"template": shop.template(version)}})
+        await reach("Progressing", 10)
+
+    async with contextlib.AsyncExitStack() as exits:
+        await shell("kubectl create namespace monitoring")
+        monitoring = await exits.enter_async_context(run_monitoring(watchers, alerting_binaries, tmp_path))
+        access = {"headers": {"Authorization": f"Bearer {control_plane.token}"}, "ssl": False, "namespaces": ["shop"]}
+        (await exits.enter_async_context(FakeKubelet(control_plane.url, second=0.1, **access))).start()
+        flagger = await exits.enter_async_context(Flagger(control_plane.url, **access))
+        canary = shop.canary("", "")
+        del canary["spec"]["analysis"]["webhooks"]
+        await app.create(DEPLOYMENTS, shop.deployment("v1"))
+        original = (await app.create(CANARIES, canary))["spec"]
+        await reach("Initialized")
+
+        assert "install the chart" in await run(*protect, code=1)
+        await shell(f"helm install pullback {CHART} {INSTALL}")
+        account = control_plane.write_kubeconfig(tmp_path / "daemon", control_plane.limited[DAEMON])
+        pod = asyncio.create_task(run_pod(own, account, tmp_path, port))
+        exits.push_async_callback(cancel, pod)
+        for_git = await run(*protect, "-o", "yaml")
+        assert [one["kind"] for one in yaml.safe_load_all(for_git)] == ["Canary", "PrometheusRule"]
+        assert (await app.get(CANARIES, "podinfo"))["spec"] == original
+        assert (await run(*protect, "--yes")).endswith("shop/podinfo is protected\n")
+        webhooks = (await app.get(CANARIES, "podinfo"))["spec"]["analysis"]["webhooks"]
+        assert ([one["type"] for one in webhooks], monitoring.pages) == (["rollback"], [])
+
+        await deploy("v2")
+        assert "No problem is known" in await run("status")
+        await monitoring.fire(
+            alertname="CanaryHighErrorRate", severity="critical", namespace="shop", workload="podinfo"
+        )
+        await app.wait_for_zero()
+        await shell(f"kubectl -n shop create rolebinding team --clusterrole pullback-operator --user {INTRUDER}")
+        limited = control_plane.write_kubeconfig(tmp_path / "limited", control_plane.limited[INTRUDER])
+        assert "failed" in await run("wait", "shop/podinfo", f"--kubeconfig={limited}", with_kubeconfig=False, code=1)
+
+        await shell(f"helm upgrade pullback {CHART} -n pullback --reuse-values --set config.log.level=DEBUG")
+        assert "Nothing to change" in await run(*protect)
+        await reach("Failed")
+        record = await app.record("Completed")
+        await deploy("v3")
+        await reach("Succeeded")
+        assert "promoted: v3" in await run("wait", "shop/podinfo", "--timeout", "60s")
+
+        assert "confirm-promotion" in await run(*protect, "--gates", "--yes")
+        await cancel(pod)
+        await run("unprotect", "--all", "--yes")
+        assert list((await own.get(CORE, "configmaps/pullback"))["data"]) == ["pullback.yaml"]
+        await shell("helm uninstall pullback -n pullback")
+        assert (await app.get(CANARIES, "podinfo"))["spec"] == original
+        assert (await watchers.get(OPERATOR, "prometheusrules"))["items"] == []
+        assert (await app.record())["metadata"]["uid"] == record["metadata"]["uid"]
+        await deploy("v4")
+        await reach("Succeeded")
+        assert set(monitoring.pages) == {"CanaryHighErrorRate"}
+
+
+@pytest.mark.parametrize(
+    ("install", "upgrade"), [("", ""), ("--server-side=false", "--take-ownership")], ids=["4", "3"]
+)
+async def test_helm_upgrades_definitions_and_keeps_records(http, shell, pullback, tmp_path, install, upgrade):
+    """The first release, installed as Helm 4 and as Helm 3 do it."""
+    old = shutil.copytree(CHART, tmp_path / "old", ignore=shutil.ignore_patterns("*.pullback.dev.yaml"))
+    shutil.copy(released.DATA / "definitions-66a7de6.yaml", old / "crds")
+    shutil.copy(released.DATA / "values-66a7de6.yaml", old / "values.yaml")
+    await shell(f"helm install pullback {old} {INSTALL} {install}")
+    for name in ("held", "running", "gateway"):
+        await shell(f"kubectl create namespace {name}")
+    await released.load_state(http, "66a7de6")
+    held = CanarySetup(http, "held")
+    before = await held.record()
+    assert "fail  cluster/definitions" in (await pullback("doctor"))[1]
+
+    notes = await shell(f"helm upgrade pullback {CHART} -n pullback --reuse-values {upgrade}")
+    assert "service.hookPort is deprecated" in notes
+
+    async def is_current():
+        return "ok    cluster/definitions" in (await pullback("doctor"))[1]
+
+    await eventually(is_current)
+    await shell(f"helm upgrade pullback {CHART} -n pullback --reuse-values")
+    await shell("helm rollback pullback 1 -n pullback")
+    await shell("helm uninstall pullback -n pullback")
+    after = await held.record()
+    assert (after["spec"], after["status"]) == (before["spec"], before["status"])
+    assert await is_current()

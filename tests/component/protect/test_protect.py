@@ -1,0 +1,122 @@
+"""The parts of `pullback protect` and `unprotect`. test_adoption.py runs them with real programs."""
+
+import types
+
+import aiohttp
+import pytest
+import yaml
+from aiohttp import web
+from aiohttp.test_utils import RawTestServer
+
+from daemon.clients.alertmanager import AlertmanagerAlerts
+from daemon.kubernetes import flagger
+from daemon.protect import monitoring, webhooks
+from daemon.protect.changes import MissingError
+from daemon.settings import parse
+from tests.support.builders import objects as builders
+from tests.support.cluster.canary_setup import CANARIES
+from tests.support.cluster.cli_runner import pullback
+
+__all__ = ["pullback"]
+
+CONFIG_MAPS = "/api/v1/namespaces/{}/configmaps"
+FOREIGN = {"name": "manual", "type": "rollback", "url": "http://flagger-loadtester.test/rollback"}
+GATES = flagger.build_webhooks("http://pullback.pullback", "shop", "old")
+
+
+def service(place, port, target=None, **spec):
+    namespace, name = place.split("/")
+    return {
+        "metadata": {"namespace": namespace, "name": name},
+        "spec": {"ports": [{"port": port, "targetPort": target}], **spec},
+    }
+
+
+STACK = [
+    service("monitoring/prometheus-operated", 9090, clusterIP="None"),
+    service("monitoring/kube-prometheus-stack-prometheus", 9090),
+    service("monitoring/kube-prometheus-stack-alertmanager", 9093),
+    service("monitoring/prometheus-node-exporter", 9100),
+    service("istio-system/prometheus", 9090),
+]
+
+
+def test_the_services_of_common_charts_are_found():
+    assert monitoring.find_url("alertmanager", STACK) == "http://kube-prometheus-stack-alertmanager.monitoring.svc:9093"
+    assert "stack-prometheus.monitoring" in monitoring.find_url("prometheus", STACK, "monitoring")
+    assert monitoring.find_url("prometheus", [service("a/prometheus-server", 80, 9090)]).endswith("server.a.svc:80")
+    with pytest.raises(MissingError, match=r"several .*istio-system.*--prometheus URL"):
+        monitoring.find_url("prometheus", STACK)
+
+
+async def test_a_service_is_called_through_the_api_server():
+    async def echo(request):
+        return web.json_response(request.path_qs)
+
+    async with RawTestServer(echo) as server, aiohttp.ClientSession() as session:
+        api = types.SimpleNamespace(send=lambda _, path, query, *__: session.get(server.make_url(path), params=query))
+        endpoint = monitoring.Endpoint("http://prometheus.istio-system:9090/p/", STACK, api, None)
+        path = await endpoint.call("GET", "/rules", type="alert")
+    assert path == "/api/v1/namespaces/istio-system/services/http:prometheus:9090/proxy/p/rules?type=alert"
+
+
+async def test_polling_finds_a_silenced_probe_but_no_other_silenced_alert():
+    silenced = {"status": {"silencedBy": ["1"]}, "startsAt": builders.ago(minutes=1)}
+    labels = [{"alertname": "CanaryDown", "drill_mode": "probe"}, {"alertname": "PullbackDrill", "drill_mode": "probe"}]
+
+    async def answer(request):
+        return web.json_response([silenced | {"labels": one} for one in labels if request.query["silenced"] == "true"])
+
+    async with RawTestServer(answer) as server, aiohttp.ClientSession() as session:
+        query = AlertmanagerAlerts(
+            session, urls=[str(server.make_url(""))], receiver="", is_selected=bool, bearer_token_file=None,
+            username="", password_file=None, timeout=30, with_probes=True,
+        )  # fmt: skip
+        assert [one.name for one in (await query.read_firing_alerts()).alerts] == ["PullbackDrill"]
+
+
+def test_existing_webhooks_stay_and_get_the_current_password():
+    def add(present):
+        return webhooks.add(present, "pullback.pullback", "http://pullback.pullback", "shop", "new", gates=False)
+
+    assert [one["name"] for one in add([FOREIGN])] == ["manual", "pullback-rollback"]
+    assert add(add([FOREIGN])) == add([FOREIGN])
+    assert add(GATES) == flagger.build_webhooks("http://pullback.pullback", "shop", "new")
+
+
+def test_values_of_the_chart_replace_discovered_settings():
+    polling = parse(
+        "alert_polling: {interval: 9}", "chart", {}, "alert_polling: {interval: 5, receiver: x}"
+    ).alert_polling
+    assert (polling.interval, polling.receiver) == (9, "x")
+
+
+async def set_webhooks(setup, listed):
+    await setup.add_canary()
+    await setup.merge(CANARIES, "podinfo", {"spec": {"analysis": {"webhooks": listed}}})
+    return f"{setup.namespace}/podinfo"
+
+
+async def test_unprotect_works_after_the_uninstallation(setup, pullback):
+    name = await set_webhooks(setup, [FOREIGN, *GATES])
+    assert (await pullback("unprotect", name))[0] == 1, "no confirmation"
+    assert webhooks.read(yaml.safe_load((await pullback("unprotect", name, "-o", "yaml"))[1])) == [FOREIGN]
+    assert len(webhooks.read(await setup.get(CANARIES, "podinfo"))) == 1 + len(GATES)
+    assert (await pullback("unprotect", name, "--yes"))[0] == 0
+    assert webhooks.read(await setup.get(CANARIES, "podinfo")) == [FOREIGN]
+
+
+async def test_unprotect_keeps_the_webhook_of_an_active_rollback(setup, pullback):
+    name = await set_webhooks(setup, GATES)
+    await setup.create(CONFIG_MAPS, {"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": "own"}})
+    await pullback("rollback", name, "--reason", "errors", "--wait", "0")
+    code, out, _ = await pullback("unprotect", name, "--yes", "--installation", f"{setup.namespace}/own")
+    assert (code, "a rollback is active" in out) == (1, True)
+    assert [one["type"] for one in webhooks.read(await setup.get(CANARIES, "podinfo"))] == ["rollback"]
+
+
+async def test_without_gates_a_pause_is_refused_and_nothing_soaks(setup, pullback):
+    name = await set_webhooks(setup, GATES[:1])
+    code, _, err = await pullback("pause", name)
+    assert (code, "--gates" in err) == (1, True)
+    assert "No problem is known" in (await pullback("status", name))[1]

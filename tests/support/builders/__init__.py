@@ -1,0 +1,1 @@
+"""Objects, values and documents for tests."""

@@ -1,0 +1,1 @@
+"""API servers, the daemon, and releases that run in them."""

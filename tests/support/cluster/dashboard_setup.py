@@ -1,0 +1,75 @@
+"""A cluster with two people: ann can do everything, and eve can only read."""
+
+from __future__ import annotations
+
+import contextlib
+from collections.abc import AsyncIterator
+from dataclasses import dataclass
+from pathlib import Path
+
+import aiohttp
+
+from daemon import settings
+from daemon.cli import dashboard
+from daemon.sandbox.kubernetes_api import KubernetesApi
+from tests.support.cluster.api import CRDS, Cluster
+from tests.support.cluster.canary_setup import CanarySetup
+
+NAMESPACE = "shop"
+ANN, EVE = "ann@example.com", "eve@example.com"
+_ROLES = "/apis/rbac.authorization.k8s.io/v1/clusterroles"
+_BINDINGS = "/apis/rbac.authorization.k8s.io/v1/clusterrolebindings"
+
+
+@dataclass(frozen=True, slots=True)
+class Release:
+    """``setup`` is the namespace ``shop`` with the rights of ann."""
+
+    cluster: Cluster
+    setup: CanarySetup
+    api: KubernetesApi
+    folder: Path
+
+    @contextlib.asynccontextmanager
+    async def serve_dashboard(self, user: str) -> AsyncIterator[str]:
+        """``pullback dashboard`` of this user. Yields its address."""
+        kubeconfig = self.api.kubeconfig(self.folder / f"kubeconfig-{user}", user=user)
+        given = settings.Settings()
+        kubernetes = given.kubernetes.model_copy(update={"kubeconfig": kubeconfig})
+        configured = given.model_copy(update={"kubernetes": kubernetes})
+        async with dashboard.serving(configured, [f"--kubeconfig={kubeconfig}"]) as access:
+            yield access.url
+
+
+@contextlib.asynccontextmanager
+async def release(folder: Path) -> AsyncIterator[Release]:
+    async with KubernetesApi(CRDS, [NAMESPACE], tokens={}) as api:
+        token = api.add_user(ANN, ["system:masters"])
+        api.add_user(EVE)
+        cluster = Cluster(api.kubeconfig(folder / "kubeconfig", user=ANN), api.url, api, token)
+        async with cluster.session() as http:
+            rules = [{"apiGroups": ["*"], "resources": ["*"], "verbs": ["get", "list", "watch"]}]
+            await _create(http, _ROLES, {"metadata": {"name": "reader"}, "rules": rules})
+            await _create(http, _BINDINGS, {
+                "metadata": {"name": "reader"},
+                "roleRef": {"apiGroup": "rbac.authorization.k8s.io", "kind": "ClusterRole", "name": "reader"},
+                "subjects": [{"apiGroup": "rbac.authorization.k8s.io", "kind": "User", "name": EVE}],
+            })  # fmt: skip
+            yield Release(cluster, CanarySetup(http, NAMESPACE), api, folder)
+
+
+async def _create(http: aiohttp.ClientSession, path: str, document: dict[str, object]) -> None:
+    async with http.post(path, json=document) as response:
+        assert response.status == 201, await response.text()
+
+
+@contextlib.asynccontextmanager
+async def open_dashboard(release: Release, user: str) -> AsyncIterator[aiohttp.ClientSession]:
+    """A client that has opened the address which `pullback dashboard` prints."""
+    async with release.serve_dashboard(user) as url:
+        base = url.partition("/?")[0]
+        jar = aiohttp.CookieJar(unsafe=True)  # cookies of an IP address
+        async with aiohttp.ClientSession(base, cookie_jar=jar, headers={"Origin": base}) as http:
+            async with http.get(url) as response:
+                assert response.status == 200, await response.text()
+            yield http

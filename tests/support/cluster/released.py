@@ -1,0 +1,36 @@
+"""What earlier releases have left in a cluster: their records, definitions and chart values."""
+
+import datetime
+import re
+
+import yaml
+
+from tests.support.cluster.api import ROOT
+
+DATA = ROOT / "tests/data/upgrade"
+COMMITS = ("66a7de6", "cb98a9e", "1588a0e")
+
+
+def read(name):
+    return yaml.load((DATA / name).read_text("utf-8"), yaml.CSafeLoader)
+
+
+async def load_state(http, commit):
+    """Create the recorded objects, as if the daemon of this commit had stopped a moment ago."""
+    name = f"state-{commit}.yaml"
+    age = datetime.datetime.now(datetime.UTC) - datetime.datetime.fromisoformat(read(name)["recordedAt"])
+    text = re.sub(
+        r"\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d",
+        lambda time: (datetime.datetime.fromisoformat(time[0]) + age).isoformat(timespec="seconds"),
+        (DATA / name).read_text("utf-8"),
+    )
+    for entry in yaml.load(text, yaml.CSafeLoader)["objects"]:
+        async with http.post(entry["collection"], json=entry["object"], params={"fieldValidation": "Strict"}) as answer:
+            assert answer.status == 201, await answer.text()
+            created = await answer.json()
+        if status := entry["object"].get("status"):
+            path = f"{entry['collection']}/{created['metadata']['name']}/status"
+            async with http.put(
+                path, json=created | {"status": status}, params={"fieldValidation": "Strict"}
+            ) as answer:
+                assert answer.status == 200, await answer.text()

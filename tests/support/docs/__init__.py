@@ -1,0 +1,1 @@
+"""Reads and generates the documentation and the public surface."""

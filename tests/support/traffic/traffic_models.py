@@ -1,0 +1,243 @@
+"""Releases whose bad requests come in clusters. Each model draws its parameters at random."""
+
+import dataclasses
+import math
+import random
+import statistics
+from collections.abc import Callable
+
+from daemon.features.detection.policy import detection
+from daemon.model.measurements import DetectionLimits, PodInterval, RequestCounters, TrafficSplit
+from tests.support.traffic.release_simulation import poisson
+
+SECONDS = 300.0
+LIMITS = DetectionLimits()
+_BUCKETS = (0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1.0, 2.5)
+_NORMAL = statistics.NormalDist()
+
+
+def binomial(source, trials, probability):
+    if probability > 0.5:
+        return trials - binomial(source, trials, 1 - probability)
+    if probability < 1e-9 or not trials:
+        return 0
+    mean = trials * probability
+    if mean > 15:
+        return min(trials, max(0, round(source.gauss(mean, math.sqrt(mean * (1 - probability))))))
+    count, position, scale = -1, 0, math.log1p(-probability)
+    while position <= trials:
+        position += int(math.log(1 - source.random()) / scale) + 1
+        count += 1
+    return count
+
+
+@dataclasses.dataclass
+class Pod:
+    name: str
+    rate: float
+    errors: float
+    node: str = ""
+    failures: list = dataclasses.field(default_factory=list)
+    """Beginning, end and probability, here and below."""
+    hangs: list = dataclasses.field(default_factory=list)
+    rejections: list = dataclasses.field(default_factory=list)
+    scans: list = dataclasses.field(default_factory=list)
+    """Beginning, end, and additional requests per second that get a 404."""
+    slowdown: Callable[[float], float] = lambda _: 1.0
+    retries: list = dataclasses.field(default_factory=list)
+
+
+class Traffic:
+    """A healthy release with independent failures, until a model changes it."""
+
+    def __init__(self, seed, *, canary_rate=None, weight=None, canary_pods=None, stable_pods=None, errors=None):
+        source = self.source = random.Random(seed)
+        self.weight = weight or source.choice([5, 10, 25, 50])
+        self.rate = canary_rate * 100 / self.weight if canary_rate else 10 ** source.uniform(1, 3)
+        errors = errors or 10 ** source.uniform(-4, -2)
+        self.canary = [Pod(f"canary-{one}", 0, errors) for one in range(canary_pods or source.choice([1, 1, 2, 2, 4]))]
+        self.stable = [Pod(f"stable-{one}", 0, errors) for one in range(stable_pods or source.randint(2, 8))]
+        self.interval, self.retry_delays, self.durations = 0.33, (), None
+        self.divide()
+
+    @property
+    def pods(self):
+        return self.canary + self.stable
+
+    def divide(self):
+        for pods, percent in ((self.canary, self.weight), (self.stable, 100 - self.weight)):
+            for pod in pods:
+                pod.rate = self.rate * percent / 100 / len(pods)
+
+    def add_histograms(self):
+        """Durations are log-normal."""
+        self.durations = 10 ** self.source.uniform(-1.7, -0.7), self.source.uniform(0.3, 0.8)
+
+    def times(self, every):
+        return [self.source.uniform(0, SECONDS) for _ in range(poisson(self.source, SECONDS / every))]
+
+    def _during(self, periods, at):
+        if not periods:
+            return 0.0
+        end = at + self.interval
+        return sum((min(end, b) - max(at, a)) * value for a, b, value in periods if a < end and b > at) / self.interval
+
+    def _count(self, pod, at):
+        source = self.source
+        requests = poisson(source, pod.rate * self.interval * max(0.0, 1 - self._during(pod.hangs, at)))
+        failed = binomial(source, requests, pod.errors + self._during(pod.failures, at))
+        rejected = binomial(source, requests - failed, self._during(pod.rejections, at))
+        scanned = poisson(source, self._during(pod.scans, at) * self.interval) if pod.scans else 0
+        if self.retry_delays:
+            began = [at + source.random() * self.interval for _ in range(failed)]
+            due = pod.retries + [one + delay for one in began for delay in self.retry_delays]
+            pod.retries = [one for one in due if one >= at + self.interval]
+            requests, failed = (count + len(due) - len(pod.retries) for count in (requests, failed))
+        buckets = self._buckets(requests, pod.slowdown(at)) if self.durations else ()
+        counters = RequestCounters(requests + scanned, failed, buckets, rejected=rejected + scanned)
+        return PodInterval(pod.name, counters, at, pod.node)
+
+    def _buckets(self, requests, slowdown):
+        median, sigma = self.durations
+        buckets, left, above = [], requests, 1.0
+        for limit in _BUCKETS:
+            if left:
+                share = _NORMAL.cdf(math.log(median * slowdown / limit) / sigma)
+                left, above = binomial(self.source, left, share / above), share
+            buckets.append((limit, requests - left))
+        return (*buckets, (math.inf, requests))
+
+    def comparisons(self, seconds=SECONDS):
+        comparison, split = detection.Comparison(), TrafficSplit(self.weight, len(self.canary), len(self.stable))
+        for number in range(round(seconds / self.interval)):
+            at = number * self.interval
+            canary, stable = ([self._count(pod, at) for pod in pods] for pods in (self.canary, self.stable))
+            comparison = detection.add_interval(comparison, canary, stable, self.interval, LIMITS, split=split)
+            yield comparison
+
+    def find(self, seconds=SECONDS):
+        """The time and the text of the finding. Infinite if there is none."""
+        for comparison in self.comparisons(seconds):
+            if found := detection.find_fault(comparison, LIMITS):
+                return comparison.seconds, found.text
+        return math.inf, ""
+
+
+# -- healthy releases
+
+
+def independent(traffic):
+    """Independent failures"""
+
+
+def outage(traffic):
+    """A shared outage of 1 to 60 s; pods reconnect within 5 s of each other"""
+    source = traffic.source
+    began, lasts, share = source.uniform(0, 230), source.uniform(1, 60), source.choice([0.05, 0.3, 1.0, 1.0])
+    for pod in traffic.pods:
+        pod.failures.append((began + source.random(), began + lasts + source.uniform(0, 5), share))
+
+
+def bursts(traffic):
+    """Each pod fails for 2 to 5 s once per hour"""
+    source = traffic.source
+    for pod in traffic.pods:
+        pod.failures += [(at, at + source.uniform(2, 5), source.uniform(0.1, 1.0)) for at in traffic.times(3600)]
+
+
+def retries(traffic):
+    """Clients retry three times on the same pod, after 0 to 1 s each"""
+    delay = traffic.source.choice([0.0, 0.025, 0.25, 1.0])
+    traffic.retry_delays = (delay, 2 * delay, 3 * delay)
+
+
+def warm_up(traffic):
+    """New pods take up to 5 times as long, for 100 to 200 s"""
+    traffic.add_histograms()
+    extra, lasts = traffic.source.uniform(0.5, 4), traffic.source.uniform(100, 200)
+    shape = traffic.source.choice([lambda part: part < 1, lambda part: max(0, 1 - part), lambda part: 0.1**part])
+    for pod in traffic.canary:
+        pod.slowdown = lambda at: 1 + extra * shape(at / lasts)
+
+
+def overload(traffic):
+    """One canary pod carries 50% and queues"""
+    traffic.add_histograms()
+    traffic.canary, traffic.weight = traffic.canary[:1], 50
+    traffic.divide()
+    busy, began = traffic.source.uniform(0.5, 0.95), traffic.source.choice([0, 100])
+    traffic.canary[0].slowdown = lambda at: (1 - busy / len(traffic.stable)) / (1 - busy) if at >= began else 1.0
+
+
+def unequal_pods(traffic):
+    """Pods differ by up to 20% in speed, and by a factor of 2 in failures"""
+    traffic.add_histograms()
+    for pod in traffic.pods:
+        speed = traffic.source.uniform(1, 1.2)
+        pod.errors, pod.slowdown = pod.errors * 2 ** traffic.source.uniform(-0.5, 0.5), lambda _, speed=speed: speed
+
+
+def other_clients(traffic):
+    """Up to 80% of stable's requests bypass the route; pods stall for 2 to 5 s"""
+    source = traffic.source
+    factor = source.uniform(1, 5)
+    for pod in traffic.stable:
+        pod.rate *= factor
+    for pod in traffic.pods:
+        pod.hangs += [(at, at + source.uniform(2, 5), 1.0) for at in traffic.times(1200)]
+
+
+def scanner(traffic):
+    """A scanner gets 404 from one canary pod for up to 60 s"""
+    began = traffic.source.uniform(0, 240)
+    traffic.canary[0].scans.append((began, began + traffic.source.uniform(5, 60), traffic.source.uniform(5, 100)))
+
+
+MODELS = {
+    model.__name__: model
+    for model in (independent, outage, bursts, retries, warm_up, overload, unequal_pods, other_clients, scanner)
+}
+
+
+def false_rollback(model, seed):
+    """The finding about a healthy release. Empty if there is none."""
+    traffic = Traffic(seed)
+    MODELS[model](traffic)
+    if traffic.durations:
+        traffic.interval = 1.0  # histograms are expensive, and these models change slowly
+    return traffic.find()[1]
+
+
+# -- broken releases
+
+
+def _all_pods(periods, share):
+    def add(traffic, began):
+        for pod in traffic.canary:
+            getattr(pod, periods).append((began, math.inf, share))
+
+    return add
+
+
+def _slower(traffic, began):
+    traffic.add_histograms()
+    traffic.interval = 1.0
+    for pod in traffic.canary:
+        pod.slowdown = lambda at: 1.3 if at >= began else 1.0
+
+
+FAULTS = {
+    "5% fail": _all_pods("failures", 0.05),
+    "all fail": _all_pods("failures", 1.0),
+    "all hang": _all_pods("hangs", 1.0),
+    "all get 404": _all_pods("rejections", 1.0),
+    "30% slower": _slower,
+}
+
+
+def delay(fault, seed, *, model="independent", pods=2, began=30.0, weight=10):
+    """Seconds until a fault is found, at 50 requests per second on the canary."""
+    traffic = Traffic(seed, canary_rate=50, weight=weight, canary_pods=pods, stable_pods=5, errors=0.001)
+    MODELS[model](traffic)
+    FAULTS[fault](traffic, began)
+    return traffic.find(began + SECONDS)[0] - began

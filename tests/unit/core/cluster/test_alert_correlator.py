@@ -1,0 +1,191 @@
+"""Which canary an alert means, with the label shapes and expressions of common setups."""
+
+import dataclasses
+import urllib.parse
+
+import pytest
+import yaml
+
+from daemon.core.correlation.alert_expression import correlate_alert
+from daemon.core.correlation.canary_index import CanaryIndex
+from daemon.model.alert import DefaultMode, LabelNames
+from tests.support.builders import objects as builders
+from tests.support.builders import samples
+from tests.support.builders.identities import CART, identity
+from tests.support.cluster.api import ROOT
+from tests.support.cluster.observed_cluster import SHOP, ObservedCluster, within
+
+FLAGGER, ARGO, PLAIN = "labels-exported-namespace", "argo-stable-hash-alert", "labels-none"
+STABLE, OTHER_VERSION, NONE = "names-stable", "names-another-version", "unmatched"
+
+
+def observe(*cases):
+    """The objects of these cases, beside an application without a canary."""
+    cluster = ObservedCluster()
+    cluster.put(builders.deployment(SHOP, "payments", version="2.0"))
+    for case in cases:
+        text = (ROOT / f"tests/data/cases/{case}.yaml").read_text().replace("${now-600}", builders.ANALYSIS_START)
+        cluster.put(
+            *(within(SHOP, one) for one in yaml.load(text, yaml.CSafeLoader)["objects"] if one["kind"] != "Service")
+        )
+    return cluster
+
+
+def find(cluster, labels="", expression=""):
+    given = {"alertname": "CanaryErrors", **dict(one.split("=") for one in labels.split())}
+    url = "http://prometheus.example/graph?" + urllib.parse.urlencode({"g0.expr": expression, "g0.tab": 1})
+    match = cluster.view.snapshots.correlate_alert(
+        dataclasses.replace(samples.alert(), labels=given, generator_url=url)
+    )
+    return match.ref.name if match.ref else match.reason
+
+
+@pytest.mark.parametrize(
+    ("case", "labels", "expected"),
+    [
+        # kube-prometheus
+        (FLAGGER, "namespace=shop job=kube-state-metrics pod=cart-7c9d8f6b5-x2x7q container=app", "cart"),
+        (FLAGGER, "namespace=shop service=cart pod=cart-primary-7c9d8f6b5-x2x7q", STABLE),
+        (FLAGGER, "namespace=shop pod=cart-worker-7c9d8f6b5-x2x7q", NONE),
+        (FLAGGER, "namespace=shop pod=cart-worker-x2x7q", NONE),
+        (FLAGGER, "namespace=shop job=shop/cart-canary", "cart"),
+        (FLAGGER, "namespace=shop canary=cart job=cart-primary", STABLE),
+        (FLAGGER, "namespace=monitoring pod=ksm-5d5d5d5d-abcde exported_namespace=shop deployment=cart", "cart"),
+        (FLAGGER, "namespace=shop exported_namespace=staging deployment=cart", NONE),
+        (FLAGGER, "namespace=shop exported_namespace=queues service=cart-canary", "cart"),
+        (FLAGGER, "namespace=flagger-system exported_namespace=shop name=cart", "cart"),
+        # ingress-nginx
+        (FLAGGER, "namespace=ingress-nginx exported_namespace=shop ingress=cart", "cart"),
+        (FLAGGER, "namespace=ingress-nginx host=Cart.example.com:443", "cart"),
+        (FLAGGER, "namespace=ingress-nginx exported_namespace=staging ingress=cart host=cart.example.com", NONE),
+        (FLAGGER, "namespace=bank exported_namespace=shop ingress=cart", NONE),
+        (FLAGGER, "namespace=bank host=cart.example.com", NONE),
+        (FLAGGER, "canary=shop-cart-canary-http", "cart"),
+        (FLAGGER, "namespace=shop service=payments host=cart.example.com", NONE),
+        (FLAGGER, "namespace=shop canary=shop-payments-canary-80 host=cart.example.com", NONE),
+        (ARGO, "namespace=shop service=cart-stable canary=shop-cart-canary-80", "cart"),
+        # Traefik
+        (FLAGGER, "namespace=traefik service=traefik exported_service=shop-cart-canary-80@kubernetescrd", "cart"),
+        (FLAGGER, "service=shop-cart-canary-http-80@kubernetesgateway", "cart"),
+        (FLAGGER, "service=shop-cart-primary-80@kubernetescrd", STABLE),
+        (FLAGGER, "service=shop-cart-worker-80@kubernetes", NONE),
+        (FLAGGER, "namespace=bank service=shop-cart-canary-80@kubernetes", NONE),
+        # Linkerd and Istio
+        (FLAGGER, "namespace=shop deployment=payments dst_namespace=shop dst_deployment=cart", "cart"),
+        (FLAGGER, "namespace=shop deployment=cart dst_namespace=shop dst_deployment=payments", NONE),
+        (FLAGGER, "namespace=shop deployment=cart direction=outbound authority=payments.shop.svc.cluster.local", NONE),
+        (FLAGGER, "authority=cart.shop.svc.cluster.local:80", "cart"),
+        (FLAGGER, "namespace=istio-system destination_workload_namespace=shop destination_workload=cart", "cart"),
+        (FLAGGER, ("destination_workload_namespace=unknown destination_service_namespace=shop "
+                   "destination_service_name=cart-canary"), "cart"),
+        (FLAGGER, "namespace=shop app=cart destination_service=cart-primary.shop.svc.cluster.local", STABLE),
+        (PLAIN, "destination_service=summit-server.shop.svc.cluster.local", "summit-server"),
+        # OpenTelemetry
+        (FLAGGER, "job=shop/cart service_version=2.0", "cart"),
+        (FLAGGER, "job=staging/cart service_version=2.0", NONE),
+        (FLAGGER, "k8s.namespace.name=shop service.name=cart service.version=1.0", STABLE),
+        (FLAGGER, "namespace=observability job=collector k8s_namespace_name=shop k8s_deployment_name=cart", "cart"),
+        (FLAGGER, "namespace=observability job=collector exported_job=shop/cart", "cart"),
+        # Argo Rollouts
+        (ARGO, "namespace=shop pod=cart-7c9d8f6b5-x2x7q", "cart"),
+        (ARGO, "namespace=shop app=cart pod=cart-5b6f4d9c8-x2x7q", STABLE),
+        (ARGO, "namespace=shop rollout=cart rollouts_pod_template_hash=44444444", OTHER_VERSION),
+        (ARGO, "namespace=shop service=cart-stable", STABLE),
+        # little or no information
+        (PLAIN, "team=web", "summit-server"),
+        (PLAIN, "alertname=DiskFull", NONE),
+        (PLAIN, "namespace=bank", NONE),
+        (PLAIN, "sloth_service=payments", NONE),
+        (PLAIN, "instance=db:5432", NONE),
+        (PLAIN, "version=v3.0.0-ga", STABLE),
+        (PLAIN, "track=stable", STABLE),
+        (PLAIN, "namespace=shop app=summit-server canary=false", STABLE),
+        (FLAGGER, "job=payments version=2.0", NONE),
+    ],
+)  # fmt: skip
+def test_labels(case, labels, expected):
+    assert find(observe(case), labels) == expected
+
+
+@pytest.mark.parametrize(
+    ("expression", "expected"),
+    [
+        ('sum(rate(errors{version="v4.0.0-ga"}[5m])) / sum(rate(requests[5m])) > 0.01', "summit-server"),
+        ('p95{version="v4.0.0-ga"} > p95{version="v3.0.0-ga"} * 1.2', "summit-server"),
+        ('p95{version="v3.0.0-ga"} * 1.2 < p95{version="v4.0.0-ga"}', "summit-server"),
+        ('sum(errors{deployment="cart"})', "cart"),
+        ('sum(errors{track="canary", job="summit-server"})', "summit-server"),
+        ('sum(errors{pod=~"cart-[0-9a-z]+-[0-9a-z]+"})', "cart"),
+        ('sum(errors{version="v3.0.0-ga"})', STABLE),
+        ('sum(errors{version="v3.0.0-ga"}) and on () up{version="v4.0.0-ga"}', STABLE),
+        ('sum(errors{namespace="shop", ingress="cart", canary=""})', STABLE),
+        ('sum(errors{app="summit-server", version="v3.0.0-ga"}) / sum(all{app="summit-server"})', OTHER_VERSION),
+        ('sum(errors{app="summit-server", version!="v4.0.0-ga"})', OTHER_VERSION),
+        ('sum(errors{app="cart", pod=~"cart-primary-.*"})', OTHER_VERSION),
+        ('sum(errors{version="v9"})', NONE),
+        ('sum(errors{namespace="staging", version="v4.0.0-ga"})', NONE),
+        ('sum(errors{namespace=~"staging-.*", version="v4.0.0-ga"})', OTHER_VERSION),
+        ('sum(errors{service=~"payments.*"})', NONE),
+        ('sum(errors{service="payments"}) default 0', NONE),
+        ('sum(errors{version="2.0"}) or sum(errors{version="v4.0.0-ga"})', "ambiguous"),
+        ('sum(errors{code=~"5.."})', "ambiguous"),
+    ],
+)
+def test_expressions_with_two_active_canaries(expression, expected):
+    assert find(observe(FLAGGER, PLAIN), expression=expression) == expected
+
+
+def test_the_expression_can_show_that_an_alert_about_the_application_means_stable():
+    cluster = observe(PLAIN)
+    assert find(cluster, "namespace=shop app=summit-server", 'errors{track="stable"}') == STABLE
+    assert find(cluster, "namespace=shop app=summit-server", "not ( PromQL") == "summit-server"
+
+
+def test_a_wildcard_host_counts_unless_another_route_has_the_exact_host():
+    cluster, wildcard, exact = (
+        observe(FLAGGER),
+        builders.virtual_service(SHOP, "cart"),
+        builders.virtual_service(SHOP, "payments"),
+    )
+    wildcard["spec"]["hosts"], exact["spec"]["hosts"] = ["*.shop.example"], ["pay.shop.example"]
+    cluster.put(wildcard, exact)
+    assert [find(cluster, f"host={name}.shop.example") for name in ("eu", "pay")] == ["cart", NONE]
+
+
+def test_the_host_of_a_virtual_service_leads_to_the_canary_of_its_delegate():
+    cluster, delegate, root = (
+        observe(FLAGGER),
+        builders.virtual_service(SHOP, "cart"),
+        builders.virtual_service(SHOP, "root"),
+    )
+    delegate["spec"]["hosts"] = []
+    root["spec"] = {"hosts": ["www.example.com"], "http": [{"delegate": {"name": "cart"}}]}
+    cluster.put(delegate, root)
+    assert find(cluster, "host=www.example.com") == "cart"
+
+
+@pytest.mark.parametrize("mode", DefaultMode)
+@pytest.mark.parametrize("url", ["", "/graph?g0.expr=up%7Bversion%3D%22cart-v2%22%7D"])
+def test_a_configured_fallback_keeps_its_meaning(mode, url):
+    index = CanaryIndex(LabelNames(), mode)
+    index.put(identity(CART))
+    match = correlate_alert({"alertname": "CanaryErrors"}, url, index, lambda labels, _: index.correlate(labels))
+    assert match.ref == (CART if mode is DefaultMode.AUTO else None)
+
+
+@pytest.mark.parametrize(
+    ("labels", "candidates"),
+    [
+        ({"namespace": SHOP, "deployment": "typo"}, ["cart"]),
+        ({"namespace": "edge", "exported_namespace": SHOP, "ingress": "cart"}, ["cart"]),
+        ({"namespace": "production", "deployment": "cart"}, ["cart"]),
+        ({"namespace": "bank", "deployment": "ledger"}, []),
+        ({"version": "failed-v2"}, []),
+    ],
+)
+def test_an_alert_without_a_match_is_reported_to_the_canaries_that_it_can_concern(labels, candidates):
+    cluster = observe(FLAGGER)
+    cluster.put(builders.deployment("bank", "ledger"), builders.deployment(SHOP, version="failed-v2"))
+    cluster.put(builders.canary(SHOP) | {"status": builders.canary_status("Failed")})
+    snapshots = cluster.view.snapshots
+    assert [ref.name for ref in snapshots.find_candidates(snapshots.correlate(labels))] == candidates

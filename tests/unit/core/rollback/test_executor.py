@@ -1,0 +1,83 @@
+"""A replica does not overwrite the progress that another replica has written."""
+
+from __future__ import annotations
+
+from types import SimpleNamespace
+from typing import Any
+from unittest.mock import AsyncMock
+
+from daemon import errors
+from daemon.core.rollback.executor import Executor
+from daemon.model.canary import ResolvedAlert
+from daemon.model.rollback import Rollback, RollbackPhase, StatusPatch, Timeline
+from daemon.model.rollback_status import EvidenceRecord
+from daemon.model.steps import Plan, RemoveAlertPause, StepResult, UpdateRollback
+from tests.support.builders import samples
+
+PLANNED = samples.record(RollbackPhase.PROVED)
+COMPLETED = StatusPatch(phase=RollbackPhase.COMPLETED)
+
+
+class RollbackClient:
+    """Remembers the versions that were updated."""
+
+    def __init__(self) -> None:
+        self.versions: list[str] = []
+
+    async def update_status(self, _namespace: str, _name: str, _: StatusPatch, *, resource_version: str) -> Rollback:
+        self.versions.append(resource_version)
+        return PLANNED
+
+    async def read(self, _namespace: str, _name: str) -> Rollback | None:
+        return None
+
+
+async def execute(latest: Rollback) -> tuple[list[str], StepResult]:
+    """Executes a plan that was made for ``PLANNED`` when the store has ``latest``."""
+    rollback_client = RollbackClient()
+    store: Any = SimpleNamespace(record=lambda _ref, _name: latest, put_record=lambda _: None)
+    clock: Any = SimpleNamespace(now=lambda: samples.after(90))
+    unused: Any = None
+    executor = Executor(
+        store=store,
+        rollback_client=rollback_client,  # type: ignore[arg-type]
+        clock=clock,
+        routes=unused,
+        canaries=unused,
+        fallback_client=unused,
+    )
+    result = await executor.execute(Plan((UpdateRollback(PLANNED, COMPLETED),)), lambda _: None)
+    return rollback_client.versions, result.steps[0]
+
+
+async def test_an_update_fails_if_another_replica_has_completed_the_rollback() -> None:
+    completed = samples.record(
+        RollbackPhase.COMPLETED, resource_version="12", timeline=Timeline(completed_at=samples.after(80))
+    )
+    versions, step = await execute(completed)
+    assert versions == []
+    assert isinstance(step.error, errors.Conflict)
+
+
+async def test_evidence_written_by_the_leader_does_not_prevent_an_update() -> None:
+    evidence = EvidenceRecord("podinfo-evidence", samples.after(80), 1, ())
+    versions, step = await execute(samples.record(RollbackPhase.PROVED, resource_version="12", evidence=evidence))
+    assert (versions, step.error) == (["12"], None)
+
+
+async def test_a_canary_client_of_an_earlier_release_still_removes_the_pause_of_a_resolved_alert():
+    canaries = SimpleNamespace(remove_alert_pauses=AsyncMock(return_value=samples.canary()))
+    executor = Executor(
+        store=SimpleNamespace(put_canary=lambda _: None),
+        rollback_client=None,
+        clock=SimpleNamespace(now=lambda: samples.after(90)),
+        routes=None,
+        canaries=canaries,
+        fallback_client=None,
+    )
+    step = RemoveAlertPause(samples.REF, ("a1",), ResolvedAlert("a1", samples.after(0), samples.after(80)))
+
+    result = await executor.execute(Plan((step,)), lambda _: None)
+
+    assert not result.errors
+    canaries.remove_alert_pauses.assert_awaited_once_with(samples.REF, ("a1",))

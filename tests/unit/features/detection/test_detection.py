@@ -1,0 +1,152 @@
+"""Detection on simulated releases: how fast it finds faults, and that it finds none in healthy releases."""
+
+import concurrent.futures
+import itertools
+import math
+import multiprocessing
+import random
+import statistics
+
+import pytest
+
+from daemon.features.detection.policy import detection
+from daemon.features.detection.policy.detection import Comparison
+from daemon.model.measurements import DetectionLimits, GatewayInterval, PodInterval, RequestCounters
+from tests.support.traffic.release_simulation import Disturbance, Release, find_false_alarm, seconds_to_finding
+
+_LIMITS = DetectionLimits()
+
+
+def _false_alarms(releases: int, seconds: float) -> list[str]:
+    """The findings about healthy releases. The simulation uses all cores."""
+    context = multiprocessing.get_context("forkserver")
+    with concurrent.futures.ProcessPoolExecutor(mp_context=context) as pool:
+        found = pool.map(find_false_alarm, range(releases), itertools.repeat(seconds), chunksize=20)
+        return [text for text in found if text]
+
+
+@pytest.mark.slow
+def test_at_most_one_of_1_000_healthy_releases_is_found_worse() -> None:
+    assert len(_false_alarms(1_000, 75.0)) <= 1
+
+
+@pytest.mark.slow
+def test_at_most_one_of_1_000_healthy_releases_of_30_minutes_is_found_worse() -> None:
+    assert len(_false_alarms(1_000, 1800.0)) <= 1
+
+
+@pytest.mark.parametrize(
+    ("canary_rate", "fault", "median", "p90"),
+    [(50, 0.05, 5.0, 9.0), (50, 1.0, 2.0, 2.0), (10, 0.05, 21.0, 38.0), (10, 0.2, 5.5, 8.5), (1, 1.0, 10.0, 14.0)],
+)
+def test_power(canary_rate: float, fault: float, median: float, p90: float) -> None:
+    """Seconds from the beginning of a fault that begins one minute after the canary's first request."""
+    took = []
+    for seed in range(40):
+        release = Release(random.Random(seed), canary_rate, 9 * canary_rate, fault=fault, fault_begins=60.0)
+        took.append(seconds_to_finding(release, 240.0)[0] - 60.0)
+    assert min(took) > 0
+    assert statistics.median(took) <= median
+    assert sorted(took)[35] <= p90
+
+
+@pytest.mark.parametrize(("canary_rate", "share"), [(200, 0.1), (50, 0.2), (10, 0.1), (10, 0.2)])
+def test_the_estimated_time_is_that_of_simulated_releases(canary_rate: float, share: float) -> None:
+    stable_rate = canary_rate * (1 - share) / share
+    took = []
+    for seed in range(40):
+        release = Release(random.Random(seed), canary_rate, stable_rate, fault=0.05, fault_begins=60.0)
+        took.append(seconds_to_finding(release, 160.0)[0] - 60.0)
+    estimate = detection.seconds_to_detection(canary_rate, stable_rate, _LIMITS)
+    assert 0.75 < estimate / statistics.median(took) < 1.33
+
+
+@pytest.mark.parametrize("second", [0, 1, 3, 10, 40])
+def test_one_second_of_failures_on_the_only_canary_pod_is_no_finding(second: int) -> None:
+    for seed in range(20):
+        release = Release(random.Random(seed), canary_pods=1, errors=0.0)
+        began = second + seed / 20
+        release.disturbances = [Disturbance(began, began + 1.0, 1.0, "canary-0")]
+        assert seconds_to_finding(release, second + 6.0)[0] == math.inf
+
+
+def test_a_broken_pod_among_healthy_ones_takes_longer() -> None:
+    release = Release(random.Random(1), canary_pods=4)
+    release.disturbances = [Disturbance(30.0, 90.0, 1.0, "canary-0")]
+    assert 40 < seconds_to_finding(release, 90.0)[0] < 60
+
+
+@pytest.mark.parametrize(
+    ("histogram_seconds", "pods", "longest"), [(0.0, 1, 7.0), (0.0, 4, 6.0), (5.0, 1, 26.0), (5.0, 4, 26.0)]
+)
+def test_slow_requests_are_found_in_histograms_that_envoy_updates_every_5_seconds(
+    histogram_seconds: float, pods: int, longest: float
+) -> None:
+    release = Release(random.Random(2), canary_pods=pods, histogram_seconds=histogram_seconds)
+    release.disturbances = [Disturbance(70.0, 110.0, 0.3, f"canary-{pod}", is_slow=True) for pod in range(pods)]
+    assert 70 < seconds_to_finding(release, 110.0)[0] <= 70 + longest
+
+
+@pytest.mark.parametrize(("has_lost_pod", "shortest", "longest"), [(False, 5, 8), (True, 9, 20)])
+def test_requests_that_reach_no_pod_are_found_at_the_gateway(
+    has_lost_pod: bool, shortest: int, longest: int
+) -> None:  # fmt: skip
+    """If one canary pod out of several is lost, its node can be the cause. This takes as long as other broken pods."""
+    comparison = Comparison()
+    pods = [_pod("canary-0", 25, 0.0, math.inf)], [_pod("stable-0", 450, 0.0, math.inf)]
+    for second in range(60):
+        failed = 25 if second >= 30 else 0
+        gateway = GatewayInterval(RequestCounters(50, failed), RequestCounters(450, 0), second, has_lost_pod)
+        comparison = detection.add_interval(comparison, *pods, 1.0, _LIMITS, gateway)
+        if detection.find_fault(comparison, _LIMITS) is not None:
+            assert 30 + shortest <= second <= 30 + longest
+            return
+    pytest.fail("not found")
+
+
+def test_a_slow_pod_among_fast_ones_takes_longer() -> None:
+    release = Release(random.Random(1), canary_pods=4)
+    release.disturbances = [Disturbance(70.0, 120.0, 1.0, "canary-0", is_slow=True)]
+    assert 80 < seconds_to_finding(release, 120.0)[0] < 110
+
+
+def test_slow_requests_are_found_after_the_warm_up() -> None:
+    comparison = Comparison()
+    for second in range(120):
+        slow = 0.3 if second >= 80 else 0.02
+        comparison = detection.add_interval(
+            comparison, [_pod("canary", 50, slow, second)], [_pod("stable", 450, 0.02, math.inf)], 1.0, _LIMITS
+        )
+        found = detection.find_fault(comparison, _LIMITS)
+        if found is not None:
+            assert 80 <= second < 90
+            assert found.is_latency
+            assert "requests took longer than 100 ms on the canary" in found.text
+            return
+    pytest.fail("not found")
+
+
+def _pod(name: str, requests: int, slow_share: float, serving: float) -> PodInterval:
+    slow = round(requests * slow_share)
+    return PodInterval(name, RequestCounters(requests, 0, ((0.1, requests - slow), (math.inf, requests))), serving)
+
+
+def test_the_finding_gives_the_numbers_since_the_fault_began() -> None:
+    release = Release(random.Random(3), fault=0.2, fault_begins=60.0, errors=0.0)
+    at, text = seconds_to_finding(release, 90.0)
+    assert 60 < at < 65
+    numbers = [int(word.replace(",", "")) for word in text.replace(";", "").split() if word.replace(",", "").isdigit()]
+    failed, requests, _, _, stages = numbers
+    assert 0.1 < failed / requests < 0.4
+    assert requests < 50 * 6
+    assert stages >= 1000
+    assert "requests failed on the canary" in text
+
+
+def test_counters_that_were_reset_count_from_zero() -> None:
+    before = RequestCounters(100, 5, ((0.1, 90), (math.inf, 100)))
+    assert RequestCounters(130, 6, ((0.1, 110), (math.inf, 130))).since(before) == RequestCounters(
+        30, 1, ((0.1, 20), (math.inf, 30))
+    )
+    restarted = RequestCounters(7, 1, ((0.1, 7), (math.inf, 7)))
+    assert restarted.since(before) == restarted

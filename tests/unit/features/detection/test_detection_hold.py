@@ -1,0 +1,29 @@
+"""How long a suspicion of the detection closes a gate, and when people hear of it."""
+
+import dataclasses
+import datetime
+
+import pytest
+
+from daemon.features.gates.policy import gate_rules
+from daemon.features.notices.policy import revision_notices
+from daemon.model.decision import Reason
+from daemon.model.gate import CheckState
+from daemon.model.measurements import HOLD_PREFIX
+from daemon.model.revision import DETECTION_GATE, CheckRecord, GateRecord
+from tests.support.builders import samples
+from tests.support.builders.revision_samples import gate_snapshot
+
+
+@pytest.mark.parametrize(("minutes", "is_open"), [(2, False), (6, True)])
+def test_a_hold_that_is_not_renewed_ends(minutes, is_open):
+    snapshot = gate_snapshot()
+    at = snapshot.now - datetime.timedelta(minutes=minutes)
+    hold = CheckRecord(DETECTION_GATE, "requests", CheckState.UNDECIDED, f"{HOLD_PREFIX}slow", at)
+    held = dataclasses.replace(snapshot, record=dataclasses.replace(snapshot.record, checks=(hold,)))
+    assert gate_rules.traffic_increase(held).opened is is_open
+
+
+def test_an_undecided_gate_is_announced_after_15_minutes():
+    gate = GateRecord("confirm-traffic-increase", False, Reason.CHECK_UNDECIDED, "", samples.after(0))
+    assert revision_notices.gate_notice_time(gate, 4 * 3600) == samples.after(900)

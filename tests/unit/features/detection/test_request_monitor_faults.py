@@ -1,0 +1,187 @@
+"""From the documents and metrics of pods to findings and checks, in virtual time. The exporter has no path label."""
+
+import asyncio
+import dataclasses
+import functools
+
+import pytest
+
+from daemon import errors, protocols
+from daemon.core.rollback.reconcile_state import ReconcileStates
+from daemon.features.detection.clients.pod_client import read_pod
+from daemon.features.detection.clients.request_counters import read_counters
+from daemon.features.detection.request_monitor import MonitorTiming, RequestMonitor
+from daemon.model.gate import CheckState
+from daemon.model.measurements import HOLD_PREFIX, DetectionLimits
+from tests.support.builders import samples
+from tests.support.simulation.virtual_time import run_in_virtual_time
+
+CANARY = samples.canary()
+
+
+@dataclasses.dataclass
+class Pod:
+    name: str
+    rate: float
+    answer: int | None = 200
+    probe: int = 200
+    is_ready: bool = True
+    restarts: int = 0
+    is_down: bool = False
+    gauges: str = ""
+    at: float = 0.0
+    counts: dict = dataclasses.field(default_factory=lambda: {200: 0})
+
+    def document(self):
+        state = {"waiting": {"reason": "CrashLoopBackOff"}} if self.is_down else {"running": {}}
+        return {
+            "metadata": {"name": self.name},
+            "spec": {"containers": [{"readinessProbe": {"httpGet": {"path": "/up"}, "periodSeconds": 1}}]},
+            "status": {
+                "phase": "Running", "podIP": "127.0.0.1",
+                "conditions": [{"type": "Ready", "status": str(self.is_ready and not self.is_down)}],
+                "containerStatuses": [{"restartCount": self.restarts, "state": state}],
+            },
+        }  # fmt: skip
+
+    def metrics(self, now):
+        for status, rate in ((self.answer, self.rate), (self.probe, 1)):
+            self.counts[status] = self.counts.get(status, 0) + int(now * rate) - int(self.at * rate)
+        self.at = now
+        self.counts[200] += 1
+        return "\n".join(f'http_requests_total{{code="{code}"}} {count}' for code, count in self.counts.items() if code)
+
+
+class Release(protocols.Observer):
+    """Everything around a monitor."""
+
+    is_leading = True
+
+    def __init__(self):
+        self.new, self.old = [Pod("new", 50)], [Pod(f"old-{one}", 12.5) for one in range(4)]
+        self.percent, self.lists, self.reports, self.errors = 50, 0, [], []
+        self.canaries, self.canary, self.weight = lambda: [CANARY], lambda _: CANARY, lambda _: self.percent
+        self.workload = self.stable_workload = self.active_rollback = self.notify = lambda *_: None
+        self.route_statuses = lambda _: ()
+        self.monitor = RequestMonitor(
+            store=self, states=ReconcileStates(), snapshots=self, leader=self, pods=self, metrics=self, observer=self,
+            cpu_time=lambda: 0.0, limits=DetectionLimits(), timing=MonitorTiming(), holds_weight=True,
+        )  # fmt: skip
+
+    def requests_compared(self, canary, result):
+        self.reports.append(result.detail)
+
+    def reconcile_failed(self, canary, error):
+        self.errors.append(error)
+
+    async def find_pods(self, canary, workload, *, stable):
+        self.lists += 1
+        return tuple(read_pod(pod.document()) for pod in (self.old if stable else self.new))
+
+    async def read(self, measured):
+        pod = next(one for one in self.new + self.old if one.name == measured.name)
+        if pod.is_down:
+            raise errors.Unavailable("connection refused")
+        return read_counters(pod.gauges + pod.metrics(asyncio.get_running_loop().time()))
+
+    def check(self):
+        return self.monitor.compare(CANARY, self.percent, 0.05, 0.99)
+
+    async def states(self, seconds):
+        """All results of the check in this time."""
+        found = set()
+        for _ in range(seconds * 5):
+            await asyncio.sleep(0.2)
+            found.add(self.check().state)
+        return found
+
+
+@pytest.fixture
+def release():
+    return Release()
+
+
+def monitored(test):
+    async def run(release, **arguments):
+        task = asyncio.create_task(release.monitor.run())
+        try:
+            await test(release, **arguments)
+        finally:
+            task.cancel()
+            await asyncio.gather(task, return_exceptions=True)
+        assert release.errors == []
+
+    return functools.wraps(test)(lambda **arguments: run_in_virtual_time(run(**arguments)))
+
+
+@pytest.mark.parametrize(("answer", "text"), [(None, "completed 0 requests"), (404, "client error"), (500, "failed")])
+@monitored
+async def test_a_broken_canary_never_passes_and_is_found_in_15_seconds(release, answer, text):
+    release.new[0].answer = answer
+    assert await release.states(15) == {CheckState.UNDECIDED, CheckState.FAILED}
+    assert text in release.check().detail
+    assert any(report.startswith(HOLD_PREFIX) for report in release.reports)
+
+
+@monitored
+async def test_a_canary_that_completes_too_few_requests_does_not_pass(release):
+    release.new[0].rate = 15
+    assert await release.states(30) == {CheckState.UNDECIDED}
+    assert "detection.min_share" in release.check().detail
+
+
+@pytest.mark.parametrize("is_ready", [False, True])
+@monitored
+async def test_failed_probes_before_the_first_traffic_do_not_count(release, is_ready):
+    release.percent, release.new = 0, [Pod("new", 0, probe=503, is_ready=is_ready)]
+    assert await release.states(60) == {CheckState.UNDECIDED}
+    assert release.check().no_data is is_ready, "the gate of the first increase does not wait for requests"
+    release.percent, release.new[0].rate, release.new[0].probe, release.new[0].is_ready = 50, 50, 200, True
+    assert await release.states(15) == {CheckState.UNDECIDED, CheckState.PASSED}
+
+
+@monitored
+async def test_a_shared_outage_does_not_blame_the_pod_with_the_fewest_probes_per_request(release):
+    await release.states(10)
+    for pod in release.new + release.old:
+        pod.answer = 500
+    assert CheckState.FAILED not in await release.states(60)
+
+
+@pytest.mark.parametrize(("restarts", "is_shared", "is_found"), [(1, False, True), (0, False, False), (1, True, False)])
+@monitored
+async def test_a_second_crash_is_a_finding_unless_stable_crashes_too(release, restarts, is_shared, is_found):
+    assert CheckState.PASSED in await release.states(10)
+    for pod in release.new + release.old * is_shared:
+        pod.restarts, pod.is_down = restarts, True
+    await release.states(1)
+    states = await release.states(10)
+    assert CheckState.PASSED not in states
+    assert (CheckState.FAILED in states) is is_found
+    assert ("crashes of containers" in release.check().detail) is not is_shared
+
+
+@monitored
+async def test_the_hold_ends_after_a_burst(release):
+    await release.states(10)
+    release.new[0].answer = 500
+    await release.states(4)
+    assert release.reports[-1].startswith(HOLD_PREFIX)
+    release.new[0].answer = 200
+    assert CheckState.FAILED not in await release.states(40)
+    assert release.reports[-1].startswith("no finding")
+
+
+@monitored
+async def test_a_canary_without_pods_is_rarely_listed(release):
+    release.new = []
+    await asyncio.sleep(600)
+    assert release.lists <= 5
+
+
+@pytest.mark.parametrize(("in_progress", "is_found"), [(1, False), (40, True)])
+@monitored
+async def test_a_canary_that_no_request_reaches_is_only_held(release, in_progress, is_found):
+    release.new[0].answer, release.new[0].gauges = None, f"http_requests_in_flight {in_progress}\n"
+    assert (CheckState.FAILED in await release.states(30)) is is_found
+    assert "completed 0 requests" in release.check().detail
