@@ -7,28 +7,13 @@ the helm-controller of Flux.
 import json
 import re
 import shlex
-from collections.abc import Mapping
 
+from daemon.model import _field_owner
 from daemon.model.gitops import GitOpsOwner, WeightDrift
-from daemon.model.rollback_status import GITOPS, FollowUpKind
+from daemon.model.rollback_status import FollowUpKind
 from daemon.model.route import Route, RoutePatch, RouteRef, RouteStatus
 
-FIELD_MANAGERS: Mapping[str, FollowUpKind] = {
-    "argocd-controller": FollowUpKind.APPLICATION,
-    "argocd-application-controller": FollowUpKind.APPLICATION,  # of older versions
-    "kustomize-controller": FollowUpKind.KUSTOMIZATION,
-    "helm-controller": FollowUpKind.HELM_RELEASE,
-}
-"""Names in ``metadata.managedFields``."""
-_TRACKING_ANNOTATION = "argocd.argoproj.io/tracking-id"
-_TRACKING_LABELS = ("argocd.argoproj.io/instance", "app.kubernetes.io/instance")
-"""Argo CD uses a label if it does not use the annotation. The second one is its default."""
-_FLUX_GROUPS = {
-    FollowUpKind.KUSTOMIZATION: "kustomize.toolkit.fluxcd.io",
-    FollowUpKind.HELM_RELEASE: "helm.toolkit.fluxcd.io",
-}
-_OBJECT_NAME = re.compile(r"[a-z0-9]([-a-z0-9.]{0,251}[a-z0-9])?")
-"""An annotation can have any value, and the name becomes part of a URL path."""
+FIELD_MANAGERS = _field_owner.MANAGERS
 _PLAIN_KEY = re.compile(r"[A-Za-z_]\w*")
 _MAX_FIELDS = 6
 """If a patch changes more fields, the instructions name the lists that contain them."""
@@ -44,8 +29,8 @@ def find_drift(status: RouteStatus, route: Route | None, argocd_namespace: str) 
     kind = FIELD_MANAGERS.get(manager)
     if kind is None or status.zero is None:
         return None
-    owner = _find_owner(kind, route, argocd_namespace) if route is not None else None
-    owner = owner or GitOpsOwner(kind, "", "")
+    named = find_owners(route, argocd_namespace) if route is not None else ()
+    owner = next((one for one in named if one.kind is kind), GitOpsOwner(kind, "", ""))
     group = route.api_version.rpartition("/")[0] if route is not None else ""
     fields = changed_fields(status.zero)
     return WeightDrift(owner, manager, status.ref, fields, describe_ignore_rule(owner, status.ref, group, fields))
@@ -53,30 +38,7 @@ def find_drift(status: RouteStatus, route: Route | None, argocd_namespace: str) 
 
 def find_owners(route: Route, argocd_namespace: str) -> tuple[GitOpsOwner, ...]:
     """All GitOps objects that the labels and annotations of a route object name."""
-    found = (_find_owner(kind, route, argocd_namespace) for kind in sorted(GITOPS))
-    return tuple(owner for owner in found if owner is not None)
-
-
-def _find_owner(kind: FollowUpKind, route: Route, argocd_namespace: str) -> GitOpsOwner | None:
-    if kind is FollowUpKind.APPLICATION:
-        # Applications of other namespaces are tracked as NAMESPACE_NAME. Names cannot contain an underscore.
-        namespace, _, name = _tracked_application(route).rpartition("_")
-        namespace = namespace or argocd_namespace
-    else:
-        name, namespace = (route.labels.get(f"{_FLUX_GROUPS[kind]}/{key}", "") for key in ("name", "namespace"))
-    is_valid = _OBJECT_NAME.fullmatch(name) and _OBJECT_NAME.fullmatch(namespace)
-    return GitOpsOwner(kind, namespace, name) if is_valid else None
-
-
-def _tracked_application(route: Route) -> str:
-    tracking_id = route.annotations.get(_TRACKING_ANNOTATION, "")
-    if tracking_id:
-        name, _, rest = tracking_id.partition(":")
-        kind, _, path = rest.partition(":")
-        # Like Argo CD, ignore an annotation that was copied from another object, for example by a template.
-        is_own = (kind.rpartition("/")[2], path) == (route.ref.kind, f"{route.ref.namespace}/{route.ref.name}")
-        return name if is_own else ""
-    return next((route.labels[label] for label in _TRACKING_LABELS if route.labels.get(label)), "")
+    return _field_owner.find_named_owners(route.ref, route.labels, route.annotations, argocd_namespace)
 
 
 def changed_fields(patch: RoutePatch) -> tuple[str, ...]:

@@ -1,0 +1,87 @@
+"""Reads the rules by which an ``Application``, a ``Kustomization`` or a ``HelmRelease`` ignores fields."""
+
+import fnmatch
+import re
+from collections.abc import Iterator, Mapping
+from typing import Any
+
+from daemon.model._field_owner import split_pointer
+from daemon.model.rollback_status import FollowUpKind
+from daemon.routing.kind import mapping, sequence, string_map, text
+
+Json = Mapping[str, Any]
+
+_ANY = "*"
+_MAX_EXPRESSION_LENGTH = 1000
+_JQ_FILTER = re.compile(r"select\((?:[^()]|\([^()]*\))*\)")
+_JQ_STEP = re.compile(r'\."([^"]*)"|\["([^"]*)"\]|\[(\d*)\]|\.([A-Za-z_]\w*)')
+
+
+def is_ignored(kind: FollowUpKind, spec: Json, document: Json, pointer: str) -> bool:
+    """Whether the GitOps object with this ``spec`` does not compare a field of ``document`` with Git."""
+    field = split_pointer(pointer)
+    if kind is FollowUpKind.APPLICATION:
+        paths = _list_argocd_paths(spec, document)
+    else:
+        holder = spec if kind is FollowUpKind.KUSTOMIZATION else mapping(spec.get("driftDetection"))
+        paths = _list_flux_paths(holder, document)
+    return any(
+        len(path) <= len(field) and all(step in {_ANY, part} for step, part in zip(path, field, strict=False))
+        for path in paths
+    )
+
+
+def keeps_ignored_fields(kind: FollowUpKind, spec: Json) -> bool:
+    """Whether an ignored field also keeps its value when the controller deploys a commit."""
+    if kind is FollowUpKind.APPLICATION:
+        return "RespectIgnoreDifferences=true" in sequence(mapping(spec.get("syncPolicy")).get("syncOptions"))
+    return kind is FollowUpKind.KUSTOMIZATION
+
+
+def _read_identity(document: Json) -> dict[str, str]:
+    metadata = mapping(document.get("metadata"))
+    return {
+        "group": text(document.get("apiVersion")).rpartition("/")[0],
+        "kind": text(document.get("kind")),
+        "namespace": text(metadata.get("namespace")),
+        "name": text(metadata.get("name")),
+    }
+
+
+def _list_argocd_paths(spec: Json, document: Json) -> Iterator[list[str]]:
+    identity = _read_identity(document)
+    for rule in map(mapping, sequence(spec.get("ignoreDifferences"))):
+        has_type = all(fnmatch.fnmatchcase(identity[key], text(rule.get(key))) for key in ("group", "kind"))
+        if has_type and all(text(rule.get(key)) in {"", identity[key]} for key in ("namespace", "name")):
+            pointers = (split_pointer(text(one)) for one in sequence(rule.get("jsonPointers")))
+            expressions = (_split_jq_path(text(one)) for one in sequence(rule.get("jqPathExpressions")))
+            yield from filter(None, (*pointers, *expressions))
+
+
+def _split_jq_path(expression: str) -> list[str]:
+    """A ``select`` counts as true for every entry."""
+    steps = _JQ_STEP.findall(_JQ_FILTER.sub("", expression[:_MAX_EXPRESSION_LENGTH]))
+    return ["".join(step) or _ANY for step in steps]
+
+
+def _list_flux_paths(holder: Json, document: Json) -> Iterator[list[str]]:
+    identity, metadata = _read_identity(document), mapping(document.get("metadata"))
+    for rule in map(mapping, sequence(holder.get("ignore"))):
+        target = string_map(rule.get("target"))
+        if all(_matches(target.get(key, ""), value) for key, value in identity.items()) and all(
+            _selects(target.get(f"{key}Selector", ""), string_map(metadata.get(f"{key}s")))
+            for key in ("label", "annotation")
+        ):
+            yield from (split_pointer(one) for one in sequence(rule.get("paths")) if isinstance(one, str))
+
+
+def _matches(pattern: str, value: str) -> bool:
+    """Flux takes a regular expression. This reads alternatives and ``.*``, whose time to match has a limit."""
+    choices = pattern.strip("^$()").split("|")
+    return not pattern or any(fnmatch.fnmatchcase(value, one.replace(".*", "*").replace("\\", "")) for one in choices)
+
+
+def _selects(selector: str, values: Mapping[str, str]) -> bool:
+    """Reads only ``key`` and ``key=value``. Other requirements select nothing."""
+    requirements = (one.strip().replace("==", "=").partition("=") for one in selector.split(",") if one.strip())
+    return all(key in values and (not sign or values[key] == value) for key, sign, value in requirements)
