@@ -17,7 +17,7 @@ from typing import Any, Protocol, Self
 import aiohttp
 
 from daemon import errors
-from daemon.kubernetes.transport import credentials, library, proxies
+from daemon.kubernetes.transport import _oidc, credentials, library, proxies
 from daemon.kubernetes.transport import kubeconfig as kubeconfigs
 from daemon.model.resources import FIELD_MANAGER
 from daemon.parsing import json_writer
@@ -26,6 +26,7 @@ _MAX_CONNECTIONS = 0
 """No limit: a route write must not wait for a connection that a watch or a slow request occupies."""
 _READ_BUFFER_BYTES = 256 * 1024
 _AUTH_PROVIDERS = ("oidc", "gcp")
+_TokenSource = credentials.TokenFile | credentials.ExecPlugin | _oidc.OidcToken
 POD_NAMESPACE_FILE = pathlib.Path("/var/run/secrets/kubernetes.io/serviceaccount/namespace")
 
 
@@ -44,7 +45,7 @@ class ApiConnection:
         self._api = api
         self.url = url
         self._impersonation = [("Impersonate-User", impersonated_user)] if impersonated_user else []
-        self._source: credentials.TokenFile | credentials.ExecPlugin | None = None
+        self._source: _TokenSource | None = None
         self.throttle_seconds = 0.0
         """How long a request is repeated after status 429. The daemon plans its retries itself."""
 
@@ -137,7 +138,8 @@ async def _load_configuration(selected: kubeconfigs.Context) -> Any:
         raise ValueError(f"auth-provider {provider.get('name')} is not supported; use an exec plugin")
     server = str(selected.cluster["server"])
     cluster = {**selected.cluster, "server": server if "://" in server else f"https://{server}"}
-    user = {key: value for key, value in selected.user.items() if key not in {"exec", "tokenFile"}}
+    own = {"exec", "tokenFile", *(["auth-provider"] if _uses_oidc(selected) else [])}
+    user = {key: value for key, value in selected.user.items() if key not in own}
     document = {
         "current-context": "selected",
         "contexts": [{"name": "selected", "context": {"cluster": "selected", "user": "selected"}}],
@@ -164,10 +166,14 @@ def _build_tls(configuration: Any) -> ssl.SSLContext:
     return tls
 
 
-def _find_token_source(
-    selected: kubeconfigs.Context, tls: ssl.SSLContext
-) -> credentials.TokenFile | credentials.ExecPlugin | None:
+def _uses_oidc(selected: kubeconfigs.Context) -> bool:
+    return bool(selected.user.get("auth-provider", {}).get("name") == "oidc")
+
+
+def _find_token_source(selected: kubeconfigs.Context, tls: ssl.SSLContext) -> _TokenSource | None:
     user = selected.user
+    if _uses_oidc(selected):
+        return _oidc.OidcToken(selected)
     if "tokenFile" in user:
         return credentials.TokenFile(user["tokenFile"], user.get("token", ""))
     has_others = user.keys() & {"token", "username", "client-certificate", "client-certificate-data"}

@@ -25,6 +25,9 @@ class Context:
     cluster: Mapping[str, Any]
     user: Mapping[str, Any] = dataclasses.field(repr=False)
     namespace: str
+    user_name: str = ""
+    user_file: str = ""
+    """The kubeconfig that has the user."""
 
 
 def select(kubeconfig: pathlib.Path | None, context: str | None) -> Context:
@@ -35,12 +38,14 @@ def select(kubeconfig: pathlib.Path | None, context: str | None) -> Context:
     listed = [pathlib.Path(one) for one in os.environ.get("KUBECONFIG", "").split(os.pathsep) if one]
     paths = [kubeconfig.expanduser()] if kubeconfig else listed or [pathlib.Path("~/.kube/config")]
     entries: dict[tuple[str, str], dict[str, Any]] = {}
+    files: dict[tuple[str, str], str] = {}
     for path in paths:
         # Path.expanduser raises an error for a uid without a home directory, as in a container.
         file = pathlib.Path(os.path.expanduser(path))  # noqa: PTH111
         document = _read(file, is_required=kubeconfig is not None)
         context = context or str(document.get("current-context") or "")
         entries = dict(_read_entries(document, file)) | entries
+        files = dict.fromkeys(entries, str(file.absolute())) | files
     source = ", ".join(map(str, paths))
     if context and ("context", context) not in entries:
         raise configuration_error(f"no context {context!r} in {source}")
@@ -52,7 +57,8 @@ def select(kubeconfig: pathlib.Path | None, context: str | None) -> Context:
     if not cluster.get("server"):
         problem = f"no server for context {context!r}" if context else "no current context"
         raise configuration_error(f"{problem} in {source}")
-    return Context(cluster, entries.get(("user", str(selected.get("user"))), {}), namespace)
+    user = ("user", str(selected.get("user")))
+    return Context(cluster, entries.get(user, {}), namespace, user[1], files.get(user, ""))
 
 
 def configuration_error(problem: str) -> errors.ConfigurationError:

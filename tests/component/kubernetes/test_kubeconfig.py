@@ -1,6 +1,7 @@
 """Pullback reaches the same server with the same identity as kubectl. The `real` cases run kubectl."""
 
 import asyncio
+import base64
 import contextlib
 import json
 import os
@@ -32,9 +33,17 @@ printf %s '{"apiVersion": "client.authentication.k8s.io/v1", "kind": "ExecCreden
 @pytest.fixture
 async def server(certificate, tmp_path, monkeypatch):
     """Answers with what it has received. `statuses` come first."""
-    statuses = []
+    statuses, refreshed = [], []
+
+    async def provide(request):
+        if request.method == "GET":
+            return web.json_response({"token_endpoint": str(request.url.with_path("/idp/token"))})
+        refreshed.append((await request.post())["refresh_token"])
+        return web.json_response({"access_token": "a", "id_token": jwt(2**32), "refresh_token": refreshed[-1] + "+"})
 
     async def echo(request):
+        if request.path.startswith("/idp/"):
+            return await provide(request)
         seen = {name.lower(): request.headers.getall(name) for name in request.headers}
         seen |= {"path": request.path, "certificate": bool(request.transport.get_extra_info("peercert"))}
         return web.json_response(seen, status=statuses.pop(0) if statuses else 200, headers={"Retry-After": "1"})
@@ -57,7 +66,7 @@ async def server(certificate, tmp_path, monkeypatch):
 
     monkeypatch.delenv("KUBERNETES_SERVICE_HOST", raising=False)
     monkeypatch.setenv("KUBECONFIG", os.pathsep.join(str(tmp_path / name) for name in ("missing", "a", "b")))
-    yield types.SimpleNamespace(port=port, write=write, statuses=statuses)
+    yield types.SimpleNamespace(port=port, write=write, statuses=statuses, refreshed=refreshed)
     await runner.cleanup()
 
 
@@ -132,6 +141,35 @@ async def test_a_throttled_request_is_repeated_with_a_valid_token(server, ask, t
     server.statuses.append(429)
     assert (await ask())["path"] == "/echo"
     assert ((tmp_path / "login.calls").read_text().count("kind") > 1) is is_renewed
+
+
+def jwt(expiry):
+    return "e30." + base64.urlsafe_b64encode(json.dumps({"exp": expiry}).encode()).decode().rstrip("=") + ".x"
+
+
+def oidc(server, **fields):
+    config = {"idp-issuer-url": f"https://127.0.0.1:{server.port}/idp", "client-id": "c", "refresh-token": "r"}
+    return {"auth-provider": {"name": "oidc", "config": config | {"id-token": jwt(1)} | fields}}
+
+
+@both
+async def test_renewed_oidc_tokens_are_stored_for_the_next_program(server, ask, tmp_path, certificate):
+    server.write(
+        "a", oidc(server, **{"idp-certificate-authority-data": base64.b64encode(certificate.read_bytes()).decode()})
+    )
+    assert (await ask_with_pullback())["authorization"] == (await ask())["authorization"] == [f"Bearer {jwt(2**32)}"]
+    stored = yaml.safe_load((tmp_path / "a").read_text())["users"][0]["user"]["auth-provider"]["config"]
+    assert (server.refreshed, stored["refresh-token"]) == (["r"], "r+")
+
+
+@pytest.mark.parametrize("is_locked", [False, True])
+async def test_the_refresh_token_stays_here_without_trust_or_a_way_to_store_the_next(server, tmp_path, is_locked):
+    server.write("a", oidc(server, **({"idp-certificate-authority": "cert.pem"} if is_locked else {})))
+    if is_locked:
+        (tmp_path / "a.lock").touch()
+    with pytest.raises(errors.ConfigurationError, match=r"oidc.*a\.lock" if is_locked else "oidc.*(?i:certificate)"):
+        await ask_with_pullback()
+    assert (server.refreshed, (tmp_path / "a.lock").exists()) == ([], is_locked)
 
 
 async def test_a_refused_token_is_renewed(server, tmp_path):
