@@ -20,7 +20,6 @@ from daemon.core.rollback.workqueue import WorkQueues
 from daemon.core.rollback.zero_proof import ProofTiming, ZeroProver
 from daemon.features.detection.clients.pod_client import KubernetesPodClient, find_gateways
 from daemon.features.detection.clients.pod_metrics import PodMetricsClient
-from daemon.features.detection.clients.request_families import build_family
 from daemon.features.detection.request_monitor import MonitorTiming, RequestMonitor
 from daemon.features.detection.request_readers import GatewayReader
 from daemon.features.detection.task import DetectionTask
@@ -30,6 +29,7 @@ from daemon.kubernetes.informer import Informers
 from daemon.kubernetes.rollback_client import KubernetesRollbackClient
 from daemon.kubernetes.workload_client import KubernetesFallbackClient
 from daemon.model import alert
+from daemon.model._request_families import build_family
 from daemon.model.alert import find_rule
 from daemon.model.canary import CanaryRef
 from daemon.settings import Settings
@@ -168,6 +168,7 @@ def build_monitor(
         limits=configured.limits,
         timing=MonitorTiming(configured.interval, configured.cpu_share),
         holds_weight=configured.mode is DetectionMode.ACT and not settings.rollback.dry_run,
+        dry_run=settings.rollback.dry_run,
         burst=view.store.burst,
     )
 
@@ -179,8 +180,8 @@ def build_detection_tasks(
     client: KubernetesClient,
     monitor: RequestMonitor | None,
 ) -> tuple[LeaderTask, ...]:
-    """The leader task that rolls back. Empty unless ``detection.mode`` is act."""
-    if monitor is None or settings.detection.mode is not DetectionMode.ACT:
+    """The leader task that rolls back. Empty if ``detection.mode`` is off."""
+    if monitor is None:
         return ()
     return (
         DetectionTask(
@@ -190,6 +191,7 @@ def build_detection_tasks(
             rollback_client=KubernetesRollbackClient(client),
             clock=dependencies.clock,
             dry_run=settings.rollback.dry_run,
+            acts_on_all=settings.detection.mode is DetectionMode.ACT,
         ),
     )
 

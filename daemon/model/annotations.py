@@ -27,6 +27,9 @@ STAGED_WEIGHT = "pullback.dev/staged-weight"
 """Written by the stage driver together with a weight: the revision that it was meant for, and the weight."""
 
 PROFILE = "pullback.dev/profile"
+DETECTION = "pullback.dev/detection"
+"""With the value ``act``, the detection acts on this canary although ``detection.mode`` is ``report``."""
+DETECTION_ACTS = "act"
 APPROVED = "pullback.dev/approved"
 APPROVED_BY = "pullback.dev/approved-by"
 """One name, or several names separated by commas."""
@@ -66,6 +69,7 @@ class AnnotationFields(TypedDict):
     paused_reason: str
     alert_pauses: tuple[AlertPause, ...]
     profile: str
+    detection_acts: bool
     approval: Approval | None
     advance_request: AdvanceRequest | None
     finish_revision: str
@@ -87,6 +91,7 @@ def read(annotations: Mapping[str, str]) -> AnnotationFields:
         "resolved_alerts": tuple(itertools.islice(_read_resolved_alerts(annotations), 2 * MAX_RESOLVED_ALERTS)),
         "staged_weight": _read_staged_weight(annotations),
         "profile": str(annotations.get(PROFILE) or ""),
+        "detection_acts": _is_act(str(annotations.get(DETECTION) or "")),
         "approval": _read_approval(annotations),
         "advance_request": _read_advance_request(annotations),
         "action_reason": _read_text(annotations, ACTION_REASON),
@@ -99,6 +104,7 @@ def describe_unreadable(annotations: Mapping[str, str]) -> list[str]:
     expectations: dict[str, tuple[Callable[[str], object], str]] = {
         ADVANCE_TO: (_parse_percent, "a percentage from 0 to 100, so it is ignored"),
         APPROVED_UNTIL: (formats.parse_time, "a time such as 2030-01-31T12:00:00Z, so the approval counts as expired"),
+        DETECTION: (lambda value: _is_act(value) or None, f"{DETECTION_ACTS}, so it is ignored"),
         PAUSED: (lambda value: value.strip().lower() in {"true", "false"} or None, "true or false, so it pauses"),
     }
     return [
@@ -106,6 +112,10 @@ def describe_unreadable(annotations: Mapping[str, str]) -> list[str]:
         for name, (parse, expected) in expectations.items()
         if annotations.get(name) and parse(str(annotations[name])) is None
     ]
+
+
+def _is_act(value: str) -> bool:
+    return value.strip().lower() == DETECTION_ACTS
 
 
 def _read_approval(annotations: Mapping[str, str]) -> Approval | None:

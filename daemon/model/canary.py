@@ -332,6 +332,8 @@ class Canary:
     resolved_alerts: tuple[ResolvedAlert, ...] = ()
     staged_weight: tuple[str, float] | None = None
     """The revision for which the stage driver has last set a weight, and that weight."""
+    detection_acts: bool = False
+    """The detection acts on it, unless it is off (``pullback.dev/detection``)."""
 
     @property
     def has_controller(self) -> bool:

@@ -92,9 +92,12 @@ class RequestMonitor:
         gateways: GatewayReader | None = None,
         holds_weight: bool = False,
         burst: AlertBurst | None = None,
+        dry_run: bool = False,
     ) -> None:
         """``pods`` is None if only gateways are read. ``cpu_time`` returns the CPU seconds that the event loop's thread
-        has used. With ``holds_weight``, a suspicion closes the gates of the canary."""
+        has used. With ``holds_weight``, a suspicion closes the gates of every canary. Otherwise, it closes those
+        of canaries with the annotation ``pullback.dev/detection``, except in a ``dry_run``."""
+        self._dry_run = dry_run
         self._holds_weight = holds_weight
         self._burst = burst or AlertBurst()
         self._store = store
@@ -337,7 +340,8 @@ class RequestMonitor:
         now = asyncio.get_running_loop().time()
         problem = measured.reader.problem()
         if measured.suspicion:
-            problem = HOLD_PREFIX if self._holds_weight else "no finding yet: "
+            holds = self._holds_weight or (canary.detection_acts and not self._dry_run)
+            problem = HOLD_PREFIX if holds else "no finding yet: "
         interval = _REPORT_SECONDS if problem == measured.reported_problem else _CHANGE_REPORT_SECONDS
         if now - measured.reported_at < interval or not self._leader.is_leading:
             return

@@ -29,7 +29,10 @@ class DetectionTask:
         clock: protocols.Clock,
         dry_run: bool,
         states: ReconcileStates | None = None,
+        acts_on_all: bool = True,
     ) -> None:
+        """Without ``acts_on_all``, only canaries with the annotation ``pullback.dev/detection`` are rolled back."""
+        self._acts_on_all = acts_on_all
         self._states = states
         self._store = store
         self._monitor = monitor
@@ -72,7 +75,7 @@ class DetectionTask:
         If a person releases a rollback of a finding, later findings about the same revision do not act.
         """
         finding = self._monitor.finding(canary)
-        if finding is None or not canary.is_under_analysis:
+        if finding is None or not canary.is_under_analysis or not (self._acts_on_all or canary.detection_acts):
             return None
         records = [record for record in self._store.records(canary.ref) if record.revision == canary.revision]
         active = any(not record.is_finished for record in records)

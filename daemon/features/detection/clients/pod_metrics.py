@@ -12,7 +12,7 @@ import yarl
 from daemon import errors
 from daemon.clients.http_client import send
 from daemon.features.detection.clients.request_counters import read_count, read_counters
-from daemon.features.detection.clients.request_families import (
+from daemon.model._request_families import (
     FAMILIES,
     ISTIO,
     Family,

@@ -11,8 +11,8 @@ from collections.abc import Iterator, Sequence
 from typing import NamedTuple
 
 from daemon import errors
-from daemon.features.detection.clients import request_families as families
-from daemon.features.detection.clients.request_families import Family, Outcome
+from daemon.model import _request_families as families
+from daemon.model._request_families import Family, Outcome
 from daemon.model.measurements import SOURCE_SEPARATOR, RequestCounters, add_up
 
 _LABEL = re.compile(r'\s*([a-zA-Z_][a-zA-Z0-9_]*)\s*=\s*"([^"\\]*(?:\\.[^"\\]*)*)"\s*,?\s*')
@@ -33,6 +33,7 @@ class _Meaning(NamedTuple):
     outcome: Outcome
     is_monitoring: bool
     has_path: bool
+    is_grpc_call: bool
 
 
 _meanings: dict[int, _Meaning | None] = {}
@@ -46,12 +47,15 @@ def read_counters(text: str, paths: Sequence[str] = (), custom: Sequence[Family]
     if (found := answer.read_first(custom) or answer.read_first(families.PROXY_FAMILIES)) is not None:
         return found
     # An application counts HTTP and gRPC separately, and often serves only its probes over HTTP.
-    parts = [one for one in map(answer.read_first, (families.HTTP_FAMILIES, families.GRPC_FAMILIES)) if one is not None]
+    http, grpc = map(answer.read_first, (families.HTTP_FAMILIES, families.GRPC_FAMILIES))
+    if grpc is None and answer.has_grpc_calls:
+        raise errors.Rejected(families.HIDDEN_GRPC_STATUS)
+    parts = [one for one in (http, grpc) if one is not None]
     if len(parts) < 2:
-        return parts[0] if parts else None
+        return parts[0] if parts else answer.read_before_first_request()
     return dataclasses.replace(
         add_up(parts), source=SOURCE_SEPARATOR.join(one.source for one in parts), is_from_application=True,
-        includes_probes=parts[0].includes_probes,
+        includes_probes=parts[0].includes_probes, in_progress=parts[0].in_progress,
     )  # fmt: skip
 
 
@@ -64,7 +68,12 @@ class _Answer:
         self._in_progress: list[float | None] = []
         self._lines: dict[str, list[str]] = {}
         self._declared: set[str] = set()
-        wanted = {name for one in known for name in (one.counter, one.histogram, _sum_name(one)) if name}
+        self._awaited: tuple[str, ...] = ()
+        self.has_grpc_calls = False
+        """The metrics that were read count gRPC calls without their status."""
+        wanted = {
+            name for one in known for name in (one.counter, one.histogram, _sum_name(one), one.exceptions) if name
+        }
         for line in text.removeprefix("\ufeff").split("\n"):
             if line.startswith("#"):
                 if (declared := _NAME.match(line)) is not None:
@@ -73,14 +82,27 @@ class _Answer:
                 self._lines.setdefault(name, []).append(line)
             elif line.startswith(families.IN_PROGRESS) and len(line) <= _MAX_LINE_LENGTH:
                 self._in_progress.append(_split(line)[2] if name else read_count(line.partition(" ")[2]))
+                self._awaited += tuple(
+                    one for gauge, names in families.AWAITED.items() for one in names
+                    if line.startswith(gauge) and one not in self._awaited
+                )  # fmt: skip
+            elif name == families.GRPC_WITHOUT_STATUS and "grpc.health" not in line:
+                self.has_grpc_calls = True
             elif not name:
                 self._declared.discard(line.partition(" ")[0])  # without labels, it has no status
+
+    def read_before_first_request(self) -> RequestCounters | None:
+        """If all requests hang, some exporters have only their gauge."""
+        if not self._awaited:
+            return None
+        source, in_progress = SOURCE_SEPARATOR.join(self._awaited), sum(filter(None, self._in_progress))
+        return RequestCounters(source=source, is_from_application=True, in_progress=in_progress)
 
     def read_first(self, group: Sequence[Family]) -> RequestCounters | None:
         """Prefers a family with requests of users. One that is only declared has not counted a request yet."""
         unused, problem = None, None
         for family in group:
-            if family.counter not in self._lines and family.counter not in self._declared:
+            if not self._lines.keys() & {family.counter, family.exceptions} and family.counter not in self._declared:
                 continue
             try:
                 found = self._read(family)
@@ -103,11 +125,11 @@ class _Answer:
             return None
         counts = dict.fromkeys(Outcome, 0.0)
         for meaning, _, value in series:
-            counts[meaning.outcome] += 0.0 if meaning.is_monitoring else value
+            self.has_grpc_calls |= meaning.is_grpc_call and not meaning.is_monitoring
+            counts[meaning.outcome] += 0.0 if meaning.is_monitoring or meaning.is_grpc_call else value
+        counts[Outcome.FAILED] += sum(value for _, _, value in self._series(family, family.exceptions))
         if counts.pop(Outcome.UNKNOWN) > _MAX_UNKNOWN * sum(counts.values()):
-            raise errors.Rejected(
-                f"{family.counter} has requests without a known status; name its status label in detection.metrics"
-            )
+            raise errors.Rejected(families.describe_unknown_status(family))
         buckets: dict[float, float] = {}
         for meaning, bound, value in self._series(family, family.histogram):
             limit = _number(bound) * family.seconds
@@ -147,9 +169,10 @@ class _Answer:
         if text[end:].strip() or not labels.get(family.only[0], "").startswith(family.only[1]):
             return None
         return _Meaning(
-            families.find_outcome(labels, family.status, is_grpc="grpc" in family.counter),
+            families.find_series_outcome(family, labels),
             families.is_monitoring(labels, self._paths),
             "grpc_service" in labels or any("/" in path for path in families.find_paths(labels)),
+            families.is_grpc_call(family, labels),
         )
 
 

@@ -8,7 +8,7 @@ import pytest
 from daemon import errors
 from daemon.features.detection.clients.pod_metrics import read_services
 from daemon.features.detection.clients.request_counters import read_counters
-from daemon.features.detection.clients.request_families import FAMILIES, STATUS_LABELS, build_family
+from daemon.model._request_families import FAMILIES, STATUS_LABELS, build_family
 
 GRPC, HTTP, SPRING = "grpc_server_handled_total", "http_requests_total", "http_server_requests_seconds_count"
 
@@ -78,3 +78,45 @@ def test_the_reference_lists_all_names():
 def test_a_probe_does_not_hide_the_failures_of_users_on_its_path():
     found = read_counters(HTTP + '{code="500",path="/graphql"} 10', ("/graphql",))
     assert (found.failed, found.includes_probes) == (10, True)
+
+
+@pytest.mark.parametrize(
+    "text",
+    [
+        'rpc_server_requests_code_total{code="0"} 90\nrpc_server_requests_code_total{code="2"} 10',
+        'rpc_server_requests_code_total{code="200"} 90\nrpc_server_requests_code_total{code="502"} 10',
+        'http_server_requests_total{code="200",path="/"} 90\nhttp_server_exceptions_total{exception="RuntimeError"} 10',
+        ('http_server_request_duration_seconds_count{http_response_status_code="200"} 80\n'
+        'http_server_request_duration_seconds_count{http_response_status_code="404",error_type="NoSuchCart"} 10\n'
+        'http_server_request_duration_seconds_count{http_response_status_code="200",error_type="Exception"} 10'),
+        ('rails_requests_total{controller="carts",status="200"} 90\nrails_requests_total{status="500"} 10\n'
+        'rails_requests_total{controller="rails/health",status="200"} 7'),
+        'echo_requests_total{code="200",url="/cart"} 90\necho_requests_total{code="500",url="/cart"} 10',
+        ('caddy_http_request_duration_seconds_count{code="200",handler="reverse_proxy"} 90\n'
+        'caddy_http_request_duration_seconds_count{code="502",handler="reverse_proxy"} 10\n'
+        'caddy_http_request_duration_seconds_count{code="200",handler="metrics"} 7'),
+        'nginx_http_requests_total{status="200"} 90\nnginx_http_requests_total{status="504"} 10',
+    ],
+)  # fmt: skip
+def test_failures_of_further_exporters_count(text):
+    found = read_counters(text, custom=[build_family("rpc_server_requests_code_total", "code")])
+    assert (found.requests, found.failed) == (100, 10)
+
+
+@pytest.mark.parametrize(
+    "text",
+    [
+        'http_request_duration_seconds_count{code="200"} 9\ngrpc_requests_received_total{service="Cart"} 9',
+        'http_server_request_duration_seconds_count{http_response_status_code="200",http_route="/shop.Cart/Get"} 9',
+    ],
+)
+def test_grpc_calls_with_only_an_http_status_are_unreadable(text):
+    with pytest.raises(errors.Rejected, match="200 even if a call fails"):
+        read_counters(text)
+    found = read_counters(text.replace("_seconds_count{code", "_x{code") + f'\n{GRPC}{{grpc_code="Internal"}} 9')
+    assert (found.requests, found.failed) == (9, 9)
+
+
+def test_a_spring_pod_whose_first_requests_all_hang_is_readable():
+    found = read_counters('http_server_requests_active_seconds_count{uri="UNKNOWN",status="200"} 200')
+    assert (found.source, found.requests, found.in_progress) == (SPRING, 0, 200)

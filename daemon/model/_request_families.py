@@ -16,6 +16,8 @@ class Family(NamedTuple):
     seconds: float = 1.0
     only: tuple[str, str] = ("", "")
     """A label and the beginning of its value. Other series count other requests."""
+    exceptions: str = ""
+    """A counter of failed requests that ``counter`` leaves out."""
 
 
 STATUS_LABELS = (
@@ -56,7 +58,9 @@ HTTP_FAMILIES = (
     build_family("http_server_duration_milliseconds_count"),
     build_family("http_server_duration_count")._replace(seconds=0.001),
     build_family("http_server_request_duration_count"),
-    build_family("http_server_requests_total", histogram="http_server_request_duration_seconds"),
+    build_family("http_server_requests_total", histogram="http_server_request_duration_seconds")._replace(
+        exceptions="http_server_exceptions_total"
+    ),
     build_family("flask_http_request_duration_seconds_count"),
     build_family("flask_http_request_total"),
     build_family(
@@ -65,6 +69,13 @@ HTTP_FAMILIES = (
     ),
     build_family("django_http_responses_total_by_status_total"),
     build_family("starlette_requests_total", histogram="starlette_request_duration_seconds"),
+    build_family("rails_requests_total", histogram="rails_request_duration_seconds"),
+    build_family("ruby_http_requests_total", histogram="ruby_http_request_duration_seconds"),
+    build_family("echo_requests_total", histogram="echo_request_duration_seconds"),
+    build_family("gin_requests_total", histogram="gin_request_duration_seconds"),
+    build_family("caddy_http_request_duration_seconds_count"),
+    build_family("nginx_http_requests_total", histogram="nginx_http_request_duration_seconds"),
+    build_family("nginx_http_response_count_total", histogram="nginx_http_response_time_seconds_hist"),
 )
 GRPC_FAMILIES = (
     build_family("grpc_server_handled_total", histogram="grpc_server_handling_seconds"),
@@ -75,9 +86,24 @@ FAMILIES = (*PROXY_FAMILIES, *HTTP_FAMILIES, *GRPC_FAMILIES)
 """In each group, the first family that a pod has is used: the others can count the same requests again."""
 IN_PROGRESS = (
     "http_server_active_requests", "http_requests_inprogress", "http_requests_in_progress", "http_requests_in_flight",
-    "starlette_requests_in_progress",
+    "starlette_requests_in_progress", "caddy_http_requests_in_flight", "http_server_requests_active_seconds_count",
+    "http_server_requests_active_seconds_gcount", "http_server_requests_active_seconds_active_count",
 )  # fmt: skip
 """Gauges of HTTP requests that have not completed."""
+AWAITED = {
+    "http_server_requests_active_seconds": ("http_server_requests_seconds_count",),
+    "http_server_active_requests": (
+        "http_server_request_duration_seconds_count",
+        "http_server_duration_milliseconds_count",
+    ),
+}
+"""By the name of a gauge, the counters that its exporters create only when the first request completes."""
+GRPC_WITHOUT_STATUS = "grpc_requests_received_total"
+"""Of ASP.NET, whose HTTP metrics count each gRPC call with the status 200."""
+HIDDEN_GRPC_STATUS = (
+    "its metrics count gRPC calls by their HTTP status, which is 200 even if a call fails; export a metric with the "
+    "gRPC code, such as grpc_server_handled_total"
+)
 
 
 # -- the status
@@ -118,11 +144,44 @@ _WORDS = {
 }
 
 
+ERROR_TYPE = "error_type"
+
+
 def find_outcome(labels: Mapping[str, str], names: tuple[str, ...], *, is_grpc: bool = False) -> Outcome:
     """``names`` are the labels that can have the status."""
     found = [_read_status(labels[name], is_grpc=is_grpc or "grpc" in name) for name in names if labels.get(name)]
-    # OpenTelemetry has no status for a request that has ended with an exception.
-    return max(found, default=Outcome.FAILED if labels.get("error_type") else Outcome.UNKNOWN)
+    outcome = max(found, default=Outcome.UNKNOWN)
+    # OpenTelemetry: after an exception, a request has no status, or the one that was already sent.
+    return Outcome.FAILED if labels.get(ERROR_TYPE) and outcome is not Outcome.REJECTED else outcome
+
+
+def has_grpc_codes(family: Family, labels: Mapping[str, str]) -> bool:
+    """In a metric that is not known to count HTTP requests, the numbers up to 16 are gRPC codes: 0 is a success."""
+    if "grpc" in family.counter or "http" in family.counter or family in FAMILIES:
+        return "grpc" in family.counter
+    return any(
+        labels.get(name, "").isdigit() and labels[name] in _GRPC for name in family.status if "class" not in name
+    )
+
+
+def find_series_outcome(family: Family, labels: Mapping[str, str]) -> Outcome:
+    return find_outcome(labels, family.status, is_grpc=has_grpc_codes(family, labels))
+
+
+def describe_unknown_status(family: Family) -> str:
+    return f"{family.counter} has requests without a known status; name its status label in detection.metrics"
+
+
+def failure_pattern(label: str, values: Collection[str], *, is_grpc: bool) -> str:
+    """A regular expression for the statuses of failed requests, in the spellings of ``values``."""
+    is_grpc = is_grpc or "grpc" in label
+    numbers = "|".join(map(str, sorted(_GRPC_FAILURES))) if is_grpc else "5|5..|0"
+    if all(value.replace("xx", "").isdigit() for value in values):
+        return numbers
+    known = _GRPC if is_grpc else _WORDS
+    words = sorted(word for word, outcome in known.items() if outcome is Outcome.FAILED and word.isalpha())
+    # Also 500.0, "500 Internal Server Error" and StatusCode.DEADLINE_EXCEEDED.
+    return f"({numbers})([. ].*)?|(?i:(.*[.])?({'|'.join('[_ ]?'.join(word) for word in words)}))"
 
 
 def _read_status(value: str, *, is_grpc: bool) -> Outcome:
@@ -142,14 +201,15 @@ def is_failure(labels: Mapping[str, str], names: tuple[str, ...]) -> bool:
 
 # -- probes and reads of metrics
 
-_PATH_LABELS = (
+PATH_LABELS = (
     "path", "uri", "url", "url_rule", "route", "handler", "endpoint", "http_route", "http_target", "view",
-    "grpc_service", "grpc_method", "rpc_service",
+    "grpc_service", "grpc_method", "rpc_service", "controller",
 )  # fmt: skip
-_MONITORING = re.compile(
+MONITORING = re.compile(
     r"/?(?:-/|_|q/)?(?:metrics|health(?:z|y|[-_]?check)?|readyz?|livez|readiness|liveness)(?:/live|/ready)?/?"
-    r"|/actuator/(?:health|prometheus).*|prometheus-django-metrics|grpc\.health\.v1\.Health.*"
+    r"|/actuator/(?:health|prometheus).*|prometheus-django-metrics|/?grpc\.health\.v1\.Health.*|rails/health"
 )
+_GRPC_PATH = re.compile(r"/[\w.]{1,200}\.[A-Z]\w{0,200}/[A-Z]\w{0,200}")
 _PROBE_WORD = re.compile(
     r"health|read[iy]|live(?:z|ness|\b)|\bping|status\W*$|probe|startup|heartbeat|\bup\b|metric|prometheus",
     re.IGNORECASE,
@@ -164,11 +224,17 @@ def is_only_for_monitoring(path: str) -> bool:
 
 def find_paths(labels: Mapping[str, str]) -> list[str]:
     """The values that name what was called: paths, routes and handlers."""
-    return [labels[name] for name in _PATH_LABELS if labels.get(name)]
+    return [labels[name] for name in PATH_LABELS if labels.get(name)]
+
+
+def is_grpc_call(family: Family, labels: Mapping[str, str]) -> bool:
+    """Whether a series of an HTTP metric counts gRPC calls. Their HTTP status is 200 even if they fail."""
+    has_code = any("grpc" in name and labels.get(name) for name in family.status)
+    return family in HTTP_FAMILIES and not has_code and any(map(_GRPC_PATH.fullmatch, find_paths(labels)))
 
 
 def is_monitoring(labels: Mapping[str, str], paths: Collection[str]) -> bool:
     """Whether a series counts probes or reads of metrics. ``paths`` are those of this pod, without outer slashes."""
     if labels.get("route_name") == "probe" or labels.get("target_addr", "").endswith(f":{LINKERD_PORT}"):
         return True
-    return any(path.strip("/") in paths or _MONITORING.fullmatch(path) for path in find_paths(labels))
+    return any(path.strip("/") in paths or MONITORING.fullmatch(path) for path in find_paths(labels))

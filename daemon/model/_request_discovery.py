@@ -1,0 +1,219 @@
+"""Derives the description of a canary's requests from series of Prometheus, or from the metrics of one pod."""
+
+import re
+from collections.abc import Collection, Iterable, Mapping, Sequence
+
+from daemon import errors
+from daemon.model import _request_families as families
+from daemon.model._request_description import (
+    HASH_LABEL,
+    PLACES,
+    SCRAPED_POD,
+    SIDECAR,
+    Naming,
+    Place,
+    RequestDescription,
+    describe_counter,
+    find_names,
+    match,
+    select_place,
+)
+from daemon.model._request_families import Family, Outcome
+from daemon.model.canary import Canary
+
+Series = tuple[Mapping[str, str], float]
+"""The labels, including ``__name__``, and the value."""
+
+_SCRAPE_SECONDS = "pullback_scrape_seconds"
+_VERSION_LABELS = ("destination_version", "version")
+_MAX_UNKNOWN = 0.001
+_MAX_LINE_LENGTH = 8192
+_LABEL = re.compile(r'([a-zA-Z_]\w*)\s*=\s*"([^"\\]*(?:\\.[^"\\]*)*)"')
+_SAMPLE = re.compile(r'\s*([\w:]+)\s*\{((?:[^"}]|"(?:[^"\\]|\\.)*")*)\}\s*([\d.eE+]+)')
+
+
+def discovery_query(canary: Canary, custom: Sequence[Family] = ()) -> str:
+    """One instant query for ``describe_series``. Empty if the workloads of the canary are unknown."""
+    known = (*custom, *families.FAMILIES)
+    names = match("__name__", "|".join(sorted(_metric_names(known))))
+    places = [(place, found) for place in PLACES if (found := find_names(canary, place.naming))]
+    selectors = [
+        f'{{{names}, {select_place(place, canary.workload_namespace, "|".join(found))}, le=~"|[+]Inf"}}'
+        for place, found in places
+    ]
+    if not selectors:
+        return ""
+    kept = {
+        "__name__", "reporter", "pod", "route_name", "target_addr", "exported_endpoint", HASH_LABEL,
+        families.ERROR_TYPE, *_VERSION_LABELS, *families.PATH_LABELS,
+        *(label for one in known for label in (*one.status, one.only[0])),
+        *(label for place in PLACES for label in (place.namespace_label, place.label)),
+    } - {""}  # fmt: skip
+    # `or` ignores the names of metrics, so each place gets a mark. One pod stands for all that have the same labels.
+    marked = [
+        f"label_replace(topk by ({', '.join(sorted(kept - {'pod', place.label}))}) (1, {selector}), "
+        f'"pullback_place", "{PLACES.index(place)}", "", "")'
+        for selector, (place, _) in zip(selectors, places, strict=True)
+    ]
+    # irate divides by the time between the last two samples. It takes a decrease for a restart from 0.
+    gauge = "scrape_duration_seconds"
+    seconds = f"(idelta({gauge}[10m]) > 0 or {gauge}) / irate({gauge}[10m]) and on (job) ({' or '.join(selectors)})"
+    return " or ".join([*marked, f'label_replace(quantile(0.5, {seconds}), "__name__", "{_SCRAPE_SECONDS}", "", "")'])
+
+
+def describe_series(
+    canary: Canary, series: Sequence[Series], *, probe_paths: Collection[str] = (), custom: Sequence[Family] = ()
+) -> RequestDescription:
+    """``series`` answer ``discovery_query``. Raises Rejected with the reason why they do not describe the canary."""
+    scrape = next((value for labels, value in series if labels.get("__name__") == _SCRAPE_SECONDS), 0.0)
+    problem = None
+    for place in PLACES:
+        names = find_names(canary, place.naming)
+        own = [one for one in series if names and _is_at(one[0], place, canary, names)]
+        try:
+            if names and own and (found := _describe(canary, place, own, probe_paths, custom, scrape)):
+                return found
+        except errors.Rejected as error:
+            problem = problem or error
+    raise problem or errors.Rejected(
+        f"Prometheus has no known metric of requests for the pods of {canary.ref}; if they have their own, name it in "
+        "detection.metrics"
+    )
+
+
+def describe_pod_metrics(
+    canary: Canary,
+    text: str,
+    *,
+    scrape_seconds: float,
+    probe_paths: Collection[str] = (),
+    custom: Sequence[Family] = (),
+) -> RequestDescription:
+    """What Prometheus will have once a ServiceMonitor or PodMonitor scrapes a pod that answers with ``text``.
+
+    Raises Rejected, as ``describe_series`` does.
+    """
+    series = list(_parse(text, _metric_names((*custom, *families.FAMILIES))))
+    of_sidecar = [one for one in series if one[0].get("reporter") == "destination"]
+    place = SIDECAR if of_sidecar else SCRAPED_POD
+    own = [({**labels, "pod": "scraped"}, value) for labels, value in of_sidecar or series]
+    found = find_names(canary, place.naming) and _describe(canary, place, own, probe_paths, custom, scrape_seconds)
+    if not found:
+        raise errors.Rejected(
+            "the pod has no known metric of requests; if it has its own, name it in detection.metrics"
+        )
+    return found
+
+
+def _metric_names(known: Iterable[Family]) -> set[str]:
+    names = {name for one in known for name in (one.counter, one.histogram, one.exceptions) if name}
+    return names | {families.GRPC_WITHOUT_STATUS}
+
+
+def _parse(text: str, names: Collection[str]) -> Iterable[Series]:
+    for line in text.removeprefix("\ufeff").split("\n"):
+        found = _SAMPLE.match(line) if len(line) <= _MAX_LINE_LENGTH else None
+        if found is None or found[1] not in names:
+            continue
+        labels = {"__name__": found[1], **dict(_LABEL.findall(found[2]))}
+        if "endpoint" in labels:
+            labels["exported_endpoint"] = labels["endpoint"]
+        try:
+            yield labels, float(found[3])
+        except ValueError:
+            continue
+
+
+def _is_at(labels: Mapping[str, str], place: Place, canary: Canary, names: tuple[str, str]) -> bool:
+    return (
+        labels.get(place.namespace_label) == canary.workload_namespace
+        and re.fullmatch("|".join(names), labels.get(place.label, "")) is not None
+        and re.fullmatch(place.reporter or ".*", labels.get("reporter", "")) is not None
+    )
+
+
+def _describe(
+    canary: Canary, place: Place, series: Sequence[Series], probe_paths: Collection[str], custom: Sequence[Family],
+    scrape_seconds: float,
+) -> RequestDescription | None:  # fmt: skip
+    chosen = _choose_families(series, place, custom)
+    names = find_names(canary, place.naming)
+    if not chosen or names is None:
+        return None
+    by_family = {one: [labels for labels, _ in _select(series, one)] for one in chosen}
+    first = chosen[0]
+    has_histogram = any(labels.get("__name__") == first.histogram for labels, _ in series)
+    return RequestDescription(
+        canary.workload_namespace, canary.ref.name,
+        tuple(counter for one, found in by_family.items() for counter in describe_counter(one, found, probe_paths)),
+        place, *names, _find_revision_label(by_family[first], place) if names[0] == names[1] else "",
+        first.histogram if has_histogram else "", first.seconds,
+        float(max(1, round(scrape_seconds))) if 0 < scrape_seconds < 3600 else 0.0,
+    )  # fmt: skip
+
+
+def _select(series: Sequence[Series], family: Family) -> list[Series]:
+    label, start = family.only if family is not families.ISTIO else ("", "")
+    return [
+        one for one in series if one[0].get("__name__") == family.counter and one[0].get(label, "").startswith(start)
+    ]
+
+
+def _choose_families(series: Sequence[Series], place: Place, custom: Sequence[Family]) -> list[Family]:
+    """As the detection chooses: the user's metric, else that of a proxy, else those of HTTP and gRPC."""
+    if place.reporter:
+        return _choose_first(series, (families.ISTIO,))
+    proxies = [one for one in families.PROXY_FAMILIES if one is not families.ISTIO]
+    if found := _choose_first(series, custom) or _choose_first(series, proxies):
+        return found
+    http, grpc = (_choose_first(series, group) for group in (families.HTTP_FAMILIES, families.GRPC_FAMILIES))
+    hides_status = (
+        labels.get("__name__") == families.GRPC_WITHOUT_STATUS
+        or any(families.is_grpc_call(one, labels) for one in http)
+        for labels, _ in series if not families.is_monitoring(_without_port_name(labels), ())
+    )  # fmt: skip
+    if not grpc and any(hides_status):
+        raise errors.Rejected(families.HIDDEN_GRPC_STATUS)
+    return http + grpc
+
+
+def _choose_first(series: Sequence[Series], group: Sequence[Family]) -> list[Family]:
+    """Prefers a family that has counted requests of users."""
+    unused: list[Family] = []
+    problem = None
+    for family in group:
+        found = _select(series, family)
+        users = [one for one in found if not families.is_monitoring(_without_port_name(one[0]), ())]
+        unknown = [value for labels, value in users if families.find_series_outcome(family, labels) is Outcome.UNKNOWN]
+        if unknown and sum(unknown) >= _MAX_UNKNOWN * sum(value for _, value in users):
+            problem = problem or errors.Rejected(families.describe_unknown_status(family))
+        elif users:
+            return [family]
+        elif found:
+            unused.append(family)
+    if problem is not None:
+        raise problem
+    return unused[:1]
+
+
+def _without_port_name(labels: Mapping[str, str]) -> Mapping[str, str]:
+    """A ServiceMonitor puts the name of the port into the label ``endpoint``."""
+    own = labels.get("exported_endpoint") or labels.get("endpoint", "")
+    return {**labels, "endpoint": own if "exported_endpoint" in labels or "/" in own else ""}
+
+
+def _find_revision_label(series: Sequence[Mapping[str, str]], place: Place) -> str:
+    """What tells the versions of one workload apart. Raises Rejected if nothing does."""
+    labels = [HASH_LABEL]
+    if place.naming is Naming.POD:
+        labels.append(place.label)
+    elif place is SIDECAR and all(one.get("reporter") == "destination" for one in series):
+        labels.append("pod")  # the pod of a waypoint or a gateway is not that of the workload
+    labels += _VERSION_LABELS[:1]
+    found = next((label for label in labels if all(one.get(label, "unknown") != "unknown" for one in series)), "")
+    if not found:
+        raise errors.Rejected(
+            "both versions have the same labels in Prometheus; add the label pod to the scraped series, or give the "
+            "pods a label version that changes with each release"
+        )
+    return found
