@@ -146,8 +146,9 @@ def run_plan(options: argparse.Namespace) -> int:
     ]
     if document:
         table = "\n".join(map(_format_patch, document))
-    elif not snapshot.receives_no_traffic and snapshot.unread_paths:
-        table = f"# Pullback cannot read the routes of {snapshot.unread_paths}; in a rollback, {controller.texts.stop}"
+    elif not snapshot.receives_no_traffic and snapshot.traffic.unread_paths:
+        unread = snapshot.traffic.unread_paths
+        table = f"# Pullback cannot read the routes of {unread}; in a rollback, {controller.texts.stop}"
     elif routes:
         table = f"{ref} is at 0% on every route: " + ", ".join(str(route.ref) for route in routes)
     else:

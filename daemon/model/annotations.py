@@ -22,6 +22,8 @@ ALERT_PAUSE_PREFIX = "paused-by.pullback.dev/"
 alertname. Replicas do not overwrite each other's pauses, because each pause has its own key in a merge patch."""
 RESOLVED_ALERT_PREFIX = "resolved.pullback.dev/"
 """Written by Pullback: one annotation per alert that has just ended, with startsAt and the time of the end."""
+MAX_ALERT_PAUSES = 200
+"""On one canary object, because the size of annotations is limited. One of them keeps the gate closed."""
 MAX_RESOLVED_ALERTS = 20
 STAGED_WEIGHT = "pullback.dev/staged-weight"
 """Written by the stage driver together with a weight: the revision that it was meant for, and the weight."""

@@ -5,12 +5,24 @@ import datetime
 import enum
 from collections.abc import Mapping
 
-from daemon.model.canary import AlertPause, Canary, CanaryRef, Workload
+from daemon.compat import _core, _old_calls
+from daemon.model.canary import Canary, CanaryRef, Workload
 from daemon.model.gate import CheckStatus, GateProfile
 from daemon.model.notice import Severity
 from daemon.model.revision import CanaryRevision
 from daemon.model.rollback import AlertRecord, Rollback, Trigger
 from daemon.model.route import OriginalValue, RoutePatch, RouteStatus, WeightChange
+from daemon.model.snapshot_parts import (
+    AbortFacts,
+    AbsenceFacts,
+    AlertFacts,
+    DriftFacts,
+    PromotionFacts,
+    TrafficFacts,
+    WriteFacts,
+    ZeroFacts,
+)
+from daemon.model.snapshot_parts import ZeroProof as ZeroProof  # noqa: PLC0414 - also imported from here
 from daemon.parsing.text import utf8_prefix
 
 
@@ -218,14 +230,6 @@ UNKNOWN_PREFIX = "unknown:"
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
-class ZeroProof:
-    """The observations that show that no traffic reaches the canary."""
-
-    at: datetime.datetime
-    statements: tuple[str, ...]
-
-
-@dataclasses.dataclass(frozen=True, slots=True)
 class RollbackLimits:
     """Time limits for decisions, in seconds."""
 
@@ -240,13 +244,14 @@ def has_no_pods(workload: Workload | None) -> bool:
     return workload is not None and workload.has_status and not (workload.replicas or workload.ready_replicas)
 
 
+@_old_calls.with_flat_fields(_core.SNAPSHOT_FIELDS)
 @dataclasses.dataclass(frozen=True, slots=True)
 class CanarySnapshot:
     """Everything that a decision about one canary depends on, at one time.
 
     ``canary`` is None if no such object exists. A failed read does not produce a snapshot. ``routes`` are all route
     objects that can send requests to the canary. ``routes_known`` is false if something that this version cannot write
-    splits its traffic. ``zero_since`` is the beginning of the current period in which all routes are at zero.
+    splits its traffic.
     """
 
     now: datetime.datetime
@@ -255,62 +260,31 @@ class CanarySnapshot:
     routes: tuple[RouteStatus, ...]
     routes_known: bool
     records: tuple[Rollback, ...]
-    request: RollbackRequest | None = None
-    record: Rollback | None = None
-    zero_since: datetime.datetime | None = None
-    proof: ZeroProof | None = None
-    proof_blocked_by: str = ""
-    """Why routes at zero do not prove zero yet."""
-    drift_corrections: int = 0
-    """How often Pullback has set a raised weight back to zero."""
-    last_drift_at: datetime.datetime | None = None
-    checksum: str = ""
+    _: dataclasses.KW_ONLY
+
+    # From the cluster and the settings
+    stable_workload: Workload | None = None
     version: str = ""
     """The version label of the canary's pods, else the image tag."""
-    resolved_alerts: frozenset[tuple[str, datetime.datetime]] = frozenset()
-    pending_alert_pauses: tuple[AlertPause, ...] = ()
-    """Pauses of firing critical alerts that are not written to the canary object yet."""
-    write_refused: str = ""
-    """Why the API server refuses the write to a route. Empty if it does not."""
-    redirect_refused: bool = False
-    """The canary's Service cannot be redirected to the stable pods."""
-    applied_fallback: str = ""
-    """The fallback that replaced the refused write. Empty if there was none."""
-    dry_run: bool = False
-    bake_ends_at: datetime.datetime | None = None
-    """End of the bake time after a promotion, in which an alert about the revision escalates."""
-    promoted_at: datetime.datetime | None = None
-    """When the revision became the stable version. Only within the bake time."""
-    bake_started_at: datetime.datetime | None = None
-    """Start of the promotion, if known. Alerts that began later can be about the promoted revision."""
-    stable_workload: Workload | None = None
-    is_finishing: bool = False
-    """The canary has had all requests, and the stable Deployment takes over its version."""
-    canary_missing_since: datetime.datetime | None = None
-    """Since when the canary of an active rollback does not exist."""
-    read_error: str = ""
-    """Why the canary object, which exists, cannot be read."""
-    restore_patches: tuple[RoutePatch, ...] | None = ()
-    """What remains to be restored after a release. None: it is too early to decide."""
-    revert_command: str = ""
-    """The command that reverts the workload to its last good version."""
-    limits: RollbackLimits = RollbackLimits()
-    unread_paths: str = ""
-    """The paths that make ``routes_known`` false, as messages name them."""
-    controller_reports_zero: bool = False
-    """The controller has failed the revision, and reports that it has removed its traffic. This is no proof."""
-    ended_pause: bool = False
-    """The rollback has ended a pause of the controller."""
-    abort_refused: str = ""
-    """Why the API server refuses the abort. Empty if it does not."""
-    correction_delay: float = 0.0
-    """Seconds until Pullback may set a raised weight back to zero again."""
-    aborted_at: datetime.datetime | None = None
-    """When this replica last sent the abort."""
-    traffic_ended_at: datetime.datetime | None = None
-    """When the controller has failed the release. Without one: when the routes of an unfinished release went to 0."""
+    traffic: TrafficFacts = dataclasses.field(default_factory=TrafficFacts)
+    promotion: PromotionFacts = dataclasses.field(default_factory=PromotionFacts)
     opt_in_rules: Mapping[str, tuple[OriginalValue, ...]] = dataclasses.field(default_factory=dict)
     """By revision: what its record says that a rollback would replace."""
+    dry_run: bool = False
+    limits: RollbackLimits = RollbackLimits()
+
+    # From the memory of this replica. All but ``alerts`` describe the active rollback.
+    alerts: AlertFacts = dataclasses.field(default_factory=AlertFacts)
+    request: RollbackRequest | None = None
+    record: Rollback | None = None
+    checksum: str = ""
+    zero: ZeroFacts = dataclasses.field(default_factory=ZeroFacts)
+    writes: WriteFacts = dataclasses.field(default_factory=WriteFacts)
+    abort: AbortFacts = dataclasses.field(default_factory=AbortFacts)
+    drift: DriftFacts = dataclasses.field(default_factory=DriftFacts)
+    absence: AbsenceFacts = dataclasses.field(default_factory=AbsenceFacts)
+    restore_patches: tuple[RoutePatch, ...] | None = ()
+    """What remains to be restored after a release. None: it is too early to decide."""
 
     @property
     def routes_at_zero(self) -> bool:
@@ -322,14 +296,14 @@ class CanarySnapshot:
         """The routes are at zero. For other paths, the controller reports zero or the canary has no pods."""
         if self.canary is not None and self.canary.switched_service:
             return False
-        is_closed = self.routes_known or self.controller_reports_zero or has_no_pods(self.workload)
+        is_closed = self.routes_known or self.traffic.controller_reports_zero or has_no_pods(self.workload)
         return is_closed and all(route.at_zero for route in self.routes)
 
     @property
     def awaits_proof(self) -> bool:
         """A rollback is active, and zero is not proved yet."""
         is_recorded = self.record is not None and self.record.timeline.proved_at is not None
-        return self.request is not None and self.proof is None and not is_recorded
+        return self.request is not None and self.zero.proof is None and not is_recorded
 
 
 # -- the input and the answer of a gate

@@ -8,6 +8,7 @@ from collections.abc import Awaitable, Callable
 from typing import assert_never
 
 from daemon import errors, protocols
+from daemon.compat import _core, _old_calls
 from daemon.core.cluster.store import Store
 from daemon.model.rollback import Rollback, StatusPatch
 from daemon.model.route import RouteRef
@@ -44,6 +45,7 @@ _SEND_ITERATIONS = 3
 class Executor:
     """Writes through the clients, and puts each answer of the API server into the store before the informer does."""
 
+    @_old_calls.adapts("canaries", _core.complete_canary_client)
     def __init__(
         self,
         *,
@@ -139,8 +141,7 @@ class Executor:
             case RemoveAlertPause(canary, fingerprints, resolved):
                 self._store.put_canary(
                     await self._canaries.remove_alert_pauses(canary, fingerprints)
-                    # An implementation for an earlier release cannot store the end of an alert.
-                    if resolved is None or not hasattr(self._canaries, "resolve_alert")
+                    if resolved is None
                     else await self._canaries.resolve_alert(canary, resolved, fingerprints)
                 )
             case ForgetResolvedAlerts(canary, fingerprints):

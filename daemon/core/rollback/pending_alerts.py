@@ -8,18 +8,17 @@ from collections.abc import Callable, Sequence
 
 from daemon import errors, protocols
 from daemon.core.rollback.policy import evaluation, preconditions, resolved_alerts, rollback_plan
+from daemon.core.rollback.policy.active_rollback import ActiveRollback, State
 from daemon.core.rollback.reconcile_state import ReconcileState
 from daemon.core.rollback.snapshot import SnapshotBuilder
 from daemon.model.alert import Alert, AlertSource, LabelNames, PolicyRule
+from daemon.model.annotations import MAX_ALERT_PAUSES
 from daemon.model.canary import CanaryRef
 from daemon.model.decision import CanarySnapshot, Decision, Reason, RollbackRequest, Verdict
 from daemon.model.rollback import AlertRecord, Trigger
 from daemon.model.steps import AddAlertPause, CreateRollback, RemoveAlertPause, Step, StepResult
 
 REQUESTED_BY = "alertmanager"
-
-_MAX_ALERT_PAUSES = 200
-"""Stored on one canary object. The size of annotations is limited."""
 
 
 @dataclasses.dataclass(slots=True, eq=False)
@@ -179,7 +178,7 @@ class AlertEvaluator:
             is_drill=alert.is_drill,
         )
         request = rollback_plan.add_route_changes(request, snapshot)
-        state.begin_rollback(request, durable=False, accepted=True)
+        state.begin(ActiveRollback(request, State.ZEROING))
         return request
 
 
@@ -206,7 +205,7 @@ def _gate_step(snapshot: CanarySnapshot, pending: PendingAlert, decision: Decisi
         return resolved_alerts.plan_resolution(snapshot, alert, pending.rule, decision)
     if canary is None or decision.verdict is Verdict.IGNORE:
         return None
-    if len(canary.alert_pauses) >= _MAX_ALERT_PAUSES:
+    if len(canary.alert_pauses) >= MAX_ALERT_PAUSES:
         return None  # the gate is closed already
     pause = evaluation.build_pause(canary, alert, decision)
     if pause in canary.active_alert_pauses:

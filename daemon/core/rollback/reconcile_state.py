@@ -8,17 +8,17 @@ import datetime
 from collections import OrderedDict
 from collections.abc import Iterable
 
-from daemon import errors
+from daemon.compat import _core
+from daemon.core.rollback.policy import active_rollback
+from daemon.core.rollback.policy.active_rollback import ActiveRollback
+from daemon.model.annotations import MAX_ALERT_PAUSES
 from daemon.model.canary import AlertPause, CanaryRef
-from daemon.model.decision import Decision, RollbackRequest, ZeroProof
+from daemon.model.decision import Decision, RollbackRequest
 from daemon.model.gate import FlaggerWebhook
 
 _LATE_PAUSE_WINDOW = datetime.timedelta(seconds=60)
 """The time that another replica gets to write its pauses after the proof, retries included."""
-_WRITE_PATIENCE = datetime.timedelta(seconds=6)
-"""Route writes that fail for this time need a person, whatever the error is."""
 _MAX_RESOLVED = 256
-_MAX_ALERT_PAUSES = 32
 _MAX_WEBHOOKS = 32
 
 AlertKey = tuple[str, datetime.datetime]
@@ -35,34 +35,13 @@ class WebhookRecord:
     decision: Decision
 
 
+@_core.with_flat_rollback(active_rollback)
 @dataclasses.dataclass(slots=True)
 class ReconcileState:
-    """The state of one canary. Fields without a comment are the same as in ``CanarySnapshot``."""
+    """The state of one canary: its active rollback, the backoff of its passes, and its recent alerts and webhooks."""
 
     ref: CanaryRef
-    request: RollbackRequest | None = None
-    """The active rollback."""
-    durable: bool = False
-    """Whether the record of the rollback exists."""
-    accepted: bool = False
-    """Whether the request was evaluated with the result that the rollback starts."""
-    reported: bool = False
-    """Whether the observer knows the decision about the request."""
-    zero_since: datetime.datetime | None = None
-    was_zero: bool = False
-    """Whether all routes were at zero at any time during this rollback. A weight above 0 is then a drift."""
-    proof: ZeroProof | None = None
-    proof_blocked_by: str = ""
-    uncounted_corrections: int = 0
-    """Drift corrections that are not in the record yet."""
-    last_drift_at: datetime.datetime | None = None
-    write_refused: str = ""
-    redirect_refused: bool = False
-    fallback: str = ""
-    escalated: bool = False
-    released_since: datetime.datetime | None = None
-    """When this replica first observed that a person has released the rollback."""
-    canary_missing_since: datetime.datetime | None = None
+    rollback: ActiveRollback | None = None
     failures: int = 0
     """Passes in a row with a failed step."""
     conflicts: int = 0
@@ -75,49 +54,32 @@ class ReconcileState:
     late_pauses_until: datetime.datetime | None = None
     """Until then, another replica can still write the pause of an alert in ``resolved``."""
     hooks: list[WebhookRecord] = dataclasses.field(default_factory=list)
-    writes_fail_since: datetime.datetime | None = None
-    aborts_fail_since: datetime.datetime | None = None
-    abort_refused: str = ""
-    ended_pause: bool = False
-    corrections_full_at: datetime.datetime | None = None
-    """The state of ``policy.correction_rate``."""
-    aborted_at: datetime.datetime | None = None
 
-    def begin_rollback(self, request: RollbackRequest, *, durable: bool, accepted: bool) -> None:
-        self.request, self.durable, self.accepted, self.reported = request, durable, accepted, False
-        self.zero_since, self.was_zero, self.proof, self.proof_blocked_by = None, False, None, ""
-        self.redirect_refused, self.fallback = False, ""
-        self.uncounted_corrections, self.last_drift_at, self.write_refused, self.escalated = 0, None, "", False
-        self.released_since = self.canary_missing_since = self.aborted_at = None
+    @property
+    def request(self) -> RollbackRequest | None:
+        return self.rollback.request if self.rollback is not None else None
+
+    @property
+    def is_recorded(self) -> bool:
+        """Whether a rollback is active, and its record exists."""
+        return self.rollback is not None and self.rollback.is_recorded
+
+    def begin(self, rollback: ActiveRollback) -> None:
+        """A new rollback does not inherit the backoff of earlier passes."""
+        self.rollback = rollback
         self.failures = self.conflicts = self.rewrites = 0
-        self.aborts_fail_since, self.abort_refused, self.ended_pause, self.corrections_full_at = None, "", False, None
+
+    def apply(self, event: active_rollback.Event) -> None:
+        """Without an active rollback, an event has no effect."""
+        if self.rollback is not None:
+            self.rollback = active_rollback.advance(self.rollback, event)
 
     def end_rollback(self) -> None:
-        self.request, self.durable, self.accepted, self.proof = None, False, False, None
-        self.write_refused, self.escalated = "", False
-
-    def record_failed_write(
-        self, error: errors.ExternalError, sent_at: datetime.datetime, now: datetime.datetime
-    ) -> None:
-        """A route write that cannot succeed soon counts as refused, which escalates and starts the fallback."""
-        self.writes_fail_since = self.writes_fail_since or sent_at
-        if isinstance(error, errors.AdmissionFailed):
-            self.write_refused = str(error)
-        elif now - self.writes_fail_since >= _WRITE_PATIENCE and not self.write_refused:
-            self.write_refused = f"{error}; the API server or one of its admission webhooks does not work"
-
-    def record_failed_abort(
-        self, error: errors.ExternalError, sent_at: datetime.datetime, now: datetime.datetime
-    ) -> None:
-        """An abort that cannot succeed soon counts as refused, which escalates."""
-        self.aborts_fail_since = self.aborts_fail_since or sent_at
-        is_lasting = isinstance(error, errors.Rejected | errors.AdmissionFailed)
-        if is_lasting or now - self.aborts_fail_since >= _WRITE_PATIENCE:
-            self.abort_refused = str(error)
+        self.rollback = None
 
     def remember_alert_pause(self, pause: AlertPause) -> None:
         self.pending_alert_pauses[pause.fingerprint] = pause
-        while len(self.pending_alert_pauses) > _MAX_ALERT_PAUSES:
+        while len(self.pending_alert_pauses) > MAX_ALERT_PAUSES:
             self.pending_alert_pauses.popitem(last=False)
 
     def forget_written_pauses(self, written: Iterable[AlertPause]) -> None:

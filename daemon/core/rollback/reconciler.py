@@ -2,15 +2,15 @@
 
 import dataclasses
 import functools
-from collections.abc import Mapping, Sequence
+from collections.abc import Sequence
 
 from daemon import errors, protocols
 from daemon.concurrency import backoff
 from daemon.core.cluster.store import Store
 from daemon.core.rollback.executor import Executor
-from daemon.core.rollback.pending_alerts import AlertEvaluator, PendingAlert
+from daemon.core.rollback.pending_alerts import AlertEvaluator, PendingAlert, PendingReplies
 from daemon.core.rollback.policy import (
-    correction_rate,
+    active_rollback,
     drift,
     evaluation,
     messages,
@@ -19,14 +19,15 @@ from daemon.core.rollback.policy import (
     rollback_plan,
     rollback_progress,
 )
+from daemon.core.rollback.policy.active_rollback import State
 from daemon.core.rollback.reconcile_state import ReconcileState, ReconcileStates
-from daemon.core.rollback.rollback_tracking import track_rollback
+from daemon.core.rollback.rollback_tracking import find_record, track_rollback
 from daemon.core.rollback.snapshot import SnapshotBuilder
 from daemon.model.canary import CanaryRef
 from daemon.model.decision import ENDING_REASONS, NO_TRAFFIC_CHANGE_REASONS, CanarySnapshot, Decision, Reason, Verdict
 from daemon.model.gitops import WeightDrift
 from daemon.model.rollback import RollbackPhase
-from daemon.model.route import RouteRef, RouteStatus
+from daemon.model.route import RouteStatus
 from daemon.model.steps import (
     AbortRollout,
     AddAlertPause,
@@ -34,10 +35,7 @@ from daemon.model.steps import (
     Fallback,
     Plan,
     PlanResult,
-    RedirectService,
     RemoveAlertPause,
-    RestoreRoute,
-    ScaleCanaryToZero,
     SetRouteToZero,
     Step,
     StepResult,
@@ -95,13 +93,7 @@ class Reconciler:
         """Returns the seconds until the next pass. ``None`` if only a change in the cluster or an alert needs one."""
         await self._store.wait_for_updates(ref)
         state = self._states.get_or_create(ref)
-        snapshot = self._build_snapshot(ref, state)
-        if snapshot.canary is not None:
-            ended = filter(snapshot.canary.has_resolved, tuple(state.pending_alert_pauses.values()))
-            state.forget_written_pauses((*snapshot.canary.alert_pauses, *ended))
-        replies = self._alert_evaluator.evaluate(pending_alerts, state, snapshot)
-        if pending_alerts:
-            snapshot = self._build_snapshot(ref, state)  # an alert may have started a rollback
+        replies, snapshot = self._evaluate_alerts(state, pending_alerts)
         decision = self._decide(state, snapshot)
         # These can concern the same annotations as the alerts, so they wait for the next pass.
         tidying = () if replies.for_gate else (
@@ -110,30 +102,32 @@ class Reconciler:
             *resolved_alerts.plan_expiry(snapshot),
         )  # fmt: skip
         steps = [*replies.for_gate, *tidying, *rollback_plan.plan_superseded_records(snapshot)]
+        was_zero = state.rollback is not None and state.rollback.was_zero
         if decision is not None:
             planned = rollback_plan.plan_rollback(snapshot, decision, self._fallback).steps
-            steps += [self._with_guard(step) for step in planned] if state.was_zero else planned
-        if state.durable:
+            steps += [self._with_guard(step) for step in planned] if was_zero else planned
+        if state.is_recorded:
             replies.answer_recorded()
         if self._store.burst.is_active and not pending_alerts and steps and all(map(_is_progress, steps)):
             self._store.burst.defer(ref, functools.partial(self._store.notify, ref))
             return None
 
-        was_zero, unwritten_routes = state.was_zero, sum(isinstance(step, SetRouteToZero) for step in steps)
+        unwritten_routes = sum(isinstance(step, SetRouteToZero) for step in steps)
 
         def handle_result(step_result: StepResult) -> None:
             nonlocal unwritten_routes
             if isinstance(step_result.step, SetRouteToZero) and step_result.error is None:
                 unwritten_routes -= 1
-                # Another client can raise the weight before the next pass observes the zero.
-                state.was_zero |= not unwritten_routes
-            if isinstance(step_result.step, CreateRollback):
-                state.durable = step_result.error is None and self._is_open(step_result.step)
-            replies.answer_step(step_result, durable=state.durable)
+                if not unwritten_routes:
+                    state.apply(active_rollback.RoutesWritten())
+            if isinstance(step_result.step, CreateRollback) and state.request is not None:
+                exists = step_result.error is None and self._is_open(step_result.step)
+                state.apply(active_rollback.Recorded(state.request.record_name, exists))
+            replies.answer_step(step_result, durable=state.is_recorded)
             replies.report()
 
         result = await self._executor.execute(Plan(tuple(steps)), handle_result, lambda: self._hold_zero(state))
-        replies.answer_rest(durable=state.durable)
+        replies.answer_rest(durable=state.is_recorded)
         replies.report()
         requeue_after = self._record_result(state, snapshot, decision, result, was_zero=was_zero)
         if state.is_empty:
@@ -142,23 +136,38 @@ class Reconciler:
             return _LATE_PAUSE_POLL_SECONDS
         return requeue_after
 
+    def _evaluate_alerts(
+        self, state: ReconcileState, pending_alerts: Sequence[PendingAlert]
+    ) -> tuple[PendingReplies, CanarySnapshot]:
+        """Reads the cluster once. The snapshot includes what the alerts have started."""
+        observed = self._snapshots.observe(state.ref)
+        snapshot = self._track(state, observed)
+        if snapshot.canary is not None:
+            ended = filter(snapshot.canary.has_resolved, tuple(state.pending_alert_pauses.values()))
+            state.forget_written_pauses((*snapshot.canary.alert_pauses, *ended))
+        replies = self._alert_evaluator.evaluate(pending_alerts, state, snapshot)
+        if state.request is not None and state.request is not snapshot.request:
+            observed = dataclasses.replace(observed, now=state.request.decided_at)
+        return replies, self._track(state, observed) if pending_alerts else snapshot
+
     async def _hold_zero(self, state: ReconcileState) -> float:
         """Writes the routes again while the pass waits for a slow record (invariant 2). Returns the backoff."""
         statuses = self._snapshots.route_statuses(self._store.canary(state.ref))
-        if state.request is None or not state.accepted or all(status.zero is None for status in statuses):
+        rollback = state.rollback
+        if rollback is None or not rollback.has_started or all(status.zero is None for status in statuses):
             return 0.0
         snapshot = self._snapshots.add_state(self._snapshots.observe(state.ref), state)
         has_ended = snapshot.record is not None and snapshot.record.is_finished
-        if has_ended or self._snapshots.is_superseded(state.request, snapshot.canary):
+        if has_ended or self._snapshots.is_superseded(rollback.request, snapshot.canary):
             return 0.0
         planned = rollback_plan.plan_rollback(snapshot, evaluation.evaluate_active(snapshot)).steps
         steps = tuple(self._with_guard(step) for step in planned if isinstance(step, SetRouteToZero | AbortRollout))
         if not steps:
             return 0.0
         if not snapshot.routes_at_zero:
-            state.zero_since = None
+            state.apply(active_rollback.Raised())
         result = await self._executor.execute(Plan(steps), lambda _: None)
-        return self._record_result(state, snapshot, None, result, was_zero=state.was_zero) or 0.0
+        return self._record_result(state, snapshot, None, result, was_zero=rollback.was_zero) or 0.0
 
     @staticmethod
     def _plan_late_pauses(state: ReconcileState, snapshot: CanarySnapshot) -> tuple[Step, ...]:
@@ -185,49 +194,41 @@ class Reconciler:
             return step
         return dataclasses.replace(step, patch=routes.add_tests(route, step.patch))
 
-    def _track(self, ref: CanaryRef, state: ReconcileState) -> CanarySnapshot:
-        observed = self._snapshots.observe(ref)
+    def _track(self, state: ReconcileState, observed: CanarySnapshot) -> CanarySnapshot:
+        """Begins or ends the rollback in memory as the cluster demands, and returns the complete snapshot."""
         track_rollback(state, observed)
-        return self._snapshots.add_state(observed, state)
-
-    def _build_snapshot(self, ref: CanaryRef, state: ReconcileState) -> CanarySnapshot:
-        snapshot = self._track(ref, state)
-        if state.request is not None and self._snapshots.is_superseded(state.request, snapshot.canary):
+        if state.request is not None and self._snapshots.is_superseded(state.request, observed.canary):
             # The rollback ends in memory first, so that work for the new revision waits for no write about the old one.
             state.end_rollback()
-            snapshot = self._track(ref, state)
-        record = snapshot.record
-        if state.request is None or record is None:
-            return snapshot
-        if not record.is_finished and record.dry_run is state.request.dry_run:
-            state.durable = True
-        elif record.is_finished and (state.durable or rollback_plan.is_covered(record, state.request)):
+            track_rollback(state, observed)
+        request, record, canary = state.request, find_record(state, observed), observed.canary
+        if request is None or record is None:
+            return self._snapshots.add_state(observed, state)
+        if not record.is_finished and record.dry_run is request.dry_run:
+            if not state.is_recorded:
+                state.apply(active_rollback.Recorded(record.name, exists=True))
+        elif record.is_finished and (state.is_recorded or rollback_plan.is_covered(record, request)):
             # Another replica or a person has finished this rollback, or one that includes the alert of this request.
             state.end_rollback()
-            return self._track(ref, state)
+            track_rollback(state, observed)
         else:
             # The name belongs to a record of an earlier analysis that the store did not have yet, or one of the two
             # rollbacks is a dry run. Neither may write into the record of the other.
-            canary, request = snapshot.canary, state.request
             name = self._snapshots.next_record_name(canary, dry_run=request.dry_run) if canary else request.record_name
-            state.request, state.durable = dataclasses.replace(request, record_name=name), False
-            return self._track(ref, state)
-        return snapshot
+            state.apply(active_rollback.Recorded(name, exists=False))
+            track_rollback(state, observed)
+        return self._snapshots.add_state(observed, state)
 
     def _decide(self, state: ReconcileState, snapshot: CanarySnapshot) -> Decision | None:
-        if state.request is None:
+        before = state.rollback
+        if before is None:
             return None
-        state.accepted |= snapshot.record is not None and snapshot.record.is_accepted  # by another replica
-        if state.accepted:
+        if before.has_started:
             return evaluation.evaluate_active(snapshot)
-        # A person created the record, and this is its first pass.
         decision = evaluation.evaluate_request(snapshot)
-        # A decision that ends the rollback counts when it is written. Until then each pass evaluates the request again.
-        state.accepted = decision.verdict is not Verdict.IGNORE
-        state.request = rollback_plan.add_route_changes(state.request, snapshot)
-        if not state.reported:
-            state.reported = True
-            self._observer.rollback_decided(state.ref, state.request, decision)
+        state.apply(active_rollback.Evaluated(snapshot, decision))
+        if before.state is State.REQUESTED:
+            self._observer.rollback_decided(state.ref, state.request or before.request, decision)
         return decision
 
     def _is_open(self, step: CreateRollback) -> bool:
@@ -246,19 +247,13 @@ class Reconciler:
         was_zero: bool,
     ) -> float | None:
         """``was_zero``: the routes had been at 0 before these steps, so a route write is a drift correction."""
-        statuses = {status.ref: status for status in snapshot.routes}
+        if was_zero:
+            self._report_drift(state, snapshot, result)
+        state.apply(active_rollback.Executed(snapshot, result.steps, is_correction=was_zero))
         for step_result in result.steps:
             self._observer.step_done(state.ref, step_result)
-            self._update_state(state, snapshot, statuses, step_result, was_zero=was_zero)
+            self._update_state(state, step_result)
             self._report_phase(state.ref, snapshot, step_result)
-        has_lowered = any(isinstance(one.step, SetRouteToZero) and one.error is None for one in result.steps)
-        aborts = [one for one in result.steps if isinstance(one.step, AbortRollout)]
-        for abort in aborts:
-            self._record_abort(state, snapshot, abort)
-        if has_lowered or any(one.error is None for one in aborts):
-            state.corrections_full_at = correction_rate.add_correction(state.corrections_full_at, snapshot.now)
-        if state.request is not None and has_lowered:
-            state.request = rollback_plan.add_route_changes(state.request, snapshot)
         if state.request is not None and decision is not None:
             after = self._store.record(state.ref, state.request.record_name)
             self._report_escalation(state, snapshot, decision)
@@ -268,54 +263,25 @@ class Reconciler:
                     state.end_rollback()
         return self._requeue_after(state, snapshot, result)
 
-    @staticmethod
-    def _record_abort(state: ReconcileState, snapshot: CanarySnapshot, result: StepResult) -> None:
-        if result.error is not None:
-            state.record_failed_abort(result.error, snapshot.now, result.at)
-            return
-        state.aborted_at, state.aborts_fail_since, state.abort_refused = result.at, None, ""
-        state.ended_pause |= snapshot.canary is not None and snapshot.canary.paused_in_controller
-
-    def _update_state(
-        self,
-        state: ReconcileState,
-        snapshot: CanarySnapshot,
-        statuses: Mapping[RouteRef, RouteStatus],
-        result: StepResult,
-        *,
-        was_zero: bool,
-    ) -> None:
+    def _update_state(self, state: ReconcileState, result: StepResult) -> None:
         match result.step:
-            case SetRouteToZero(patch) if result.error is None:
-                state.write_refused = ""
+            case SetRouteToZero() if result.error is None:
                 state.rewrites += 1
-                if was_zero:
-                    state.uncounted_corrections += 1
-                    state.last_drift_at = result.at
-                    raised = statuses[patch.route]
-                    by = self._find_drift_source(raised)
-                    counted = snapshot.record.drift_corrections if snapshot.record is not None else 0
-                    self._observer.drift_corrected(state.ref, raised, by, counted + state.uncounted_corrections)
-            case RedirectService(_, namespace, service, stable) if result.error is None:
-                state.fallback = f"Service {namespace}/{service} selects the stable pods, as {stable} does"
-            case RedirectService() if isinstance(result.error, errors.Rejected | errors.NotFound):
-                state.redirect_refused = True
-            case ScaleCanaryToZero(_, workload) if result.error is None:
-                state.fallback = f"Deployment {workload.namespace}/{workload.name} is scaled to 0"
-            case SetRouteToZero() | RestoreRoute() if isinstance(result.error, errors.Rejected):
-                state.write_refused = str(result.error)
-            case SetRouteToZero() if isinstance(result.error, errors.Unavailable | errors.RateLimited):
-                state.record_failed_write(result.error, snapshot.now, result.at)
             case AddAlertPause(_, pause) if result.error is None:
                 state.pending_alert_pauses.pop(pause.fingerprint, None)
-            case UpdateRollback(record, status_patch) if (
-                result.error is None and status_patch.drift_corrections is not None
-            ):
-                state.uncounted_corrections -= status_patch.drift_corrections - record.drift_corrections
             case UpdateRollback(record) if isinstance(result.error, errors.NotFound):
                 self._store.drop_record(record.namespace, record.name)
             case _:
                 pass
+
+    def _report_drift(self, state: ReconcileState, snapshot: CanarySnapshot, result: PlanResult) -> None:
+        statuses = {status.ref: status for status in snapshot.routes}
+        count = state.rollback.corrections.uncounted if state.rollback is not None else 0
+        count += snapshot.record.drift_corrections if snapshot.record is not None else 0
+        for one in result.steps:
+            if isinstance(one.step, SetRouteToZero) and one.error is None:
+                raised, count = statuses[one.step.patch.route], count + 1
+                self._observer.drift_corrected(state.ref, raised, self._find_drift_source(raised), count)
 
     def _find_drift_source(self, raised: RouteStatus) -> WeightDrift | None:
         """Returns the GitOps controller that raised the weight.
@@ -337,8 +303,8 @@ class Reconciler:
 
     def _report_escalation(self, state: ReconcileState, snapshot: CanarySnapshot, decision: Decision) -> None:
         needs_operator = decision.verdict is Verdict.ESCALATE or decision.reason is Reason.REVISION_PROMOTED
-        if needs_operator and not state.escalated:
-            state.escalated = True
+        if needs_operator and state.rollback is not None and not state.rollback.is_escalated:
+            state.apply(active_rollback.Escalated())
             commands = () if decision.reason in NO_TRAFFIC_CHANGE_REASONS else messages.zero_commands(snapshot)
             self._observer.escalated(state.ref, decision.reason, decision.detail, commands)
 
@@ -347,7 +313,7 @@ class Reconciler:
     def _requeue_after(self, state: ReconcileState, snapshot: CanarySnapshot, result: PlanResult) -> float | None:
         failures = result.errors
         if not any(isinstance(step_result.step, SetRouteToZero) for step_result in result.steps):
-            state.rewrites, state.writes_fail_since = 0, None
+            state.rewrites = 0
         if not failures:
             state.failures = state.conflicts = 0
             if not result.steps:
@@ -377,8 +343,9 @@ class Reconciler:
             rollback_progress.calm_delay(snapshot),
             resolved_alerts.expiry_delay(snapshot),
         ]
-        if state.request is not None and snapshot.awaits_proof and not state.escalated:
-            left = snapshot.limits.deadline - (snapshot.now - state.request.received_at).total_seconds()
+        rollback = state.rollback
+        if rollback is not None and snapshot.awaits_proof and not rollback.is_escalated:
+            left = snapshot.limits.deadline - (snapshot.now - rollback.request.received_at).total_seconds()
             delays.append(None if left <= 0 and any(delays) else max(0.01, left))
         return min(filter(None, delays), default=None)
 

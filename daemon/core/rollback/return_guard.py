@@ -5,6 +5,7 @@ from collections.abc import Callable
 from daemon import protocols
 from daemon.core.cluster.store import Store
 from daemon.core.rollback.policy import returned_revision
+from daemon.core.rollback.policy.active_rollback import ActiveRollback, State
 from daemon.core.rollback.reconcile_state import ReconcileStates
 from daemon.model.canary import Canary, CanaryRef
 from daemon.model.decision import Decision, Reason, Verdict
@@ -42,7 +43,7 @@ class ReturnGuard:
             return
         if returned_revision.has_returned(canary, self._store.workload(canary), last, self._store.revisions(ref)):
             request = returned_revision.build_request(canary, last, self._store.records(ref), self._clock.now())
-            self._states.get_or_create(ref).begin_rollback(request, durable=False, accepted=True)
+            self._states.get_or_create(ref).begin(ActiveRollback(request, State.ZEROING))
             self._request_pass(ref)
             decision = Decision(Verdict.ROLL_BACK, Reason.ROLLBACK_REQUESTED, request.reason)
             self._observer.rollback_decided(ref, request, decision)

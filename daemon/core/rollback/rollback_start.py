@@ -1,14 +1,17 @@
 """Starts a rollback that a leader task has decided."""
 
 from daemon import errors, protocols
+from daemon.compat import _old_calls
 from daemon.core.cluster.store import Store
+from daemon.core.rollback.policy.active_rollback import ActiveRollback, State
 from daemon.core.rollback.reconcile_state import ReconcileStates
 from daemon.model.decision import RollbackRequest
 from daemon.model.rollback import NewRollback
 
 
+@_old_calls.was_optional("states", ReconcileStates)
 async def start_rollback(
-    record: NewRollback, client: protocols.RollbackClient, store: Store, states: ReconcileStates | None
+    record: NewRollback, client: protocols.RollbackClient, store: Store, states: ReconcileStates
 ) -> None:
     """The record starts the rollback on every replica. Raises the error of its write.
 
@@ -17,10 +20,10 @@ async def start_rollback(
     try:
         store.put_record(await client.create(record))
     except errors.ExternalError:
-        if states is not None and not record.dry_run:
+        if not record.dry_run:
             state = states.get_or_create(record.canary)
             if state.request is None or state.request.dry_run:
-                state.begin_rollback(_as_request(record), durable=False, accepted=False)
+                state.begin(ActiveRollback(_as_request(record), State.REQUESTED))
                 store.notify(record.canary)
         raise
 

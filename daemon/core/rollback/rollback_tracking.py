@@ -1,8 +1,7 @@
 """Updates the reconcile state from an observation: which rollback is active, and since when the canary is at zero."""
 
-import dataclasses
-
-from daemon.core.rollback.policy import preconditions
+from daemon.core.rollback.policy import active_rollback, preconditions
+from daemon.core.rollback.policy.active_rollback import ActiveRollback, State
 from daemon.core.rollback.reconcile_state import ReconcileState
 from daemon.model.canary import Canary
 from daemon.model.decision import CanarySnapshot, RollbackRequest
@@ -12,19 +11,7 @@ from daemon.model.rollback import Rollback, Trigger
 def track_rollback(state: ReconcileState, observed: CanarySnapshot) -> None:
     """``observed`` is the result of ``SnapshotBuilder.observe``."""
     _adopt_record(state, observed)
-    if state.request is None:
-        state.canary_missing_since = None
-        return
-    state.request = _with_revision(state.request, observed.canary)
-    state.canary_missing_since = (state.canary_missing_since or observed.now) if observed.canary is None else None
-    if observed.receives_no_traffic:
-        state.zero_since, state.was_zero = state.zero_since or observed.now, True
-    else:
-        state.zero_since = None
-    record = find_record(state, observed)
-    if record is not None and record.released_by and state.released_since is None:
-        state.released_since = observed.now
-        state.write_refused = ""  # a refused write to zero does not mean that the restoration is refused
+    state.apply(active_rollback.Observed(observed, find_record(state, observed)))
 
 
 def find_record(state: ReconcileState, observed: CanarySnapshot) -> Rollback | None:
@@ -48,18 +35,10 @@ def _adopt_record(state: ReconcileState, observed: CanarySnapshot) -> None:
     record = min(open_records, key=lambda one: one.dry_run)
     # Alerts and failures were evaluated before their record was written. The record of a person was not.
     evaluated = record.trigger in {Trigger.ALERT, Trigger.CONTROLLER, Trigger.RETURN}
-    accepted = evaluated or record.timeline.started_at is not None
-    state.begin_rollback(_request_of(record, canary), durable=True, accepted=accepted)
-    state.was_zero = record.timeline.zeroed_at is not None
-    state.escalated = record.timeline.escalated_at is not None
-
-
-def _with_revision(request: RollbackRequest, canary: Canary | None) -> RollbackRequest:
-    """A rollback can begin before the workload is known. A revision that is older than the rollback is not new."""
-    if request.revision or canary is None or canary.analysis_started_at is None:
-        return request
-    is_older = canary.analysis_started_at <= request.received_at
-    return dataclasses.replace(request, revision=canary.revision) if is_older and canary.revision else request
+    has_started = evaluated or record.timeline.started_at is not None
+    reached = State.HOLDING if record.timeline.zeroed_at else State.ZEROING if has_started else State.REQUESTED
+    is_escalated = record.timeline.escalated_at is not None
+    state.begin(ActiveRollback(_request_of(record, canary), reached, is_recorded=True, is_escalated=is_escalated))
 
 
 def _request_of(record: Rollback, canary: Canary | None) -> RollbackRequest:

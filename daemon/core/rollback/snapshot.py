@@ -12,6 +12,7 @@ from daemon.core.cluster.unreadable_objects import UnreadableObjects
 from daemon.core.correlation.canary_index import CorrelationResult
 from daemon.core.rollback import rollback_tracking
 from daemon.core.rollback.policy import correction_rate, messages, preconditions, rollback_plan
+from daemon.core.rollback.policy.active_rollback import ActiveRollback
 from daemon.core.rollback.reconcile_state import ReconcileState
 from daemon.model.alert import Alert
 from daemon.model.canary import PRIMARY_CHANGING, Canary, CanaryPhase, CanaryRef
@@ -20,6 +21,7 @@ from daemon.model.gate import GateProfile, PromotionPolicy
 from daemon.model.resources import FLAGGER_CANARY
 from daemon.model.rollback import Rollback
 from daemon.model.route import OriginalValue, RoutePatch, RouteStatus, percent
+from daemon.model.snapshot_parts import AbsenceFacts, AlertFacts, DriftFacts, PromotionFacts, TrafficFacts
 from daemon.ownership import Grants
 from daemon.parsing import formats
 from daemon.rollouts.controller import Promotion
@@ -77,46 +79,50 @@ class SnapshotBuilder:
             stable_workload=self._store.stable_workload(canary),
             routes=self.route_statuses(canary),
             routes_known=not unread,
-            unread_paths=unread,
-            controller_reports_zero=controller_of(canary).reports_zero(canary),
+            traffic=TrafficFacts(
+                unread, controller_of(canary).reports_zero(canary), find_traffic_end(revisions, canary, now)
+            ),
             records=records,
             version=self._store.version(canary),
             dry_run=self._dry_run,
-            bake_ends_at=self.bake_ends_at(canary) if promotion else None,
-            promoted_at=promotion.at if promotion else None,
-            bake_started_at=promotion.alerts_since if promotion else None,
-            is_finishing=self.is_finishing(canary),
-            traffic_ended_at=find_traffic_end(revisions, canary, now),
+            promotion=PromotionFacts(
+                at=promotion.at if promotion else None,
+                bake_started_at=promotion.alerts_since if promotion else None,
+                bake_ends_at=self.bake_ends_at(canary) if promotion else None,
+                is_finishing=self.is_finishing(canary),
+                revert_command=messages.pullback_command("revert", canary.ref),
+            ),
             opt_in_rules={one.revision: one.opt_in_rules for one in revisions if one.opt_in_rules},
-            revert_command=messages.pullback_command("revert", canary.ref),
             limits=self._limits,
         )
 
     def add_state(self, observed: CanarySnapshot, state: ReconcileState) -> CanarySnapshot:
         """Adds what this replica remembers. ``track_rollback`` has updated ``state`` with the observation."""
-        record = rollback_tracking.find_record(state, observed)
+        rollback, record = state.rollback, rollback_tracking.find_record(state, observed)
+        alerts = AlertFacts(frozenset(state.resolved), tuple(state.pending_alert_pauses.values()))
+        checksum = _checksum(state.request, observed.canary)
+        read_error = self._find_read_problem(state.ref, record) if observed.canary is None else ""
+        if rollback is None:
+            return dataclasses.replace(
+                observed, alerts=alerts, checksum=checksum, absence=AbsenceFacts(None, read_error)
+            )
+        corrections = rollback.corrections
         return dataclasses.replace(
             observed,
-            request=state.request,
+            alerts=alerts,
+            request=rollback.request,
             record=record,
-            zero_since=state.zero_since,
-            proof=state.proof,
-            proof_blocked_by=state.proof_blocked_by,
-            drift_corrections=state.uncounted_corrections + (record.drift_corrections if record is not None else 0),
-            last_drift_at=state.last_drift_at,
-            correction_delay=correction_rate.find_delay(state.corrections_full_at, observed.now),
-            checksum=_checksum(state.request, observed.canary),
-            resolved_alerts=frozenset(state.resolved),
-            pending_alert_pauses=tuple(state.pending_alert_pauses.values()),
-            write_refused=state.write_refused,
-            abort_refused=state.abort_refused,
-            aborted_at=state.aborted_at,
-            ended_pause=state.ended_pause,
-            redirect_refused=state.redirect_refused,
-            applied_fallback=state.fallback,
-            canary_missing_since=state.canary_missing_since,
-            read_error=self._find_read_problem(state.ref, record) if observed.canary is None else "",
-            restore_patches=self._plan_release(observed, state) if record is not None and record.released_by else (),
+            checksum=checksum,
+            zero=rollback.zero,
+            writes=rollback.writes,
+            abort=rollback.abort,
+            drift=DriftFacts(
+                corrections.uncounted + (record.drift_corrections if record is not None else 0),
+                corrections.last_at,
+                correction_rate.find_delay(corrections.full_at, observed.now),
+            ),
+            absence=AbsenceFacts(rollback.canary_missing_since, read_error),
+            restore_patches=self._plan_release(observed, rollback) if record is not None and record.released_by else (),
         )
 
     def _find_read_problem(self, ref: CanaryRef, record: Rollback | None) -> str:
@@ -134,19 +140,19 @@ class SnapshotBuilder:
             self._latest_key = key
         return self._latest_statuses
 
-    def _plan_release(self, observed: CanarySnapshot, state: ReconcileState) -> tuple[RoutePatch, ...] | None:
+    def _plan_release(self, observed: CanarySnapshot, rollback: ActiveRollback) -> tuple[RoutePatch, ...] | None:
         """Returns the patches that restore the routes of a released rollback. ``None`` if it is too early for them.
 
         A replica that has not observed the release yet would treat the restored route as drift. Pods that Pullback has
         removed need time to start again. Those that a controller has removed return only with the next analysis.
         """
         canary = observed.canary
-        if canary is None or state.request is None or state.released_since is None:
+        if canary is None or rollback.released_since is None:
             return ()
-        elapsed = (observed.now - state.released_since).total_seconds()
+        elapsed = (observed.now - rollback.released_since).total_seconds()
         if elapsed < RELEASE_PROPAGATION_SECONDS:
             return None
-        patches = self.plan_restorations(canary, state.request.originals)
+        patches = self.plan_restorations(canary, rollback.request.originals)
         expects_pods = not canary.has_controller and elapsed < _POD_START_SECONDS
         return None if patches and expects_pods and not preconditions.can_restore_routes(observed) else patches
 

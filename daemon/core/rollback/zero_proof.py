@@ -13,11 +13,13 @@ from collections.abc import Callable, Sequence
 from daemon import errors, protocols
 from daemon.core.cluster.burst import AlertBurst
 from daemon.core.cluster.store import Store
+from daemon.core.rollback.policy.active_rollback import ProofBlocked, Raised
 from daemon.core.rollback.reconcile_state import ReconcileState, ReconcileStates
 from daemon.core.rollback.snapshot import SnapshotBuilder
 from daemon.model.canary import Canary, CanaryRef
 from daemon.model.decision import UNKNOWN_PREFIX, ZeroProof, has_no_pods
 from daemon.model.route import Route, describe_shared_paths
+from daemon.model.snapshot_parts import ZeroFacts
 from daemon.rollouts.controllers import controller_of
 from daemon.routing import routes
 
@@ -46,6 +48,10 @@ class _Traffic:
     has_stopped: bool = False
     problem: str = ""
     """Why the requests have not stopped, or why that is unknown although Prometheus should have the data."""
+
+
+def _zero(state: ReconcileState) -> ZeroFacts:
+    return state.rollback.zero if state.rollback is not None else ZeroFacts()
 
 
 class ZeroProver:
@@ -107,7 +113,7 @@ class ZeroProver:
             canary = self._store.canary(ref)
             if state is None or state.request is None or canary is None:
                 return
-            proved = state.proof is not None or self._has_recorded_proof(state)
+            proved = _zero(state).proof is not None or self._has_recorded_proof(state)
             await asyncio.sleep(
                 self._timing.read_interval_after_proof if proved else self._seconds_until_next_read(state)
             )
@@ -132,7 +138,7 @@ class ZeroProver:
 
     def _seconds_at_zero(self, state: ReconcileState) -> float | None:
         """Returns for how long all routes have been at zero without a break. ``None`` if they are not."""
-        since = state.zero_since
+        since = _zero(state).since
         if since is None:
             return None
         now = asyncio.get_running_loop().time()
@@ -166,26 +172,26 @@ class ZeroProver:
     async def _prove(self, ref: CanaryRef, canary: Canary, state: ReconcileState) -> None:
         await self._update_zero_since(state)
         canary = self._store.canary(ref) or canary
-        since, seconds = state.zero_since, self._seconds_at_zero(state)
+        since, seconds = _zero(state).since, self._seconds_at_zero(state)
         if seconds is None or seconds < self._timing.window:
             return
         shared = describe_shared_paths(self._snapshots.route_statuses(canary))
         has_pods = not (has_no_pods(self._store.workload(canary)) or controller_of(canary).reports_no_pods(canary))
         if shared and has_pods:
-            state.proof_blocked_by = f"{shared}: the Service also selects the canary's pods, until they are gone"
+            state.apply(ProofBlocked(f"{shared}: the Service also selects the canary's pods, until they are gone"))
             return
         pending = self._describe_pending_routes(canary)
         traffic = await self._observe_traffic(canary, state)
         if has_pods and not traffic.has_stopped and not self._store.routes_known(canary):
             unread = self._store.unread_paths(canary)
-            state.proof_blocked_by = f"Pullback cannot read the routes of {unread}, and the canary still has pods"
+            state.apply(ProofBlocked(f"Pullback cannot read the routes of {unread}, and the canary still has pods"))
             return
         # If the requests have stopped, the proxies have applied the routes, whatever the gateway reports.
         unapplied = "" if traffic.has_stopped else pending or await self._describe_propagation(seconds)
-        state.proof_blocked_by = "; ".join(filter(None, (pending or unapplied, traffic.problem)))
+        state.apply(ProofBlocked("; ".join(filter(None, (pending or unapplied, traffic.problem)))))
         # The routes or the leadership can have changed while Prometheus answered.
         await self._update_zero_since(state)
-        if unapplied or traffic.problem or state.zero_since != since or not self._leader.is_leading:
+        if unapplied or traffic.problem or _zero(state).since != since or not self._leader.is_leading:
             return
         statements = [self._describe_routes(canary, state, seconds)]
         statements += [f"the canary has no pods, so {shared} reaches stable pods only"] if shared else []
@@ -193,7 +199,7 @@ class ZeroProver:
         statements += traffic.statements
         if not traffic.has_stopped:
             statements += self._describe_unknown_routes(canary)
-        state.proof = ZeroProof(self._clock.now(), tuple(statements))
+        state.apply(ZeroProof(self._clock.now(), tuple(statements)))
         self._enqueue(ref)
 
     async def _update_zero_since(self, state: ReconcileState) -> None:
@@ -201,7 +207,7 @@ class ZeroProver:
         await self._store.wait_for_updates(state.ref)
         canary = self._store.canary(state.ref)
         if canary is None or not all(status.at_zero for status in self._snapshots.route_statuses(canary)):
-            state.zero_since = None
+            state.apply(Raised())
 
     # -- Prometheus
 

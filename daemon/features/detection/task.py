@@ -1,6 +1,7 @@
 """Starts a rollback if requests of the canary fail or are slow more often than those of stable."""
 
 from daemon import protocols
+from daemon.compat import _old_calls
 from daemon.core.cluster.store import Store
 from daemon.core.leader.election import Leadership
 from daemon.core.rollback.policy import rollback_plan
@@ -20,6 +21,7 @@ class DetectionTask:
 
     name = "detection"
 
+    @_old_calls.was_optional("states", ReconcileStates)
     def __init__(
         self,
         *,
@@ -28,7 +30,7 @@ class DetectionTask:
         rollback_client: protocols.RollbackClient,
         clock: protocols.Clock,
         dry_run: bool,
-        states: ReconcileStates | None = None,
+        states: ReconcileStates,
         acts_on_all: bool = True,
     ) -> None:
         """Without ``acts_on_all``, only canaries with the annotation ``pullback.dev/detection`` are rolled back."""

@@ -240,7 +240,7 @@ class RollbackNoticeTask:
         # With an empty state, because building a snapshot changes the state.
         snapshot = self._snapshots.build(record.canary, ReconcileState(record.canary))
         commands = messages.zero_commands(snapshot)
-        return rollback_summary.build_summary(record, canary, commands, snapshot.revert_command, self._style)
+        return rollback_summary.build_summary(record, canary, commands, snapshot.promotion.revert_command, self._style)
 
     async def _send(self, record: Rollback, due: Sequence[Notice], leadership: Leadership) -> None:
         ref, name = record.canary, record.name

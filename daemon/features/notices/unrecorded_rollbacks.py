@@ -109,12 +109,12 @@ class UnrecordedRollbacks(Observer):
 
     def _start_deliveries(self, ref: CanaryRef, deliveries: asyncio.TaskGroup) -> None:
         failure, state = self._find_failure(ref), self._states.get(ref)
-        if failure is None or not failure.problem or state is None or state.request is None:
+        if failure is None or not failure.problem or state is None or (rollback := state.rollback) is None:
             return
-        record = self._store.record(ref, state.request.record_name)
+        record = self._store.record(ref, rollback.request.record_name)
         seconds = asyncio.get_running_loop().time() - failure.since
-        is_escalated = state.escalated or bool(state.write_refused or state.abort_refused)
-        key = unrecorded_notices.find_due_key(state.request, record, seconds, is_escalated=is_escalated)
+        is_escalated = rollback.is_escalated or bool(rollback.writes.refused or rollback.abort.refused)
+        key = unrecorded_notices.find_due_key(rollback.request, record, seconds, is_escalated=is_escalated)
         due = [name for name in self._channels if key and (name, key) not in failure.started]
         if not due:
             return

@@ -8,6 +8,7 @@ import dataclasses
 import datetime
 
 from daemon import errors, protocols
+from daemon.compat import _old_calls
 from daemon.core.cluster.policy import revisions
 from daemon.core.cluster.record_updater import RevisionUpdater
 from daemon.core.cluster.store import Store
@@ -62,6 +63,7 @@ class StageDriver:
 
     name = "stage-driver"
 
+    @_old_calls.was_optional("states", ReconcileStates)
     def __init__(
         self,
         *,
@@ -75,7 +77,7 @@ class StageDriver:
         clock: protocols.Clock,
         dry_run: bool,
         timing: StageDriverTiming,
-        states: ReconcileStates | None = None,
+        states: ReconcileStates,
     ) -> None:
         self._states = states
         self._store = store

@@ -170,7 +170,9 @@ class DashboardService:
         canary = self._store.canary(record.canary)
         snapshot = self._snapshots.build(record.canary, ReconcileState(record.canary))
         manual = messages.zero_commands(snapshot)
-        summary = rollback_summary.build_summary(record, canary, manual, snapshot.revert_command, self._summary_options)
+        summary = rollback_summary.build_summary(
+            record, canary, manual, snapshot.promotion.revert_command, self._summary_options
+        )
         first_failure, last_request = await self._charts.first_failure_and_last_request(record)
         return rollback_document(record) | {
             "now": timestamp(self._clock.now()),

@@ -24,7 +24,7 @@ def evaluate_alert(snapshot: CanarySnapshot, alert: Alert, rule: PolicyRule, lab
         return _evaluate_resolved(snapshot, alert, rule)
     if alert.is_drill:
         return _evaluate_drill(snapshot, alert, rule, labels)
-    if rule.action is AlertAction.ROLLBACK and snapshot.bake_ends_at is not None:
+    if rule.action is AlertAction.ROLLBACK and snapshot.promotion.bake_ends_at is not None:
         return _evaluate_after_promotion(snapshot, alert, labels)
     is_interrupted = rule.action is AlertAction.ROLLBACK and preconditions.is_zero_without_record(snapshot, alert)
     failed = (
@@ -44,7 +44,7 @@ def _evaluate_earlier(snapshot: CanarySnapshot, alert: Alert, labels: LabelNames
     if failed.reason not in {Reason.ALERT_OLDER_THAN_REVISION, Reason.ALREADY_HANDLED}:
         return failed
     is_other_version = preconditions.check_alert_version(snapshot, alert, labels) is not None
-    if is_other_version or snapshot.dry_run or alert.key in snapshot.resolved_alerts:
+    if is_other_version or snapshot.dry_run or alert.key in snapshot.alerts.resolved:
         return failed
     return Decision(Verdict.PAUSE, failed.reason, f"{failed.detail}; no traffic increase while it fires")
 
@@ -70,14 +70,14 @@ def build_lasting_pause(snapshot: CanarySnapshot, alert: Alert, decision: Decisi
     if decision.verdict is not Verdict.ROLL_BACK or snapshot.canary is None or alert.is_drill:
         return None
     pause = build_pause(snapshot.canary, alert, decision)
-    is_known = alert.key in snapshot.resolved_alerts or pause in snapshot.canary.alert_pauses
+    is_known = alert.key in snapshot.alerts.resolved or pause in snapshot.canary.alert_pauses
     return None if pause.revision != ANY_REVISION or is_known else pause
 
 
 def find_resolved_pauses(snapshot: CanarySnapshot) -> tuple[str, ...]:
     """The fingerprints of pauses whose alert is resolved and has not fired again."""
-    firing = {pause.fingerprint for pause in snapshot.pending_alert_pauses}
-    latest_starts = dict(sorted(key for key in snapshot.resolved_alerts if key[0] not in firing))
+    firing = {pause.fingerprint for pause in snapshot.alerts.pending_pauses}
+    latest_starts = dict(sorted(key for key in snapshot.alerts.resolved if key[0] not in firing))
     return tuple(
         pause.fingerprint
         for pause in (snapshot.canary.alert_pauses if snapshot.canary else ())
@@ -128,7 +128,7 @@ def _evaluate_pause(snapshot: CanarySnapshot, alert: Alert) -> Decision:
     promotion = preconditions.check_no_promotion(snapshot)
     if promotion is not None:
         return Decision(Verdict.IGNORE, promotion.reason, "no traffic increase is left to pause")
-    if alert.key in snapshot.resolved_alerts:
+    if alert.key in snapshot.alerts.resolved:
         return Decision(Verdict.IGNORE, Reason.FIRING_AFTER_RESOLVED, "the alert is already resolved")
     if snapshot.dry_run:
         return Decision(Verdict.IGNORE, Reason.DRY_RUN, f"{alert.name} would pause the canary")

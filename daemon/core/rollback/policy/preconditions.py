@@ -64,7 +64,12 @@ def check_alert_version(snapshot: CanarySnapshot, alert: Alert, labels: LabelNam
         return None
     other = versions.find_other_version(alert, snapshot.canary, snapshot.workload, labels)
     stable = snapshot.stable_workload
-    if other and snapshot.bake_ends_at is not None and stable and stable.all_images == snapshot.workload.all_images:
+    if (
+        other
+        and snapshot.promotion.bake_ends_at is not None
+        and stable
+        and stable.all_images == snapshot.workload.all_images
+    ):
         # The stable pods keep their earlier version label if a subset selects them by it.
         other = versions.find_other_version(alert, snapshot.canary, stable, labels) and other
     return Decision(Verdict.IGNORE, Reason.NAMES_ANOTHER_VERSION, other) if other else None
@@ -94,11 +99,11 @@ def check_alert_not_handled(snapshot: CanarySnapshot, alert: Alert) -> Decision 
 def escalate_after_promotion(snapshot: CanarySnapshot, alert: Alert) -> Decision | None:
     """Escalates an alert about a revision that was just promoted: only a person can revert it."""
     canary = snapshot.canary
-    if canary is None or snapshot.bake_ends_at is None or canary.analysis_started_at is None:
+    if canary is None or snapshot.promotion.bake_ends_at is None or canary.analysis_started_at is None:
         return None
-    promoted_at = snapshot.promoted_at or canary.analysis_started_at
+    promoted_at = snapshot.promotion.at or canary.analysis_started_at
     # The stable version takes the new template when the promotion starts, minutes before the promotion ends.
-    started_at = snapshot.bake_started_at or canary.analysis_started_at
+    started_at = snapshot.promotion.bake_started_at or canary.analysis_started_at
     if started_at - alert.starts_at > datetime.timedelta(seconds=snapshot.limits.clock_tolerance):
         return Decision(
             Verdict.IGNORE, Reason.ALERT_OLDER_THAN_REVISION,
@@ -111,7 +116,7 @@ def escalate_after_promotion(snapshot: CanarySnapshot, alert: Alert) -> Decision
     return Decision(
         Verdict.ESCALATE, Reason.ALERT_AFTER_PROMOTION,
         f"{alert.name} fires for a revision promoted at {promoted_at:%H:%M:%SZ}, whose traffic cannot be removed; "
-        f"revert the workload: {snapshot.revert_command}",
+        f"revert the workload: {snapshot.promotion.revert_command}",
     )  # fmt: skip
 
 
@@ -141,12 +146,12 @@ def is_zero_without_record(snapshot: CanarySnapshot, alert: Alert) -> bool:
     A replica can write the routes and stop before it has stored the record. Alertmanager then repeats the alert.
     """
     canary = snapshot.canary
-    if canary is None or canary.is_removed or snapshot.is_finishing:
+    if canary is None or canary.is_removed or snapshot.promotion.is_finishing:
         return False
     if canary.has_controller and not (controller_of(canary).has_failed(canary) and is_last_writer(snapshot.routes)):
         return False
     # The record of the revision can lack the weights, too. Pullback owns the fields that it has just written.
-    ended_at = snapshot.traffic_ended_at or (snapshot.now if is_last_writer(snapshot.routes) else None)
+    ended_at = snapshot.traffic.ended_at or (snapshot.now if is_last_writer(snapshot.routes) else None)
     if ended_at is None:
         return False
     has_record = any(one.revision == canary.revision and not one.dry_run for one in snapshot.records)
@@ -155,7 +160,7 @@ def is_zero_without_record(snapshot: CanarySnapshot, alert: Alert) -> bool:
 
 def has_request_taken_effect(snapshot: CanarySnapshot) -> bool:
     """Whether the traffic has ended after the request. Another replica can have acted before this one evaluates it."""
-    request, ended_at = snapshot.request, snapshot.traffic_ended_at
+    request, ended_at = snapshot.request, snapshot.traffic.ended_at
     return request is not None and ended_at is not None and request.received_at <= ended_at and not request.dry_run
 
 
@@ -179,20 +184,20 @@ def check_no_promotion(snapshot: CanarySnapshot) -> Decision | None:
         return Decision(
             Verdict.ESCALATE, Reason.PROMOTION_IN_PROGRESS,
             f"phase {canary.phase}: the stable version already has the new template, so no traffic is moved; "
-            f"revert the workload: {snapshot.revert_command}",
+            f"revert the workload: {snapshot.promotion.revert_command}",
         )  # fmt: skip
     if canary.promotion_failed:
         return Decision(
             Verdict.ESCALATE, Reason.PROMOTION_FAILED,
             "phase Failed with the canary at 100%: the promotion failed and the stable version has the new template, "
-            f"so no traffic is moved; revert the workload: {snapshot.revert_command}",
+            f"so no traffic is moved; revert the workload: {snapshot.promotion.revert_command}",
         )  # fmt: skip
     was_zero = snapshot.record is not None and snapshot.record.timeline.zeroed_at is not None
-    if snapshot.is_finishing and not snapshot.routes_at_zero and not was_zero:
+    if snapshot.promotion.is_finishing and not snapshot.routes_at_zero and not was_zero:
         return Decision(
             Verdict.ESCALATE, Reason.PROMOTION_IN_PROGRESS,
             f"the stable Deployment {canary.stable_workload} takes over this version, so no traffic is moved; "
-            f"revert the workload: {snapshot.revert_command}",
+            f"revert the workload: {snapshot.promotion.revert_command}",
         )  # fmt: skip
     return None
 
@@ -225,12 +230,12 @@ def check_not_promoted(snapshot: CanarySnapshot) -> Decision | None:
     canary = snapshot.canary
     if canary is None:
         return None
-    if canary.phase not in {CanaryPhase.SUCCEEDED, CanaryPhase.INITIALIZED} and snapshot.bake_ends_at is None:
+    if canary.phase not in {CanaryPhase.SUCCEEDED, CanaryPhase.INITIALIZED} and snapshot.promotion.bake_ends_at is None:
         return None
     return Decision(
         Verdict.IGNORE, Reason.REVISION_PROMOTED,
         f"phase {canary.phase}: revision {canary.revision} is the stable version now; "
-        f"revert the workload: {snapshot.revert_command}",
+        f"revert the workload: {snapshot.promotion.revert_command}",
     )  # fmt: skip
 
 
@@ -304,13 +309,15 @@ def check_failure_not_accepted(snapshot: CanarySnapshot) -> Decision | None:
     canary = snapshot.canary
     if canary is None or canary.phase is not CanaryPhase.FAILED or not snapshot.receives_no_traffic:
         return None
-    if snapshot.proof is None and not (snapshot.record and snapshot.record.timeline.proved_at):
+    if snapshot.zero.proof is None and not (snapshot.record and snapshot.record.timeline.proved_at):
         return None
     if controller_of(canary).needs_abort(canary, is_stable_ready=True):
         return None
     other_paths = "no pods left" if has_no_pods(snapshot.workload) else f"{canary.controller} reports 0%"
     state = "routes at 0" if snapshot.routes_known else other_paths
-    statements = snapshot.proof.statements if snapshot.proof else snapshot.record.proof if snapshot.record else ()
+    statements = (
+        snapshot.zero.proof.statements if snapshot.zero.proof else snapshot.record.proof if snapshot.record else ()
+    )
     unknown = [statement for statement in statements if statement.startswith(UNKNOWN_PREFIX)]
     proved = f"proved except for {'; '.join(unknown)}" if unknown else "proved"
     return Decision(Verdict.IGNORE, Reason.FAILURE_ACCEPTED, f"phase {canary.phase}, {state}, {proved}")
@@ -320,26 +327,30 @@ def check_write_accepted(snapshot: CanarySnapshot) -> Decision | None:
     """The writes must take effect. One that is rejected or always undone needs a person before the deadline."""
     canary = snapshot.canary
     needs_abort = canary is not None and controller_of(canary).needs_abort(canary, is_stable_ready=True)
-    if snapshot.abort_refused and (needs_abort or not snapshot.receives_no_traffic):
-        return Decision(Verdict.ESCALATE, Reason.WRITE_REJECTED, f"the abort fails: {snapshot.abort_refused}")
+    if snapshot.abort.refused and (needs_abort or not snapshot.receives_no_traffic):
+        return Decision(Verdict.ESCALATE, Reason.WRITE_REJECTED, f"the abort fails: {snapshot.abort.refused}")
     raised = [route for route in snapshot.routes if not route.at_zero]
-    if snapshot.correction_delay and (raised or needs_abort):
+    if snapshot.drift.delay and (raised or needs_abort):
         changes = (f"{next(iter(route.writers), 'another client')} raises {route.ref}" for route in raised)
         return Decision(
             Verdict.ESCALATE, Reason.WRITE_REJECTED,
             f"{'; '.join(changes) or 'another client undoes the abort'} again after each write of Pullback, so the "
             "canary gets requests; Pullback now writes once per second; stop that client",
         )  # fmt: skip
-    if not snapshot.write_refused or snapshot.routes_at_zero:
+    if not snapshot.writes.refused or snapshot.routes_at_zero:
         return None
-    fallback = f"; fallback: {snapshot.applied_fallback}" if snapshot.applied_fallback else ""
-    return Decision(Verdict.ESCALATE, Reason.WRITE_REJECTED, snapshot.write_refused + fallback)
+    fallback = f"; fallback: {snapshot.writes.fallback}" if snapshot.writes.fallback else ""
+    return Decision(Verdict.ESCALATE, Reason.WRITE_REJECTED, snapshot.writes.refused + fallback)
 
 
 def check_deadline(snapshot: CanarySnapshot) -> Decision | None:
     """0% must be proved within ``rollback.deadline``."""
     request, record = snapshot.request, snapshot.record
-    if request is None or snapshot.proof is not None or (record is not None and record.timeline.proved_at is not None):
+    if (
+        request is None
+        or snapshot.zero.proof is not None
+        or (record is not None and record.timeline.proved_at is not None)
+    ):
         return None
     seconds = (snapshot.now - request.received_at).total_seconds()
     if seconds < snapshot.limits.deadline:
@@ -358,10 +369,10 @@ def _describe_missing_proof(snapshot: CanarySnapshot) -> str:
         wait = controller_of(canary).wait_before_zero(snapshot, canary) if canary else None
         return f"still above 0: {raised}" + (f"; {wait.detail}" if wait else "")
     if canary is not None and not snapshot.receives_no_traffic:
-        paths = snapshot.unread_paths or f"provider {canary.provider}"
+        paths = snapshot.traffic.unread_paths or f"provider {canary.provider}"
         return f"Pullback cannot write routes of {paths}; {controller_of(canary).texts.not_stopped}"
     state = "routes are at 0" if snapshot.routes_known else "the controller reports 0%"
-    reason = f": {snapshot.proof_blocked_by}" if snapshot.proof_blocked_by else ""
+    reason = f": {snapshot.zero.blocked_by}" if snapshot.zero.blocked_by else ""
     return f"{state}, but no proof that traffic has stopped{reason}"
 
 
@@ -371,14 +382,14 @@ def describe_unwritable_routes(snapshot: CanarySnapshot) -> str:
     if canary is None or snapshot.routes_known:
         return ""
     interval = f" (every {canary.analysis_interval})" if canary.analysis_interval else ""
-    paths = snapshot.unread_paths or canary.provider
+    paths = snapshot.traffic.unread_paths or canary.provider
     return f"Pullback cannot write routes of {paths}, so {controller_of(canary).texts.stop}{interval}"
 
 
 def describe_ended_pause(snapshot: CanarySnapshot) -> str:
     """Says that the rollback overrides a pause of the controller. Empty if there is none."""
     canary = snapshot.canary
-    if canary is None or not (canary.paused_in_controller or snapshot.ended_pause):
+    if canary is None or not (canary.paused_in_controller or snapshot.abort.ended_pause):
         return ""
     return f"the rollback ends the pause of the {canary.object_kind.kind}"
 
@@ -390,8 +401,8 @@ def hold_without_canary(snapshot: CanarySnapshot) -> Decision | None:
     """Keeps a rollback active while its canary object is missing for a short time, or cannot be read."""
     if remaining_hold_seconds(snapshot) is None or snapshot.request is None:
         return None
-    if snapshot.read_error:
-        detail = f"the object of {snapshot.request.canary} cannot be read: {snapshot.read_error}"
+    if snapshot.absence.read_error:
+        detail = f"the object of {snapshot.request.canary} cannot be read: {snapshot.absence.read_error}"
     else:
         detail = (
             f"the canary {snapshot.request.canary} is removed; the rollback stays active for "
@@ -406,11 +417,11 @@ def remaining_hold_seconds(snapshot: CanarySnapshot) -> float | None:
     This applies only to canaries without a controller. Without its Canary or Rollout, a controller raises no weight.
     """
     record = snapshot.record
-    if snapshot.canary is None and snapshot.read_error:
+    if snapshot.canary is None and snapshot.absence.read_error:
         return DELETED_CANARY_HOLD_SECONDS  # the object exists, so the rollback is not over
-    if snapshot.canary is not None or snapshot.canary_missing_since is None or record is None or not record.is_active:
+    if snapshot.canary is not None or snapshot.absence.since is None or record is None or not record.is_active:
         return None
     if is_controller_kind(record.canary_kind):
         return None
-    left = DELETED_CANARY_HOLD_SECONDS - (snapshot.now - snapshot.canary_missing_since).total_seconds()
+    left = DELETED_CANARY_HOLD_SECONDS - (snapshot.now - snapshot.absence.since).total_seconds()
     return left if left > 0 else None

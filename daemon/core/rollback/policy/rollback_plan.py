@@ -19,6 +19,7 @@ from daemon.core.rollback.policy.rollback_records import (
     next_record_name,
     record_name,
 )
+from daemon.model.annotations import MAX_ALERT_PAUSES
 from daemon.model.canary import Canary
 from daemon.model.decision import CanarySnapshot, Decision, Reason, Verdict
 from daemon.model.steps import (
@@ -52,8 +53,6 @@ __all__ = [
 ]
 
 _MIN_ABORT_PAUSE, _MAX_ABORT_PAUSE = 0.25, 30.0
-_MAX_ALERT_PAUSES = 20
-"""Per canary object, because the size of annotations is limited. One alert is enough to keep the gate closed."""
 
 
 def plan_rollback(snapshot: CanarySnapshot, decision: Decision, fallback: Fallback = Fallback.NONE) -> Plan:
@@ -73,7 +72,7 @@ def plan_rollback(snapshot: CanarySnapshot, decision: Decision, fallback: Fallba
         return Plan(tuple(RestoreRoute(patch, canary.backends) for patch in snapshot.restore_patches or ()))
     if record is None:
         # An alert after a promotion moves no traffic. Its record is the source of the notices.
-        is_after_promotion = decision.reason is Reason.REVISION_PROMOTED and snapshot.bake_ends_at is not None
+        is_after_promotion = decision.reason is Reason.REVISION_PROMOTED and snapshot.promotion.bake_ends_at is not None
         if decision.verdict is not Verdict.IGNORE or decision.reason is Reason.DRY_RUN or is_after_promotion:
             steps.append(CreateRollback(build_record(snapshot, request)))
     elif not record.is_finished and record.dry_run is request.dry_run:
@@ -86,7 +85,7 @@ def plan_rollback(snapshot: CanarySnapshot, decision: Decision, fallback: Fallba
 def _is_restoring(snapshot: CanarySnapshot) -> bool:
     """Whether a released rollback restores routes now, or waits to do so."""
     is_due = bool(snapshot.restore_patches) and preconditions.can_restore_routes(snapshot)
-    return (is_due or snapshot.restore_patches is None) and not snapshot.write_refused
+    return (is_due or snapshot.restore_patches is None) and not snapshot.writes.refused
 
 
 def zero_delay(snapshot: CanarySnapshot) -> float | None:
@@ -96,7 +95,7 @@ def zero_delay(snapshot: CanarySnapshot) -> float | None:
         return None
     wait = controller_of(canary).wait_before_zero(snapshot, canary)
     delays = _abort_delay(snapshot, canary), wait.seconds if wait is not None else None
-    return snapshot.correction_delay or min(filter(None, delays), default=None)
+    return snapshot.drift.delay or min(filter(None, delays), default=None)
 
 
 def _abort_delay(snapshot: CanarySnapshot, canary: Canary) -> float | None:
@@ -104,14 +103,14 @@ def _abort_delay(snapshot: CanarySnapshot, canary: Canary) -> float | None:
     request, has_failed = snapshot.request, controller_of(canary).has_failed(canary)
     if request is None or not canary.abort_requested or (has_failed and snapshot.receives_no_traffic):
         return None
-    last = snapshot.aborted_at or request.decided_at
+    last = snapshot.abort.sent_at or request.decided_at
     pause = min(max((last - request.decided_at).total_seconds(), _MIN_ABORT_PAUSE), _MAX_ABORT_PAUSE)
     return max(0.0, pause - (snapshot.now - last).total_seconds())
 
 
 def _plan_zero(snapshot: CanarySnapshot, canary: Canary, *, is_stable_ready: bool) -> list[Step]:
     """Aborts the release if the controller would write its weights again, and writes the routes."""
-    if snapshot.correction_delay:
+    if snapshot.drift.delay:
         return []
     controller = controller_of(canary)
     is_due = controller.needs_abort(canary, is_stable_ready=is_stable_ready) or _abort_delay(snapshot, canary) == 0
@@ -134,9 +133,9 @@ def plan_alert_pauses(snapshot: CanarySnapshot) -> tuple[Step, ...]:
     if outdated:
         steps.append(RemoveAlertPause(canary.ref, outdated))
     if not snapshot.awaits_proof:
-        pending = (pause for pause in snapshot.pending_alert_pauses if not canary.has_resolved(pause))
+        pending = (pause for pause in snapshot.alerts.pending_pauses if not canary.has_resolved(pause))
         missing = [pause for pause in pending if pause not in canary.alert_pauses]
-        free = max(0, _MAX_ALERT_PAUSES - len(canary.alert_pauses))
+        free = max(0, MAX_ALERT_PAUSES - len(canary.alert_pauses))
         steps += [AddAlertPause(canary.ref, pause) for pause in missing[:free]]
     return tuple(steps)
 

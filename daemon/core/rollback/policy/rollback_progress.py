@@ -65,18 +65,18 @@ def build_status_patch(
         progress.timeline = dataclasses.replace(progress.timeline, escalated_at=snapshot.now)
         progress.add_condition(ConditionType.ESCALATED, decision.reason, decision.detail)
         progress.phase = RollbackPhase.ESCALATED
-    elif decision.verdict is Verdict.ESCALATE and snapshot.zero_since is None and record.timeline.zeroed_at:
+    elif decision.verdict is Verdict.ESCALATE and snapshot.zero.since is None and record.timeline.zeroed_at:
         # The canary has traffic again after an earlier escalation had ended.
         progress.message = decision.detail if record.phase is not RollbackPhase.ESCALATED else None
         progress.phase = RollbackPhase.ESCALATED
-    if snapshot.applied_fallback and ConditionType.FALLBACK_APPLIED not in progress.conditions:
-        message = f"a route cannot be written ({snapshot.write_refused}); {snapshot.applied_fallback}"
+    if snapshot.writes.fallback and ConditionType.FALLBACK_APPLIED not in progress.conditions:
+        message = f"a route cannot be written ({snapshot.writes.refused}); {snapshot.writes.fallback}"
         progress.add_condition(ConditionType.FALLBACK_APPLIED, Reason.WRITE_REJECTED, message)
     if is_zero_required(request, decision) or decision.reason is Reason.FAILURE_ACCEPTED:
         _add_zero(progress, snapshot, request, record, decision)
     if decision.reason is Reason.ROLLBACK_ACTIVE and calm_delay(snapshot) == 0:
         progress.phase, progress.message = RollbackPhase.PROVED, "the canary stays at 0% again"
-    if decision.reason is Reason.RELEASED and snapshot.restore_patches and not snapshot.write_refused:
+    if decision.reason is Reason.RELEASED and snapshot.restore_patches and not snapshot.writes.refused:
         progress.add_condition(ConditionType.RESTORE_PENDING, decision.reason, "the canary has no ready pods")
     if decision.verdict is Verdict.IGNORE:
         is_zeroed = (record.timeline.zeroed_at or progress.timeline.zeroed_at) is not None
@@ -89,24 +89,28 @@ def build_status_patch(
 def _add_zero(
     progress: _Progress, snapshot: CanarySnapshot, request: RollbackRequest, record: Rollback, decision: Decision
 ) -> None:
-    if record.timeline.zeroed_at is None and snapshot.zero_since is not None:
+    if record.timeline.zeroed_at is None and snapshot.zero.since is not None:
         # A route whose backend was replaced has no path to the canary any more, and is at 0 too.
         at_zero = {route.ref for route in snapshot.routes} | {change.route for change in request.weights}
         message = f"routes at 0: {', '.join(map(str, sorted(at_zero))) or 'none reach the canary'}"
         if not snapshot.routes_known and snapshot.canary is not None:
-            other = f"{snapshot.canary.controller} reports 0%" if snapshot.controller_reports_zero else "no pods left"
+            other = (
+                f"{snapshot.canary.controller} reports 0%"
+                if snapshot.traffic.controller_reports_zero
+                else "no pods left"
+            )
             message = f"{message}; {other}" if at_zero else other
         message = "; ".join(filter(None, (message, preconditions.describe_ended_pause(snapshot))))
         shared = describe_shared_paths(snapshot.routes)
         if shared:
             message += f"; {shared} uses a Service that selects the canary's pods too, until they are deleted"
-        progress.timeline = dataclasses.replace(progress.timeline, zeroed_at=snapshot.zero_since)
+        progress.timeline = dataclasses.replace(progress.timeline, zeroed_at=snapshot.zero.since)
         progress.reach(RollbackPhase.ZEROED)
         progress.add_condition(ConditionType.ZEROED, decision.reason, message)
-    if record.timeline.proved_at is None and snapshot.proof is not None:
-        progress.timeline = dataclasses.replace(progress.timeline, proved_at=snapshot.proof.at)
+    if record.timeline.proved_at is None and snapshot.zero.proof is not None:
+        progress.timeline = dataclasses.replace(progress.timeline, proved_at=snapshot.zero.proof.at)
         progress.reach(RollbackPhase.PROVED)
-        progress.add_condition(ConditionType.PROVED, decision.reason, "; ".join(snapshot.proof.statements))
+        progress.add_condition(ConditionType.PROVED, decision.reason, "; ".join(snapshot.zero.proof.statements))
 
 
 def _build_patch(
@@ -128,10 +132,10 @@ def _build_patch(
         timeline=timeline,
         seconds_to_zero=None if seconds is None else round(max(0.0, seconds), 6),
         checksum=snapshot.checksum if snapshot.checksum and snapshot.checksum != record.checksum else None,
-        drift_corrections=snapshot.drift_corrections if _is_drift_due(snapshot, record, progress) else None,
+        drift_corrections=snapshot.drift.corrections if _is_drift_due(snapshot, record, progress) else None,
         weights=request.weights if is_first or len(request.weights) > len(record.weights) else None,
         originals=originals if is_first or len(originals) > len(record.originals) else None,
-        proof=snapshot.proof.statements if timeline.proved_at is not None and snapshot.proof else None,
+        proof=snapshot.zero.proof.statements if timeline.proved_at is not None and snapshot.zero.proof else None,
         conditions=conditions if conditions != record.conditions else None,
         message=progress.message,
     )
@@ -143,7 +147,7 @@ def _is_drift_due(snapshot: CanarySnapshot, record: Rollback, progress: _Progres
     Another client can raise the weight ten times a second for minutes. So the number is written when it has doubled,
     after a pause, and with each important change.
     """
-    count = snapshot.drift_corrections
+    count = snapshot.drift.corrections
     if count <= record.drift_corrections:
         return False
     is_important = progress.timeline.escalated_at is not None or progress.timeline.proved_at is not None
@@ -154,16 +158,16 @@ def _is_drift_due(snapshot: CanarySnapshot, record: Rollback, progress: _Progres
 def drift_update_delay(snapshot: CanarySnapshot) -> float | None:
     """Seconds until the number of drift corrections is written. ``None`` if the record has it."""
     record = snapshot.record
-    if record is None or record.is_finished or snapshot.last_drift_at is None:
+    if record is None or record.is_finished or snapshot.drift.last_at is None:
         return None
-    if snapshot.drift_corrections <= record.drift_corrections:
+    if snapshot.drift.corrections <= record.drift_corrections:
         return None
-    return max(0.0, _DRIFT_PAUSE_SECONDS - (snapshot.now - snapshot.last_drift_at).total_seconds())
+    return max(0.0, _DRIFT_PAUSE_SECONDS - (snapshot.now - snapshot.drift.last_at).total_seconds())
 
 
 def calm_delay(snapshot: CanarySnapshot) -> float | None:
     """Seconds until a rollback that has escalated after its proof counts as proved again. ``None`` for all others."""
-    record, since = snapshot.record, snapshot.zero_since
+    record, since = snapshot.record, snapshot.zero.since
     if record is None or since is None or record.phase is not RollbackPhase.ESCALATED or not record.timeline.proved_at:
         return None
     return max(0.0, correction_rate.CALM_SECONDS - (snapshot.now - since).total_seconds())
@@ -180,7 +184,9 @@ def _final_phase(decision: Decision, *, is_zeroed: bool) -> RollbackPhase:
 def _describe_end(snapshot: CanarySnapshot, decision: Decision) -> str:
     if decision.reason is Reason.RELEASED and snapshot.restore_patches:
         left = ", ".join(str(patch.route) for patch in snapshot.restore_patches)
-        why = ", because the write was rejected" if snapshot.write_refused else " until the canary has ready pods again"
+        why = (
+            ", because the write was rejected" if snapshot.writes.refused else " until the canary has ready pods again"
+        )
         return f"{decision.reason}: {decision.detail}; not restored{why}: {left}"
     if decision.reason is not Reason.DRY_RUN:
         return f"{decision.reason}: {decision.detail}"

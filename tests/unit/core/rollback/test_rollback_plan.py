@@ -14,6 +14,7 @@ from hypothesis import strategies as st
 from daemon.core.rollback.policy import evaluation, rollback_plan
 from daemon.core.rollback.policy.rollback_plan import next_record_name, record_name
 from daemon.kubernetes import rollback_client
+from daemon.model.annotations import MAX_ALERT_PAUSES
 from daemon.model.canary import PRIMARY_CHANGING, CanaryPhase, CanaryRef
 from daemon.model.decision import CanarySnapshot, Decision, Reason, Verdict
 from daemon.model.rollback import FINISHED, ConditionType, Rollback, RollbackPhase, StatusPatch, Timeline
@@ -234,7 +235,7 @@ def test_pauses_of_earlier_revisions_are_removed() -> None:
 
 def test_the_number_of_alert_pauses_is_limited() -> None:
     """The API server rejects objects with more than 256 KiB of annotations."""
-    written = tuple(samples.pause(f"w{number}") for number in range(15))
+    written = tuple(samples.pause(f"w{number}") for number in range(MAX_ALERT_PAUSES - 5))
     firing = tuple(samples.pause(f"f{number}") for number in range(30))
     found = rollback_plan.plan_alert_pauses(
         samples.snapshot(canary=samples.canary(alert_pauses=written), pending_alert_pauses=firing)

@@ -1,0 +1,88 @@
+"""Decorators that let a class or function accept the calls of earlier releases. Type checkers reject these calls."""
+
+import dataclasses
+import functools
+import inspect
+from collections.abc import Callable, Iterable, Mapping
+from typing import Any, TypeVar, cast
+
+_Function = TypeVar("_Function", bound=Callable[..., Any])
+_Class = TypeVar("_Class", bound=type)
+
+
+def adapts(name: str, convert: Callable[[Any], Any], *, was_optional: bool = False) -> Callable[[_Function], _Function]:
+    """Passes the argument ``name`` through ``convert``, which gets ``None`` for an optional one that is missing."""
+
+    def decorate(function: _Function) -> _Function:
+        signature = inspect.signature(function)
+        parameters = signature.parameters.values()
+        signature = signature.replace(
+            parameters=[one.replace(default=None) if was_optional and one.name == name else one for one in parameters]
+        )
+
+        @functools.wraps(function)
+        def call(*args: Any, **kwargs: Any) -> Any:
+            bound = signature.bind(*args, **kwargs)
+            bound.arguments[name] = convert(bound.arguments.get(name))
+            return function(*bound.args, **bound.kwargs)
+
+        vars(call)["__signature__"] = signature
+        return cast(_Function, call)
+
+    return decorate
+
+
+def was_optional(name: str, build_default: Callable[[], Any]) -> Callable[[_Function], _Function]:
+    return adapts(name, lambda value: build_default() if value is None else value, was_optional=True)
+
+
+def read_path(value: Any, path: str) -> Any:
+    return functools.reduce(getattr, path.split("."), value)
+
+
+def replace_path(value: Any, path: str, new: Any) -> Any:
+    """A copy of nested frozen dataclasses, with another value at a path such as ``zero.since``."""
+    name, _, rest = path.partition(".")
+    return dataclasses.replace(value, **{name: replace_path(getattr(value, name), rest, new) if rest else new})
+
+
+def accept_old_fields(cls: type, old_order: Iterable[str], setters: Mapping[str, Callable[[Any, Any], None]]) -> None:
+    """Lets the constructor take the fields of an earlier release, in their order. ``setters`` stores the moved ones."""
+    initialize, order = vars(cls)["__init__"], tuple(old_order)
+    current = dict(inspect.signature(cls).parameters)
+
+    @functools.wraps(initialize)
+    def call(self: Any, *args: Any, **kwargs: Any) -> None:
+        if args:
+            if len(args) > len(order) or not kwargs.keys().isdisjoint(order[: len(args)]):
+                raise TypeError(f"{cls.__name__}() got too many positional arguments")
+            kwargs.update(zip(order, args, strict=False))
+        if kwargs.keys().isdisjoint(setters):
+            initialize(self, **kwargs)
+            return
+        initialize(self, **{name: value for name, value in kwargs.items() if name not in setters})
+        for name in filter(kwargs.__contains__, setters):
+            setters[name](self, kwargs[name])
+
+    kind = inspect.Parameter.POSITIONAL_OR_KEYWORD
+    parameters = [current.pop(name, inspect.Parameter(name, kind, default=None)).replace(kind=kind) for name in order]
+    parameters += [one.replace(kind=inspect.Parameter.KEYWORD_ONLY) for one in current.values()]
+    vars(call)["__signature__"] = inspect.Signature([inspect.Parameter("self", kind), *parameters])
+    cls.__init__ = call  # type: ignore[misc]
+
+
+def with_flat_fields(old_fields: Mapping[str, str | None]) -> Callable[[_Class], _Class]:
+    """For a frozen dataclass whose fields have moved into parts. ``old_fields`` has the new path of each moved one."""
+
+    def write(path: str, instance: Any, value: Any) -> None:
+        part, _, rest = path.partition(".")
+        object.__setattr__(instance, part, replace_path(getattr(instance, part), rest, value))
+
+    def decorate(cls: _Class) -> _Class:
+        moved = {name: path for name, path in old_fields.items() if path is not None}
+        accept_old_fields(cls, old_fields, {name: functools.partial(write, path) for name, path in moved.items()})
+        for name, path in moved.items():
+            setattr(cls, name, property(functools.partial(read_path, path=path)))
+        return cls
+
+    return decorate

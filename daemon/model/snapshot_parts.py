@@ -1,0 +1,108 @@
+"""The parts of a ``CanarySnapshot``, one for each subject."""
+
+import dataclasses
+import datetime
+
+from daemon.model.canary import AlertPause
+
+
+@dataclasses.dataclass(frozen=True, slots=True)
+class ZeroProof:
+    """The observations that show that no traffic reaches the canary."""
+
+    at: datetime.datetime
+    statements: tuple[str, ...]
+
+
+@dataclasses.dataclass(frozen=True, slots=True)
+class ZeroFacts:
+    """How far the rollback has come towards its proof."""
+
+    since: datetime.datetime | None = None
+    """The beginning of the current period in which all routes are at zero."""
+    proof: ZeroProof | None = None
+    blocked_by: str = ""
+    """Why routes at zero do not prove zero yet."""
+
+
+@dataclasses.dataclass(frozen=True, slots=True)
+class WriteFacts:
+    """What has become of the writes to the routes."""
+
+    failing_since: datetime.datetime | None = None
+    refused: str = ""
+    """Why the API server refuses the write to a route. Empty if it does not."""
+    redirect_refused: bool = False
+    """The canary's Service cannot be redirected to the stable pods."""
+    fallback: str = ""
+    """The fallback that replaced the refused write. Empty if there was none."""
+
+
+@dataclasses.dataclass(frozen=True, slots=True)
+class AbortFacts:
+    """What has become of the abort of the controller's release."""
+
+    sent_at: datetime.datetime | None = None
+    """When this replica last sent the abort."""
+    failing_since: datetime.datetime | None = None
+    refused: str = ""
+    """Why the API server refuses the abort. Empty if it does not."""
+    ended_pause: bool = False
+    """The abort has ended a pause of the controller."""
+
+
+@dataclasses.dataclass(frozen=True, slots=True)
+class DriftFacts:
+    """How Pullback has set raised weights back to zero."""
+
+    corrections: int = 0
+    last_at: datetime.datetime | None = None
+    delay: float = 0.0
+    """Seconds until Pullback may write the next correction."""
+
+
+@dataclasses.dataclass(frozen=True, slots=True)
+class AlertFacts:
+    """What this replica remembers about the alerts of the canary."""
+
+    resolved: frozenset[tuple[str, datetime.datetime]] = frozenset()
+    pending_pauses: tuple[AlertPause, ...] = ()
+    """Pauses of firing critical alerts that are not written to the canary object yet."""
+
+
+@dataclasses.dataclass(frozen=True, slots=True)
+class PromotionFacts:
+    """Whether the revision is the stable version, or about to become it. The times are set only in the bake time."""
+
+    at: datetime.datetime | None = None
+    """When the revision became the stable version."""
+    bake_started_at: datetime.datetime | None = None
+    """Start of the promotion, if known. Alerts that began later can be about the promoted revision."""
+    bake_ends_at: datetime.datetime | None = None
+    """Until then, an alert about the revision escalates."""
+    is_finishing: bool = False
+    """The canary has had all requests, and the stable Deployment takes over its version."""
+    revert_command: str = ""
+    """The command that reverts the workload to its last good version."""
+
+
+@dataclasses.dataclass(frozen=True, slots=True)
+class TrafficFacts:
+    """What is known about the traffic, beside the routes that Pullback reads."""
+
+    unread_paths: str = ""
+    """The paths that make ``routes_known`` false, as messages name them."""
+    controller_reports_zero: bool = False
+    """The controller has failed the revision, and reports that it has removed its traffic. This is no proof."""
+    ended_at: datetime.datetime | None = None
+    """When the controller has failed the release. Without one: when the routes of an unfinished release went to 0."""
+
+
+@dataclasses.dataclass(frozen=True, slots=True)
+class AbsenceFacts:
+    """Why the snapshot has no canary."""
+
+    since: datetime.datetime | None = None
+    """Since when the canary of an active rollback does not exist."""
+    read_error: str = ""
+    """Why the canary object, which exists, cannot be read."""
