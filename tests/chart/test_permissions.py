@@ -211,7 +211,7 @@ def test_every_call_of_the_daemon_is_allowed() -> None:
     may = DAEMON | JOBS | REVERTS | {"leases.coordination.k8s.io": {"get", "create", "update"}}
     may["services"] = REDIRECT["services"] | REVERTS["services"]
     made: Permissions = {}
-    clients = ("kubernetes", "checks", "notifiers", "evidence")
+    clients = ("kubernetes", "core", "features")
     for path in (path for name in clients for path in (ROOT / "daemon" / name).rglob("*.py")):
         for resource, verb in calls(path):
             made.setdefault(resource, set()).add(verb)

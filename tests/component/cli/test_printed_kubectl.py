@@ -66,7 +66,7 @@ SAMPLES = {
 
 TESTED_ELSEWHERE = {
     'kubectl patch canaries.flagger.app VALUE -n VALUE --type=merge -p \'{"spec":{"skipAnalysis":true}}\'': (
-        "component/test_revert.py"
+        "component/features/revert/test_revert.py"
     ),
     "kubectl patch VALUE --type=json VALUE -p VALUE": "component/test_cli.py",
 }

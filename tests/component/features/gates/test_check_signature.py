@@ -21,7 +21,7 @@ from tests.support.servers.image_registry import Registry, running
 
 PROGRAM = f"""#!{sys.executable}
 import json, os, pathlib, sys, time
-folder = pathlib.Path(__file__).parents[2]
+folder = pathlib.Path(__file__).parent
 docker = pathlib.Path(os.environ["DOCKER_CONFIG"], "config.json")
 call = {{"arguments": sys.argv[1:], "environment": dict(os.environ), "pid": os.getpid(), "cwd": os.getcwd(),
          "docker": docker.read_text() if docker.exists() else ""}}
