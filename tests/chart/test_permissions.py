@@ -215,7 +215,7 @@ def test_every_call_of_the_daemon_is_allowed() -> None:
     for path in (path for name in clients for path in (ROOT / "daemon" / name).rglob("*.py")):
         for resource, verb in calls(path):
             made.setdefault(resource, set()).add(verb)
-            permissions = PEOPLE["approver"] | EVIDENCE if path.name == "user_client.py" else may
+            permissions = PEOPLE["approver"] | EVIDENCE if path.parent.name == "actions" else may
             assert verb in permissions.get(resource, set()), f"{path.name}: {verb} {resource}"
     # Verify that the function above still finds these calls.
     assert made["rollbacks/status.pullback.dev"] == {"patch"}

@@ -68,7 +68,7 @@ TESTED_ELSEWHERE = {
     'kubectl patch canaries.flagger.app VALUE -n VALUE --type=merge -p \'{"spec":{"skipAnalysis":true}}\'': (
         "component/features/revert/test_revert.py"
     ),
-    "kubectl patch VALUE --type=json VALUE -p VALUE": "component/test_cli.py",
+    "kubectl patch VALUE --type=json VALUE -p VALUE": "component/cli/test_cli.py",
 }
 """Commands that other tests run."""
 
