@@ -216,12 +216,13 @@ _MAX_MESSAGE_LENGTH = 200
 def describe_pending(name: str, condition: Mapping[str, Any], generation: int) -> str:
     """Why the controller ``name`` may still use an earlier generation. Empty if the condition is true for this one.
 
-    An absent condition is an empty mapping.
+    An absent condition is an empty mapping. Some controllers, such as Linkerd and APISIX, name no generation. Only the
+    status of their conditions counts.
     """
     if not condition:
         return f"{name} has not processed generation {generation}"
     kind, observed, status = text(condition.get("type")), condition.get("observedGeneration"), condition.get("status")
-    if type(observed) is not int or observed < generation:
+    if observed is not None and (type(observed) is not int or observed < generation):
         applied = f"generation {observed}" if type(observed) is int else "an unknown generation"
         return f"{name} has not applied generation {generation}: its condition {kind} is for {applied}"
     if status == "True":
@@ -302,8 +303,8 @@ class BackendPatcher(abc.ABC):
         self._replaced: dict[tuple[int, int], Mapping[str, Any]] = {}
         """New references of replaced backends, by the indexes of rule and backend."""
         self._references: dict[Service, dict[Backend, list[Mapping[str, Any]]]] = {}
-        self._ports: dict[Backend, tuple[int | str, ...]] = {}
-        """The ports on which this object uses a backend, by number or by name."""
+        self._ports: dict[Backend, dict[str, Any]] = {}
+        """The ports on which this object uses a backend, by their JSON."""
         self._restored: dict[str, set[int]] = {}
         """Positions of restored entries by the pointer of their list."""
 
@@ -326,13 +327,17 @@ class BackendPatcher(abc.ABC):
         reference = {**entry.native, "name": replacement.service}
         if entry.backend is not None and entry.backend.namespace != replacement.namespace:
             reference["namespace"] = replacement.namespace
+        return reference | self._find_port(entry, replacement)
+
+    def _find_port(self, entry: WeightedBackend, replacement: Backend) -> dict[str, Any]:
+        """The field ``port`` if it must change, because the object uses the other Service only on other ports."""
+        if entry.backend is not None and entry.backend.key == replacement.key:
+            return {}
         if replacement not in self._ports:
             ports = (native.get("port") for native in self._find_references(replacement))
-            self._ports[replacement] = tuple(dict.fromkeys(port for port in ports if isinstance(port, int | str)))
+            self._ports[replacement] = {_to_text(port): port for port in ports if port and not isinstance(port, list)}
         used = self._ports[replacement]
-        if used and entry.native.get("port") not in used:
-            reference["port"] = used[0]
-        return reference
+        return {"port": next(iter(used.values()))} if used and _to_text(entry.native.get("port")) not in used else {}
 
     @abc.abstractmethod
     def _restore_mirror(self, rule: Rule, original: OriginalValue) -> None:

@@ -7,6 +7,7 @@ none. So a weight is enough where a stable backend is in the same rule, and the 
 
 from collections.abc import Collection, Iterable, Sequence
 
+from daemon.model.resources import ROLLOUTS
 from daemon.model.route import (
     Backend,
     CanaryBackends,
@@ -201,6 +202,9 @@ class _ZeroPlanner:
         if rule.closed_by is ClosedBy.KIND:
             if fraction > 0:
                 self._add_path(rule.path, fraction, weighted=False)
+            if self._route.controller_owner == ROLLOUTS.kind:
+                return  # Argo Rollouts restores the rule at once. It points the Service at the stable pods instead.
+            if fraction > 0:
                 self._add_change(rule.path, fraction)
             if must_close:
                 self._edits.append(CloseRule(index))

@@ -45,6 +45,8 @@ _SECTION = "rules"
 _WEIGHTS = WeightSemantics(default=1, largest=1_000_000)
 _REFERENCE = ("group", "kind", "namespace", "name", "port")
 """The fields of an entry that identify its backend."""
+_CORE_GROUPS = (None, "", "core")
+"""Linkerd also accepts the name ``core`` for the API group of a Service."""
 _BACKEND_FILTERS = re.compile(r"backendRefs\[(\d{1,5})\]\.filters")
 
 
@@ -107,7 +109,7 @@ def read_reference_grant(document: Mapping[str, Any]) -> ReferenceGrant:
     metadata, spec = mapping(document.get("metadata")), mapping(document.get("spec"))
     targets = [
         one for one in map(mapping, sequence(spec.get("to")))
-        if text(one.get("kind")) == "Service" and not text(one.get("group"))
+        if text(one.get("kind")) == "Service" and one.get("group") in _CORE_GROUPS
     ]  # fmt: skip
     names = frozenset(text(one.get("name")) for one in targets)
     sources = frozenset(
@@ -157,7 +159,7 @@ def _reference(entry: object) -> dict[str, Any]:
 
 def _backend(native: Mapping[str, Any], namespace: str) -> Backend | None:
     name, owner = native.get("name"), native.get("namespace")
-    if native.get("group") not in (None, "") or native.get("kind") not in (None, "Service"):
+    if native.get("group") not in _CORE_GROUPS or native.get("kind") not in (None, "Service"):
         return None
     if not isinstance(name, str) or not name or not isinstance(owner, str | None):
         return None

@@ -206,11 +206,10 @@ class _Patcher(BackendPatcher):
         self._builder.write("add" if entry.stated_weight is None else "replace", f"{entry.pointer}/weight", weight)
 
     def _refer_to(self, entry: WeightedBackend, replacement: Backend) -> Mapping[str, Any]:
-        """The destination of ``replacement``. Other fields, such as the port, do not change."""
         destination = {**entry.native, "host": self._find_host(entry, replacement), "subset": replacement.subset}
         if not replacement.subset:
             del destination["subset"]
-        return destination
+        return destination | self._find_port(entry, replacement)
 
     def _find_host(self, entry: WeightedBackend, backend: Backend) -> str:
         """The host in the spelling that the object uses for this backend, else in the spelling of the old host."""

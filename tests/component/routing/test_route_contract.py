@@ -275,3 +275,31 @@ async def test_a_patch_can_test_any_text(value: str, cluster: Cluster, setup: Ca
         written = await client.patch(USER, VIRTUAL_SERVICES_V1, setup.namespace, "podinfo", operations)
 
     assert (written["spec"]["hosts"], written["spec"]["http"][0]["match"]) == (["new"], match)
+
+
+def _port_references(node):
+    if isinstance(node, dict) and "port" in node and isinstance(node.get("name", node.get("host")), str):
+        yield node
+    for child in node.values() if isinstance(node, dict) else node if isinstance(node, list) else ():
+        yield from _port_references(child)
+
+
+@pytest.mark.parametrize("kind", sorted(ROUTE_KINDS))
+def test_a_rule_that_moves_to_stable_gets_the_port_of_stable(kind):
+    document = SAMPLES[kind].document("shop")
+    for entry in (entry for rule in document["spec"].get("http", ()) for entry in rule["route"]):
+        entry["destination"]["port"] = {}
+
+    def ports(document):
+        found = (one for one in _port_references(document["spec"]) if "canary" not in one.get("name", one.get("host")))
+        return {one["port"]["number"] if isinstance(one["port"], dict) else one["port"] for one in found}
+
+    for one in _port_references(document["spec"]):
+        number = 8080 if "canary" in one.get("name", one.get("host")) else 80
+        one["port"] = {"number": number} if isinstance(one["port"], dict) else number
+    route = parse(document)
+    patch = routes.inspect(route, backends("shop")).zero
+
+    assert ports(routes.patched_document(route, patch.operations)) == ports(document)
+    restored = routes.undo_rollback(routes.preview(route, patch.operations), patch.originals)
+    assert [one.native for one in restored.rules[0].backends] == [one.native for one in route.rules[0].backends]

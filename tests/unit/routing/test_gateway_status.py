@@ -63,8 +63,9 @@ def test_a_route_without_a_status_is_pending(status: Any) -> None:
             [condition(), condition("ResolvedRefs", generation=3)],
             f"{GATEWAY} has not applied generation 4: its condition ResolvedRefs is for generation 3",
         ),
+        ([condition(generation=None)], ""),
         (
-            [condition(generation=None)],
+            [condition(generation="4")],
             f"{GATEWAY} has not applied generation 4: its condition Accepted is for an unknown generation",
         ),
         (
