@@ -8,7 +8,7 @@ from typing import Any
 from daemon import errors
 from daemon.app.dependencies import Dependencies
 from daemon.cli import arguments, cluster, rollback_commands, terminal
-from daemon.cli.route_check import find_route_problems
+from daemon.cli.route_check import _prepare_subsets, find_route_problems
 from daemon.cli.terminal import ProgressLine
 from daemon.features.actions.user_actions import PlannedRevert, plan_revert
 from daemon.features.revert.clients import KubernetesRevertClient
@@ -100,6 +100,7 @@ async def _execute(settings: Settings, plan: PlannedRevert, wait: float, reason:
     clock = Dependencies().clock
     async with cluster.connect(settings) as client:
         reverter = Reverter(_build_client(client), clock, replaces_flagger=True)
+        plan = await _prepare(settings, client, plan)
         if plan.choice is not None:
             await reverter.begin(plan.canary, plan.state, plan.choice, await cluster.read_user_or_login(client), reason)
         started_at, step = clock.now(), await reverter.advance(plan.canary)
@@ -114,6 +115,20 @@ async def _execute(settings: Settings, plan: PlannedRevert, wait: float, reason:
             step = await _return_to_primary(settings, client, plan.canary, wait)
         state = await _build_client(client).read(plan.canary)
     return _result_document(plan, state, step, (clock.now() - started_at).total_seconds(), has_waited=wait > 0)
+
+
+async def _prepare(settings: Settings, client: KubernetesClient, plan: PlannedRevert) -> PlannedRevert:
+    """The plan with the earlier version label, if the subsets allow it. Warns of what the revert leaves as it is."""
+    if plan.choice is None:
+        return plan
+    if configs := text.to_single_line(", ".join(plan.canary.tracked_configs)):
+        terminal.print_warning(
+            f"a revert changes only the pod template; restore {configs} if the release has changed it"
+        )
+    canary = await _prepare_subsets(settings, client, plan.canary)
+    if canary == plan.canary:
+        return plan
+    return await plan_revert(canary, 0.0, (), _build_client(client), plan.choice.template.number) or plan
 
 
 def _describe_step(step: revert_steps.RevertStep) -> str:

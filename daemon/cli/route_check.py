@@ -1,13 +1,15 @@
-"""Verifies where the routes of a canary lead, before a command reports success."""
+"""Keeps pods behind the routes of a canary while a command replaces them, and verifies where the routes lead."""
 
 import asyncio
 import dataclasses
 from collections.abc import Sequence
 
-from daemon.cli import cluster
+from daemon.cli import cluster, terminal
 from daemon.core.cluster.policy import empty_routes
+from daemon.kubernetes import _version_subsets
+from daemon.kubernetes.client import KubernetesClient
 from daemon.kubernetes.pod_selectors import read_service_selectors
-from daemon.model.canary import CanaryRef
+from daemon.model.canary import Canary, CanaryRef
 from daemon.settings import Settings
 
 _POLL_SECONDS = 1.0
@@ -32,3 +34,21 @@ async def find_route_problems(settings: Settings, ref: CanaryRef, images: Sequen
             if not problems or loop.time() >= deadline:
                 return "; ".join(problems)
             await asyncio.sleep(_POLL_SECONDS)
+
+
+async def _prepare_subsets(settings: Settings, client: KubernetesClient, canary: Canary) -> Canary:
+    """Returns the canary with the labels that the stable pods must keep, and says what the next deployment does."""
+    names = ", ".join(sorted(_version_subsets.find_version_labels(canary)))
+    freed = await _version_subsets.free_version_labels(client, canary, settings.kubernetes.cluster_domain)
+    if _version_subsets.find_version_labels(freed):
+        terminal.print_warning(
+            f"the pods of {canary.stable_workload} keep their label {names}, because a subset selects them by it; a "
+            "deployment that changes both leaves the subset without ready pods for a time, and its requests fail; "
+            "first let the subset select a label that does not change"
+        )
+    elif names:
+        terminal.print_warning(
+            f"the stable subset now selects the pods of {canary.stable_workload} with any label {names}; deploy no "
+            "manifests with the replaced version, because their subset would have no ready pods for a time"
+        )
+    return freed

@@ -11,7 +11,7 @@ from daemon.cli import arguments, cluster, status_report, terminal
 from daemon.core.cluster.policy import revisions
 from daemon.features.status.health_cache import HealthReader
 from daemon.features.status.policy.canary_health import CanaryHealth, HealthState
-from daemon.model.canary import Canary, CanaryRef
+from daemon.model.canary import PRIMARY_CHANGING, Canary, CanaryRef
 from daemon.model.revision import RevisionPhase
 from daemon.parsing import formats
 from daemon.settings import Settings
@@ -44,7 +44,7 @@ def run_wait(options: argparse.Namespace) -> int:
 
 async def _wait(settings: Settings, ref: CanaryRef, timeout: float) -> tuple[Result, str]:
     loop = asyncio.get_running_loop()
-    started, printed, template = loop.time(), "", ""
+    started, printed, template, has_started = loop.time(), "", "", False
     async with cluster.connect(settings) as client:
         view = await cluster.read_cluster(settings, client)
         while True:
@@ -59,7 +59,11 @@ async def _wait(settings: Settings, ref: CanaryRef, timeout: float) -> tuple[Res
                 return Result.SUPERSEDED, f"{workload.name} has another pod template now"
             health = HealthReader(view.store, view.snapshots, cluster.build_gate_service(view, settings)).read(canary)
             waited = loop.time() - started
-            if ended := _find_result(view, canary, health, template, waited):
+            has_started |= canary.is_under_analysis or canary.phase in PRIMARY_CHANGING
+            # A new ConfigMap or Secret changes no pod template, so the result can still be that of the last release.
+            is_settled = _is_noticed(canary, waited) or waited >= timeout
+            is_current = has_started or is_settled or not canary.config_hash
+            if is_current and (ended := _find_result(view, canary, health, template, waited, is_settled=is_settled)):
                 return ended
             progress = f"{view.snapshots.weight(canary) or 0:g}%  {status_report.STATE_LABELS[health.state]}"
             if progress != printed:
@@ -76,11 +80,18 @@ async def _wait(settings: Settings, ref: CanaryRef, timeout: float) -> tuple[Res
 
 
 def _find_result(
-    view: ClusterView, canary: Canary, health: CanaryHealth, template: str, waited: float
+    view: ClusterView, canary: Canary, health: CanaryHealth, template: str, waited: float, *, is_settled: bool
 ) -> tuple[Result, str] | None:
     """Directly after a deployment, the status of the canary is still that of the previous release."""
-    record = revisions.find_by_template(view.store.revisions(canary.ref), template)
-    if record is not None and record.revision == canary.revision:
+    records = view.store.revisions(canary.ref)
+    record = revisions.find_by_template(records, template)
+    is_back = revisions.is_back_at_stable(canary, records)
+    is_recorded = record is not None and record.revision == canary.revision
+    workload, stable = view.store.workload(canary), view.store.stable_workload(canary)
+    is_deployed = workload is not None and (stable or workload).all_images == workload.all_images
+    if is_back and (is_recorded or (is_deployed and is_settled)):
+        return Result.UNCHANGED, "the workload has the stable version again"
+    if record is not None and is_recorded:
         needs_person = health.state is HealthState.ACTION_REQUIRED and health.affects_users
         if needs_person or health.state in _FAILED_STATES:
             return Result.FAILED, health.why
@@ -89,9 +100,11 @@ def _find_result(
         if record.phase is RevisionPhase.PROMOTED and health.state is HealthState.IDLE:
             return Result.PROMOTED, f"{record.version or record.revision} is the stable version"
         return None
-    workload, stable = view.store.workload(canary), view.store.stable_workload(canary)
-    is_deployed = workload is not None and (stable or workload).all_images == workload.all_images
-    is_noticed = waited > 2 * formats.duration_or_default(canary.analysis_interval, _DEFAULT_INTERVAL_SECONDS)
-    if health.state is HealthState.IDLE and is_deployed and is_noticed and not canary.suspended:
+    if health.state is HealthState.IDLE and is_deployed and _is_noticed(canary, waited) and not canary.suspended:
         return Result.UNCHANGED, "no release is in progress, and the stable version runs these images"
     return None
+
+
+def _is_noticed(canary: Canary, waited: float) -> bool:
+    """Whether the controller would have started a release by now."""
+    return waited > 2 * formats.duration_or_default(canary.analysis_interval, _DEFAULT_INTERVAL_SECONDS)

@@ -330,6 +330,12 @@ def _examine_provider(canary: Canary, document: Document, store: DocumentStore) 
             "moves only as they start again", "enough stable pods for all traffic until the release ends",
             "remove dynamicStableScale, or accept the delay",
         )  # fmt: skip
+    for field in canary.traffic.blocking_fields if canary.traffic is not None else ():
+        yield warn(
+            "canary/abort-stops", document.locate("spec", "strategy", "canary", field),
+            f"with dynamicStableScale and {field}, an abort stops at an earlier step, and the canary keeps that weight",
+            "an abort that ends at 0%", f"remove {field} or dynamicStableScale",
+        )  # fmt: skip
 
 
 def _find_open_paths(canary: Canary, store: DocumentStore) -> Iterator[Finding]:

@@ -121,12 +121,14 @@ def build_canary(rollout: Rollout, find_subsets: SubsetLookup, replica_sets: Map
         traffic = argo_traffic.read_blue_green_traffic(canary.service, status)
     else:
         traffic = argo_traffic.read_canary_traffic(canary.ref.namespace, strategy, status, share)
+        blocking = argo_traffic.find_blocking_fields(strategy, rollout.replicas)
+        traffic = dataclasses.replace(traffic, blocking_fields=blocking)
     return dataclasses.replace(
         canary,
         analysis_started_at=started_at,
         explicit_backends=argo_traffic.read_backends(canary.ref.namespace, strategy or {}, status, find_subsets),
         traffic=traffic,
-        pod_count=pods,
+        pod_count=pods + traffic.experiments,
         ready_pod_count=ready,
         own_workload=canary.own_workload or (current.pods if current and not rollout.has_deployment else None),
         own_stable_workload=dataclasses.replace(stable_pods, replicas=rollout.replicas)

@@ -1,5 +1,6 @@
 """Reads from a ``Rollout`` how requests reach its versions: Services, subsets, routers and the reported weight."""
 
+import math
 from collections.abc import Iterator
 
 from daemon.kubernetes.adapter import Json, SubsetLookup
@@ -34,7 +35,7 @@ def read_canary_traffic(namespace: str, strategy: Json, status: Json, pod_share:
     routes = {router: tuple(_read_routes(namespace, router, options)) for router, options in routers.items()}
     unread = [f"Argo Rollouts with {router}" for router, refs in routes.items() if not refs]
     weights = mapping(mapping(status.get("canary")).get("weights"))
-    experiments = sum(read_count(mapping(one).get("weight")) for one in sequence(weights.get("additional")))
+    experiments = _count_experiments(status)
     maximum = read_max_weight(strategy)
     weight = min(read_count(mapping(weights.get("canary")).get("weight")), maximum)
     return ReportedTraffic(
@@ -42,7 +43,30 @@ def read_canary_traffic(namespace: str, strategy: Json, status: Json, pod_share:
         is_applied=bool(weights) and weights.get("verified") is not False and not experiments,
         routes=tuple(ref for refs in routes.values() for ref in refs),
         unread=(*unread, *(["the Services of an experiment"] if experiments else [])),
+        experiments=experiments,
     )
+
+
+def _count_experiments(status: Json) -> int:
+    """The Services of an experiment that have a weight."""
+    additional = mapping(mapping(status.get("canary")).get("weights")).get("additional")
+    return sum(read_count(mapping(one).get("weight")) > 0 for one in sequence(additional))
+
+
+def find_blocking_fields(strategy: Json, replicas: int) -> tuple[str, ...]:
+    """With ``dynamicStableScale``, an abort takes the steps in reverse order, each after the canary has lost pods.
+
+    Argo Rollouts stops at a step for ever if one of these fields keeps the pods.
+    """
+    weights = (read_count(mapping(one).get("setWeight")) for one in sequence(strategy.get("steps")))
+    pods = {math.ceil(replicas * weight / read_max_weight(strategy)) for weight in weights if weight}
+    if not (strategy.get("dynamicStableScale") and pods):
+        return ()
+    blocks = {
+        "abortScaleDownDelaySeconds": "abortScaleDownDelaySeconds" in strategy and len(pods) > 1,
+        "minPodsPerReplicaSet": read_count(strategy.get("minPodsPerReplicaSet")) > min(pods),
+    }
+    return tuple(name for name, is_blocking in blocks.items() if is_blocking)
 
 
 def read_blue_green_traffic(service: str, status: Json) -> ReportedTraffic:

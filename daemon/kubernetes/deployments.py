@@ -46,6 +46,8 @@ def read_deployment(document: Mapping[str, Any]) -> Workload:
         init_images=_read_images(pod_spec, "initContainers"),
         pending_rollout=describe_pending_rollout(document),
         revert=_read_revert(metadata, hash_),
+        earlier_pods=_count_earlier_pods(document),
+        selector=dict((spec.get("selector") or {}).get("matchLabels") or {}),
     )
 
 
@@ -75,6 +77,18 @@ def _rolled_out_at(document: Mapping[str, Any]) -> datetime.datetime | None:
     return next((formats.parse_time(one.get("lastUpdateTime")) for one in completed), None)
 
 
+def _is_observed(document: Mapping[str, Any]) -> bool:
+    observed = str((document.get("status") or {}).get("observedGeneration") or "0")  # a string in a Rollout
+    return observed.isdigit() and int(observed) >= int(document["metadata"].get("generation") or 0)
+
+
+def _count_earlier_pods(document: Mapping[str, Any]) -> int:
+    """All pods count until the controller has observed the template."""
+    status = document.get("status") or {}
+    total = max(int(status.get("replicas") or 0), int(status.get("readyReplicas") or 0))
+    return max(0, total - int(status.get("updatedReplicas") or 0)) if _is_observed(document) else total
+
+
 def describe_pending_rollout(document: Mapping[str, Any]) -> str:
     """What is missing until all pods run the current template, as in ``kubectl rollout status``.
 
@@ -82,8 +96,7 @@ def describe_pending_rollout(document: Mapping[str, Any]) -> str:
     """
     spec, status = document.get("spec") or {}, document.get("status") or {}
     desired = 1 if spec.get("replicas") is None else int(spec["replicas"])
-    observed = str(status.get("observedGeneration") or "0")  # a string in a Rollout
-    if not observed.isdigit() or int(observed) < int(document["metadata"].get("generation") or 0):
+    if not _is_observed(document):
         return "its controller has not observed the new template yet"
     updated, total = int(status.get("updatedReplicas") or 0), int(status.get("replicas") or 0)
     if updated < desired:

@@ -68,7 +68,7 @@ def read_canary(document: Mapping[str, Any]) -> Canary:
     workload = str(target.get("name") or "")
     annotations = metadata.get("annotations") or {}
     conditions = status.get("conditions") or [{}]
-    suspended = bool(spec.get("suspend"))
+    suspended, configs = bool(spec.get("suspend")), status.get("trackedConfigs")
     return Canary(
         ref=CanaryRef(metadata.get("namespace", ""), metadata["name"]),
         uid=str(metadata.get("uid", "")),
@@ -90,7 +90,8 @@ def read_canary(document: Mapping[str, Any]) -> Canary:
         analysis_interval=str(analysis.get("interval") or ""),
         weight_steps=_read_weight_steps(analysis),
         uses_step_weights=bool(analysis.get("stepWeights")) and not _read_integer(analysis.get("stepWeight")),
-        config_hash=_hash_configs(status.get("trackedConfigs")),
+        config_hash=_hash_configs(configs),
+        tracked_configs=tuple(sorted(configs)) if isinstance(configs, dict) else (),
         checksum=compute_checksum(status),
         webhook_types=frozenset(_read_webhook_types(analysis)),
         is_drill=suspended and annotations.get(DRILL) == "true",

@@ -199,6 +199,10 @@ class Workload:
     """What is missing until every pod runs the current template and is available. Empty if the rollout is complete."""
     revert: Revert | None = None
     """Set if a revert has written the current pod template."""
+    earlier_pods: int = 0
+    """Pods that still run an earlier pod template. ``ready_replicas`` can include them."""
+    selector: Mapping[str, str] = dataclasses.field(default_factory=dict)
+    """The labels that the pods of every template have."""
 
     @property
     def all_images(self) -> tuple[str, ...]:
@@ -233,13 +237,18 @@ class ReportedTraffic:
     """False if only the numbers of pods decide which version gets a request."""
     switched_service: str = ""
     """The Service that the controller has pointed at the revision. Its requests fail if the revision has no pods."""
+    experiments: int = 0
+    """Experiments that get requests. Each has at least one pod of its own, which can run the revision."""
+    blocking_fields: tuple[str, ...] = ()
+    """Fields of the strategy with which an abort stops at the weight of an earlier step."""
 
 
 @dataclasses.dataclass(frozen=True)
 class Canary:
     """One canary as last observed.
 
-    ``revision`` is Flagger's ``status.lastAppliedSpec``: a hash that can be compared but not recomputed.
+    ``revision`` is Flagger's ``status.lastAppliedSpec``: a hash that can be compared but not recomputed. It names only
+    the pod template. A change of a tracked ConfigMap or Secret is a new release too, and changes ``checksum``.
     ``analysis_started_at`` is ``conditions[0].lastTransitionTime``, because ``status.lastTransitionTime`` changes in
     every interval. It is later if a newer revision has replaced the first one within the same analysis.
     ``status_weight`` only identifies a failed promotion (100 in ``Failed``). Weights are read from the routes.
@@ -332,6 +341,8 @@ class Canary:
     resolved_alerts: tuple[ResolvedAlert, ...] = ()
     staged_weight: tuple[str, float] | None = None
     """The revision for which the stage driver has last set a weight, and that weight."""
+    tracked_configs: tuple[str, ...] = ()
+    """The objects of ``config_hash``, such as ``configmap/podinfo``."""
     detection_acts: bool = False
     """The detection acts on it, unless it is off (``pullback.dev/detection``)."""
 

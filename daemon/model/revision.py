@@ -195,7 +195,9 @@ class CanaryRevision:
     workload_revision: str = ""
     """``deployment.kubernetes.io/revision``, as ``kubectl rollout undo --to-revision`` takes it."""
     stable_template: str = ""
-    """The pod template of the stable version at the start of this analysis. Empty with Flagger."""
+    """The pod template of the stable version at the start of this analysis. With a controller, its name for it.
+
+    It is the same as ``revision`` if the release changes only ConfigMaps or Secrets."""
     canary_kind: ObjectKind = FLAGGER_CANARY
     route_annotations: Mapping[str, str] = dataclasses.field(default_factory=dict)
     """Only without a controller: the annotations that describe the canary. They count when its route object no longer

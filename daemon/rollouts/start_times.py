@@ -17,7 +17,7 @@ def correct_analysis_start(canary: Canary, known: Canary, now: datetime.datetime
     if not known.revision:
         return canary
     started_at = canary.analysis_started_at
-    if known.revision == canary.revision:
+    if (known.revision, known.config_hash) == (canary.revision, canary.config_hash):
         known_start = known.analysis_started_at
         if started_at is not None and known_start is not None and known_start > started_at:
             return dataclasses.replace(canary, analysis_started_at=known_start)

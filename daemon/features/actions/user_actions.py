@@ -6,7 +6,7 @@ Each function checks the cluster state that the caller has read, and raises Pull
 import asyncio
 import dataclasses
 import datetime
-from collections.abc import Awaitable, Callable, Iterable
+from collections.abc import Awaitable, Callable, Iterable, Sequence
 from typing import TypeVar
 
 from daemon import errors, protocols
@@ -19,7 +19,7 @@ from daemon.features.status.query_service import CanaryStatus
 from daemon.model import annotations
 from daemon.model.canary import PRIMARY_CHANGING, Approval, Canary, CanaryPhase
 from daemon.model.gate import PromotionPolicy
-from daemon.model.revision import CanaryRevision, RevertState
+from daemon.model.revision import CanaryRevision, PodTemplate, RevertState
 from daemon.parsing import formats, text
 from daemon.rollouts.controllers import controller_of
 
@@ -208,7 +208,10 @@ async def plan_revert(
     promoted.
     """
     state = await reverts.read(canary)
+    revisions = tuple(revisions)
     if state.workload.revert is not None and number is None:
+        if not state.canary.is_under_analysis:
+            _check_template_changed(state, revisions, ())
         return PlannedRevert(canary, state, None)
     is_reverting = is_under_way(state.canary, state.workload)
     if number is None and not is_reverting and _can_roll_back(canary, weight):
@@ -221,12 +224,21 @@ async def plan_revert(
             f"{canary.ref}: revision {canary.revision} failed and was not promoted, so the previous version still "
             f"serves; to replace that version too, {versions}"
         )
+    if number is None:
+        _check_template_changed(state, revisions, served)
     choice = revert_plan.choose_version(
         history, state.workload, revisions, served=served, number=number, revision=canary.revision
     )
     if isinstance(choice, UnknownVersion):
         raise errors.PullbackError(f"{canary.ref}: {text.to_single_line(choice.problem)}")
     return PlannedRevert(canary, state, choice)
+
+
+def _check_template_changed(
+    state: RevertState, revisions: Iterable[CanaryRevision], served: Sequence[PodTemplate]
+) -> None:
+    if problem := revert_plan.refuse_config_revert(state, revisions, served):
+        raise errors.PullbackError(f"{state.canary.ref}: {text.to_single_line(problem)}")
 
 
 def _can_roll_back(canary: Canary, weight: float | None) -> bool:

@@ -9,7 +9,7 @@ import datetime
 from collections.abc import Iterable, Sequence
 
 from daemon.model.canary import Canary, CanaryPhase, Workload
-from daemon.model.revision import CanaryRevision, PodTemplate, RevertState, RevisionPhase
+from daemon.model.revision import CanaryRevision, EntryKind, PodTemplate, RevertState, RevisionPhase
 from daemon.rollouts.controllers import controller_of
 from daemon.rollouts.revert_steps import (  # noqa: F401 - also importable from this module
     STALLED_AFTER,
@@ -76,9 +76,9 @@ def choose_version(
     records_by_template = {record.template_hash: record for record in records}
     records_by_revision = {record.revision: record for record in records if record.revision}
     promoted = [
-        (record.promoted_at, template) for template in earlier
+        (promoted_at, template) for template in earlier
         if (record := records_by_revision.get(template.revision) or records_by_template.get(template.template_hash))
-        and record.phase is RevisionPhase.PROMOTED and record.promoted_at is not None
+        and (promoted_at := _find_promotion(record)) is not None
     ]  # fmt: skip
     if promoted:
         promoted_at, latest = max(promoted, key=lambda pair: (pair[0], pair[1].number))
@@ -101,6 +101,43 @@ def choose_version(
     return UnknownVersion(
         f"no record shows which earlier version of {present.name} was good; {describe_history(history, present)}"
     )
+
+
+def _find_promotion(record: CanaryRevision) -> datetime.datetime | None:
+    """A pod template stays good if a later release of only its ConfigMaps or Secrets fails."""
+    if record.phase is RevisionPhase.PROMOTED:
+        return record.promoted_at
+    if record.phase is RevisionPhase.REVERTED or not record.revision or record.stable_template != record.revision:
+        return None
+    promotions = (one for one in record.timeline if (one.kind, one.key) == (EntryKind.PHASE, RevisionPhase.PROMOTED))
+    return max((one.last_at or one.at for one in promotions), default=record.started_at)
+
+
+def refuse_config_revert(state: RevertState, records: Iterable[CanaryRevision], served: Sequence[PodTemplate]) -> str:
+    """Why no pod template can undo the last release: it has changed only ConfigMaps or Secrets. Otherwise empty."""
+    canary = state.canary
+    record = next((one for one in records if one.revision == canary.revision and one.stable_template), None)
+    if record is not None:
+        is_same = record.stable_template == record.revision
+    else:
+        is_same = state.workload.revert is None and len(served) > 1 and _is_same_template(*served[-2:])
+    if not canary.tracked_configs or not is_same:
+        return ""
+    return (
+        "the last release has changed no pod template, and Pullback keeps no earlier ConfigMaps or Secrets; restore "
+        f"the earlier content of {' or '.join(canary.tracked_configs)}, and {canary.controller} releases it"
+    )
+
+
+def _is_same_template(first: PodTemplate, second: PodTemplate) -> bool:
+    """With each promotion, Flagger writes another ``flagger-id`` to the stable pod template."""
+
+    def read(template: PodTemplate) -> tuple[object, ...]:
+        metadata = template.document.get("metadata") or {}
+        annotations = {**(metadata.get("annotations") or {}), "flagger-id": ""}
+        return template.document.get("spec"), metadata.get("labels"), annotations
+
+    return read(first) == read(second)
 
 
 def without_revision(history: Iterable[PodTemplate], revision: str) -> list[PodTemplate]:

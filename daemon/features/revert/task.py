@@ -217,7 +217,9 @@ class RevertTask:
         state = await self._reverts.read(canary)
         if state.workload.revert is not None or state.canary.revision != canary.revision:
             return  # the store is not up to date
-        history, _ = await self._reverts.read_history(canary)
+        history, served = await self._reverts.read_history(canary)
+        if problem := policy.refuse_config_revert(state, self._store.revisions(canary.ref), served):
+            raise errors.Rejected(f"{canary.ref} is not reverted: {problem}")
         choice = policy.choose_version(
             history, state.workload, self._store.revisions(canary.ref), revision=canary.revision
         )

@@ -10,6 +10,7 @@ from contextlib import contextmanager
 from typing import Any
 
 from daemon.concurrency.time_slices import iterate_in_slices
+from daemon.core.cluster.policy.empty_routes import find_empty
 from daemon.core.cluster.store import Store
 from daemon.core.rollback.snapshot import SnapshotBuilder
 from daemon.features.gates.gate_service import GateService
@@ -123,7 +124,8 @@ class HealthReader:
         weight = self._snapshots.weight(canary) if records or canary.is_under_analysis else None
         has_gate = controller_of(canary).traits.uses_gates and canary.is_under_analysis and not canary.paused
         gate = self._find_failed_acceptance(canary) or (self._next_gate(canary, weight or 0.0) if has_gate else None)
-        return canary_health.evaluate(canary, records[-1] if records else None, weight, gate, revisions)
+        health = canary_health.evaluate(canary, records[-1] if records else None, weight, gate, revisions)
+        return canary_health.add_empty_routes(health, find_empty(self._store.destinations(canary)))
 
     def _find_failed_acceptance(self, canary: Canary) -> GateAnswer | None:
         """Without a controller, no phase shows that a revision waits at one of its first gates."""

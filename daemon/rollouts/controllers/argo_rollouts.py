@@ -57,6 +57,9 @@ class ArgoRollouts:
         stop = [abort_command(canary)] if canary.is_under_analysis and not canary.abort_requested else []
         if canary.paused_in_controller and (stop or canary.abort_requested):
             stop.append(_merge_command("rollouts.argoproj.io", canary.ref.name, canary, {"spec": {"paused": None}}))
+        if (blocking := _blocking_fields(canary)) and (stop or canary.abort_requested) and self.reported_weight(canary):
+            patch = {"spec": {"strategy": {"canary": dict.fromkeys(blocking)}}}
+            stop.append(_merge_command("rollouts.argoproj.io", canary.ref.name, canary, patch))
         if must_switch_service(canary):
             stop.insert(0, _merge_command("services", canary.switched_service, canary, select_stable(canary)))
         stable = shlex.quote(f"{ROLLOUT_REVISION_LABEL}={canary.promoted_revision}")
@@ -135,6 +138,8 @@ class ArgoRollouts:
             return None
         ready, needed = (stable.ready_replicas, stable.replicas) if stable is not None else (0, 0)
         detail = f"{ready} of {needed} stable pods are ready, and Argo Rollouts moves the traffic as they start"
+        if blocking := _blocking_fields(canary):
+            detail += f", but it stops at an earlier step until {' and '.join(blocking)} is removed from the Rollout"
         if self.has_failed(canary):
             return None if ready >= needed else Wait(detail)
         left = _ABORT_SECONDS - (snapshot.now - request.decided_at).total_seconds()
@@ -196,6 +201,10 @@ def must_switch_service(canary: Canary) -> bool:
 def select_stable(canary: Canary) -> dict[str, object]:
     """The merge patch that points a Service at the stable pods."""
     return {"spec": {"selector": {ROLLOUT_REVISION_LABEL: canary.promoted_revision}}}
+
+
+def _blocking_fields(canary: Canary) -> tuple[str, ...]:
+    return () if canary.traffic is None else canary.traffic.blocking_fields
 
 
 def _merge_command(resource: str, name: str, canary: Canary, patch: object) -> str:

@@ -9,7 +9,6 @@ from collections.abc import Iterable, Iterator, Mapping, Sequence
 from daemon.core.cluster.policy.discovery import application_key
 from daemon.model.canary import Canary, Workload
 from daemon.model.route import Backend, Role, Route, Service
-from daemon.rollouts.controllers import controller_of
 from daemon.routing.backends import role_of
 
 Labels = Mapping[str, str]
@@ -31,11 +30,25 @@ class Destinations:
 
 def find_empty(state: Destinations) -> list[str]:
     """One line for each backend of a route object that has traffic and no ready pod."""
-    return [
-        f"{route.ref} sends requests to {backend}, which has no ready pod"
-        for route, backend, workloads in _resolve_all(state)
-        if not any(map(_has_pods, workloads))
-    ]
+    lines = []
+    for route, backend, workloads in _resolve_all(state):
+        labels = _selected_labels(state, backend)
+        # The labels of an earlier pod template are unknown, except for those of the selector.
+        unknown = [one for one in workloads if _has_only_earlier_pods(one) and not labels <= one.selector.items()]
+        if not any(_has_pods(one) and one not in unknown for one in workloads):
+            names = ", ".join(f"{name}={value}" for name, value in sorted(labels))
+            doubt = f", unless the earlier pods of {unknown[0].name} have {names} too" if unknown else ""
+            lines.append(f"{route.ref} sends requests to {backend}, which has no ready pod{doubt}")
+    return lines
+
+
+def _has_only_earlier_pods(workload: Workload) -> bool:
+    return 0 < workload.ready_replicas <= workload.earlier_pods
+
+
+def _selected_labels(state: Destinations, backend: Backend) -> set[tuple[str, str]]:
+    subset = state.subsets.get(backend.key, {}).get(backend.subset, {}) if backend.subset else {}
+    return {*state.selectors.get(backend.key, {}).items(), *subset.items()}
 
 
 def find_other_versions(state: Destinations, images: Sequence[str]) -> list[str]:
@@ -54,8 +67,6 @@ def _has_pods(workload: Workload) -> bool:
 
 def _resolve_all(state: Destinations) -> Iterator[tuple[Route, Backend, list[Workload]]]:
     backends = state.canary.backends
-    if controller_of(state.canary).traits.has_one_object:
-        return  # the controller moves its Services between the versions
     services = {*backends.services, *(one.key for one in backends.stable)}
     for route in state.routes:
         for backend in dict.fromkeys(_with_traffic(route, services)):
@@ -80,7 +91,7 @@ def _resolve(state: Destinations, backend: Backend, role: Role) -> list[Workload
     is_deleted = role is Role.CANARY and not canary.has_controller and bool(canary.revision)
     if name not in state.workloads and not is_deleted:
         return None
-    labels = [*state.selectors.get(backend.key, {}).items(), *(subsets[backend.subset].items() if subsets else ())]
+    labels = _selected_labels(state, backend)
     names = (canary.workload, canary.stable_workload) if labels and (subsets or not backend.subset) else (name,)
 
     def is_selected(workload: Workload) -> bool:

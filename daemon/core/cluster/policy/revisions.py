@@ -8,6 +8,7 @@ from daemon.model.revision import (
     CanaryRevision,
     EntryKind,
     RevisionPhase,
+    newest,
 )
 from daemon.model.weights import FULL_PERCENT, is_same_weight
 from daemon.rollouts.controllers import controller_of
@@ -54,6 +55,18 @@ def is_new_run(record: CanaryRevision, canary: Canary) -> bool:
     if record.revision == canary.revision and record.config_hash and record.config_hash != canary.config_hash:
         return True
     return canary.analysis_started_at - record.started_at > MIN_RUN_INTERVAL
+
+
+def is_back_at_stable(canary: Canary, records: Iterable[CanaryRevision]) -> bool:
+    """Whether the workload has the stable pod template again after a failed release.
+
+    Flagger then keeps the phase ``Failed``. It has the same status if only a ConfigMap or Secret has failed.
+    """
+    if canary.phase is not CanaryPhase.FAILED or canary.promotion_failed:
+        return False
+    last = newest(one for one in records if one.attempt)
+    has_failed = last is not None and last.revision == canary.revision and last.phase is not RevisionPhase.PROMOTED
+    return canary.revision == canary.promoted_revision != "" and not (has_failed and canary.config_hash)
 
 
 def skips_other_version(canary: Canary, workload: Workload | None) -> bool:

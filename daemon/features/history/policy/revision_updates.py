@@ -123,11 +123,10 @@ def _start_analysis(
     # If the pods have the revision in a label, it also identifies a template that returns in another spelling.
     has_label = bool(controller_of(canary).traits.revision_label)
     is_same = workload.template_hash == record.template_hash or (has_label and record.revision == canary.revision)
-    stable_revision = canary.promoted_revision if has_label else ""
     if not is_same or (bound is not None and bound.name != record.name):
         return record
     route_annotations = {**record.route_annotations, **discovery.build_route_annotations(canary)}
-    stable_template = observed.stable.template_hash if observed.stable is not None else stable_revision
+    stable_template = observed.stable.template_hash if observed.stable is not None else canary.promoted_revision
     if record.revision == canary.revision and not is_new_run(record, canary):
         return dataclasses.replace(
             record,
@@ -205,7 +204,7 @@ def _end_revision(record: CanaryRevision, observed: RevisionObservation) -> Cana
         and workload is not None
         and workload.template_hash != record.template_hash
     )
-    if is_overtaken and record.revision == canary.promoted_revision:
+    if is_overtaken and record.revision == canary.promoted_revision != record.stable_template:
         # The promotion was not observed, and the next analysis has already started.
         return _promote(record, observed, observed.now, "promoted")
     if is_overtaken or is_replaced:

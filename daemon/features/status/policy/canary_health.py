@@ -6,6 +6,7 @@ import enum
 import shlex
 from collections.abc import Iterable, Sequence
 
+from daemon.core.cluster.policy.revisions import is_back_at_stable
 from daemon.core.correlation import missed_alerts
 from daemon.core.rollback.policy import messages
 from daemon.features.notices.policy import rollback_summary
@@ -88,6 +89,8 @@ def evaluate(
     """``rollback`` is the newest one of the canary's revision, and ``gate`` the answer to the next question of the
     controller. ``gate`` is only needed for a canary under analysis. ``revisions`` are those of the canary."""
     revisions = tuple(revisions)
+    if is_back_at_stable(canary, revisions) and (rollback is None or rollback.is_finished):
+        return CanaryHealth(HealthState.IDLE, "The workload has the stable version again.", None, "Nothing.")
     found = None
     if rollback is not None and not rollback.dry_run:
         found = _rollback_health(canary, rollback, weight, _last_good_version(canary, revisions))
@@ -127,6 +130,14 @@ def add_rejected_webhook(health: CanaryHealth, canary: Canary, rejected_at: date
         command,
         alternative=_roll_back(canary),
     )
+
+
+def add_empty_routes(health: CanaryHealth, problems: Sequence[str]) -> CanaryHealth:
+    """The health of a canary whose routes lead to no ready pod. A more urgent next step stays."""
+    if not problems or health.state not in {HealthState.PROGRESSING, HealthState.IDLE}:
+        return health
+    step = "These requests fail. Start the pods, correct the labels of the subset, or remove the rule."
+    return dataclasses.replace(health, why=f"{problems[0]}. {health.why}", next_step=step, command="")
 
 
 def describe_weight(canary: Canary, weight: float, rollback: Rollback | None, record: CanaryRevision | None) -> str:
