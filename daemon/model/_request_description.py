@@ -16,6 +16,8 @@ from daemon.parsing import promql
 HASH_LABEL = "rollouts_pod_template_hash"
 HASH_PATTERN, SUFFIX_PATTERN = "[a-hj-np-tv-z0-9]{5,10}", "[a-z0-9]{5}"
 """The parts that Kubernetes adds to the name of a workload."""
+USUAL_PATHS = "metrics|health[yz]?|readyz?|livez"
+"""Of probes and metrics."""
 _MAX_POD_PREFIX = 58
 """Kubernetes truncates the name of a pod to this length before it adds the suffix."""
 
@@ -163,7 +165,7 @@ def _ignore_monitoring(labels: Collection[str], probe_paths: Collection[str]) ->
     own = sorted({path.strip("/") for path in probe_paths if families.is_only_for_monitoring(path)})
     pattern = "|".join((families.MONITORING.pattern, *(f"/?{escape(path)}/?" for path in own)))
     # A ServiceMonitor puts the name of the port, such as "metrics", into the label endpoint. It renames the pod's own.
-    of_endpoint = f"/({'|'.join(('metrics|health[yz]?|readyz?|livez', *map(escape, own)))})/?"
+    of_endpoint = f"/({'|'.join((USUAL_PATHS, *map(escape, own)))})/?"
     for label in (*families.PATH_LABELS, "exported_endpoint"):
         if label in labels:
             yield match(label, of_endpoint if label == "endpoint" else pattern, negated=True)
@@ -201,3 +203,24 @@ def select_requests(counters: Iterable[Counted], matchers: str, *, successes: bo
         for one in counters
         for further in (one.successes if successes else ("",))
     ]
+
+
+def count_requests(counters: Sequence[Counted], matchers: str, window: str, *, successes: bool = False) -> str:
+    """PromQL for the requests of each series in the ``window``.
+
+    A series begins with its first request, and ``increase`` ignores its first sample. So a new series counts with its
+    whole value if its pod was scraped one window ago. ``increase`` also needs two samples in the window. With only one,
+    the difference to the sample before it counts.
+    """
+    target = f"job, instance, {', '.join(sorted({label for one in PLACES[:2] for label in one[:2]}))}"
+    scraped = f"{counters[0].name}{{{matchers}}} offset {window}"
+    terms = []
+    for counter in counters:
+        before = f"{counter.name}{{{matchers}}} offset {window}"
+        for selector in select_requests((counter,), matchers, successes=successes):
+            terms += [
+                f"(\n  {selector}\n  unless {before}\n  and on ({target}) {scraped}\n)",
+                f"increase({selector}[{window}])",
+                f"{selector}\n  - {before} >= 0",
+            ]
+    return "\nor ".join(terms)

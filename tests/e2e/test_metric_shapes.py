@@ -84,7 +84,9 @@ def test_all_three_alerts_fire_only_if_the_canary_is_worse(alerting_binaries, tm
     cases.append(
         build_case("rollout, Pullback not scraped", (*SHAPES["rollout"][:2], None), ["canary"], {of_canary: 3})
     )
-    cases.append(build_case("rolling update", (mesh("web", "v1"), mesh("web", "v2"), None), ["canary"], {firing: -1}))
+    versions, other = (mesh("web", "v1"), mesh("web", "v2")), {"workload": "cart", "stable_workload": "cart-primary"}
+    cases.append(build_case("rolling update", (*versions, other), ["canary"], {firing: -1}))
+    cases.append(build_case("perhaps a rollout, Pullback not scraped", (*versions, None), ["canary"], {firing: 3}))
     evaluate(alerting_binaries, tmp_path, cases)
 
 

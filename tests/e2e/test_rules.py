@@ -19,6 +19,7 @@ from tests.support.servers.promtool import RULES, run
 pytestmark = pytest.mark.e2e
 
 CASES = sorted((CHECKOUT / "tests" / "data" / "prometheus").glob("*_test.yaml"))
+OWN_NAMES = {"pullback_rules_test", "ordinary_clusters_test"}
 RUNBOOK = CHECKOUT / "docs" / "runbook.md"
 ABOUT_CANARIES = ("application-rules", "business-rules", "canary-rules")
 
@@ -41,9 +42,7 @@ def test_alerts_fire_in_the_expected_cases_only(alerting_binaries: AlertingBinar
     assert "SUCCESS" in run(alerting_binaries.promtool, "test", "rules", cases)
 
 
-@pytest.mark.parametrize(
-    "cases", [path for path in CASES if path.stem != "pullback_rules_test"], ids=lambda path: path.stem
-)
+@pytest.mark.parametrize("cases", [path for path in CASES if path.stem not in OWN_NAMES], ids=lambda path: path.stem)
 def test_the_cases_also_pass_with_names_without_flagger(
     alerting_binaries: AlertingBinaries, cases: Path, tmp_path: Path
 ) -> None:

@@ -58,7 +58,7 @@ async def after_a_scrape(stack: Stack) -> None:
     ("timing", "promised"),
     [
         pytest.param(AS_INSTALLED, 60.0, id="as-installed"),
-        pytest.param(LoadProfile.for_error_share(SHARE), 10.0, id="demo"),
+        pytest.param(LoadProfile.for_error_share(SHARE), 40.0, id="demo"),
     ],
 )
 async def test_time_from_the_first_error_to_zero(

@@ -52,9 +52,9 @@ PLAYGROUND_PROFILE = "playground"
 FLAGGER_SECOND = 0.15
 """The duration of one second of the Flagger simulator: its interval of 10 s becomes 1.5 s."""
 WINDOW_SCRAPES = 4
-"""The longest time window in the alert rules, in scrapes."""
-MIN_ERRORS = 7
-"""Expected errors in that window. The alert rules require at least 5."""
+"""The window of CanaryHighErrorRate, in scrapes."""
+MIN_ERRORS = 14
+"""Expected errors in that window. To confirm 5% errors, the rules need about 25 in three such windows."""
 DEFAULT_REQUESTS_PER_SECOND, MAX_REQUESTS_PER_SECOND = 150.0, 300.0
 MIN_ERROR_SHARE = 0.015
 """The alert rules do not fire below this error share."""

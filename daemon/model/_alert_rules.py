@@ -1,0 +1,191 @@
+"""The template of the alert rules that compare a canary with its stable version.
+
+A threshold alone rolls back healthy canaries: few requests fail by chance, and an outage of both versions looks like a
+fault of the one that Prometheus scrapes first. So each error alert also needs a confirmation. It compares the error
+ratio that the canary certainly has with the ratio that stable explains, once stable was scraped after the canary.
+"""
+
+import textwrap
+from collections.abc import Iterator, Mapping, Sequence
+from typing import Any, NamedTuple
+
+from daemon.model._request_description import RequestDescription, count_requests, join, select_requests
+from daemon.model._rule_subjects import OneCanary, Subject
+
+Rule = dict[str, Any]
+
+_INTERVAL = 15
+"""Seconds between two evaluations. Scrapes that are more frequent do not shorten the windows."""
+_UNKNOWN_SCRAPE_SECONDS = 30
+_CHANCE = 3
+"""Subtracted from the square root of the errors. This is 6 standard deviations of independent errors, and 3.5 of
+errors that come in threes."""
+_USUAL_RATIO = 0.005
+"""Stable can have too few requests to show its usual errors."""
+_USUAL_CHANGE, _CHANGE_FACTOR = 0.01, 2.5
+"""If the error ratio of stable changes by more than the first, the second times the excess is explained too. The
+windows of the versions differ by up to one scrape, so they contain different parts of an outage."""
+
+
+class _Timing(NamedTuple):
+    """In seconds."""
+
+    scrape: int
+
+    @property
+    def windows(self) -> Mapping[str, int]:
+        return {"slow": 4 * self.scrape, "fast": 8 * self.scrape // 3, "long": 12 * self.scrape}
+
+    @property
+    def delays(self) -> Sequence[int]:
+        """How long the errors of the canary can wait for the next scrape of stable."""
+        longest = max(60, 2 * self.scrape)
+        return sorted({0, _INTERVAL, self.scrape, longest // 2, longest})
+
+
+def group_name(description: RequestDescription) -> str:
+    return f"pullback-canary-{description.namespace}-{description.name}"
+
+
+def rule_groups(description: RequestDescription) -> list[dict[str, Any]]:
+    """The rules of one canary, as ``groups`` of a rule file or a PrometheusRule."""
+    scrape = round(description.scrape_seconds) or _UNKNOWN_SCRAPE_SECONDS
+    return [build_group(group_name(description), OneCanary(description), scrape)]
+
+
+def build_group(name: str, subject: Subject, scrape_seconds: int) -> dict[str, Any]:
+    timing = _Timing(max(_INTERVAL, scrape_seconds))
+    rules = [
+        *_count(subject, timing),
+        *(_record(subject, name, expression) for name, expression in subject.find_stable_pods()),
+        *_compare(subject, timing),
+        *_confirm(subject, timing),
+        _error_alert(subject, "CanaryHighErrorRate", "slow", requests=20, errors=5, difference=0.015),
+        _error_alert(subject, "CanaryHighErrorRateFastBurn", "fast", requests=10, errors=3, difference=0.1),
+        *(_latency(subject, timing) if subject.histogram else ()),
+    ]
+    return {"name": name, "interval": _duration(_INTERVAL), "rules": rules}
+
+
+def _count(subject: Subject, timing: _Timing) -> Iterator[Rule]:
+    for window, seconds in timing.windows.items():
+        for name in ("requests", "successes"):
+            counted = count_requests(
+                subject.counters, subject.matchers, _duration(seconds), successes=name != "requests"
+            )
+            yield _record(subject, f"{name}:{window}", _by_revision(subject, "sum", counted))
+        requests, successes = subject.series(f"requests:{window}"), subject.series(f"successes:{window}")
+        yield _record(subject, f"errors:{window}", f"{requests}\n- ({successes} or {requests} * 0)")
+    times = "\nor ".join(f"timestamp({one.name}{{{subject.matchers}}})" for one in subject.counters)
+    yield _record(subject, "scraped_at:oldest", _by_revision(subject, "min", times))
+    yield _record(subject, "scraped_at:newest", _by_revision(subject, "max", times))
+
+
+def _compare(subject: Subject, timing: _Timing) -> Iterator[Rule]:
+    """The values of stable, under the labels of its canary."""
+    by, is_stable = f"by ({subject.workload_keys})", subject.stable_matcher
+    for window in timing.windows:
+        errors, requests = f"errors:{window}", subject.series(f"requests:{window}")
+        if is_stable:
+            ratio = f"sum {by} ({subject.series(errors, is_stable)})\n/ sum {by} ({requests} > 0)"
+            idle = f"group {by} ({subject.series('scraped_at:oldest', is_stable)}) * 0"
+            yield _record(subject, f"twin_error_ratio:{window}", f"{ratio}\nor {idle}")
+        stable = subject.of_stable(f"twin_error_ratio:{window}", errors, f" / ({requests} >= 10)")
+        yield _record(subject, f"stable_error_ratio:{window}", stable)
+    yield _record(subject, "stable_scraped_at", subject.of_stable("scraped_at:oldest", "scraped_at:oldest"))
+
+
+def _confirm(subject: Subject, timing: _Timing) -> Iterator[Rule]:
+    on, recent = f"on ({subject.keys}) group_left ()", subject.series("stable_error_ratio:fast")
+    terms = []
+    for window, seconds in timing.windows.items():
+        errors, requests, stable = (
+            subject.series(f"{one}:{window}") for one in ("errors", "requests", "stable_error_ratio")
+        )
+        certain, explained = f"certain_error_ratio:{window}", f"explained_error_ratio:{window}"
+        yield _record(subject, certain, f"(sqrt({errors} > {_CHANCE**2}) - {_CHANCE}) ^ 2 / {requests}")
+        span = _duration(seconds + timing.delays[-1] + timing.scrape)
+        change = f"max_over_time({recent}[{span}])\n    - min_over_time({recent}[{span}]) - {_USUAL_CHANGE} > 0"
+        expression = f"clamp_min({stable}, {_USUAL_RATIO}) + {_CHANGE_FACTOR} * (\n  {change}\n  or {stable} * 0\n)"
+        yield _record(subject, explained, expression)
+        for delay in timing.delays:
+            offset = f" offset {_duration(delay)}" if delay else ""
+            term = f"{subject.series(certain)}{offset} > {on} {subject.series(explained)}"
+            if delay != timing.delays[-1]:  # a pod that is not scraped any more must not prevent the alert
+                newest, oldest = subject.series("scraped_at:newest"), subject.series("stable_scraped_at")
+                term += f"\n  and {newest}{offset} <= {on} {oldest}"
+            terms.append(term)
+    yield _record(subject, "confirmed_errors", "\nor ".join(terms))
+
+
+def _error_alert(subject: Subject, name: str, window: str, *, requests: int, errors: int, difference: float) -> Rule:
+    failed, every = subject.series(f"errors:{window}"), subject.series(f"requests:{window}")
+    # The Helm chart replaces the thresholds, and expects them at the end of a line.
+    expression = (
+        f"{failed} / {every}\nunless {subject.series('stable_pods')}\nand {every} >= {requests}\n"
+        f"and {failed} >= {errors}\nand {subject.series('confirmed_errors')}\nand ({failed} / {every})\n"
+        f"  - on ({subject.keys}) group_left () {subject.series(f'stable_error_ratio:{window}')} > {difference}"
+    )
+    value, points = "{{ $value | humanizePercentage }}", f"{difference * 100:g} percentage points"
+    annotations = {
+        "summary": f"{subject.title} fails {value} of its requests{' (fast burn)' if window == 'fast' else ''}",
+        "description": f"{subject.revision_title[0].upper()}{subject.revision_title[1:]} fails {value} of its "
+        f"requests, more than {points} above the stable version.",
+        "value": value,
+        "threshold": f"{points} above stable",
+    }
+    return _alert(subject, name, expression, "critical", annotations)
+
+
+def _latency(subject: Subject, timing: _Timing) -> Iterator[Rule]:
+    """Of successful requests. Errors are often fast and would hide slow responses."""
+    is_milliseconds = subject.histogram_seconds < 1
+    unit, least = ("milliseconds", 5) if is_milliseconds else ("seconds", 0.005)
+    counter, window = subject.counters[0]._replace(name=subject.histogram), _duration(8 * timing.scrape)
+    buckets, every = (
+        select_requests((counter,), join(subject.matchers, further), successes=True)[0] for further in ("", 'le="+Inf"')
+    )
+    yield _record(subject, "latency_samples", _by_revision(subject, "sum", f"increase({every}[{window}])"))
+    p95, stable, ceiling = f"latency_p95_{unit}", f"stable_latency_p95_{unit}", f"twin_latency_ceiling_{unit}"
+    rates = _by_revision(subject, "sum", f"rate({buckets}[{window}])", "le")
+    yield _record(subject, p95, f"histogram_quantile(0.95, {rates})\nand {subject.series('latency_samples')} >= 100")
+    yield _record(subject, stable, subject.of_stable(p95, p95, aggregation="max"))
+    # Percentiles of a histogram are estimates, so a difference of less than 5 ms does not count.
+    known = subject.series(stable, f'{subject.keys.rpartition(" ")[2]}!=""')
+    yield _record(subject, ceiling, f"{known} * 1.2\n  > {known} + {least}\nor {known} + {least}")
+    value = '{{ printf "%.0f" $value }} ms' if is_milliseconds else "{{ $value | humanizeDuration }}"
+    expression = (
+        f"{subject.series(p95)}\n> on ({subject.keys}) group_left () {subject.series(ceiling)}\n"
+        f"unless {subject.series('stable_pods')}"
+    )
+    annotations = {
+        "summary": f"{subject.title} is slower than stable",
+        "description": f"The 95th percentile of {subject.revision_title} is {value}, more than 20% above the stable "
+        "version's.",
+        "value": value,
+        "threshold": "20% above stable",
+    }
+    alert = _alert(subject, "CanaryLatencyDegradation", expression, "warning", annotations)
+    yield alert | {"for": _duration(2 * timing.scrape)}
+
+
+def _by_revision(subject: Subject, aggregation: str, expression: str, further: str = "") -> str:
+    inner = textwrap.indent(subject.identify(expression), "  ")
+    return f"{aggregation} by ({join(subject.keys, subject.revision_keys, further)}) (\n{inner}\n)"
+
+
+def _record(subject: Subject, name: str, expression: str) -> Rule:
+    return {"record": subject.prefix + name, "expr": expression}
+
+
+def _alert(subject: Subject, name: str, expression: str, severity: str, annotations: Mapping[str, str]) -> Rule:
+    return {
+        "alert": name,
+        "expr": expression,
+        "labels": {"severity": severity, **subject.alert_labels},
+        "annotations": {**annotations, "runbook": f"docs/runbook.md#{name.lower()}"},
+    }
+
+
+def _duration(seconds: int) -> str:
+    return f"{seconds}s" if seconds % 60 else f"{seconds // 60}m"
