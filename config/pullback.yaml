@@ -96,6 +96,7 @@ correlation:
   #   none           do nothing
   fallback: auto
   clock_tolerance: 5s               # the largest difference between the clocks of Prometheus and the cluster
+  external_labels: {}               # of this cluster: an alert with another value is ignored
   # Namespaces of gateways and monitoring. Only their metrics may describe other namespaces.
   infrastructure_namespaces: [envoy-gateway-system, flagger-system, argo-rollouts, ingress-nginx, istio-gateway,
     istio-ingress, istio-system, kong, kube-prometheus-stack, kube-system, linkerd, linkerd-viz, monitoring, nginx-ingress,
@@ -227,6 +228,8 @@ alert_polling:
   bearer_token_file: null
   username: pullback                # for basic authentication
   password_file: null
+  ca_file: null
+  headers: {}
   timeout: 5s
 
 prometheus:

@@ -106,7 +106,7 @@ def build_alert_query(
 ) -> alertmanager.AlertmanagerAlerts | None:
     """Returns a query for the firing alerts with selected labels. ``None`` if no Alertmanager is configured.
 
-    Alerts of drills are left out: a drill tests whether the webhook arrives.
+    ``with_probes``: test alerts count, also silenced ones.
     """
     configured = settings.alert_polling
     if not configured.alertmanager_urls:
@@ -115,14 +115,14 @@ def build_alert_query(
         session,
         urls=configured.alertmanager_urls,
         receiver="" if of_all_receivers else configured.receiver,
-        is_selected=lambda labels: (
-            with_probes and alert.is_probe(labels) if alert.is_drill(labels) else is_selected(labels)
-        ),
+        is_selected=lambda labels: with_probes if alert.is_drill(labels) else is_selected(labels),
         with_probes=with_probes,
         bearer_token_file=configured.bearer_token_file,
         username=configured.username,
         password_file=configured.password_file,
         timeout=configured.timeout,
+        ca_file=configured.ca_file,
+        headers=configured.headers,
     )
 
 

@@ -17,7 +17,7 @@ import pydantic
 from daemon import errors
 from daemon.clients import http_responses
 from daemon.clients.access import Access
-from daemon.model.alert import Alert, AlertGroup, MalformedAlert, is_probe
+from daemon.model.alert import Alert, AlertGroup, MalformedAlert, is_drill
 from daemon.model.alert_routing import list_mappings
 from daemon.parsing import json_reader, strict_yaml
 from daemon.parsing.text import ELLIPSIS, without_credentials
@@ -206,19 +206,19 @@ class AlertmanagerAlerts:
         password_file: pathlib.Path | None,
         timeout: float,
         with_probes: bool = False,
+        ca_file: pathlib.Path | None = None,
+        headers: Mapping[str, str] | None = None,
     ) -> None:
         """``receiver`` is a regular expression for receivers, empty for all. ``is_selected`` filters alerts by labels.
 
-        ``timeout`` is the time limit for each peer in seconds. ``with_probes``: silenced probes count.
+        ``timeout`` is the time limit for each peer in seconds. ``with_probes``: silenced test alerts count.
         """
         self._with_probes = with_probes
         self._session = session
         self._urls = [url.rstrip("/") + _PATH for url in urls]
         self._receiver = receiver
         self._is_selected = is_selected
-        self._bearer_token_file = bearer_token_file
-        self._username = username
-        self._password_file = password_file
+        self._access = Access(bearer_token_file, username, password_file, ca_file, headers or {})
         self._timeout = timeout
 
     async def read_firing_alerts(self) -> AlertGroup:
@@ -283,15 +283,23 @@ class AlertmanagerAlerts:
 
     async def _get(self, url: str, query: Mapping[str, str]) -> tuple[int, Any]:
         """The status, and the decoded body if the status is 200."""
-        headers = await asyncio.to_thread(
-            read_credentials, self._bearer_token_file, self._username, self._password_file
+        access = self._access
+        headers, tls = await asyncio.to_thread(
+            lambda: (access.read_headers("Alertmanager"), access.read_tls("Alertmanager"))
         )
         name = _describe(url)
-        url = without_credentials(url) if headers else url
+        url = without_credentials(url) if "Authorization" in headers else url
         try:
             async with (
                 asyncio.timeout(self._timeout),
-                self._session.get(url, params=query, headers=headers, timeout=http_responses.NO_TIMEOUT) as response,
+                self._session.get(
+                    url,
+                    params=query,
+                    headers=headers,
+                    ssl=tls,
+                    timeout=http_responses.NO_TIMEOUT,
+                    allow_redirects=not access.headers,
+                ) as response,
             ):
                 body, is_truncated = await http_responses.read_body(response, _MAX_BODY_BYTES)
                 status = response.status
@@ -311,7 +319,7 @@ class AlertmanagerAlerts:
 def _is_silenced(alert: Any) -> bool:
     match alert:
         case {"status": {"silencedBy": [_, *_]}, "labels": dict(labels)}:
-            return not is_probe(labels)
+            return not is_drill(labels)
     return False
 
 

@@ -61,6 +61,8 @@ def examine(document: Document, rules: Rules, context: DoctorContext) -> list[Fi
             own = [one for one in matches if one.receiver in receivers]
             for match in own:
                 alerts_by_route.setdefault(match, []).append(name)
+            if context.is_polled(variant):
+                continue
             if not own:
                 problems.append(_report_unreached(document, name + place, matches))
             elif not any(one.is_certain for one in own):
@@ -77,7 +79,8 @@ def examine(document: Document, rules: Rules, context: DoctorContext) -> list[Fi
     if findings or not alerts:
         return findings
     which = "alerts for rollbacks" if rules.alerts else f"alerts such as {alerts[0][0]}"
-    return [ok("alertmanager/route", document.locate("route"), f"{which} reach Pullback without delay")]
+    way = "without delay" if alerts_by_route else f"by polling, every {format_duration(context.poll_interval)}"
+    return [ok("alertmanager/route", document.locate("route"), f"{which} reach Pullback {way}")]
 
 
 def _list_alerts(rules: Rules, context: DoctorContext) -> list[tuple[str, dict[str, str]]]:
@@ -220,7 +223,7 @@ def separates_canaries(match: RouteMatch, rules: Rules, name: str) -> bool:
 
 
 def _examine_watchdog(document: Document, context: DoctorContext) -> Iterator[Finding]:
-    if not context.watchdog:
+    if not context.watchdog or (context.polled and not find_pullback_receivers(document.data)):
         return
     matches = find_routes(document.data, {"alertname": context.watchdog, "severity": "none", **context.external_labels})
     pullback_matches = [one for one in matches if is_pullback_receiver(document, one.receiver)]

@@ -10,6 +10,7 @@ from daemon.kubernetes import flagger
 from daemon.model import alert_routing
 from daemon.model.alert import AlertAction, DefaultMode, LabelNames, PolicyRule, find_rule
 from daemon.model.gate import GateProfile
+from daemon.parsing.matchers import Matcher
 from daemon.server.authentication import WebhookAuthenticator
 from daemon.settings import Settings
 from daemon.settings.endpoints import KubernetesSettings
@@ -51,6 +52,13 @@ class DoctorContext:
     canary_namespaces: tuple[str, ...] = ()
     alertmanager_replicas: int = 0
     polls_default_receiver: bool = False
+    polled: tuple[Matcher, ...] = ()
+    """``alert_polling.match``, if Pullback polls."""
+    poll_interval: float = 0.0
+
+    def is_polled(self, labels: Mapping[str, str]) -> bool:
+        """Whether Pullback reads an alert with these labels without a route to it."""
+        return bool(self.polled) and all(one.matches(labels) for one in self.polled)
 
     def find_action(self, labels: Mapping[str, str]) -> AlertAction | None:
         """What Pullback does for an alert with these labels. None if no policy rule matches."""
@@ -76,6 +84,8 @@ def build_context(settings: Settings, budget: float = 60.0) -> DoctorContext:
         checks=settings.gates.checks,
         alertmanager_replicas=len(settings.alert_polling.alertmanager_urls),
         polls_default_receiver=bool(settings.alert_polling.alertmanager_urls) and not settings.alert_polling.receiver,
+        polled=settings.alert_polling.selection.match if settings.alert_polling.alertmanager_urls else (),
+        poll_interval=settings.alert_polling.interval,
         shared_flagger_user=settings.web.flagger.username if settings.web.flagger.password_files else None,
     )
 

@@ -13,7 +13,7 @@ from daemon.doctor.canaries import FlaggerCanary
 from daemon.doctor.documents import Document
 from daemon.doctor.examination import FLAGGER_PATH, MAX_ROLLBACK_SECONDS, DoctorContext, Finding, fail, ok, warn
 from daemon.doctor.promql import Expression, LabelMatcher, Selector
-from daemon.kubernetes.flagger import COUNTED_WEBHOOKS
+from daemon.kubernetes.flagger import ANALYSIS_SKIPPED, COUNTED_WEBHOOKS
 from daemon.model.alert import LabelNames
 from daemon.model.gate import SHORT_WEBHOOK_PATHS, find_short_webhook
 from daemon.model.resources import DEPLOYMENT
@@ -89,9 +89,14 @@ def _examine_rollback_webhook(canary: FlaggerCanary) -> Iterator[Finding]:
             )  # fmt: skip
 
 
+def _uses_gates(canary: FlaggerCanary) -> bool:
+    types = {webhook_type(one) for one in canary.webhooks if is_pullback_webhook(one)}
+    return bool(types - {"rollback", "event", "post-rollout"})
+
+
 def _examine_gates(canary: FlaggerCanary) -> Iterator[Finding]:
-    if not any(map(is_pullback_webhook, canary.webhooks)):
-        return  # ``hooks/no-rollback-hook`` reports this
+    if not _uses_gates(canary):
+        return
     for gate in _GATES:
         if not calls_pullback(canary.webhooks, gate):
             yield warn(
@@ -215,7 +220,9 @@ def examine_analysis(
     """``templates``: see ``read_metric_templates``."""
     if canary.is_fragment:
         return []
-    findings = [*_examine_rollback_time(canary), *_examine_weights(canary, context)]
+    findings = [*_examine_skipping(canary), *_examine_rollback_time(canary)]
+    if _uses_gates(canary) or not calls_pullback(canary.webhooks, "rollback"):
+        findings += _examine_weights(canary, context)
     for index, metric in enumerate(canary.metrics):
         findings += _examine_metric(canary, index, metric, context, templates)
     return findings or [ok("canary/analysis", canary.locate(), "weights, thresholds and metrics are correct")]
@@ -227,6 +234,17 @@ def read_metric_templates(documents: Sequence[Document]) -> dict[tuple[str, str]
         (one.namespace, one.name): str((one.data.get("spec") or {}).get("query") or "")
         for one in documents if one.kind == "MetricTemplate"
     }  # fmt: skip
+
+
+def _examine_skipping(canary: FlaggerCanary) -> Iterator[Finding]:
+    is_skipped = canary.spec.get("skipAnalysis") or canary.analysis.get("skipAnalysis")
+    if is_skipped and not any(
+        ANALYSIS_SKIPPED in one.annotations for one, _ in canary.parts
+    ):  # a revert restores the field itself
+        yield fail(
+            "canary/skip-analysis", canary.locate(), "skipAnalysis is true: Flagger promotes each revision at once, "
+            "and does not call the rollback webhook", "an analysis", "remove skipAnalysis",
+        )  # fmt: skip
 
 
 def _examine_rollback_time(canary: FlaggerCanary) -> Iterator[Finding]:

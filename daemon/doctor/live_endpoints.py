@@ -8,6 +8,7 @@ import contextlib
 import dataclasses
 import json
 import re
+import ssl
 import urllib.parse
 import urllib.request
 from collections.abc import Iterator, Mapping, Sequence
@@ -16,7 +17,7 @@ from typing import Any
 import aiohttp
 
 from daemon import errors, options
-from daemon.clients import alertmanager, http_responses
+from daemon.clients import http_responses
 from daemon.clients.prometheus_api import PrometheusApi, describe_missing_data
 from daemon.doctor import alert_rules, canaries, cluster_state, documents, flagger_config
 from daemon.doctor.documents import Document
@@ -64,10 +65,16 @@ class Answer:
         return found if isinstance(found, dict) else {}
 
 
-async def get(session: aiohttp.ClientSession, url: str, headers: Mapping[str, str] | None = None) -> Answer:
+async def get(
+    session: aiohttp.ClientSession,
+    url: str,
+    headers: Mapping[str, str] | None = None,
+    *,
+    tls: ssl.SSLContext | bool = True,
+) -> Answer:
     """Follows no redirect, and raises no error."""
     try:
-        async with session.get(url, headers=headers, allow_redirects=False) as response:
+        async with session.get(url, headers=headers, ssl=tls, allow_redirects=False) as response:
             body, _ = await http_responses.read_body(response, _MAX_BODY_BYTES)
             return Answer(response.status, body.decode(errors="replace"), response.headers.get("Location", ""))
     except (aiohttp.ClientError, OSError, TimeoutError, ValueError) as error:
@@ -124,11 +131,11 @@ async def _read_alertmanager(
     """The configuration, findings, and the number of replicas in its cluster."""
     polling = settings.alert_polling
     try:
-        headers = alertmanager.read_credentials(polling.bearer_token_file, polling.username, polling.password_file)
+        headers, tls = polling.access.read_headers("Alertmanager"), polling.access.read_tls("Alertmanager")
     except (errors.ExternalError, OSError, UnicodeDecodeError) as error:
         return [], [fail("endpoints/credentials", "alert_polling", str(error), "a readable file",
                          "run this command in the pod of the daemon, which has the secrets")], 0  # fmt: skip
-    answer = await get(session, f"{url}/api/v2/status", headers)
+    answer = await get(session, f"{url}/api/v2/status", headers, tls=tls)
     status = answer.json()
     finding = _examine_answer("Alertmanager", url, answer, _read_text(status, "versionInfo", "version"))
     config = _read_text(status, "config", "original")

@@ -301,7 +301,9 @@ def _find_call_labels(expression: Call, recorded: RecordedLabels) -> Labels:
         return Labels(True, frozenset(one.label for one in matchers if one.operator == "="))
     if expression.function in _FUNCTIONS_WITHOUT_LABELS:
         return NO_LABELS
-    vectors = [find_labels(one, recorded) for one in expression.arguments if not isinstance(one, Number | Text)]
+    vectors = [
+        find_labels(one, recorded) for one in expression.arguments if not (isinstance(one, Text) or is_scalar(one))
+    ]
     labels = vectors[-1] if vectors else NO_LABELS
     if expression.function in {"label_replace", "label_join"}:
         target = expression.arguments[1:2]

@@ -179,11 +179,19 @@ def _build_path(
         ),
         TimeSegment(f"for: {format_duration(rule.hold)}", hold, f"{rule.name} without `for`", hold),
         *_build_recording_segments(rule, rules, configured_evaluations or _DEFAULT_INTERVAL_SECONDS),
-        *_build_alertmanager_segments(rule, rules, documents, context),
-        *([_PEER_WAIT] if context.alertmanager_replicas > 1 else []),
+        *_build_delivery_segments(rule, rules, documents, context),
         TimeSegment("webhook and write", _WRITE_SECONDS),
         TimeSegment("Envoy receives the route", _PROPAGATION_SECONDS, is_assumed=True),
     ))  # fmt: skip
+
+
+def _build_delivery_segments(
+    rule: AlertingRule, rules: Rules, documents: Sequence[Document], context: DoctorContext
+) -> list[TimeSegment]:
+    if context.is_polled(alertmanager_config.predict_labels(rule, context)):
+        return [TimeSegment(f"next poll, every {format_duration(context.poll_interval)}", context.poll_interval)]
+    peers = [_PEER_WAIT] if context.alertmanager_replicas > 1 else []
+    return [*_build_alertmanager_segments(rule, rules, documents, context), *peers]
 
 
 def _build_recording_segments(rule: AlertingRule, rules: Rules, default_interval: float) -> list[TimeSegment]:

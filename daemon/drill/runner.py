@@ -10,6 +10,7 @@ from collections.abc import Callable, Mapping, Sequence
 from typing import Any
 
 import aiohttp
+import yarl
 
 from daemon import errors, protocols
 from daemon.app.dependencies import Dependencies
@@ -17,11 +18,12 @@ from daemon.clients import alertmanager, http_responses
 from daemon.drill import objects
 from daemon.drill.objects import TestCanary
 from daemon.drill.progress import DrillFailedError, DrillRun, DrillStep, ProgressTracker, find_missed_deadline
-from daemon.kubernetes import flagger, rollback_client
+from daemon.kubernetes import _port_forward, flagger, rollback_client
 from daemon.kubernetes.client import KubernetesClient
+from daemon.kubernetes.transport.connection import POD_NAMESPACE_FILE, ApiConnection
 from daemon.model import alert as model_alert
 from daemon.model.alert import LabelNames
-from daemon.model.alert_delivery import choose_drill_labels
+from daemon.model.alert_delivery import choose_drill_labels, find_notified, find_own_receivers
 from daemon.model.canary import CanaryRef
 from daemon.model.resources import CANARIES, ROLLBACKS
 from daemon.model.rollback import NewRollback, RollbackPhase, StatusPatch, Timeline, Trigger
@@ -35,6 +37,7 @@ from daemon.settings import Settings
 
 _PATH = "/api/v2/alerts"
 _MAX_BODY_BYTES = 1024 * 1024
+_CLOCK_MARGIN = datetime.timedelta(minutes=10)
 
 
 def build_alert_labels(
@@ -52,6 +55,19 @@ def build_alert_labels(
     return labels | {"workload": canary, "version": identity}
 
 
+def _build_silence(labels: Mapping[str, str], start: datetime.datetime, end: datetime.datetime) -> dict[str, Any]:
+    return {
+        "matchers": [
+            {"name": name, "value": labels[name], "isRegex": False}
+            for name in ("alertname", model_alert.DRILL_ID_LABEL)
+        ],
+        "createdBy": "pullback",
+        "comment": "Test alert of Pullback",
+        "startsAt": formats.format_time(start),
+        "endsAt": formats.format_time(end),
+    }
+
+
 class AlertSender:
     """Sends one alert to all replicas of Alertmanager. They deduplicate the webhooks."""
 
@@ -61,7 +77,7 @@ class AlertSender:
         self._session = session
         self._settings = settings.alert_polling
         self._urls = [url.rstrip("/") + _PATH for url in urls]
-        self._labels = labels
+        self._labels: Mapping[str, str] = {**self._settings.selection.required_labels, **labels}
 
     async def fire(self, now: datetime.datetime, seconds: float) -> None:
         """The alert ends after ``seconds``. Raises DrillFailedError if no replica accepts it."""
@@ -69,11 +85,22 @@ class AlertSender:
         reader = alertmanager.AlertmanagerAlerts(
             self._session, urls=[url.removesuffix(_PATH) for url in self._urls], receiver="", is_selected=bool,
             bearer_token_file=settings.bearer_token_file, username=settings.username,
-            password_file=settings.password_file, timeout=settings.timeout,
+            password_file=settings.password_file, timeout=settings.timeout, ca_file=settings.ca_file,
+            headers=settings.headers,
         )  # fmt: skip
+        ends_at = now + datetime.timedelta(seconds=seconds)
         with contextlib.suppress(errors.ExternalError):  # sending the alert reports an Alertmanager that is down
-            self._labels = choose_drill_labels(await reader.read_configuration(), self._labels)
-        await self._send(now, now + datetime.timedelta(seconds=seconds))
+            config = await reader.read_configuration()
+            self._labels = choose_drill_labels(config, self._labels)
+            if settings.match and not find_own_receivers(config) and find_notified(config, self._labels):
+                await self._silence(now, ends_at)
+        await self._send(now, ends_at)
+
+    async def _silence(self, starts_at: datetime.datetime, ends_at: datetime.datetime) -> None:
+        """Polling also finds a silenced drill. The silence is sent to each replica, because gossip takes seconds."""
+        silence = _build_silence(self._labels, starts_at - _CLOCK_MARGIN, ends_at + _CLOCK_MARGIN)
+        for url in self._urls:
+            await self._request("POST", url.removesuffix(_PATH) + "/api/v2/silences", json=silence)
 
     async def resolve(self, started_at: datetime.datetime, now: datetime.datetime) -> None:
         """Ignores failures, because the alert also ends without this."""
@@ -110,7 +137,10 @@ class AlertSender:
     async def _request(self, method: str, url: str, **arguments: Any) -> bytes:
         settings = self._settings
         timeout = aiohttp.ClientTimeout(total=settings.timeout)
-        headers = alertmanager.read_credentials(settings.bearer_token_file, settings.username, settings.password_file)
+        headers, arguments["ssl"] = (
+            settings.access.read_headers("Alertmanager"),
+            settings.access.read_tls("Alertmanager"),
+        )
         try:
             async with self._session.request(method, url, headers=headers, timeout=timeout, **arguments) as response:
                 body, _ = await http_responses.read_body(response, _MAX_BODY_BYTES)
@@ -191,13 +221,22 @@ async def _run_until_signal(settings: Settings, options: DrillOptions) -> DrillR
 
 async def run_drill(settings: Settings, options: DrillOptions) -> DrillRun:
     """Raises PullbackError if the drill cannot start: another drill runs, or there is no such canary."""
-    client = await KubernetesClient.connect(
-        kubeconfig=settings.kubernetes.kubeconfig,
-        context=settings.kubernetes.context,
-        timeout=settings.kubernetes.timeout * 5,
-    )
-    async with client, aiohttp.ClientSession(trust_env=True) as session:
+    api = await ApiConnection.open(kubeconfig=settings.kubernetes.kubeconfig, context=settings.kubernetes.context)
+    client = KubernetesClient(api, timeout=settings.kubernetes.timeout * 5)
+    async with client, _port_forward.open_session(client, api) as session:
+        urls = [replica for url in options.alertmanager_urls for replica in await _find_replicas(client, url)]
+        options = dataclasses.replace(options, alertmanager_urls=tuple(urls))
         return await Drill(settings, options, client, session, Dependencies().clock).run()
+
+
+async def _find_replicas(client: KubernetesClient, text: str) -> list[str]:
+    """Replicas of Alertmanager do not share alerts, and the daemon can poll any of them."""
+    url = yarl.URL(text)
+    pods = await _port_forward.find_pods(client, url.host or "", url.port or 0) if url.scheme == "http" else []
+    service = (url.host or "").partition(".svc")[0]
+    if len(pods) < 2 or POD_NAMESPACE_FILE.exists():
+        return [text]
+    return [str(url.with_host(f"{one.pod}.{service}.svc")) for one in pods]
 
 
 class Drill:

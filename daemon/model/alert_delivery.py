@@ -6,7 +6,7 @@ from collections.abc import Callable, Collection, Mapping
 from typing import Any
 
 from daemon.model import alert_routing, time_intervals
-from daemon.model.alert import DRILL_SEVERITY_LABEL, Alert
+from daemon.model.alert import DRILL_SEVERITY_LABEL, Alert, is_probe
 from daemon.parsing.matchers import Matcher
 from daemon.parsing.patterns import Pattern
 
@@ -19,6 +19,11 @@ class PollSelection:
 
     receiver: Pattern | None = None
     match: tuple[Matcher, ...] = ()
+
+    @property
+    def required_labels(self) -> dict[str, str]:
+        """Labels without which ``match`` selects no test alert."""
+        return {one.label: one.value for one in self.match if one.operator == "=" and one.label != "alertname"}
 
     def build_filter(
         self, config: Mapping[str, Any], senders: Collection[str], now: datetime.datetime
@@ -39,6 +44,8 @@ class PollSelection:
         def is_selected(alert: Alert) -> bool:
             if not any(map(is_own, alert.receivers)):
                 return bool(self.match) and all(one.matches(alert.labels) for one in self.match)
+            if alert.is_drill and not is_probe(alert.labels):
+                return False  # the drill tests whether its webhook arrives
             routes = [one for one in alert_routing.find_routes(config, alert.labels) if is_own(one.receiver)]
             return not routes or not all(time_intervals.is_muted(config, one, now) for one in routes)
 

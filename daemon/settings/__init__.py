@@ -20,11 +20,11 @@ import pydantic_settings
 
 from daemon import errors
 from daemon.compat import names
-from daemon.model.alert import LabelNames, PolicyRule
+from daemon.model.alert import AlertAction, LabelNames, PolicyRule
 from daemon.model.gate import GateProfile
 from daemon.options import Group, Seconds, decode_text
 from daemon.parsing import strict_yaml
-from daemon.parsing.matchers import parse_matchers
+from daemon.parsing.matchers import Matcher, parse_matchers
 from daemon.settings.analysis import CorrelationSettings, DetectionSettings, GateSettings, PolicySettings
 from daemon.settings.endpoints import (
     AlertPollingSettings,
@@ -142,8 +142,12 @@ class Settings(pydantic_settings.BaseSettings):
 
     @property
     def rules(self) -> tuple[PolicyRule, ...]:
-        """``policy.rules`` with parsed matchers."""
-        return tuple(
+        """``policy.rules`` with parsed matchers, after the rules that ignore the alerts of other clusters."""
+        foreign = tuple(
+            PolicyRule((Matcher(name, "!=", value), Matcher(name, "!=", "")), AlertAction.IGNORE)
+            for name, value in self.correlation.external_labels.items()
+        )
+        return foreign + tuple(
             PolicyRule(
                 tuple(one for text in rule.match for one in parse_matchers(text)),
                 rule.action,

@@ -56,6 +56,9 @@ class CorrelationSettings(Group):
     """Namespaces of gateways and monitoring, whose metrics may describe other namespaces. Everybody who can run a pod
     there can cause rollbacks. The namespaces of ``detection.gateways`` and ``kubernetes.trusted_route_namespaces``
     count too."""
+    external_labels: dict[str, str] = pydantic.Field(default={})
+    """The external labels that identify this cluster. Pullback ignores an alert that has another value for one of
+    them. ``pullback protect`` reads them from Prometheus."""
 
 
 class RuleSettings(Group):

@@ -170,6 +170,14 @@ class AlertPollingSettings(Group):
     """Time limit of one request."""
     match: tuple[str, ...] = ()
     """Matchers as in Alertmanager. Alerts that match all of them count even if they are not routed to Pullback."""
+    ca_file: pathlib.Path | None = None
+    """The certificate authority in PEM format. Default: the authorities of the system."""
+    headers: Headers = pydantic.Field(default={})
+    """Further headers, such as ``X-Scope-OrgID`` for Mimir."""
+
+    @property
+    def access(self) -> Access:
+        return Access(self.bearer_token_file, self.username, self.password_file, self.ca_file, self.headers)
 
     @property
     def selection(self) -> PollSelection:

@@ -246,9 +246,9 @@ drill:
 
 # -- Network ----------------------------------------------------------------------------------------------------------
 
-# By default, only pods with the usual labels of Alertmanager, Prometheus and Flagger can reach Pullback, from all
-# namespaces. They also need credentials. The kubelet can always reach it. If your pods have other labels, change the
-# selectors. Then check that /readyz has no warning about the Watchdog, and that Flagger's webhooks get an answer.
+# By default, only pods with the usual labels of Alertmanager, Grafana, Prometheus, VictoriaMetrics and Flagger can reach
+# Pullback, from all namespaces. They also need credentials. The kubelet can always reach it. If your pods have other labels,
+# change the selectors. Then check that /readyz has no warning about the Watchdog, and that Flagger's webhooks get an answer.
 networkPolicy:
   enabled: true
   # Allows what Pullback needs as a member of an Istio mesh: istiod (15012) and the tunnel of ambient mode (15008).
@@ -259,6 +259,10 @@ networkPolicy:
     alertmanager:
       - namespaceSelector: {}
         podSelector: {matchLabels: {app.kubernetes.io/name: alertmanager}}
+      - namespaceSelector: {}
+        podSelector: {matchLabels: {app.kubernetes.io/name: grafana}}
+      - namespaceSelector: {}
+        podSelector: {matchLabels: {app.kubernetes.io/name: vmalertmanager}}
     # The labels of Flagger's chart, and those of its kustomization.
     flagger:
       - namespaceSelector: {}
@@ -268,6 +272,10 @@ networkPolicy:
     prometheus:
       - namespaceSelector: {}
         podSelector: {matchLabels: {app.kubernetes.io/name: prometheus}}
+      - namespaceSelector: {}
+        podSelector: {matchLabels: {app.kubernetes.io/name: vmagent}}
+      - namespaceSelector: {}
+        podSelector: {matchLabels: {app.kubernetes.io/name: vmsingle}}
     # For example an ingress gateway for the dashboard, or other agents that scrape metrics.
     others: []
   # Peers and ports to which Pullback can connect. An empty list of peers allows no connections.
@@ -277,8 +285,7 @@ networkPolicy:
       to: [{namespaceSelector: {}}, {ipBlock: {cidr: 0.0.0.0/0}}, {ipBlock: {cidr: "::/0"}}]
       ports: [53, 5353]
     # The addresses of the Service `kubernetes` and of the API servers. Replace the blocks by those of your API servers.
-    # Cilium does not apply ipBlock to nodes. If API servers run on nodes of the cluster, set its option
-    # policy-cidr-match-mode to `nodes`.
+    # Cilium does not apply ipBlock to nodes, so the chart adds a CiliumNetworkPolicy for API servers if Cilium is installed.
     apiServer:
       to: [{ipBlock: {cidr: 0.0.0.0/0}}, {ipBlock: {cidr: "::/0"}}]
       ports: [443, 6443, 8443]

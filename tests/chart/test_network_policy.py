@@ -38,14 +38,16 @@ def test_the_network_policy_is_enabled_by_default() -> None:
     assert not of(render({**MINIMAL, "networkPolicy": {"enabled": False}}), "NetworkPolicy")
 
 
-def test_only_alertmanager_flagger_and_prometheus_can_connect() -> None:
+def test_only_the_documented_senders_can_connect() -> None:
     spec = policy()
     (rule,) = spec["ingress"]
     assert spec["policyTypes"] == ["Ingress", "Egress"]
     assert all(peer["namespaceSelector"] == {} for peer in rule["from"])
     assert [peer["podSelector"]["matchLabels"] for peer in rule["from"]] == [
-        {"app.kubernetes.io/name": "alertmanager"}, {"app.kubernetes.io/name": "flagger"}, {"app": "flagger"},
-        {"app.kubernetes.io/name": "prometheus"},
+        {"app.kubernetes.io/name": "alertmanager"}, {"app.kubernetes.io/name": "grafana"},
+        {"app.kubernetes.io/name": "vmalertmanager"}, {"app.kubernetes.io/name": "flagger"}, {"app": "flagger"},
+        {"app.kubernetes.io/name": "prometheus"}, {"app.kubernetes.io/name": "vmagent"},
+        {"app.kubernetes.io/name": "vmsingle"},
     ]  # fmt: skip
     assert rule["ports"] == [{"port": "http", "protocol": "TCP"}]
 

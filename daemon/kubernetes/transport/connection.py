@@ -105,22 +105,32 @@ class ApiConnection:
             response = await self._request(method, path, headers, options)
         return response
 
-    async def _request(
-        self, method: str, path: str, headers: dict[str, str], options: Mapping[str, Any]
-    ) -> aiohttp.ClientResponse:
+    async def open_websocket(self, path: str, protocol: str) -> aiohttp.ClientWebSocketResponse:
+        session: aiohttp.ClientSession = self._api.rest_client.pool_manager
+        options = await self._build_options({})
+        opened: aiohttp.ClientWebSocketResponse = await session.ws_connect(
+            self.url + path, protocols=[protocol], **options
+        )
+        return opened
+
+    async def _build_options(self, headers: dict[str, str]) -> dict[str, Any]:
         if self._source is None:
             await self._api.update_params_for_auth(headers, [], ["BearerToken"])
         elif token := await self._source.read_token():
             headers["Authorization"] = f"Bearer {token}"
         rest = self._api.rest_client
-        response: aiohttp.ClientResponse = await rest.pool_manager.request(
-            method,
-            self.url + path,
-            headers=[*headers.items(), *self._impersonation],
-            proxy=rest.proxy,
-            proxy_headers=rest.proxy_headers,
-            server_hostname=rest.server_hostname or None,
-            **options,
+        return {
+            "headers": [*headers.items(), *self._impersonation],
+            "proxy": rest.proxy,
+            "proxy_headers": rest.proxy_headers,
+            "server_hostname": rest.server_hostname or None,
+        }
+
+    async def _request(
+        self, method: str, path: str, headers: dict[str, str], options: Mapping[str, Any]
+    ) -> aiohttp.ClientResponse:
+        response: aiohttp.ClientResponse = await self._api.rest_client.pool_manager.request(
+            method, self.url + path, **await self._build_options(headers), **options
         )
         if self._source is not None:
             self._source.observe(response)

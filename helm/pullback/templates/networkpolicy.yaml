@@ -73,4 +73,19 @@ spec:
     {{- with $egress.others }}
     {{- toYaml . | nindent 4 }}
     {{- end }}
+{{- if and $egress.apiServer.to (.Capabilities.APIVersions.Has "cilium.io/v2/CiliumNetworkPolicy") }}
+---
+# Cilium does not apply ipBlock to API servers that run on nodes of the cluster.
+apiVersion: cilium.io/v2
+kind: CiliumNetworkPolicy
+metadata:
+  name: {{ include "pullback.fullname" . }}
+  namespace: {{ .Release.Namespace }}
+  labels: {{- include "pullback.labels" . | nindent 4 }}
+spec:
+  endpointSelector:
+    matchLabels: {{- include "pullback.selectorLabels" . | nindent 6 }}
+  egress:
+    - toEntities: [kube-apiserver]
+{{- end }}
 {{- end }}

@@ -1,0 +1,145 @@
+"""Reaches Services from outside the cluster, as ``kubectl port-forward`` does. Their URLs stay as they are."""
+
+import asyncio
+import contextlib
+import socket
+from collections.abc import AsyncIterator, Mapping
+from typing import Any, NamedTuple
+
+import aiohttp
+from aiohttp.abc import AbstractResolver, ResolveResult
+
+from daemon import errors
+from daemon.kubernetes.client import KubernetesClient
+from daemon.kubernetes.status_fields import read_list, read_mapping
+from daemon.kubernetes.transport.connection import POD_NAMESPACE_FILE, ApiConnection
+from daemon.model.resources import PODS, SERVICES
+
+_PROTOCOL = "v4.channel.k8s.io"
+_DATA = b"\0"
+"""The first byte of a message names its channel. The first message of each channel has the port."""
+_CHUNK_BYTES = 64 * 1024
+_LOOPBACK = "127.0.0.1"
+
+
+class PodPort(NamedTuple):
+    namespace: str
+    pod: str
+    port: int
+
+
+async def find_pods(client: KubernetesClient, host: str, port: int) -> list[PodPort]:
+    """The running pods behind ``SERVICE.NAMESPACE[.svc...]`` or ``POD.SERVICE.NAMESPACE.svc...``.
+
+    Empty for other hosts, and if the user may not read them.
+    """
+    parts = host.split(".")
+    names = parts[: parts.index("svc")] if "svc" in parts else parts if len(parts) == 2 else []
+    if len(names) not in {2, 3}:
+        return []
+    *wanted, name, namespace = names
+    try:
+        spec = read_mapping(await client.get(SERVICES, namespace, name), "spec")
+        selector = ",".join(f"{key}={value}" for key, value in read_mapping(spec, "selector").items())
+        pods = (await client.list(PODS, namespace, labels=selector))[0] if selector else []
+    except errors.ExternalError:
+        return []
+    target = next((one.get("targetPort") for one in read_list(spec, "ports") if one.get("port") == port), None) or port
+    return [
+        PodPort(namespace, pod["metadata"]["name"], number)
+        for pod in pods
+        if wanted in ([], [pod["metadata"]["name"]]) and read_mapping(pod, "status").get("phase") == "Running"
+        and not pod["metadata"].get("deletionTimestamp") and (number := _find_port(pod, target))
+    ]  # fmt: skip
+
+
+def _find_port(pod: Mapping[str, Any], target: int | str) -> int:
+    if isinstance(target, int):
+        return target
+    ports = (one for container in read_list(pod["spec"], "containers") for one in read_list(container, "ports"))
+    return next((one["containerPort"] for one in ports if one.get("name") == target), 0)
+
+
+@contextlib.asynccontextmanager
+async def open_session(
+    client: KubernetesClient, api: ApiConnection, timeout: float | None = None
+) -> AsyncIterator[aiohttp.ClientSession]:
+    resolver = _Resolver(client, api)
+    connector = aiohttp.TCPConnector(resolver=resolver)
+    limit = aiohttp.ClientTimeout(total=timeout)
+    try:
+        async with aiohttp.ClientSession(connector=connector, trust_env=True, timeout=limit) as session:
+            yield session
+    finally:
+        await resolver.close()
+
+
+class _Resolver(AbstractResolver):
+    """Resolves the name of a Service to a local port that leads to one of its pods."""
+
+    def __init__(self, client: KubernetesClient, api: ApiConnection) -> None:
+        self._client = client
+        self._api = api
+        self._system = aiohttp.ThreadedResolver()
+        self._servers: dict[PodPort, asyncio.Server] = {}
+        self._connections: set[asyncio.Task[None]] = set()
+
+    async def resolve(
+        self, host: str, port: int = 0, family: socket.AddressFamily = socket.AF_INET
+    ) -> list[ResolveResult]:
+        pods = [] if POD_NAMESPACE_FILE.exists() else await find_pods(self._client, host, port)
+        if not pods:
+            return await self._system.resolve(host, port, family)
+        local = (self._servers.get(pods[0]) or await self._listen(pods[0])).sockets[0].getsockname()[1]
+        return [ResolveResult(hostname=host, host=_LOOPBACK, port=local, family=socket.AF_INET, proto=0, flags=0)]
+
+    async def close(self) -> None:
+        for server in self._servers.values():
+            server.close()
+        for task in self._connections:
+            task.cancel()
+        await asyncio.gather(*self._connections, return_exceptions=True)
+
+    async def _listen(self, target: PodPort) -> asyncio.Server:
+        try:
+            await (await self._connect(target)).close()
+        except aiohttp.ClientError as error:
+            problem = getattr(error, "status", type(error).__name__)
+            raise OSError(0, f"cannot forward a port to pod {target.namespace}/{target.pod}: {problem}") from error
+
+        def accept(reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
+            self._connections.add(asyncio.create_task(self._forward(target, reader, writer)))
+
+        server = await asyncio.start_server(accept, _LOOPBACK)
+        if self._servers.setdefault(target, server) is not server:
+            server.close()
+        return self._servers[target]
+
+    async def _connect(self, target: PodPort) -> aiohttp.ClientWebSocketResponse:
+        path = f"/api/v1/namespaces/{target.namespace}/pods/{target.pod}/portforward?ports={target.port}"
+        return await self._api.open_websocket(path, _PROTOCOL)
+
+    async def _forward(self, target: PodPort, reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
+        with contextlib.closing(writer), contextlib.suppress(aiohttp.ClientError, OSError):
+            async with await self._connect(target) as tunnel:
+                copies = [asyncio.create_task(one) for one in (_send(reader, tunnel), _receive(tunnel, writer))]
+                try:
+                    await asyncio.wait(copies, return_when=asyncio.FIRST_COMPLETED)
+                finally:
+                    for task in copies:
+                        task.cancel()
+                    await asyncio.gather(*copies, return_exceptions=True)
+
+
+async def _send(reader: asyncio.StreamReader, tunnel: aiohttp.ClientWebSocketResponse) -> None:
+    while data := await reader.read(_CHUNK_BYTES):
+        await tunnel.send_bytes(_DATA + data)
+
+
+async def _receive(tunnel: aiohttp.ClientWebSocketResponse, writer: asyncio.StreamWriter) -> None:
+    has_port = False
+    async for message in tunnel:
+        if message.type is aiohttp.WSMsgType.BINARY and message.data[:1] == _DATA:
+            writer.write(message.data[1 if has_port else 3 :])
+            has_port = True
+            await writer.drain()
