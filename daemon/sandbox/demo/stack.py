@@ -53,8 +53,8 @@ FLAGGER_SECOND = 0.15
 """The duration of one second of the Flagger simulator: its interval of 10 s becomes 1.5 s."""
 WINDOW_SCRAPES = 4
 """The window of CanaryHighErrorRate, in scrapes."""
-MIN_ERRORS = 14
-"""Expected errors in that window. To confirm 5% errors, the rules need about 25 in three such windows."""
+MIN_ERRORS = 9
+"""Expected errors in that window. To confirm 5% errors, the rules need about 22 in three such windows."""
 DEFAULT_REQUESTS_PER_SECOND, MAX_REQUESTS_PER_SECOND = 150.0, 300.0
 MIN_ERROR_SHARE = 0.015
 """The alert rules do not fire below this error share."""
