@@ -171,7 +171,7 @@ def format_matcher(label: str, operator: str, value: str) -> str:
     return f'{label}{operator}"{escaped}"'
 
 
-@functools.lru_cache(maxsize=4096)
+@functools.lru_cache(maxsize=512)
 def _parse(text: str) -> tuple[Matcher | None, ...]:
     try:
         return parse_route_matchers(text)

@@ -6,14 +6,18 @@ from collections.abc import Mapping
 
 from daemon.parsing.patterns import Pattern
 
-_QUOTED = r'"(?:[^"\\]|\\.)*"'
+_QUOTED = r'"(?:[^"\\]|\\.)*+"'
+_QUOTED_OR_REST = _QUOTED + "?"
+"""A quote that is not closed takes the rest of the text. Otherwise each later quote would search the rest again."""
 _NAME = r"""(?!\d)[^\s{}!=~,\\"'`]+"""
 _LABEL_AND_OPERATOR = re.compile(rf"\s*(?P<label>{_QUOTED}|{_NAME})\s*(?P<operator>=~|!~|!=|=)")
 _ESCAPE = re.compile(r'\\([n"\\])')
 """The escape sequences of Alertmanager. It keeps any other backslash, as in ``\\d``."""
-_LIST_ITEM = re.compile(rf"(?:{_QUOTED}|[^,])+", re.DOTALL)
+_LIST_ITEM = re.compile(rf"(?:{_QUOTED_OR_REST}|[^,])+", re.DOTALL)
 _OTHER_QUOTES = re.compile(
-    rf"{_QUOTED}|(?<=[=~])\s*(?P<quoted>'[^']*'|`[^`]*`|\u2018[^\u2019]*\u2019|\u201c[^\u201d]*\u201d)(?=\s*(?:[,}}]|$))"
+    rf"{_QUOTED_OR_REST}|(?<=[=~])\s*+"
+    r"(?P<quoted>'[^']*+'|`[^`]*+`|\u2018[^\u2018\u2019]*+\u2019|\u201c[^\u201c\u201d]*+\u201d)(?=\s*+(?:[,}]|$))",
+    re.DOTALL,
 )
 _SECOND_MATCHER = re.compile(r"\s[\w.]+\s*(?:=|!=|!~)")
 
@@ -28,9 +32,9 @@ class Matcher:
     pattern: Pattern | None = None
 
     @classmethod
-    def build(cls, label: str, operator: str, value: str) -> "Matcher":
+    def build(cls, label: str, operator: str, value: str, *, is_foreign: bool = False) -> "Matcher":
         """Raises ValueError for an invalid regular expression."""
-        return cls(label, operator, value, Pattern(value) if operator in {"=~", "!~"} else None)
+        return cls(label, operator, value, Pattern(value, is_foreign=is_foreign) if operator in {"=~", "!~"} else None)
 
     @classmethod
     def parse(cls, text: str) -> "Matcher":
@@ -50,7 +54,7 @@ class Matcher:
 
 def parse_route_matchers(text: str) -> tuple[Matcher, ...]:
     """Parses ``{a="b", c=d}`` as Alertmanager does, for which single quotes belong to a value. Raises ValueError."""
-    return tuple(map(_parse_one, _split(text)))
+    return tuple(_parse_one(item, is_foreign=True) for item in _split(text))
 
 
 def parse_matchers(text: str) -> tuple[Matcher, ...]:
@@ -84,14 +88,14 @@ def _with_double_quotes(text: str) -> str:
     return _OTHER_QUOTES.sub(replace, text)
 
 
-def _parse_one(text: str) -> Matcher:
+def _parse_one(text: str, *, is_foreign: bool = False) -> Matcher:
     head = _LABEL_AND_OPERATOR.match(text)
     if head is None:
         raise ValueError(f"{text!r} is not a matcher; expected label, one of = != =~ !~, and a value, "
                          'as in severity="critical"')  # fmt: skip
     label, value = _unquote(head["label"], text), _unquote(text[head.end() :].strip(), text)
     try:
-        return Matcher.build(label, head["operator"], value)
+        return Matcher.build(label, head["operator"], value, is_foreign=is_foreign)
     except ValueError as error:
         raise ValueError(f"{text}: {error}") from error
 

@@ -1,8 +1,10 @@
-"""Regular expressions from the configuration, in RE2 syntax as in Alertmanager and Prometheus.
+"""Regular expressions in RE2 syntax, as in Alertmanager and Prometheus.
 
-RE2 matches in time linear in the length of the text, so no pattern can block the event loop. It has no backreferences
-and no look-around assertions.
+RE2 matches in time linear in the length of the text. It has no backreferences and no look-around assertions. A short
+pattern can still need megabytes to compile, so patterns that others than the administrator write have limits.
 """
+
+import re
 
 import re2
 
@@ -10,23 +12,44 @@ _OPTIONS = re2.Options()
 # The error is raised; without this RE2 also prints it to standard error.
 _OPTIONS.log_errors = False
 
+_FOREIGN_OPTIONS = re2.Options()
+_FOREIGN_OPTIONS.log_errors = False
+_FOREIGN_OPTIONS.max_mem = 128 * 1024
+_MAX_FOREIGN_LENGTH = 4096
+_MAX_COSTLY_PARTS = 8
+"""Unicode classes and counted repetitions. RE2 expands them before it applies its limit of memory."""
+_COSTLY_PART = re.compile(r"\\[pP]|\{\d*,?\d{3}")
+_TOO_LARGE = "pattern too large"
+
+
+class CostlyPatternError(ValueError):
+    """The pattern can be valid, but it exceeds the limits for foreign patterns."""
+
 
 class Pattern:
     """One compiled pattern. Equal to another one with the same text."""
 
     __slots__ = ("_compiled", "text")
 
-    def __init__(self, text: str) -> None:
-        """Raises ValueError with the reason when ``text`` is not valid RE2 syntax."""
+    def __init__(self, text: str, *, is_foreign: bool = False) -> None:
+        """Raises ValueError with the reason when ``text`` is not valid RE2 syntax, or is foreign and too costly."""
         self.text = text
+        if is_foreign and (len(text) > _MAX_FOREIGN_LENGTH or len(_COSTLY_PART.findall(text)) > _MAX_COSTLY_PARTS):
+            raise CostlyPatternError(f"the regular expression {text[:40]!r} is too large")
         try:
-            self._compiled = re2.compile(text, _OPTIONS)
+            self._compiled = re2.compile(text, _FOREIGN_OPTIONS if is_foreign else _OPTIONS)
         except UnicodeEncodeError as error:
             raise ValueError(f"{text!r} is not a regular expression: not valid Unicode") from error
         except re2.error as error:
             reason = error.args[0]
             message = reason.decode(errors="replace") if isinstance(reason, bytes) else str(reason)
+            if is_foreign and message.startswith(_TOO_LARGE):
+                raise CostlyPatternError(f"the regular expression {text[:40]!r} is too large") from error
             raise ValueError(f"{text!r} is not a regular expression (RE2 syntax): {message}") from error
+
+    def estimate_steps(self, text: str) -> int:
+        """The most that a comparison with this text can need."""
+        return int(self._compiled.programsize) * len(text)
 
     def matches(self, text: str) -> bool:
         """Whether the whole text matches."""

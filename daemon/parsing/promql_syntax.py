@@ -1,10 +1,13 @@
 """Parses PromQL with ``promql-parser`` into the few kinds of nodes that Pullback examines."""
 
+import contextlib
 import dataclasses
 import re
-from collections.abc import Iterator
+from collections.abc import Iterator, Mapping
 
 import promql_parser as parser
+
+from daemon.parsing.patterns import CostlyPatternError, Pattern
 
 COMPARISONS = frozenset({"==", "!=", ">", "<", ">=", "<="})
 SET_OPERATORS = frozenset({"and", "or", "unless"})
@@ -13,8 +16,19 @@ _NESTING = re.compile(r"[-+*/%^(<>]|[=!]=|\b(?:and|or|unless|atan2)\b", re.IGNOR
 _MAX_NESTING = 250
 """Operators and brackets in one expression. The parser recurses for each of them, and has no limit: ten thousand
 overflow the stack of the process."""
+_MAX_COPIES = 40_000
+"""Entries of lists, times operators and brackets. The parser copies the whole operand at each operator."""
+_MAX_CHECKED_PATTERNS = 16
 
-_MATCHERS = {"MatchOp.Equal": "=", "MatchOp.NotEqual": "!=", "MatchOp.Re": "=~", "MatchOp.NotRe": "!~"}
+_STRING = r"""(?:"(?:[^"\\]|\\.)*+"?|'(?:[^'\\]|\\.)*+'?|`[^`]*+`?)"""
+_COMMENT = r"\#[^\n\r]*+"
+_STRING_OR_COMMENT = re.compile(
+    rf"(?P<operator>[=!]~)(?:\s|{_COMMENT})*+(?P<pattern>{_STRING})?|{_STRING}|{_COMMENT}", re.DOTALL
+)
+_STAND_IN = "\ue000"
+"""Begins the value that the parser gets in place of a regular expression."""
+
+_MATCHERS = {"MatchOp.Equal": "=", "MatchOp.NotEqual": "!="}
 _GROUP_MODIFIERS = {"VectorMatchCardinality.ManyToOne": "left", "VectorMatchCardinality.OneToMany": "right"}
 
 
@@ -86,12 +100,20 @@ class Subquery:
 Expression = Selector | Number | Text | Call | Aggregation | Binary | Subquery
 
 
-def parse(text: str) -> Expression:
-    """Raises PromqlError."""
-    if sum(1 for _ in _NESTING.finditer(text)) > _MAX_NESTING:
-        raise PromqlError(f"expected at most {_MAX_NESTING} operators and brackets in one expression")
+_Patterns = Mapping[str, tuple[str, str]]
+"""The operator and the regular expression of each stand-in."""
+
+
+def parse(text: str, *, checks_patterns: bool = True) -> Expression:
+    """Raises PromqlError. Without ``checks_patterns``, it compiles no regular expression."""
     try:
-        return _convert(parser.parse(text))
+        text, patterns = _take_patterns(text)
+        _check_size(text)
+        expression = _convert(parser.parse(text), patterns)
+        for _, pattern in list(patterns.values())[:_MAX_CHECKED_PATTERNS] if checks_patterns else ():
+            with contextlib.suppress(CostlyPatternError):
+                Pattern(pattern, is_foreign=True)
+        return expression
     except (ValueError, OverflowError) as error:
         raise PromqlError(str(error)) from error
     except BaseException as error:
@@ -99,6 +121,40 @@ def parse(text: str) -> Expression:
         if type(error).__name__ != "PanicException":
             raise
         raise PromqlError(str(error)) from error
+
+
+def _check_size(text: str) -> None:
+    nesting = sum(1 for _ in _NESTING.finditer(text))
+    if nesting > _MAX_NESTING:
+        raise PromqlError(f"expected at most {_MAX_NESTING} operators and brackets in one expression")
+    if nesting * text.count(",") > _MAX_COPIES:
+        raise PromqlError(f"expected at most {_MAX_COPIES // nesting} commas with {nesting} operators and brackets")
+
+
+def _take_patterns(text: str) -> tuple[str, _Patterns]:
+    """Replaces each matcher with a regular expression by a plain one. The parser would compile it without a limit."""
+    patterns: dict[str, tuple[str, str]] = {}
+
+    def replace(token: re.Match[str]) -> str:
+        if not token["operator"]:
+            return token[0]
+        pattern = _read_string(token["pattern"] or "")
+        stand_in = f"{_STAND_IN}{len(patterns)}"
+        patterns[stand_in] = token["operator"], pattern
+        # A selector needs one matcher that an absent label does not satisfy.
+        matches_absent = (pattern in {"", ".*"}) is (token["operator"] == "=~")
+        return f'{"!=" if matches_absent else "="}"{stand_in}"'
+
+    return _STRING_OR_COMMENT.sub(replace, text), patterns
+
+
+def _read_string(literal: str) -> str:
+    if len(literal) > 1 and literal[0] == literal[-1] == "`":
+        return literal[1:-1]  # the parser would read escapes in it, which Prometheus does not
+    parsed = parser.parse(literal) if literal else None
+    if not isinstance(parsed, parser.StringLiteral):
+        raise PromqlError("expected a string after =~ and !~")
+    return parsed.val
 
 
 def iterate_nodes(expression: Expression) -> Iterator[Expression]:
@@ -115,51 +171,57 @@ def iterate_nodes(expression: Expression) -> Iterator[Expression]:
             yield from iterate_nodes(expression.expression)
 
 
-def _convert(parsed: parser.Expr) -> Expression:
+def _convert(parsed: parser.Expr, patterns: _Patterns) -> Expression:
     match parsed:
         case parser.ParenExpr():
-            return _convert(parsed.expr)
+            return _convert(parsed.expr, patterns)
         case parser.NumberLiteral():
             return Number(parsed.val)
         case parser.StringLiteral():
             return Text(parsed.val)
         case parser.VectorSelector():
-            return _convert_selector(parsed, None)
+            return _convert_selector(parsed, None, patterns)
         case parser.MatrixSelector():
-            return _convert_selector(parsed.vector_selector, parsed.range.total_seconds())
+            return _convert_selector(parsed.vector_selector, parsed.range.total_seconds(), patterns)
         case parser.SubqueryExpr():
-            return Subquery(_convert(parsed.expr), parsed.range.total_seconds() if parsed.range else 0.0)
+            return Subquery(_convert(parsed.expr, patterns), parsed.range.total_seconds() if parsed.range else 0.0)
         case parser.UnaryExpr():
-            return Binary("*", Number(-1.0), _convert(parsed.expr))
+            return Binary("*", Number(-1.0), _convert(parsed.expr, patterns))
         case parser.Call():
-            return Call(parsed.func.name, tuple(_convert(one) for one in parsed.args))
+            return Call(parsed.func.name, tuple(_convert(one, patterns) for one in parsed.args))
         case parser.AggregateExpr():
-            return _convert_aggregation(parsed)
+            return _convert_aggregation(parsed, patterns)
         case parser.BinaryExpr():
-            return _convert_binary(parsed)
+            return _convert_binary(parsed, patterns)
         case _:
             raise PromqlError(f"{type(parsed).__name__} is not supported")
 
 
-def _convert_selector(parsed: parser.VectorSelector, window: float | None) -> Selector:
+def _convert_selector(parsed: parser.VectorSelector, window: float | None, patterns: _Patterns) -> Selector:
     if parsed.matchers.or_matchers:
         raise PromqlError("expected matchers with commas between them, got 'or'")
-    matchers = tuple(LabelMatcher(one.name, _MATCHERS[str(one.op)], one.value) for one in parsed.matchers.matchers)
+    matchers = tuple(
+        LabelMatcher(one.name, *patterns.get(one.value, (_MATCHERS[str(one.op)], one.value)))
+        for one in parsed.matchers.matchers
+    )
     names = (one.value for one in matchers if (one.label, one.operator) == ("__name__", "="))
     return Selector(parsed.name or next(names, ""), matchers, window)
 
 
-def _convert_aggregation(parsed: parser.AggregateExpr) -> Aggregation:
+def _convert_aggregation(parsed: parser.AggregateExpr, patterns: _Patterns) -> Aggregation:
     modifier = parsed.modifier
     grouping = "" if modifier is None else "by" if modifier.type == parser.AggModifierType.By else "without"
     arguments = (parsed.expr,) if parsed.param is None else (parsed.param, parsed.expr)
     return Aggregation(
-        str(parsed.op), grouping, tuple(modifier.labels) if modifier else (), tuple(map(_convert, arguments))
+        str(parsed.op),
+        grouping,
+        tuple(modifier.labels) if modifier else (),
+        tuple(_convert(one, patterns) for one in arguments),
     )
 
 
-def _convert_binary(parsed: parser.BinaryExpr) -> Binary:
-    plain = Binary(str(parsed.op), _convert(parsed.lhs), _convert(parsed.rhs))
+def _convert_binary(parsed: parser.BinaryExpr, patterns: _Patterns) -> Binary:
+    plain = Binary(str(parsed.op), _convert(parsed.lhs, patterns), _convert(parsed.rhs, patterns))
     modifier = parsed.modifier
     if modifier is None:
         return plain

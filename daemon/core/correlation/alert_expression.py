@@ -18,8 +18,8 @@ from daemon.core.correlation.versions import ALERT_VERSION_LABELS, UNKNOWN_VALUE
 from daemon.model.alert import DefaultMode
 from daemon.model.decision import Reason
 from daemon.parsing import promql_syntax
-from daemon.parsing.matchers import Matcher
-from daemon.parsing.promql_syntax import Aggregation, Binary, Call, Expression, Selector, Subquery
+from daemon.parsing.patterns import Pattern
+from daemon.parsing.promql_syntax import Aggregation, Binary, Call, Expression, LabelMatcher, Selector, Subquery
 
 Correlate = Callable[[Mapping[str, str], Collection[str]], CorrelationResult]
 
@@ -29,6 +29,9 @@ _LITERAL_PATTERN = re.compile(r"(?:[\w.-]|\\\.)+")
 _OTHER_PODS = frozenset({Reason.NAMES_STABLE, Reason.NAMES_ANOTHER_VERSION})
 _MAX_COMPARED_CANARIES = 50
 """With more active canaries, regular expressions do not choose among them, because each one would be compared."""
+_MAX_COST = 5_000
+"""Of the search in one expression. One unit takes a few microseconds."""
+_SELECTOR_COST, _COMPILE_COST, _NAMES_COST, _STEPS_PER_UNIT = 25, 300, 5, 500
 
 
 def correlate_alert(
@@ -64,16 +67,19 @@ def read_expression(generator_url: str) -> Expression | None:
     return None if found is None else _parse(found[1])
 
 
-@functools.lru_cache(maxsize=64)
+@functools.lru_cache(maxsize=32)
 def _parse(quoted: str) -> Expression:
-    return promql_syntax.parse(urllib.parse.unquote_plus(quoted))
+    return promql_syntax.parse(urllib.parse.unquote_plus(quoted), checks_patterns=False)
 
 
-@dataclasses.dataclass(frozen=True, slots=True)
+@dataclasses.dataclass(slots=True)
 class _Search:
     labels: Mapping[str, str]
     index: CanaryIndex
     correlate: Correlate
+    cost: int = 0
+    patterns: dict[str, Pattern] = dataclasses.field(default_factory=dict)
+    """Those that were compared with a value. The others are never compiled."""
 
     def find(self, expression: Expression) -> CorrelationResult | None:
         """``None`` if the expression has no selector. Raises ValueError."""
@@ -92,13 +98,14 @@ class _Search:
 
     def _find_by_selector(self, selector: Selector) -> CorrelationResult:
         reader, stated, patterns = self.index.reader, {}, []
+        self._spend(_SELECTOR_COST + 2 * len(selector.matchers))
         for one in selector.matchers:
             if one.label in self.labels:
                 continue
             if one.operator == "=" or (one.operator == "=~" and _LITERAL_PATTERN.fullmatch(one.value)):
                 stated[one.label] = one.value.replace("\\.", ".")
             elif one.value not in {"", ".*", ".+"}:
-                patterns.append(Matcher.build(one.label, one.operator, one.value))
+                patterns.append(one)
         labels = {**stated, **self.labels}
         result = self.correlate(labels, stated)
         if stated.get("canary") == "":
@@ -112,11 +119,13 @@ class _Search:
                 identity, matcher, stable=True
             )
             if is_certain and not self._fits(identity, matcher):
-                return CorrelationResult(None, Reason.NAMES_ANOTHER_VERSION, f"{matcher} excludes {identity.ref}")
+                return CorrelationResult(
+                    None, Reason.NAMES_ANOTHER_VERSION, f"{_describe(matcher)[:200]} excludes {identity.ref}"
+                )
         return _check_version(identity, stated) or result
 
     def find_only_active(
-        self, result: CorrelationResult, labels: Mapping[str, str], patterns: tuple[Matcher, ...]
+        self, result: CorrelationResult, labels: Mapping[str, str], patterns: tuple[LabelMatcher, ...]
     ) -> CorrelationResult:
         """Replaces the result for an alert that concerns a canary by its name, but does not say which one."""
         active = self.index.active(result.namespace)
@@ -126,7 +135,7 @@ class _Search:
         if len(active) <= _MAX_COMPARED_CANARIES:
             fitting = [ref for ref in active if all(self._fits(self.index.identity(ref), one) for one in patterns)]
         if not fitting:
-            return canary_index.unmatched(f"no active canary fits {', '.join(map(str, patterns))[:200]}")
+            return canary_index.unmatched(f"no active canary fits {', '.join(map(_describe, patterns))[:200]}")
         place = f" in namespace {result.namespace}" if result.namespace else ""
         if len(fitting) < len(active):
             place += " that fits the expression"
@@ -136,19 +145,40 @@ class _Search:
         stable = self.index.check_pod_labels(self.index.identity(found.ref or found.candidates[0]), subject)
         return stable or dataclasses.replace(found, names_nothing=True, namespace=result.namespace)
 
-    def _fits(self, identity: CanaryIdentity, matcher: Matcher, *, stable: bool = False) -> bool:
+    def _fits(self, identity: CanaryIdentity, matcher: LabelMatcher, *, stable: bool = False) -> bool:
         """Whether a matcher other than an equality can select the canary pods, or the stable ones."""
         kind, is_negative = self.index.reader.kind(matcher.label), matcher.operator.startswith("!")
+        self._spend(1 if kind is None else _NAMES_COST)
         if self.index.reader.is_namespace(matcher.label):
             values = [identity.namespace, identity.ref.namespace]
         elif kind is None:
             values = [value for label, value in identity.pod_labels if label == matcher.label]
         else:
             values = list(_list_values(identity, kind, stable=stable))
-        results = [matcher.matches({matcher.label: value}) for value in values]
+        results = [self._matches(matcher, value) for value in values]
         if not results:
             return kind is None or is_negative
         return all(results) if is_negative and kind is Kind.VERSION else any(results)
+
+    def _matches(self, matcher: LabelMatcher, value: str) -> bool:
+        if "~" not in matcher.operator:
+            return (value == matcher.value) is (matcher.operator == "=")
+        if matcher.value not in self.patterns:
+            self._spend(_COMPILE_COST)
+            self.patterns[matcher.value] = Pattern(matcher.value, is_foreign=True)
+        pattern = self.patterns[matcher.value]
+        self._spend(1 + pattern.estimate_steps(value) // _STEPS_PER_UNIT)
+        return pattern.matches(value) is (matcher.operator == "=~")
+
+    def _spend(self, cost: int) -> None:
+        """One alert rule must not delay the alerts of others (invariant 12)."""
+        self.cost += cost
+        if self.cost > _MAX_COST:
+            raise ValueError("it has too many selectors or regular expressions")
+
+
+def _describe(matcher: LabelMatcher) -> str:
+    return f'{matcher.label}{matcher.operator}"{matcher.value}"'
 
 
 def _list_values(identity: CanaryIdentity, kind: Kind, *, stable: bool) -> Iterator[str]:
