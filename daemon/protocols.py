@@ -147,6 +147,10 @@ class CanaryClient(Protocol):
         """
         ...
 
+    async def request_weight(self, canary: CanaryRef, revision: str, weight: float, by: str) -> Canary:
+        """Writes ``advance-to`` for this revision."""
+        ...
+
     async def bind_advance_request(self, canary: Canary) -> Canary:
         """Records the current revision for an ``advance-to`` annotation. Raises Conflict if the object has changed."""
         ...

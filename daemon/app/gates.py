@@ -93,6 +93,7 @@ def build_gate_service(
         max_result_age=max(2 * settings.gates.recheck_interval, _MIN_RESULT_AGE_SECONDS),
         clock_tolerance=settings.correlation.clock_tolerance,
         dry_run=settings.rollback.dry_run,
+        propagation=settings.proof.window,
     )
     context = GateContext(
         store=view.store,

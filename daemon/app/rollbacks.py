@@ -18,6 +18,7 @@ from daemon.core.rollback.pending_alerts import AlertEvaluator, PendingAlert
 from daemon.core.rollback.reconciler import Reconciler, ReconcileTiming
 from daemon.core.rollback.workqueue import WorkQueues
 from daemon.core.rollback.zero_proof import ProofTiming, ZeroProver
+from daemon.features.detection._quiet_pods import QuietPods
 from daemon.features.detection.clients.pod_client import KubernetesPodClient, find_gateways
 from daemon.features.detection.clients.pod_metrics import PodMetricsClient
 from daemon.features.detection.request_monitor import MonitorTiming, RequestMonitor
@@ -220,6 +221,7 @@ def build_work_queues(
     traffic_metrics: protocols.TrafficMetrics | None,
     observer: protocols.Observer,
     leader: protocols.LeaderStatus,
+    pod_session: aiohttp.ClientSession | None = None,
 ) -> tuple[WorkQueues, ZeroProver]:
     """``background`` reads the routes for the proof, so that these reads do not delay the writes of ``client``."""
     reconciler = _build_reconciler(settings, dependencies, view, client, observer)
@@ -232,6 +234,7 @@ def build_work_queues(
     queues = WorkQueues(
         reconcile=reconcile, observer=observer, capacity=settings.rollback.queue_size, burst=view.store.burst
     )
+    quiet_pods = _build_quiet_pods(settings, view, background, pod_session)
     prover = ZeroProver(
         store=view.store,
         states=view.states,
@@ -246,8 +249,19 @@ def build_work_queues(
         ),
         namespaces=settings.kubernetes.namespaces,
         burst=view.store.burst,
+        count_requests=quiet_pods.count_requests if quiet_pods is not None else None,
     )
     return queues, prover
+
+
+def _build_quiet_pods(
+    settings: Settings, view: ClusterView, client: KubernetesClient, session: aiohttp.ClientSession | None
+) -> QuietPods | None:
+    """None if the detection reads no pods, because Pullback may then not connect to them."""
+    if session is None or settings.detection.mode is DetectionMode.OFF:
+        return None
+    pods, metrics, _ = build_sources(settings, client, session)
+    return QuietPods(view.store, pods, metrics) if pods is not None else None
 
 
 def _build_reconciler(

@@ -191,7 +191,7 @@ class Daemon:
         self._build_elector()
         self._build_gates(pod_session)
         self._build_leader_tasks()
-        self._build_rollbacks()
+        self._build_rollbacks(pod_session)
         self._build_queries()
 
     # -- composition
@@ -258,13 +258,13 @@ class Daemon:
             settings, dependencies, view, task_client, self._channels, self._observer, release_tasks
         )
 
-    def _build_rollbacks(self) -> None:
+    def _build_rollbacks(self, pod_session: aiohttp.ClientSession) -> None:
         settings, dependencies, view, observer = self._settings, self._dependencies, self._view, self._observer
         traffic = build_traffic_metrics(settings, self._session)
         self._metric_check = MetricCheck(traffic, self._logs.metrics_checked) if traffic is not None else None
         proof_client = self._client.in_background(_BACKGROUND_CONNECTIONS)
         self._queues, self._prover = build_work_queues(
-            settings, dependencies, view, self._client, proof_client, traffic, observer, self._elector
+            settings, dependencies, view, self._client, proof_client, traffic, observer, self._elector, pod_session
         )
         guard = ReturnGuard(
             store=view.store,

@@ -71,6 +71,10 @@ class KubernetesCanaryClient:
         names = (model_annotations.ADVANCE_TO, model_annotations.ADVANCE_BY, model_annotations.ADVANCE_REVISION)
         return await self.annotate(canary, dict.fromkeys(names))
 
+    async def request_weight(self, canary: CanaryRef, revision: str, weight: float, by: str) -> Canary:
+        names = (model_annotations.ADVANCE_TO, model_annotations.ADVANCE_BY, model_annotations.ADVANCE_REVISION)
+        return await self._annotate(canary, dict(zip(names, (f"{weight:g}", by, revision), strict=True)))
+
     async def bind_advance_request(self, canary: Canary) -> Canary:
         return await self.annotate(canary, {model_annotations.ADVANCE_REVISION: canary.revision})
 

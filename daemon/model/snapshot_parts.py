@@ -4,6 +4,7 @@ import dataclasses
 import datetime
 
 from daemon.model.canary import AlertPause
+from daemon.model.route import RouteStatus
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
@@ -59,6 +60,8 @@ class DriftFacts:
     last_at: datetime.datetime | None = None
     delay: float = 0.0
     """Seconds until Pullback may write the next correction."""
+    undone: tuple[RouteStatus, ...] = ()
+    """The routes as they were before the last correction."""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
@@ -96,6 +99,8 @@ class TrafficFacts:
     """The controller has failed the revision, and reports that it has removed its traffic. This is no proof."""
     ended_at: datetime.datetime | None = None
     """When the controller has failed the release. Without one: when the routes of an unfinished release went to 0."""
+    unnoticed_template: str = ""
+    """The hash of a newer pod template whose pods get the requests before the controller has started its analysis."""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)

@@ -120,8 +120,18 @@ class ForgetResolvedAlerts:
     fingerprints: tuple[str, ...]
 
 
+@dataclasses.dataclass(frozen=True, slots=True)
+class _RequestWeight:
+    """Annotate the canary object with the weight that a client has deployed for a revision without ready pods."""
+
+    canary: CanaryRef
+    revision: str
+    weight: float
+    by: str
+
+
 Step = (SetRouteToZero | RestoreRoute | AbortRollout | RedirectService | ScaleCanaryToZero | CreateRollback
-        | UpdateRollback | AddAlertPause | RemoveAlertPause | ForgetResolvedAlerts)  # fmt: skip
+        | UpdateRollback | AddAlertPause | RemoveAlertPause | ForgetResolvedAlerts | _RequestWeight)  # fmt: skip
 
 
 @dataclasses.dataclass(frozen=True, slots=True)

@@ -31,6 +31,7 @@ from daemon.model.steps import (
     Step,
     StepResult,
     UpdateRollback,
+    _RequestWeight,
 )
 from daemon.protocols import Observer
 
@@ -297,5 +298,7 @@ def _describe_step(step: Step) -> tuple[str, str]:
             return "add-alert-pause", str(canary)
         case RemoveAlertPause(canary):
             return "remove-alert-pause", str(canary)
+        case _RequestWeight(canary):
+            return "request-weight", str(canary)
         case ForgetResolvedAlerts(canary):
             return "forget-resolved-alerts", str(canary)

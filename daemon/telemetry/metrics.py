@@ -167,7 +167,7 @@ class Metrics(Observer):
 
     def step_done(self, canary: CanaryRef, result: StepResult) -> None:
         outcome = "done" if result.error is None else type(result.error).__name__
-        self._steps.labels(type(result.step).__name__, outcome).inc()
+        self._steps.labels(type(result.step).__name__.lstrip("_"), outcome).inc()
 
     def phase_changed(self, before: Rollback | None, after: Rollback) -> None:
         if after.is_drill:

@@ -27,6 +27,7 @@ from daemon.model.steps import (
     Step,
     StepResult,
     UpdateRollback,
+    _RequestWeight,
 )
 
 _MAX_UPDATE_ATTEMPTS = 5
@@ -144,6 +145,8 @@ class Executor:
                     if resolved is None
                     else await self._canaries.resolve_alert(canary, resolved, fingerprints)
                 )
+            case _RequestWeight(canary, revision, weight, by):
+                self._store.put_canary(await self._canaries.request_weight(canary, revision, weight, by))
             case ForgetResolvedAlerts(canary, fingerprints):
                 self._store.put_canary(await self._canaries.forget_resolved_alerts(canary, fingerprints))
             case _:

@@ -1,6 +1,6 @@
 """Updates the reconcile state from an observation: which rollback is active, and since when the canary is at zero."""
 
-from daemon.core.rollback.policy import active_rollback, preconditions
+from daemon.core.rollback.policy import _succession, active_rollback
 from daemon.core.rollback.policy.active_rollback import ActiveRollback, State
 from daemon.core.rollback.reconcile_state import ReconcileState
 from daemon.model.canary import Canary
@@ -22,17 +22,15 @@ def find_record(state: ReconcileState, observed: CanarySnapshot) -> Rollback | N
 
 def _adopt_record(state: ReconcileState, observed: CanarySnapshot) -> None:
     """Starts a rollback whose record a person, another replica or an earlier process has created."""
-    canary, tolerance = observed.canary, observed.limits.clock_tolerance
-    open_records = [
-        one for one in observed.records
-        if not one.is_finished and not preconditions.is_superseded(one.revision, one.started_at, canary, tolerance)
-    ]  # fmt: skip
+    canary = observed.canary
+    unfinished = (one for one in observed.records if not one.is_finished)
+    open_records = [one for one in unfinished if not _succession.is_replaced_in(observed, one)]
     if state.request is not None and state.request.dry_run and not all(one.dry_run for one in open_records):
         state.end_rollback()  # a dry run does not prevent a real rollback
     if state.request is not None or not open_records:
         return
-    # A real rollback comes before a dry run, even if its record is newer.
-    record = min(open_records, key=lambda one: one.dry_run)
+    # A real rollback comes before a dry run, even if its record is newer. That of the present revision is first.
+    record = min(open_records, key=lambda one: (one.dry_run, canary is None or one.revision != canary.revision))
     # Alerts and failures were evaluated before their record was written. The record of a person was not.
     evaluated = record.trigger in {Trigger.ALERT, Trigger.CONTROLLER, Trigger.RETURN}
     has_started = evaluated or record.timeline.started_at is not None
@@ -54,7 +52,7 @@ def _request_of(record: Rollback, canary: Canary | None) -> RollbackRequest:
         received_at=record.started_at,
         decided_at=record.timeline.decided_at or record.started_at,
         record_name=record.name,
-        checksum=record.checksum,
+        checksum=record.checksum or (canary.checksum if canary and canary.revision == revision else ""),
         weights=record.weights,
         originals=record.originals,
         severity=record.severity,

@@ -11,7 +11,7 @@ from daemon.core.cluster.store import Store
 from daemon.core.cluster.unreadable_objects import UnreadableObjects
 from daemon.core.correlation.canary_index import CorrelationResult
 from daemon.core.rollback import rollback_tracking
-from daemon.core.rollback.policy import correction_rate, messages, preconditions, rollback_plan
+from daemon.core.rollback.policy import _succession, correction_rate, messages, preconditions, rollback_plan
 from daemon.core.rollback.policy.active_rollback import ActiveRollback
 from daemon.core.rollback.reconcile_state import ReconcileState
 from daemon.model.alert import Alert
@@ -80,7 +80,10 @@ class SnapshotBuilder:
             routes=self.route_statuses(canary),
             routes_known=not unread,
             traffic=TrafficFacts(
-                unread, controller_of(canary).reports_zero(canary), find_traffic_end(revisions, canary, now)
+                unread,
+                controller_of(canary).reports_zero(canary),
+                find_traffic_end(revisions, canary, now),
+                _succession.find_unnoticed_template(canary, self._store.workload(canary), revisions),
             ),
             records=records,
             version=self._store.version(canary),
@@ -120,6 +123,7 @@ class SnapshotBuilder:
                 corrections.uncounted + (record.drift_corrections if record is not None else 0),
                 corrections.last_at,
                 correction_rate.find_delay(corrections.full_at, observed.now),
+                corrections.undone,
             ),
             absence=AbsenceFacts(rollback.canary_missing_since, read_error),
             restore_patches=self._plan_release(observed, rollback) if record is not None and record.released_by else (),
@@ -136,6 +140,10 @@ class SnapshotBuilder:
         key = canary, self._store.grants, self._store.route_changes
         if key != self._latest_key:
             found = self._store.statuses(canary.backends)
+            controller = controller_of(canary)
+            if controller.traits.revision_label and controller.reports_no_pods(canary):
+                # The controller has pointed the canary's Service at the stable pods, so such a route can stay.
+                found = (one for one in found if one.zero is not None or one.at_zero)
             self._latest_statuses = tuple(one for one in found if one.paths or one.zero is not None or one.shared_paths)
             self._latest_key = key
         return self._latest_statuses
@@ -174,18 +182,19 @@ class SnapshotBuilder:
         if canary.phase in PRIMARY_CHANGING or canary.promotion_failed or _is_promoted(canary):
             return None
         request = state.request if state else None
-        if request is not None and not request.dry_run and request.revision == canary.revision:
+        if request is not None and not request.dry_run and self._holds(request, canary):
             return request.record_name
         # After a restart, a record can exist before the first pass.
-        return next((
-            record.name
-            for record in self._store.records(canary.ref)
-            if not (record.is_finished or record.dry_run)
-            and record.revision == canary.revision
-            and not preconditions.is_superseded(
-                record.revision, record.started_at, canary, self._limits.clock_tolerance
-            )
-        ), None)  # fmt: skip
+        records = (one for one in self._store.records(canary.ref) if one.is_active and self._holds(one, canary))
+        return next((one.name for one in records), None)
+
+    def _holds(self, rollback: Rollback | RollbackRequest, canary: Canary) -> bool:
+        is_current = rollback.revision == canary.revision and not self.is_superseded(rollback, canary)
+        return is_current or bool(self._describe_missing_pods(rollback, canary))
+
+    def _describe_missing_pods(self, rollback: Rollback | RollbackRequest, canary: Canary) -> str:
+        workloads = self._store.workload(canary), self._store.stable_workload(canary)
+        return _succession.describe_missing_pods(rollback, canary, *workloads)
 
     def weight(self, canary: Canary) -> float | None:
         """Returns the canary's weight in percent. ``None`` if it is unknown.
@@ -250,9 +259,12 @@ class SnapshotBuilder:
             return match
         return CorrelationResult(canary.ref, None, f"{match.detail}, which was just promoted")
 
-    def is_superseded(self, request: RollbackRequest, canary: Canary | None) -> bool:
-        """Whether the canary has another revision, or another analysis of the same one."""
-        return preconditions.is_superseded(request.revision, request.received_at, canary, self._limits.clock_tolerance)
+    def is_superseded(self, request: RollbackRequest | Rollback, canary: Canary | None) -> bool:
+        """Whether a new revision, or another analysis of the same one, has ended the rollback."""
+        if canary is None:
+            return False
+        workload, stable = self._store.workload(canary), self._store.stable_workload(canary)
+        return _succession.is_replaced(request, canary, workload, stable, self._limits.clock_tolerance)
 
     def next_record_name(self, canary: Canary, *, dry_run: bool) -> str:
         return rollback_plan.next_record_name(canary, self._store.records(canary.ref), dry_run=dry_run)

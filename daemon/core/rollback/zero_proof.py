@@ -8,7 +8,7 @@ proof (invariant 2). A failed read proves nothing (invariant 8).
 import asyncio
 import dataclasses
 import datetime
-from collections.abc import Callable, Sequence
+from collections.abc import Awaitable, Callable, Sequence
 
 from daemon import errors, protocols
 from daemon.core.cluster.burst import AlertBurst
@@ -27,6 +27,12 @@ _START_POLL_SECONDS = 1.0
 """The window begins when this task observes the routes at 0."""
 _LAST_REQUEST_RANGE = datetime.timedelta(minutes=5)
 """Time before the rollback in which the last request to the canary is searched."""
+_COUNTED_PART = 0.25
+"""The pods must count no request for this part of the window."""
+_ONLY_ROUTES = "only the routes were read: no metrics show that the requests have stopped"
+
+_CountRequests = Callable[[Canary, float], Awaitable[float | None]]
+"""The requests that the canary's pods get in the next seconds. ``None`` if their counters cannot be read."""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
@@ -41,13 +47,16 @@ class ProofTiming:
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class _Traffic:
-    """What Prometheus shows about the canary's requests."""
+    """What the pods and Prometheus show about the canary's requests."""
 
     statements: tuple[str, ...] = ()
     """For the proof."""
     has_stopped: bool = False
     problem: str = ""
     """Why the requests have not stopped, or why that is unknown although Prometheus should have the data."""
+    has_requests: bool = False
+    is_measured: bool = False
+    """The pods have counted no request. That time is too short to overrule a gateway or to close an unread path."""
 
 
 def _zero(state: ReconcileState) -> ZeroFacts:
@@ -71,6 +80,7 @@ class ZeroProver:
         timing: ProofTiming,
         namespaces: Sequence[str] = (),
         burst: AlertBurst | None = None,
+        count_requests: _CountRequests | None = None,
     ) -> None:
         """``enqueue`` requests a pass, which writes the proof. ``namespaces``: those with informers; empty for all."""
         self._store = store
@@ -78,6 +88,7 @@ class ZeroProver:
         self._snapshots = snapshots
         self._routes = routes
         self._traffic_metrics = traffic_metrics
+        self._count_requests = count_requests
         self._clock = clock
         self._enqueue = enqueue
         self._leader = leader
@@ -181,13 +192,13 @@ class ZeroProver:
             state.apply(ProofBlocked(f"{shared}: the Service also selects the canary's pods, until they are gone"))
             return
         pending = self._describe_pending_routes(canary)
-        traffic = await self._observe_traffic(canary, state)
+        traffic = await self._find_evidence(canary, state, has_pods=has_pods)
         if has_pods and not traffic.has_stopped and not self._store.routes_known(canary):
             unread = self._store.unread_paths(canary)
             state.apply(ProofBlocked(f"Pullback cannot read the routes of {unread}, and the canary still has pods"))
             return
         # If the requests have stopped, the proxies have applied the routes, whatever the gateway reports.
-        unapplied = "" if traffic.has_stopped else pending or await self._describe_propagation(seconds)
+        unapplied = "" if traffic.has_stopped or not has_pods else pending or await self._describe_propagation(seconds)
         state.apply(ProofBlocked("; ".join(filter(None, (pending or unapplied, traffic.problem)))))
         # The routes or the leadership can have changed while Prometheus answered.
         await self._update_zero_since(state)
@@ -197,6 +208,7 @@ class ZeroProver:
         statements += [f"the canary has no pods, so {shared} reaches stable pods only"] if shared else []
         statements += [f"not confirmed as active: {pending}"] if pending else []
         statements += traffic.statements
+        statements += [_ONLY_ROUTES] if has_pods and not (traffic.has_stopped or traffic.is_measured) else []
         if not traffic.has_stopped:
             statements += self._describe_unknown_routes(canary)
         state.apply(ZeroProof(self._clock.now(), tuple(statements)))
@@ -209,7 +221,25 @@ class ZeroProver:
         if canary is None or not all(status.at_zero for status in self._snapshots.route_statuses(canary)):
             state.apply(Raised())
 
-    # -- Prometheus
+    # -- requests
+
+    async def _find_evidence(self, canary: Canary, state: ReconcileState, *, has_pods: bool) -> _Traffic:
+        """A canary without pods gets no requests. Otherwise, requests that any source shows prevent the proof."""
+        traffic = await self._observe_traffic(canary, state)
+        if not has_pods:
+            is_stated = not self._store.routes_known(canary)
+            return traffic if traffic.has_stopped else _Traffic(() if is_stated else ("the canary has no pods",))
+        if self._count_requests is None or traffic.has_requests:
+            return traffic
+        seconds = _COUNTED_PART * self._timing.window
+        count = await self._count_requests(canary, seconds)
+        if count is None:
+            return traffic
+        if count:
+            problem = f"the canary's pods still get requests: {count:.0f} in {seconds:g} s"
+            return _Traffic(problem=problem, has_requests=True)
+        statements = (f"the canary's pods have counted no request for {seconds:g} s", *traffic.statements)
+        return _Traffic(statements, has_stopped=traffic.has_stopped, is_measured=True)
 
     async def _observe_traffic(self, canary: Canary, state: ReconcileState) -> _Traffic:
         metrics = self._traffic_metrics
@@ -233,7 +263,8 @@ class ZeroProver:
                 (f"{UNKNOWN_PREFIX} the canary's request rate: Prometheus has no metric {', '.join(missing)}",)
             )
         result = "no data" if rate is None else f"{rate:g} requests per second"
-        return _Traffic(problem=f"Prometheus does not show that the canary's request rate is 0: {result}")
+        problem = f"Prometheus does not show that the canary's request rate is 0: {result}"
+        return _Traffic(problem=problem, has_requests=rate is not None)
 
     async def _describe_last_request(
         self, canary: Canary, metrics: protocols.TrafficMetrics, state: ReconcileState

@@ -36,6 +36,8 @@ class GateLimits:
     """A traffic increase needs a result of each success criterion that is not older."""
     clock_tolerance: float = 5.0
     dry_run: bool = False
+    propagation: float = 0.0
+    """The time in which the proxies apply a route."""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)

@@ -11,6 +11,7 @@ from collections.abc import Callable, Mapping
 
 from daemon import errors, protocols
 from daemon.core.cluster.store import Store
+from daemon.core.rollback.policy import _propagation
 from daemon.core.rollback.reconcile_state import ReconcileStates, WebhookRecord
 from daemon.features.gates.check_runner import CheckRunner
 from daemon.features.gates.gate_context import (
@@ -265,7 +266,11 @@ class GateService:
         if refusal is not None:
             # Flagger would send all requests to the primary. It treats one with 0 replicas as ready.
             return closed_gate(refusal.verdict, refusal.reason, refusal.detail)
-        request = self._states.get_or_create(canary.ref).request
+        state = self._states.get_or_create(canary.ref)
+        request = state.request
+        if delay := _propagation.find_delay(canary, state.rollback, self._clock.now(), self._limits.propagation):
+            detail = f"the routes are at 0, and the pods stay for {delay:.0f} s more, until all proxies have the routes"
+            return closed_gate(Verdict.ROLL_BACK, Reason.ROLLBACK_ACTIVE, detail)
         return GateAnswer(
             opened=True,
             decision=Decision(Verdict.ROLL_BACK, Reason.ROLLBACK_ACTIVE, request.reason if request else ""),

@@ -82,6 +82,8 @@ class StageInput:
     accepted: frozenset[WebhookType] = frozenset()
     restarts: bool = False
     finishing: bool = False
+    awaits_pods: bool = False
+    """``rollback`` is that of an earlier revision, whose pods are not replaced yet."""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
@@ -209,7 +211,7 @@ def plan_stage(state: StageInput) -> StageStep:
     if canary.has_controller:
         return Wait(f"{canary.controller} manages the canary")
     if state.rollback is not None:
-        if canary.advance_request is not None:
+        if canary.advance_request is not None and not state.awaits_pods:
             return RemoveAdvance()  # otherwise the release of the rollback would raise the weight again
         return Wait(f"Rollback {state.rollback} is active")
     if not state.fresh or weight is None:

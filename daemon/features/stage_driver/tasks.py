@@ -9,7 +9,7 @@ import datetime
 
 from daemon import errors, protocols
 from daemon.compat import _old_calls
-from daemon.core.cluster.policy import revisions
+from daemon.core.cluster.policy import discovery, revisions
 from daemon.core.cluster.record_updater import RevisionUpdater
 from daemon.core.cluster.store import Store
 from daemon.core.leader.election import Leadership
@@ -39,7 +39,7 @@ from daemon.model.decision import Reason
 from daemon.model.gate import ACCEPTANCE_GATES, WebhookType
 from daemon.model.revision import CanaryRevision, EntryKind, Finish, TimelineEntry
 from daemon.model.rollback import NewRollback, Rollback, Trigger
-from daemon.model.route import describe_needed_pods
+from daemon.model.route import CanaryBackends, Route, describe_needed_pods
 from daemon.model.weights import is_same_weight
 from daemon.routing import routes
 
@@ -184,6 +184,7 @@ class StageDriver:
             checked=self._gates_with_checks(canary),
             accepted=self._accepted_gates(canary),
             finishing=self._snapshots.is_finishing(canary),
+            awaits_pods=self._awaits_pods(canary),
         )
         known = self._increases.get(canary.ref)
         increase = known[1] if known is not None and known[0] is leadership else None
@@ -191,6 +192,10 @@ class StageDriver:
             increase = canary.staged_weight
         restarts = policy.must_restart(state, self._store.revisions(canary.ref), stable, increase)
         return dataclasses.replace(state, restarts=restarts)
+
+    def _awaits_pods(self, canary: Canary) -> bool:
+        revisions = {one.revision for one in self._store.records(canary.ref) if one.is_active}
+        return bool(revisions) and revisions.isdisjoint({"", canary.revision})
 
     def _accepted_gates(self, canary: Canary) -> frozenset[WebhookType]:
         """Returns the acceptance gates that have opened, from the record and from memory if there is no record yet."""
@@ -395,10 +400,20 @@ class FinishTask:
         originals = finished.finish.originals if finished.finish is not None else ()
         for ref in dict.fromkeys(one.route for one in originals):
             route = self._store.route(ref)
-            patch = routes.plan_restore(route, canary.backends, originals) if route is not None else None
+            if route is None:
+                continue
+            backends = _add_replaced_backends(canary.backends, routes.undo_rollback(route, originals))
+            patch = routes.plan_restore(route, backends, originals)
             if patch is not None:
                 try:
-                    self._store.put_route(await self._routes.write(patch, canary.backends))
+                    self._store.put_route(await self._routes.write(patch, backends))
                 except (errors.NotFound, errors.Rejected):
                     continue  # a deleted route, or a refused write, does not concern the other routes
         await self._recorder.update(canary.ref, finished.name, lambda latest: dataclasses.replace(latest, finish=None))
+
+
+def _add_replaced_backends(backends: CanaryBackends, before: Route | None) -> CanaryBackends:
+    """A canary loses a Service when the last rule that names it is replaced. ``before`` still has that rule."""
+    declared = discovery.declared_backends(before) if before is not None else None
+    own = {one for one in declared.canary if one.namespace == backends.namespace} if declared is not None else set()
+    return dataclasses.replace(backends, canary=backends.canary | own)

@@ -12,6 +12,7 @@ from typing import Any
 from daemon.concurrency.time_slices import iterate_in_slices
 from daemon.core.cluster.policy.empty_routes import find_empty
 from daemon.core.cluster.store import Store
+from daemon.core.rollback.policy import _succession
 from daemon.core.rollback.snapshot import SnapshotBuilder
 from daemon.features.gates.gate_service import GateService
 from daemon.features.gates.policy import stages
@@ -125,6 +126,10 @@ class HealthReader:
         has_gate = controller_of(canary).traits.uses_gates and canary.is_under_analysis and not canary.paused
         gate = self._find_failed_acceptance(canary) or (self._next_gate(canary, weight or 0.0) if has_gate else None)
         health = canary_health.evaluate(canary, records[-1] if records else None, weight, gate, revisions)
+        workloads = self._store.workload(canary), self._store.stable_workload(canary)
+        for earlier in (one for one in self._store.records(canary.ref) if one.is_active):
+            if missing := _succession.describe_missing_pods(earlier, canary, *workloads):
+                return canary_health.describe_held_fix(canary, earlier, weight, missing)
         return canary_health.add_empty_routes(health, find_empty(self._store.destinations(canary)))
 
     def _find_failed_acceptance(self, canary: Canary) -> GateAnswer | None:

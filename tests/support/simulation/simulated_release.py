@@ -55,6 +55,7 @@ class Release:
     deployment: str = NAME
     port: int = 0
     http: aiohttp.ClientSession = field(init=False)
+    kubelet: FakeKubelet = field(init=False)
 
     def deploy(self, tag: str) -> None:
         template = self._read("deployments.apps", self.deployment)["spec"]["template"]
@@ -197,7 +198,7 @@ def _simulate(scenario: Scenario[Result], folder: Path, seed: int) -> Result:
             ):
                 kubelet.start()
                 release = Release(loop, api, folder)
-                release.http = http
+                release.http, release.kubelet = http, kubelet
                 result = await scenario(release)
                 traffic_observer.assert_no_outage_by_pullback(api, NAMESPACE)
                 return result

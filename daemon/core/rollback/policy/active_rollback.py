@@ -18,6 +18,7 @@ from daemon import errors
 from daemon.core.rollback.policy import correction_rate, rollback_records
 from daemon.model.decision import CanarySnapshot, Decision, RollbackRequest, Verdict
 from daemon.model.rollback import Rollback
+from daemon.model.route import RouteStatus
 from daemon.model.snapshot_parts import AbortFacts, WriteFacts, ZeroFacts, ZeroProof
 from daemon.model.steps import (
     AbortRollout,
@@ -55,6 +56,7 @@ class Corrections:
     last_at: datetime.datetime | None = None
     full_at: datetime.datetime | None = None
     """The state of ``correction_rate``."""
+    undone: tuple[RouteStatus, ...] = ()
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
@@ -218,6 +220,7 @@ def _add_results(rollback: ActiveRollback, executed: Executed) -> ActiveRollback
         corrections = replace(corrections, full_at=correction_rate.add_correction(corrections.full_at, snapshot.now))
     if SetRouteToZero in succeeded:
         request = rollback_records.add_route_changes(request, snapshot)
+        corrections = replace(corrections, undone=snapshot.routes)
     return replace(rollback, request=request, writes=writes, abort=abort, corrections=corrections)
 
 

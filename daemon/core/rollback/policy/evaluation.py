@@ -3,6 +3,7 @@
 import datetime
 from collections.abc import Iterable
 
+from daemon.core.cluster.policy.revisions import is_back_at_stable
 from daemon.core.correlation import versions
 from daemon.core.rollback.policy import preconditions
 from daemon.model.alert import Alert, AlertAction, LabelNames, PolicyRule
@@ -199,8 +200,9 @@ def has_unrecorded_failure(
     """Whether the controller has failed the present revision, and no rollback of this analysis exists."""
     if canary.deleting or not controller_of(canary).has_failed(canary):
         return False
+    revisions = tuple(revisions)
     revision = next((one for one in revisions if one.revision == canary.revision and one.attempt), None)
-    if not canary.revision or canary.revision == canary.promoted_revision or revision is None:
+    if not canary.revision or revision is None or is_back_at_stable(canary, revisions):
         return False
     if revision.started_at is None or not _has_failed_recently(revision, now):
         return False

@@ -7,6 +7,7 @@ import datetime
 
 from daemon.core.cluster.policy import revisions
 from daemon.core.correlation import versions
+from daemon.core.rollback.policy import _succession
 from daemon.model.alert import Alert, LabelNames
 from daemon.model.canary import PRIMARY_CHANGING, Canary, CanaryPhase
 from daemon.model.decision import UNKNOWN_PREFIX, CanarySnapshot, Decision, Reason, Verdict, has_no_pods
@@ -46,7 +47,9 @@ def check_alert_start(snapshot: CanarySnapshot, alert: Alert) -> Decision | None
     # If a new revision restarts the analysis, Flagger keeps the first start time. The record of the rollback that the
     # new revision ended has the correct one.
     ended = (
-        record.timeline.next_revision_began_at for record in snapshot.records if record.revision != canary.revision
+        record.timeline.next_revision_began_at
+        for record in snapshot.records
+        if record.revision != canary.revision or _succession.has_other_configs(record, canary)
     )
     started_at = max([canary.analysis_started_at, *(time for time in ended if time is not None)])
     if started_at - alert.starts_at > datetime.timedelta(seconds=snapshot.limits.clock_tolerance):
@@ -207,7 +210,7 @@ def check_stable_ready(snapshot: CanarySnapshot) -> Decision | None:
     canary, stable = snapshot.canary, snapshot.stable_workload
     if canary is None or stable is None or stable.can_serve or snapshot.receives_no_traffic:
         return None
-    if canary.revision and canary.revision == canary.promoted_revision:
+    if canary.revision == canary.promoted_revision and canary.phase in {CanaryPhase.SUCCEEDED, CanaryPhase.INITIALIZED}:
         return None  # no other version has traffic that could be moved
     kind = "Deployment" if canary.own_stable_workload is None else "ReplicaSet"
     return Decision(
@@ -245,7 +248,9 @@ def check_not_promoted(snapshot: CanarySnapshot) -> Decision | None:
 def check_not_rolling_back(snapshot: CanarySnapshot) -> Decision | None:
     """No other rollback of this revision may be active."""
     request, canary = snapshot.request, snapshot.canary
-    if request is None or canary is None or request.dry_run or request.revision != canary.revision:
+    if request is None or canary is None or request.dry_run:
+        return None
+    if request.revision != canary.revision and not _succession.awaits_pods(snapshot):
         return None
     return Decision(
         Verdict.ROLL_BACK, Reason.ALREADY_ROLLING_BACK,
@@ -254,19 +259,8 @@ def check_not_rolling_back(snapshot: CanarySnapshot) -> Decision | None:
 
 
 def is_superseded(revision: str, received_at: datetime.datetime, canary: Canary | None, clock_tolerance: float) -> bool:
-    """Whether the canary has another revision than the rollback, or a new analysis of the same revision.
-
-    Flagger keeps the start time of an analysis until the analysis ends.
-    """
-    if canary is None or not revision or not canary.revision:
-        return False
-    if canary.revision != revision:
-        return True
-    if not controller_of(canary).traits.repeats_analysis:
-        return False
-    started_at = canary.analysis_started_at
-    tolerance = datetime.timedelta(seconds=clock_tolerance)
-    return canary.is_under_analysis and started_at is not None and started_at - received_at > tolerance
+    """Whether the canary has another revision or analysis. Its pods can still be those of ``revision``."""
+    return _succession.is_outdated(revision, received_at, canary, clock_tolerance)
 
 
 def check_same_revision(snapshot: CanarySnapshot) -> Decision | None:
@@ -278,7 +272,7 @@ def check_same_revision(snapshot: CanarySnapshot) -> Decision | None:
         is_described = snapshot.record is not None and not is_controller_kind(snapshot.record.canary_kind)
         detail = f"{kind} {name} is deleted, or names no canary" if is_described else f"no {kind} {name} exists"
         return Decision(Verdict.IGNORE, Reason.CANARY_GONE, detail)
-    if request is None or canary.revision == request.revision:
+    if request is None or canary.revision == request.revision or _succession.awaits_pods(snapshot):
         return None
     if not canary.revision and not canary.has_controller:
         return None  # the workload is unknown, which does not mean that it is new (invariant 8)

@@ -4,7 +4,7 @@ The steps of one plan do not depend on each other: no route write waits for the 
 only what is missing in the snapshot, so the next pass completes an interrupted plan (invariant 5).
 """
 
-from daemon.core.rollback.policy import fallback_plan, preconditions
+from daemon.core.rollback.policy import _succession, fallback_plan, preconditions
 from daemon.core.rollback.policy.rollback_progress import (
     build_status_patch,
     build_superseded_patch,
@@ -63,6 +63,7 @@ def plan_rollback(snapshot: CanarySnapshot, decision: Decision, fallback: Fallba
     steps: list[Step] = []
     if is_zero_required(request, decision) and canary is not None:
         steps += _plan_zero(snapshot, canary, is_stable_ready=True)
+        steps += _succession.plan_weight_request(snapshot)
         fallback_step = fallback_plan.plan_fallback(snapshot, fallback)
         steps += [fallback_step] if fallback_step is not None else []
     elif decision.reason is Reason.STABLE_NOT_READY and canary is not None and not request.dry_run:
@@ -145,9 +146,14 @@ def plan_superseded_records(snapshot: CanarySnapshot) -> tuple[Step, ...]:
     canary = snapshot.canary
     if canary is None:
         return ()
+    # The rollback of the present revision holds the routes in place of one that waits for its pods.
+    current = snapshot.record.revision if snapshot.record is not None and snapshot.record.is_active else None
     return tuple(
         UpdateRollback(record, build_superseded_patch(snapshot, record, canary))
         for record in snapshot.records
         if not record.is_finished
-        and preconditions.is_superseded(record.revision, record.started_at, canary, snapshot.limits.clock_tolerance)
+        and (
+            _succession.is_replaced_in(snapshot, record)
+            or (current == canary.revision != "" and record.revision not in {"", current})
+        )
     )

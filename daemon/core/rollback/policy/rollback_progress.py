@@ -2,7 +2,7 @@
 
 import dataclasses
 
-from daemon.core.rollback.policy import correction_rate, preconditions
+from daemon.core.rollback.policy import _succession, correction_rate, preconditions
 from daemon.core.rollback.policy.rollback_records import merge_originals
 from daemon.model.canary import Canary
 from daemon.model.decision import NO_TRAFFIC_CHANGE_REASONS, CanarySnapshot, Decision, Reason, RollbackRequest, Verdict
@@ -197,8 +197,10 @@ def _describe_end(snapshot: CanarySnapshot, decision: Decision) -> str:
 
 
 def build_superseded_patch(snapshot: CanarySnapshot, record: Rollback, canary: Canary) -> StatusPatch:
-    is_same_revision = canary.revision == record.revision
-    state = "analysed again" if is_same_revision else "being rolled out"
+    has_other_configs = _succession.has_other_configs(record, canary)
+    is_same_revision = canary.revision == record.revision and not has_other_configs
+    again = "analysed with other ConfigMaps or Secrets" if has_other_configs else "analysed again"
+    state = again if canary.revision == record.revision else "being rolled out"
     message = (
         f"{Reason.NEW_REVISION_BEGAN}: revision {canary.revision} is {state}, this rollback was for {record.revision}"
     )

@@ -4,6 +4,7 @@ import dataclasses
 import json
 from collections.abc import Iterable
 
+from daemon.core.rollback.policy import _succession
 from daemon.model.canary import Canary, CanaryRef
 from daemon.model.decision import CanarySnapshot, RollbackRequest
 from daemon.model.resources import FLAGGER_CANARY
@@ -108,12 +109,16 @@ def record_name(canary: CanaryRef, revision: str, ordinal: int = 1) -> str:
 
 
 def next_record_name(canary: Canary, records: Iterable[Rollback], *, dry_run: bool = False) -> str:
-    """The first name that no finished record has, and no record with another ``dry_run``.
+    """The first name that no finished record has, and no record with another ``dry_run`` or other configuration.
 
     All replicas compute the same name from the same records. So if two replicas create a record for one rollback, the
     API server rejects the second one.
     """
-    used = {record.name for record in records if record.is_finished or record.dry_run is not dry_run}
+    used = {
+        record.name
+        for record in records
+        if record.is_finished or record.dry_run is not dry_run or _succession.has_other_configs(record, canary)
+    }
     ordinal = 1
     while record_name(canary.ref, canary.revision, ordinal) in used:
         ordinal += 1

@@ -132,6 +132,20 @@ def add_rejected_webhook(health: CanaryHealth, canary: Canary, rejected_at: date
     )
 
 
+def describe_held_fix(canary: Canary, rollback: Rollback, weight: float | None, missing: str) -> CanaryHealth:
+    """The health of a new revision while the rollback of the earlier one waits for its pods."""
+    health = _rollback_health(canary, rollback, weight, "")
+    if health is not None and health.state is not HealthState.ROLLED_BACK:
+        return health
+    return CanaryHealth(
+        HealthState.BLOCKED,
+        f"{missing}, so Rollback {rollback.name} keeps the new version at 0%.",
+        canary.analysis_started_at,
+        "Wait for the new pods. If they do not get ready, deploy a corrected version.",
+        f"kubectl rollout status deployment/{shlex.quote(canary.workload)} -n {canary.workload_namespace}",
+    )
+
+
 def add_empty_routes(health: CanaryHealth, problems: Sequence[str]) -> CanaryHealth:
     """The health of a canary whose routes lead to no ready pod. A more urgent next step stays."""
     if not problems or health.state not in {HealthState.PROGRESSING, HealthState.IDLE}:

@@ -26,6 +26,8 @@ class CanaryAtZero:
     rate: float | None = 0.0
     missing: tuple[str, ...] = ()
     is_leading: bool = True
+    counted: float | None = None
+    """The requests that its pods count."""
     states: ReconcileStates = field(default_factory=ReconcileStates)
     enqueued: list[CanaryRef] = field(default_factory=list)
     queried: asyncio.Event = field(default_factory=asyncio.Event)
@@ -47,6 +49,9 @@ class CanaryAtZero:
 
     async def read_last_request_time(self, *_: object) -> None:
         return None
+
+    async def count_requests(self, *_: object) -> float | None:
+        return self.counted
 
     def start_prover(self) -> tuple[ZeroProver, ReconcileState]:
         state = self.states.get_or_create(samples.REF)
@@ -77,6 +82,7 @@ class CanaryAtZero:
             enqueue=self.enqueued.append,
             leader=self,
             timing=ProofTiming(0.0, 0.01, 0.01),
+            count_requests=self.count_requests,
         )
         prover.start(samples.REF)
         return prover, state
@@ -111,3 +117,23 @@ async def test_without_series_zero_is_proved_only_if_the_metric_does_not_exist(
     await prover.stop()
     assert (state.proof is not None) is proved
     assert statement in (" ".join(state.proof.statements) if state.proof else state.proof_blocked_by)
+
+
+@pytest.mark.parametrize(
+    ("sources", "proved", "statement"),
+    [
+        ({"rate": 0.0, "counted": 3.0}, False, "the canary's pods still get requests: 3"),
+        ({"rate": 2.0, "counted": 0.0}, False, "2 requests per second"),
+        ({"rate": None, "counted": 0.0}, True, "the canary's pods have counted no request"),
+        ({"rate": None, "missing": ("requests_total",)}, True, "only the routes were read"),
+    ],
+)
+@in_virtual_time
+async def test_the_proof_takes_the_strongest_evidence_and_names_it(sources, proved, statement):
+    prover, state = CanaryAtZero(**sources).start_prover()
+    await asyncio.sleep(1)
+    await prover.stop()
+
+    zero = state.rollback.zero
+    assert (zero.proof is not None) is proved
+    assert statement in (" ".join(zero.proof.statements) if zero.proof else zero.blocked_by)

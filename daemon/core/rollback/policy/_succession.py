@@ -1,0 +1,124 @@
+"""Decides when a new revision takes over from a rolled-back one (invariant 6).
+
+Pods serve the requests, and the name of a revision changes at another time than they do. Without a controller, it
+changes first, so the rollback lasts until the pods are replaced. Flagger changes it only at its next interval, so a
+rollback can already have been for the pods of the next revision.
+"""
+
+import datetime
+from collections.abc import Iterable
+
+from daemon.model.canary import Canary, Workload
+from daemon.model.decision import CanarySnapshot, RollbackRequest
+from daemon.model.revision import CanaryRevision
+from daemon.model.rollback import Rollback, Trigger
+from daemon.model.route import RouteStatus, percent
+from daemon.model.steps import _RequestWeight
+from daemon.rollouts.controllers import controller_of
+
+AnyRollback = Rollback | RollbackRequest
+
+_SAME_DEPLOYMENT = datetime.timedelta(seconds=2)
+"""The weight of a deployment can arrive this much earlier than its pod template."""
+
+
+def is_outdated(revision: str, received_at: datetime.datetime, canary: Canary | None, clock_tolerance: float) -> bool:
+    """Whether the canary has another revision, or a new analysis of the same one.
+
+    Flagger keeps the start time of an analysis until the analysis ends.
+    """
+    if canary is None or not revision or not canary.revision:
+        return False
+    if canary.revision != revision:
+        return True
+    if not controller_of(canary).traits.repeats_analysis:
+        return False
+    started_at = canary.analysis_started_at
+    tolerance = datetime.timedelta(seconds=clock_tolerance)
+    return canary.is_under_analysis and started_at is not None and started_at - received_at > tolerance
+
+
+def has_other_configs(rollback: AnyRollback, canary: Canary | None) -> bool:
+    """Whether the controller analyses other ConfigMaps or Secrets than those that were rolled back."""
+    if canary is None or not (canary.is_under_analysis and canary.config_hash):
+        return False
+    return rollback.checksum not in {"", canary.checksum}
+
+
+def is_replaced(
+    rollback: AnyRollback, canary: Canary | None, workload: Workload | None, stable: Workload | None, tolerance: float
+) -> bool:
+    """Whether a new revision has ended the rollback."""
+    received_at = rollback.started_at if isinstance(rollback, Rollback) else rollback.received_at
+    is_new = is_outdated(rollback.revision, received_at, canary, tolerance) or has_other_configs(rollback, canary)
+    return is_new and not describe_missing_pods(rollback, canary, workload, stable)
+
+
+def is_replaced_in(snapshot: CanarySnapshot, rollback: AnyRollback) -> bool:
+    tolerance = snapshot.limits.clock_tolerance
+    return is_replaced(rollback, snapshot.canary, snapshot.workload, snapshot.stable_workload, tolerance)
+
+
+# -- without a controller
+
+
+def describe_missing_pods(
+    rollback: AnyRollback, canary: Canary | None, workload: Workload | None, stable: Workload | None
+) -> str:
+    """Why the rollback of an earlier revision still holds the canary at 0%. Empty if it does not.
+
+    A controller waits for the new pods itself.
+    """
+    if canary is None or workload is None or canary.has_controller or rollback.dry_run:
+        return ""
+    if rollback.revision in {"", canary.revision} or not canary.revision:
+        return ""
+    if isinstance(rollback, Rollback) and rollback.trigger is Trigger.MANUAL and not rollback.is_accepted:
+        return ""
+    if not workload.has_status and not (stable is not None and stable.has_status):
+        return ""  # no Deployment of this cluster reports its pods
+    if workload.earlier_pods:
+        return f"{workload.name} still has pods of an earlier version"
+    return "" if workload.replicas and workload.ready_replicas else f"{workload.name} has no ready pod"
+
+
+def awaits_pods(snapshot: CanarySnapshot) -> bool:
+    """Whether the active rollback is that of an earlier revision."""
+    rollback = snapshot.record or snapshot.request
+    if rollback is None:
+        return False
+    return bool(describe_missing_pods(rollback, snapshot.canary, snapshot.workload, snapshot.stable_workload))
+
+
+def plan_weight_request(snapshot: CanarySnapshot) -> tuple[_RequestWeight, ...]:
+    """Keeps the weight that was deployed with the new revision, so that it applies when the pods are replaced.
+
+    The stage driver has its own weights.
+    """
+    canary = snapshot.canary
+    if canary is None or canary.stage_driven or not awaits_pods(snapshot):
+        return ()
+    is_recent = snapshot.drift.last_at is not None and snapshot.now - snapshot.drift.last_at < _SAME_DEPLOYMENT
+    raised = _find_raised(canary, snapshot.routes) or _find_raised(canary, snapshot.drift.undone if is_recent else ())
+    weight, known = percent(raised), canary.advance_request
+    has_arrived = snapshot.record is not None and snapshot.record.timeline.zeroed_at is not None
+    if not (raised and has_arrived) or (known and (known.weight, known.revision) == (weight, canary.revision)):
+        return ()
+    return (_RequestWeight(canary.ref, canary.revision, weight, next(iter(raised[0].writers), "a deployment")),)
+
+
+def _find_raised(canary: Canary, routes: Iterable[RouteStatus]) -> list[RouteStatus]:
+    own = (one for one in routes if one.ref.namespace == canary.ref.namespace)
+    return [one for one in own if any(path.weighted and path.fraction for path in one.paths)]
+
+
+# -- with Flagger
+
+
+def find_unnoticed_template(canary: Canary, workload: Workload | None, revisions: Iterable[CanaryRevision]) -> str:
+    """The pod template that has ready pods, although Flagger's status still names the one before it."""
+    if workload is None or not controller_of(canary).traits.polls_gates or not canary.is_under_analysis:
+        return ""
+    named = {one.template_hash for one in revisions if one.revision == canary.revision}
+    is_new = bool(named) and workload.template_hash not in named
+    return workload.template_hash if is_new and workload.ready_replicas > workload.earlier_pods else ""
