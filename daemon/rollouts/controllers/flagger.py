@@ -43,6 +43,9 @@ from daemon.rollouts.revert_steps import (
 from daemon.rollouts.start_times import correct_analysis_start
 from daemon.routing.kinds import ROUTE_KINDS
 
+_RESTARTABLE_KINDS = frozenset({"deployment", "daemonset"})
+"""kubectl cannot restart the third kind of target, a Service of Kubernetes or Knative."""
+
 
 class Flagger:
     """Implements ``RolloutController``."""
@@ -66,10 +69,11 @@ class Flagger:
 
     def commands(self, canary: Canary) -> ControllerCommands:
         kind, namespace = canary.workload_kind.lower(), canary.workload_namespace
+        restart = f"kubectl rollout restart {kind}/{shlex.quote(canary.workload)} -n {namespace}"
         return ControllerCommands(
             stop=(),
             # Flagger does not analyse a pod template again that has failed. A restart changes the template.
-            retry=f"kubectl rollout restart {kind}/{shlex.quote(canary.workload)} -n {namespace}",
+            retry=restart if kind in _RESTARTABLE_KINDS else "",
             promote="",
             inspect_stable=f"kubectl rollout status deployment/{shlex.quote(canary.stable_workload)} -n {namespace}",
         )

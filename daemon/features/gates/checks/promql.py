@@ -157,20 +157,22 @@ class PromqlCheck:
             result = await self._evaluate(target)
         if result.state is not CheckState.FAILED or result.no_data:
             return result
-        return dataclasses.replace(result, window=await self._burst_window(target))
+        window = self._burst_window(target)
+        is_lasting = window and await self._has_failed(target, self._clock.now().timestamp() - window)
+        return dataclasses.replace(result, window=0.0 if is_lasting else window, interrupted_window=window)
 
-    async def _burst_window(self, target: CheckTarget) -> float:
-        """For how long one burst can make the check fail. 0 if it already failed that long ago."""
+    def _burst_window(self, target: CheckTarget) -> float:
+        """For how long one burst can make the check fail."""
         ranges = _RANGE.findall(fill_query(self._options.query, target))
         longest = max((duration_or_default(one, 0.0) for one in ranges), default=0.0)
-        window = min(longest, _MAX_RANGE_SECONDS) + min(longest, _SCRAPE_SECONDS)
-        if window:
-            with contextlib.suppress(errors.ExternalError):
-                async with time_limit(TIMEOUT_MARGIN_SECONDS / 2, self._prometheus.name):
-                    earlier = await self._evaluate(target, self._clock.now().timestamp() - window)
-                if earlier.state is CheckState.FAILED and not earlier.no_data:
-                    return 0.0
-        return window
+        return min(longest, _MAX_RANGE_SECONDS) + min(longest, _SCRAPE_SECONDS)
+
+    async def _has_failed(self, target: CheckTarget, at: float) -> bool:
+        with contextlib.suppress(errors.ExternalError):
+            async with time_limit(TIMEOUT_MARGIN_SECONDS / 2, self._prometheus.name):
+                earlier = await self._evaluate(target, at)
+            return earlier.state is CheckState.FAILED and not earlier.no_data
+        return False
 
     async def _evaluate(self, target: CheckTarget, at: float | None = None) -> CheckResult:
         options = self._options

@@ -129,6 +129,19 @@ def find_blocker(snapshot: GateSnapshot) -> GateAnswer | None:
     )
 
 
+def repeat_recorded(snapshot: GateSnapshot, webhook_type: WebhookType) -> GateAnswer:
+    """The daemon's last answer, for a reader who does not know its stages, checks and approvals."""
+    blocker = _check_rollback(snapshot)
+    if webhook_type in {WebhookType.CONFIRM_TRAFFIC_INCREASE, WebhookType.CONFIRM_PROMOTION}:
+        blocker = first_closed(blocker, _check_pause(snapshot.canary), _check_alerts(snapshot.canary))
+    gate = snapshot.record.gate(webhook_type) if snapshot.record is not None else None
+    if blocker is not None or gate is None or gate.reason not in set(Reason):
+        return blocker or closed_as_unknown("the daemon has recorded no answer of this gate")
+    detail = f"as the daemon recorded it at {gate.at:%H:%M:%SZ}: {gate.detail}"
+    reason = Reason(gate.reason)
+    return open_gate(reason, detail) if gate.opened else closed_gate(Verdict.IGNORE, reason, detail)
+
+
 def criteria_window(
     profile: GateProfile, record: CanaryRevision | None, weight: float | None, now: datetime.datetime
 ) -> float:
