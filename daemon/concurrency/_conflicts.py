@@ -1,0 +1,34 @@
+"""Repeats a write that another client has overtaken."""
+
+import asyncio
+from collections.abc import Awaitable, Callable
+from typing import TypeVar
+
+from daemon import errors
+
+_Result = TypeVar("_Result")
+
+MAX_ATTEMPTS = 8
+_MAX_PAUSE_SECONDS = 0.4
+
+
+async def retry(
+    attempt: Callable[[], Awaitable[_Result]],
+    *,
+    refresh: Callable[[], Awaitable[object]] | None = None,
+    pause: float = 0.0,
+) -> _Result:
+    """Calls ``attempt`` again after a Conflict. Raises the Conflict of the last attempt.
+
+    ``attempt`` must start from the current object each time: it reads the object, or ``refresh`` does in between.
+    ``pause`` is the time before the second attempt. It doubles with each further one.
+    """
+    for number in range(MAX_ATTEMPTS - 1):
+        try:
+            return await attempt()
+        except errors.Conflict:
+            if pause:
+                await asyncio.sleep(min(pause * 2**number, _MAX_PAUSE_SECONDS))
+        if refresh is not None:
+            await refresh()
+    return await attempt()
