@@ -25,8 +25,9 @@ _PROGRESS_SECONDS, _PROGRESS_BYTES = 10.0, 64 * 1024
 _FIRST_REQUEST_SECONDS = 0.1
 """Time for the first request on a new connection, and again after its first bytes."""
 _BURST_SECONDS = 3.0
-"""Further time for the first request, if another connection of the same address has valid credentials. Alertmanager
-opens one connection for each group of alerts, and a busy sender or server reads them late."""
+"""Further time for the first request. Alertmanager opens one connection for each group of alerts, and a busy sender or
+server reads them late."""
+_MAX_KNOWN_ADDRESSES = 256
 _ACCEPTS_PER_SLICE = 64
 """Connections that are accepted before other tasks run."""
 _NO_DESCRIPTOR_SECONDS = 0.05
@@ -130,9 +131,9 @@ class Connection(asyncio.BufferedProtocol):
 
     def _evict_unless_in_burst(self) -> None:
         if self._connections.add_to_burst(self):
-            self._eviction = asyncio.get_running_loop().call_later(_BURST_SECONDS, self.close)
+            self._eviction = asyncio.get_running_loop().call_later(_BURST_SECONDS, self._connections.drop, self)
         else:
-            self.close()
+            self._connections.drop(self)
 
     def cancel_eviction(self) -> None:
         if self._eviction is not None:
@@ -203,14 +204,25 @@ class Connections:
     cannot displace the others: half of ``total``, and ``per_address`` for one address. Flagger's webhooks of one
     namespace cannot displace those of another namespace."""
 
-    def __init__(self, *, total: int, per_address: int, make_http: Callable[[], asyncio.Protocol]) -> None:
+    def __init__(
+        self,
+        *,
+        total: int,
+        per_address: int,
+        make_http: Callable[[], asyncio.Protocol],
+        on_drop: Callable[[], None] = lambda: None,
+    ) -> None:
+        """``on_drop`` is called when a limit closes a connection that has not shown credentials."""
         half = max(1, total // 2)
         self._unauthenticated: FairLimit[Connection] = FairLimit(half, min(per_address, half))
         self._authenticated: FairLimit[Connection] = FairLimit(total, total)
         self._burst: FairLimit[Connection] = FairLimit(half, half)
         self._webhooks: FairLimit[Connection] = FairLimit(total, max(1, total // 4))
         self._unread: FairLimit[Connection] = FairLimit(_MAX_UNREAD, _MAX_UNREAD_PER_ADDRESS)
-        self._knows_caller = False
+        self._burst_size = half
+        self._known_addresses: OrderedDict[str, None] = OrderedDict()
+        """Those from which valid credentials have come, also on connections that are closed now."""
+        self._on_drop = on_drop
         self.make_http = make_http
         self.buffer = memoryview(bytearray(READ_BUFFER_BYTES))
         """All connections share it, because the data is copied immediately."""
@@ -260,20 +272,33 @@ class Connections:
         self._burst.remove(connection)
         connection.cancel_eviction()
         if namespace is None:
-            self._knows_caller = True
+            self._known_addresses[connection.address] = None
+            self._known_addresses.move_to_end(connection.address)
+            if len(self._known_addresses) > _MAX_KNOWN_ADDRESSES:
+                self._known_addresses.popitem(last=False)
             _close(self._authenticated.add(connection, connection.address))
         else:
             _close(self._webhooks.add(connection, namespace))
 
     def add_to_burst(self, connection: Connection) -> bool:
-        """Returns False if no caller with valid credentials has the address of the connection.
+        """Returns False if the burst is full, and no valid credentials have come from this address yet.
 
-        Directly after a start, no caller is known yet, so any address can be that of Alertmanager.
+        Any address can be that of an Alertmanager that has just started. A known one displaces the others.
         """
-        if self._knows_caller and not self._authenticated.has_owner(connection.address):
-            return False
-        _close(self._burst.add(connection, connection.address))
+        members = self._burst.members()
+        if len(members) >= self._burst_size:
+            if connection.address not in self._known_addresses:
+                return False
+            strangers = (one for one in members if one.address not in self._known_addresses)
+            self.drop(next(strangers, None) or self._burst.oldest() or connection)
+        self._burst.add(connection, connection.address)
         return True
+
+    def drop(self, connection: Connection) -> None:
+        self._burst.remove(connection)
+        connection.cancel_eviction()
+        connection.close()
+        self._on_drop()
 
     def add_unread(self, connection: Connection) -> None:
         _close(self._unread.add(connection, connection.address))

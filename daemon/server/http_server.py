@@ -16,6 +16,8 @@ from daemon.server.connections import READ_BUFFER_BYTES, Connections
 from daemon.server.dependencies import HealthChecker, MetricsExporter, ServerDependencies, ServerLimits
 from daemon.server.webhooks import Webhooks
 
+_CLOSED_WITHOUT_ANSWER = 444
+"""The status in the metric of requests, as nginx logs it."""
 _BACKLOG = 512
 _SHUTDOWN_SECONDS = 1.0
 """Time for running requests when the server stops. All writes to the cluster have ended before, so only callers that do
@@ -44,7 +46,10 @@ class Server:
         self._port = port
         self._tls = tls
         self._connections = Connections(
-            total=limits.connections, per_address=limits.connections_per_address, make_http=self._make_http
+            total=limits.connections,
+            per_address=limits.connections_per_address,
+            make_http=self._make_http,
+            on_drop=self._report_drop,
         )
         self._webhooks = Webhooks(dependencies, limits, self._connections)
         self._health = HealthEndpoints(dependencies.health, dependencies.metrics)
@@ -112,6 +117,11 @@ class Server:
         if self._closes_connections:
             response.force_close()
         return response
+
+    def _report_drop(self) -> None:
+        observer = self._dependencies.observer
+        observer.request_refused("other", "connection closed: too many are open without credentials (web.connections)")
+        observer.request_answered("other", "other", _CLOSED_WITHOUT_ANSWER, 0.0)
 
     def _make_http(self) -> asyncio.Protocol:
         assert self._runner is not None and self._runner.server is not None  # noqa: S101, PT018 - set in start

@@ -143,6 +143,35 @@ async def test_the_daemon_responds_while_1000_unfinished_connections_are_open(
         await eventually(are_limited)
 
 
+async def test_a_storm_of_late_requests_is_answered_without_an_earlier_connection(
+    cluster: Cluster, tmp_path: Path
+) -> None:
+    """Another address has shown credentials. Alertmanager then opens more connections than an address may keep."""
+    async with running(cluster, tmp_path, web={"connections": 100, "connections_per_address": 5}) as daemon:
+        assert (await daemon.alert(builders.webhook()))[0] == 200
+        streams = [
+            await asyncio.open_connection("127.0.0.1", port(daemon), local_addr=("127.0.0.2", 0)) for _ in range(30)
+        ]
+        await asyncio.sleep(0.3)
+        for _, writer in streams:
+            writer.write(request(ALERTS, f"Bearer {TOKEN}", json.dumps(builders.webhook()).encode()))
+        answers = await asyncio.gather(*(reader.readline() for reader, _ in streams), return_exceptions=True)
+        for _, writer in streams:
+            writer.close()
+    assert answers == [b"HTTP/1.1 200 OK\r\n"] * 30
+
+
+async def test_a_dropped_connection_is_counted(cluster: Cluster, tmp_path: Path) -> None:
+    web = {"connections": 10, "connections_per_address": 2}
+    async with running(cluster, tmp_path, web=web) as daemon, open_connections(daemon) as connections:
+        await connections.open(20)
+
+        async def is_counted() -> bool:
+            return 'status="444"' in (await daemon.get("/metrics"))[1]
+
+        await eventually(is_counted)
+
+
 async def test_an_address_that_opens_connections_continuously_does_not_block_others(
     cluster: Cluster, setup: CanarySetup, tmp_path: Path
 ) -> None:
