@@ -120,6 +120,11 @@ class Informer:
             return float("inf")
         return asyncio.get_running_loop().time() - self._last_contact
 
+    @property
+    def _is_refused(self) -> bool:
+        """Permissions that have worked do not need a moment to apply, so their refusal counts at once."""
+        return self.health is InformerHealth.DENIED or (self.has_synced and self._denied_since is not None)
+
     async def run(self) -> None:
         """Runs until it is cancelled."""
         while True:
@@ -300,7 +305,9 @@ class Informers:
     def update_health(self) -> None:
         """Must be called after each change of an informer's health."""
         denied = frozenset(
-            informer.namespace for informer in self._informers if informer.health is InformerHealth.DENIED
+            informer.namespace
+            for informer in self._informers
+            if informer._is_refused  # noqa: SLF001
         )
         self._denied = denied if any(informer.namespace not in denied for informer in self._informers) else frozenset()
         if self.has_synced or any(informer.health is InformerHealth.STARTING for informer in self._informers):
