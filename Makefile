@@ -12,13 +12,17 @@ export PYTHONDONTWRITEBYTECODE :=
 help:                   ## this list
 	@grep -hE '^[a-z-]+: .*##' $(MAKEFILE_LIST) | sed -E 's/: .*## /\t/' | expand -t 18
 
-$(VENV)/installed: pyproject.toml
+$(BIN)/python:
 	$(PYTHON) -c 'import sys; sys.exit("Pullback needs Python 3.11 or newer, this is " + sys.version.split()[0] if sys.version_info < (3, 11) else 0)'
 	$(PYTHON) -m venv $(VENV)
-	$(BIN)/python -m pip install --quiet --disable-pip-version-check -e '.[test]'
+
+$(VENV)/installed: EXTRA := test
+$(VENV)/installed-demo: EXTRA := demo
+$(VENV)/installed $(VENV)/installed-demo: pyproject.toml | $(BIN)/python
+	$(BIN)/python -m pip install --quiet --disable-pip-version-check -e '.[$(EXTRA)]'
 	@touch $@
 
-demo: $(VENV)/installed  ## a rollback of a failing canary with real traffic
+demo: $(VENV)/installed-demo  ## a rollback of a failing canary with real traffic
 	$(BIN)/pullback demo $(ARGS)
 
 test: lint types test-quick  ## lint, types and all tests except the slow ones

@@ -145,7 +145,8 @@ def _configure_logging(folder: Path) -> None:
 
 
 async def _binaries(console: Console) -> AlertingBinaries:
-    cache = default_cache(os.environ, CHECKOUT if (CHECKOUT / "pyproject.toml").exists() else Path.home(), Path.home())
+    # A dependency puts a pyproject.toml into site-packages, so that file does not show a checkout.
+    cache = default_cache(os.environ, CHECKOUT if (CHECKOUT / "helm/pullback").is_dir() else None, Path.home())
     console.print(f"Looking for Prometheus and Alertmanager in PATH and in {cache}", markup=False)
     return await find_alerting(cache)
 

@@ -62,16 +62,17 @@ class AlertingBinaries:
     source: str
 
 
-def default_cache(environment: Mapping[str, str], checkout: Path, home: Path) -> Path:
-    """Return `$PULLBACK_CACHE`, or `.cache/pullback` in the checkout (in the home directory if it is not writable)."""
+def default_cache(environment: Mapping[str, str], checkout: Path | None, home: Path) -> Path:
+    """Return `$PULLBACK_CACHE`, or `.cache/pullback` in a writable checkout, or the user's cache directory."""
     if configured := environment.get("PULLBACK_CACHE"):
         return Path(configured)
-    in_checkout = checkout / ".cache" / "pullback"
-    with contextlib.suppress(OSError):
-        in_checkout.mkdir(parents=True, exist_ok=True)
-        if os.access(in_checkout, os.W_OK | os.X_OK):
-            return in_checkout
-    return home / ".cache" / "pullback"
+    if checkout is not None:
+        in_checkout = checkout / ".cache" / "pullback"
+        with contextlib.suppress(OSError):
+            in_checkout.mkdir(parents=True, exist_ok=True)
+            if os.access(in_checkout, os.W_OK | os.X_OK):
+                return in_checkout
+    return Path(environment.get("XDG_CACHE_HOME") or home / ".cache") / "pullback"
 
 
 def find_binaries(path: str, source: str) -> AlertingBinaries | None:

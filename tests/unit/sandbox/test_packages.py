@@ -36,6 +36,11 @@ def test_the_cache_is_in_the_home_directory_if_the_checkout_is_read_only(tmp_pat
     assert default_cache({}, tmp_path / "code", tmp_path / "home") == expected
 
 
+def test_without_a_checkout_the_cache_is_that_of_the_user(tmp_path: Path) -> None:
+    assert default_cache({}, None, tmp_path) == tmp_path / ".cache/pullback"
+    assert default_cache({"XDG_CACHE_HOME": "/caches"}, None, tmp_path) == Path("/caches/pullback")
+
+
 @pytest.mark.parametrize("alertmanager", ["alertmanager", "prometheus-alertmanager"])
 def test_both_names_of_alertmanager_are_found(tmp_path: Path, alertmanager: str) -> None:
     folder = put_programs(tmp_path / "bin", "prometheus", alertmanager, "promtool", "amtool")
