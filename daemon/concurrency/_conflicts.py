@@ -8,7 +8,6 @@ from daemon import errors
 
 _Result = TypeVar("_Result")
 
-MAX_ATTEMPTS = 8
 _MAX_PAUSE_SECONDS = 0.4
 
 
@@ -17,13 +16,14 @@ async def retry(
     *,
     refresh: Callable[[], Awaitable[object]] | None = None,
     pause: float = 0.0,
+    attempts: int = 8,
 ) -> _Result:
     """Calls ``attempt`` again after a Conflict. Raises the Conflict of the last attempt.
 
     ``attempt`` must start from the current object each time: it reads the object, or ``refresh`` does in between.
     ``pause`` is the time before the second attempt. It doubles with each further one.
     """
-    for number in range(MAX_ATTEMPTS - 1):
+    for number in range(attempts - 1):
         try:
             return await attempt()
         except errors.Conflict:

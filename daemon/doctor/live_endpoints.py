@@ -25,7 +25,7 @@ from daemon.doctor.examination import DoctorContext, Finding, fail, not_checked,
 from daemon.doctor.flagger_config import hide_credentials
 from daemon.features.notices import notifiers
 from daemon.model.alert_routing import list_mappings
-from daemon.parsing import promql
+from daemon.parsing import lenient, promql
 from daemon.parsing.formats import format_duration
 from daemon.parsing.text import without_credentials
 from daemon.settings import Settings
@@ -233,10 +233,7 @@ def _parse_config(source: str, text: str) -> list[Document]:
 
 
 def _read_text(answer: Mapping[str, Any], *path: str) -> str:
-    value: Any = answer
-    for name in path:
-        value = value.get(name) if isinstance(value, Mapping) else None
-    return value if isinstance(value, str) else ""
+    return lenient.text(lenient.at(answer, *path))
 
 
 # -- notifiers

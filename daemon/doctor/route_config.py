@@ -14,10 +14,10 @@ from daemon.doctor.examination import DoctorContext, Finding, fail, not_checked,
 from daemon.kubernetes.client import KubernetesClient
 from daemon.model.canary import Canary
 from daemon.model.route import Backend, CanaryBackends, Route, RouteRef, RouteStatus
+from daemon.parsing.lenient import mapping
 from daemon.rollouts.controllers import controller_of
 from daemon.routing import routes
 from daemon.routing.backends import STABLE_ANNOTATION, base_name, infer_backends, is_canary_name, is_stable_name
-from daemon.routing.kind import mapping
 from daemon.routing.kinds import FLAGGER_PROVIDERS, ROUTE_KINDS, describe_kinds
 from daemon.settings import Settings
 

@@ -7,7 +7,7 @@ from typing import Any
 
 from daemon.model._field_owner import split_pointer
 from daemon.model.rollback_status import FollowUpKind
-from daemon.routing.kind import mapping, sequence, string_map, text
+from daemon.parsing.lenient import mapping, sequence, string_map, text
 
 Json = Mapping[str, Any]
 

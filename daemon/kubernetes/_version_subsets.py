@@ -17,8 +17,8 @@ from daemon.model.canary import Canary, CanaryRef
 from daemon.model.resources import DEPLOYMENTS, DESTINATION_RULES_V1, DESTINATION_RULES_V1BETA1, Resource
 from daemon.model.route import PatchOperation, Service
 from daemon.ownership import USER
+from daemon.parsing.lenient import mapping, sequence, string_map
 from daemon.routing.backends import is_canary_name
-from daemon.routing.kind import mapping, sequence, string_map
 from daemon.routing.kinds.istio import read_subsets
 
 Json = Mapping[str, Any]

@@ -6,7 +6,7 @@ from collections.abc import Iterator
 from daemon.kubernetes.adapter import Json, SubsetLookup
 from daemon.model.canary import ReportedTraffic
 from daemon.model.route import Backend, CanaryBackends, RouteRef
-from daemon.routing.kind import mapping, sequence, text
+from daemon.parsing.lenient import mapping, sequence, text
 from daemon.routing.kinds import ROUTE_KINDS
 
 BLUE_GREEN = "Argo Rollouts with blueGreen"

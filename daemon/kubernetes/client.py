@@ -13,6 +13,7 @@ import aiohttp
 
 from daemon import errors, ownership
 from daemon.clients import http_responses
+from daemon.concurrency import _conflicts
 from daemon.concurrency.time_slices import TimeSlices
 from daemon.kubernetes.transport import responses
 from daemon.kubernetes.transport.connection import ApiConnection, Background, Priority, Urgent
@@ -39,7 +40,6 @@ of many canaries at the same time."""
 _MAX_ERROR_BYTES = 256 * 1024
 _MAX_WAIT_SECONDS = 1.0
 """Time that a background request waits for writes of routes and records."""
-_MAX_RELEASE_ATTEMPTS = 5
 
 _Answer = bytes | errors.ExternalError | None
 """The body of a response, or the error that it reports. None if the body is too large."""
@@ -294,7 +294,9 @@ class KubernetesClient:
         No value changes. Returns the object. ``document`` is the current object, if the caller has it. Raises
         Conflict if the object changes too often.
         """
-        for _ in range(_MAX_RELEASE_ATTEMPTS):
+
+        async def attempt() -> dict[str, Any]:
+            nonlocal document
             current = await self.get(resource, namespace, name) if document is None else document
             document = None
             entries = current["metadata"].get("managedFields") or []
@@ -304,11 +306,9 @@ class KubernetesClient:
                 return current
             tests = [PatchOperation("test", f"/metadata/managedFields/{index}", entries[index]) for index in own]
             removals = [PatchOperation("remove", f"/metadata/managedFields/{index}") for index in reversed(own)]
-            try:
-                return await self.patch(actor, resource, namespace, name, [*tests, *removals])
-            except errors.Conflict:
-                continue
-        raise errors.Conflict(f"{resource.kind} {namespace}/{name} changes all the time")
+            return await self.patch(actor, resource, namespace, name, [*tests, *removals])
+
+        return await _conflicts.retry(attempt)
 
     async def delete(
         self, actor: Actor, resource: Resource, namespace: str, name: str, *, uid: str = "", resource_version: str = ""

@@ -15,7 +15,7 @@ from daemon.model.gate import RejectedWebhook
 from daemon.model.resources import CANARIES, EVENTS
 from daemon.ownership import DAEMON
 from daemon.parsing import text
-from daemon.routing.kind import mapping
+from daemon.parsing.lenient import mapping
 
 COMPONENT = "pullback"
 IGNORED_DRILL = "DrillIgnored"

@@ -14,7 +14,7 @@ from daemon.model.canary import Canary
 from daemon.model.resources import SERVICES
 from daemon.model.revision import PodTemplate
 from daemon.model.route import Service
-from daemon.routing.kind import mapping, sequence, string_map
+from daemon.parsing.lenient import mapping, sequence, string_map
 
 Json = Mapping[str, Any]
 

@@ -11,7 +11,7 @@ from daemon.model.canary import Workload
 from daemon.model.resources import REPLICA_SETS
 from daemon.model.revision import PodTemplate
 from daemon.parsing import json_reader
-from daemon.routing.kind import mapping, sequence, text
+from daemon.parsing.lenient import mapping, sequence, text
 
 _REVISION_ANNOTATIONS = (deployments.REVISION_NUMBER, "rollout.argoproj.io/revision")
 

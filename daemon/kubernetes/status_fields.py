@@ -20,7 +20,7 @@ from daemon.model.rollback_status import (
     FollowUpState,
     PausedAutoscaler,
 )
-from daemon.parsing import formats
+from daemon.parsing import formats, lenient
 
 MAX_TEXT_LENGTH = 1024
 """Characters of a text that people read. The schemas have the same limit."""
@@ -34,14 +34,12 @@ _MAX_MISSING_EVIDENCE = 64
 
 
 def read_mapping(document: Any, field: str) -> Mapping[str, Any]:
-    value = document.get(field) if isinstance(document, dict) else None
-    return value if isinstance(value, dict) else {}
+    return lenient.mapping(lenient.at(document, field))
 
 
 def read_list(document: Any, field: str, limit: int = _MAX_ENTRIES) -> Sequence[Any]:
     """The first ``limit`` entries."""
-    value = document.get(field) if isinstance(document, dict) else None
-    return value[:limit] if isinstance(value, list) else ()
+    return lenient.sequence(lenient.at(document, field))[:limit] or ()
 
 
 def read_text(document: Any, field: str) -> str:
@@ -55,7 +53,7 @@ def read_texts(document: Any, field: str) -> tuple[str, ...]:
 
 def read_text_mapping(document: Any, field: str) -> dict[str, str]:
     """The entries of an object whose values are strings."""
-    return {key: value for key, value in read_mapping(document, field).items() if isinstance(value, str)}
+    return lenient.string_map(lenient.at(document, field))
 
 
 def read_number(document: Any, field: str) -> float | None:

@@ -32,7 +32,8 @@ from daemon.model.rollback_status import PausedAutoscaler
 from daemon.model.route import PatchOperation
 from daemon.ownership import Actor
 from daemon.parsing import json_reader
-from daemon.routing.kind import mapping, read_metadata
+from daemon.parsing.lenient import mapping
+from daemon.routing.kind import read_metadata
 
 __all__ = [
     "KEDA_PAUSED",

@@ -31,6 +31,10 @@ from daemon.model.route import (
     WeightedBackend,
     used_backends,
 )
+from daemon.parsing.lenient import mapping as mapping  # noqa: PLC0414 - also imported from here
+from daemon.parsing.lenient import sequence as sequence  # noqa: PLC0414 - also imported from here
+from daemon.parsing.lenient import string_map as string_map  # noqa: PLC0414 - also imported from here
+from daemon.parsing.lenient import text as text  # noqa: PLC0414 - also imported from here
 from daemon.routing import route_plan
 from daemon.routing.route_plan import RoutePlan
 
@@ -60,25 +64,6 @@ def read_metadata(kind: str, document: Mapping[str, Any], *, managed_field: str 
         "controller_owner": _controller_owner(metadata.get("ownerReferences")),
         "deleting": bool(metadata.get("deletionTimestamp")),
     }
-
-
-def mapping(value: object) -> Mapping[str, Any]:
-    """The value if it is an object, else an empty one."""
-    return value if type(value) is dict or isinstance(value, Mapping) else {}
-
-
-def sequence(value: object) -> list[Any]:
-    """The value if it is a list, else an empty one."""
-    return value if isinstance(value, list) else []
-
-
-def text(value: object) -> str:
-    """The value if it is a string, else an empty one."""
-    return value if isinstance(value, str) else ""
-
-
-def string_map(value: object) -> dict[str, str]:
-    return {key: entry for key, entry in mapping(value).items() if isinstance(entry, str)}
 
 
 def _controller_owner(references: object) -> str:

@@ -6,14 +6,13 @@ from typing import TypeVar
 from weakref import WeakValueDictionary
 
 from daemon import errors, protocols
+from daemon.concurrency import _conflicts
 from daemon.core.cluster.store import Store
 from daemon.model.canary import CanaryRef
 from daemon.model.revision import CanaryRevision
 from daemon.model.rollback import Rollback, StatusPatch
 
 Record = TypeVar("Record")
-
-_MAX_ATTEMPTS = 8
 
 
 class _Locks:
@@ -101,17 +100,13 @@ async def _write_with_retry(
     put: Callable[[Record], None],
 ) -> Record:
     """Starts from the version in the store. After a conflict, reads the current version into the store."""
-    for attempt in range(1, _MAX_ATTEMPTS + 1):
-        record = read_store()
+
+    def require(record: Record | None) -> Record:
         if record is None:
             raise errors.NotFound(f"{description} does not exist")
-        try:
-            return await write(record)
-        except errors.Conflict:
-            if attempt == _MAX_ATTEMPTS:
-                raise
-        fresh = await read()
-        if fresh is None:
-            raise errors.NotFound(f"{description} does not exist")
-        put(fresh)
-    raise AssertionError("unreachable: the last attempt returns or raises")
+        return record
+
+    async def refresh() -> None:
+        put(require(await read()))
+
+    return await _conflicts.retry(lambda: write(require(read_store())), refresh=refresh)

@@ -9,6 +9,7 @@ from typing import assert_never
 
 from daemon import errors, protocols
 from daemon.compat import _core, _old_calls
+from daemon.concurrency import _conflicts
 from daemon.core.cluster.store import Store
 from daemon.model.rollback import Rollback, StatusPatch
 from daemon.model.route import RouteRef
@@ -29,9 +30,6 @@ from daemon.model.steps import (
     UpdateRollback,
     _RequestWeight,
 )
-
-_MAX_UPDATE_ATTEMPTS = 5
-"""Attempts to update a record that other replicas update, too."""
 
 _MAX_ROUTE_WRITES = 32
 """Simultaneous writes to the routes of one canary. The other connections stay free for other rollbacks."""
@@ -158,22 +156,24 @@ class Executor:
         The leader writes evidence, cleanup and notices into the same record. A conflict with these writes needs no new
         plan, so the update is sent again.
         """
-        latest = self._store.record(record.canary, record.name) or record
-        for _ in range(_MAX_UPDATE_ATTEMPTS):
-            if not latest.has_same_progress(record):
+
+        def require_same_progress(found: Rollback | None) -> Rollback:
+            if found is None or not found.has_same_progress(record):
                 raise errors.Conflict(f"another replica has updated Rollback {record.namespace}/{record.name}")
-            try:
-                return await self._rollback_client.update_status(
-                    record.namespace, record.name, status_patch, resource_version=latest.resource_version
-                )
-            except errors.Conflict:
-                fresh = await self._rollback_client.read(record.namespace, record.name)
-                if fresh is None:
-                    raise
-                latest = fresh
-        raise errors.Conflict(
-            f"Rollback {record.namespace}/{record.name} changed during each of {_MAX_UPDATE_ATTEMPTS} updates"
-        )
+            return found
+
+        latest = require_same_progress(self._store.record(record.canary, record.name) or record)
+
+        async def update() -> Rollback:
+            return await self._rollback_client.update_status(
+                record.namespace, record.name, status_patch, resource_version=latest.resource_version
+            )
+
+        async def refresh() -> None:
+            nonlocal latest
+            latest = require_same_progress(await self._rollback_client.read(record.namespace, record.name))
+
+        return await _conflicts.retry(update, refresh=refresh)
 
     async def _refresh(self, step: Step) -> None:
         """Reads an object again after a conflict, so that the next plan starts from its current version."""

@@ -3,13 +3,13 @@
 Each function checks the cluster state that the caller has read, and raises PullbackError if the action is not possible.
 """
 
-import asyncio
 import dataclasses
 import datetime
 from collections.abc import Awaitable, Callable, Iterable, Sequence
 from typing import TypeVar
 
 from daemon import errors, protocols
+from daemon.concurrency import _conflicts
 from daemon.core.cluster.policy.revisions import is_under_way
 from daemon.core.rollback.policy import messages
 from daemon.features.gates.policy import approvals
@@ -89,27 +89,22 @@ def require_analysis(status: CanaryStatus, revision: str | None) -> str:
 
 # -- actions
 
+
 _MAX_ATTEMPTS = 6
-"""Attempts to write an object that other clients change at the same time."""
-_RETRY_SECONDS = 0.05
-"""Before the second attempt. The time doubles with each further attempt."""
+"""A person waits for the command."""
 
 T = TypeVar("T")
 
 
 async def retry_conflicts(attempt: Callable[[], Awaitable[T]], kind: str) -> T:
     """Calls ``attempt`` again after a Conflict. It must read and check the object of this ``kind`` each time."""
-    for number in range(_MAX_ATTEMPTS):
-        if number:
-            await asyncio.sleep(_RETRY_SECONDS * 2 ** (number - 1))
-        try:
-            return await attempt()
-        except errors.Conflict:
-            continue
-    raise errors.PullbackError(
-        f"conflict: other clients changed the {kind} during each of {_MAX_ATTEMPTS} attempts; nothing is written, "
-        "try again"
-    )
+    try:
+        return await _conflicts.retry(attempt, pause=0.05, attempts=_MAX_ATTEMPTS)
+    except errors.Conflict:
+        raise errors.PullbackError(
+            f"conflict: other clients changed the {kind} during each of {_MAX_ATTEMPTS} attempts; nothing is "
+            "written, try again"
+        ) from None
 
 
 # -- approve

@@ -16,8 +16,8 @@ from daemon.model.canary import Canary, CanaryRef
 from daemon.model.resources import DEPLOYMENT, DEPLOYMENTS, ROLLOUT_REPLICA_SETS, ROLLOUTS, SERVICES, Resource
 from daemon.model.revision import PodTemplate, RevertState
 from daemon.ownership import Actor
+from daemon.parsing.lenient import mapping
 from daemon.rollouts.controllers.argo_rollouts import must_switch_service, select_stable
-from daemon.routing.kind import mapping
 
 REQUEST_REPEATED = "pullback.dev/request-repeated"
 """Makes Argo Rollouts read the Rollout again. After each pass it overwrites its cache with its own last write, and so

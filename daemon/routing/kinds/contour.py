@@ -10,16 +10,14 @@ from typing import Any, ClassVar
 from daemon.model.resources import Resource
 from daemon.model.route import Backend, Mirror, OriginalValue, Route, RoutePatch, Rule, WeightedBackend
 from daemon.model.weights import AllZero, WeightSemantics
+from daemon.parsing.lenient import mapping, sequence, text
 from daemon.routing.kind import (
     BackendPatcher,
     describe_pending,
     limit_entries,
-    mapping,
     read_metadata,
     rule_fields,
     select_fields,
-    sequence,
-    text,
 )
 from daemon.routing.route_plan import RoutePlan
 

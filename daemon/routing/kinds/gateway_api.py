@@ -23,6 +23,7 @@ from daemon.model.route import (
 )
 from daemon.model.weights import WeightSemantics
 from daemon.parsing import formats
+from daemon.parsing.lenient import mapping, sequence, text
 from daemon.routing import route_plan
 from daemon.routing.backends import host_names
 from daemon.routing.kind import (
@@ -31,12 +32,9 @@ from daemon.routing.kind import (
     describe_reason,
     host_fields,
     limit_entries,
-    mapping,
     read_metadata,
     rule_fields,
     select_fields,
-    sequence,
-    text,
 )
 from daemon.routing.route_plan import RoutePlan
 

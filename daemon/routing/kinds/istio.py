@@ -21,18 +21,9 @@ from daemon.model.route import (
     WeightedBackend,
 )
 from daemon.model.weights import AllZero, WeightSemantics
+from daemon.parsing.lenient import mapping, sequence, string_map, text
 from daemon.routing.backends import host_names, resolve_host
-from daemon.routing.kind import (
-    BackendPatcher,
-    host_fields,
-    limit_entries,
-    mapping,
-    read_metadata,
-    rule_fields,
-    sequence,
-    string_map,
-    text,
-)
+from daemon.routing.kind import BackendPatcher, host_fields, limit_entries, read_metadata, rule_fields
 from daemon.routing.route_plan import RoutePlan
 
 VIRTUAL_SERVICES_V1 = Resource("networking.istio.io", "v1", "virtualservices", "VirtualService")

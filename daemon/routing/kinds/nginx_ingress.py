@@ -37,20 +37,10 @@ from daemon.model.route import (
     WeightedBackend,
 )
 from daemon.model.weights import WeightSemantics
+from daemon.parsing.lenient import mapping, sequence, string_map, text
 from daemon.routing import route_plan
 from daemon.routing.backends import CANARY_ANNOTATION, resolve_host
-from daemon.routing.kind import (
-    MAX_BACKENDS,
-    TOO_LARGE,
-    PatchBuilder,
-    host_fields,
-    mapping,
-    read_metadata,
-    rule_fields,
-    sequence,
-    string_map,
-    text,
-)
+from daemon.routing.kind import MAX_BACKENDS, TOO_LARGE, PatchBuilder, host_fields, read_metadata, rule_fields
 from daemon.routing.route_plan import RoutePlan
 
 INGRESSES = Resource("networking.k8s.io", "v1", "ingresses", "Ingress")

@@ -12,17 +12,8 @@ from typing import Any
 from daemon.model.resources import Resource
 from daemon.model.route import Backend, Mirror, OriginalValue, Route, RoutePatch, Rule, WeightedBackend
 from daemon.model.weights import AllZero, WeightSemantics
-from daemon.routing.kind import (
-    BackendPatcher,
-    limit_entries,
-    mapping,
-    read_hostnames,
-    read_metadata,
-    rule_fields,
-    select_fields,
-    sequence,
-    text,
-)
+from daemon.parsing.lenient import mapping, sequence, text
+from daemon.routing.kind import BackendPatcher, limit_entries, read_hostnames, read_metadata, rule_fields, select_fields
 from daemon.routing.route_plan import RoutePlan
 
 _REFERENCE = ("kind", "namespace", "name", "port")

@@ -17,9 +17,9 @@ from daemon.model.rollback import Rollback
 from daemon.model.rollback_status import EvidenceRecord, evidence_config_map_name, shorten_name
 from daemon.ownership import Actor
 from daemon.parsing import formats, json_reader
+from daemon.parsing.lenient import mapping
 from daemon.parsing.patterns import Pattern
 from daemon.redaction import RedactionTimeoutError, Redactor, remove_control_characters
-from daemon.routing.kind import mapping
 
 # -- the keys and the size limit of the ConfigMap
 

@@ -20,7 +20,7 @@ from daemon import errors, protocols
 from daemon.clients import http_responses
 from daemon.clients.http_client import HttpResponse, RestrictedHttpClient
 from daemon.features.gates.checks import CaFile, CheckOptions, build_ssl
-from daemon.parsing import json_reader
+from daemon.parsing import json_reader, lenient
 
 # -- image names, as Docker and containerd parse them
 
@@ -426,8 +426,7 @@ async def _compute_digest(content: bytes) -> str:
 
 
 def _object(document: Mapping[str, Any], field: str) -> Mapping[str, Any]:
-    value = document.get(field)
-    return value if isinstance(value, dict) else {}
+    return lenient.mapping(document.get(field))
 
 
 def _first_platform(reference: ImageReference, entries: list[Any]) -> str:

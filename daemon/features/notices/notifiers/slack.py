@@ -19,7 +19,7 @@ from daemon.clients import http_responses
 from daemon.features.notices.notifiers import NotifierDependencies, NotifierOptions, Timeout, slack_blocks
 from daemon.model.notice import ChannelStyle, Notice, NoticeAction, RollbackState
 from daemon.options import Group, HttpUrl, Secret, SecretFile
-from daemon.routing.kind import mapping, sequence
+from daemon.parsing.lenient import mapping, sequence
 
 if TYPE_CHECKING:
     from slack_sdk.errors import SlackApiError
