@@ -6,14 +6,12 @@ import base64
 import pathlib
 import sys
 
-import yaml
-
 from daemon import errors, settings
 from daemon.cli import arguments, cluster, parser, terminal
 from daemon.cli.terminal import ProgressLine
 from daemon.kubernetes import flagger
 from daemon.model.resources import Resource
-from daemon.parsing import strict_yaml
+from daemon.parsing import _yaml_writer, strict_yaml
 from daemon.server.authentication import WebhookAuthenticator, webhook_password
 from daemon.settings import Settings
 
@@ -73,7 +71,7 @@ def run_hooks(options: argparse.Namespace) -> int:
     if password is None:
         password = webhook_password(asyncio.run(_read_secret(settings, options.secret)), options.namespace)
     webhooks = flagger.build_webhooks(options.url, options.namespace, password, with_counted=options.all)
-    document = yaml.safe_dump(webhooks, sort_keys=False, width=1000)
+    document = _yaml_writer.dump(webhooks, sort_keys=False, width=1000)
     sys.stdout.write(_HEADER.format(namespace=options.namespace) + document)
     return 0
 

@@ -9,7 +9,6 @@ from collections.abc import Sequence
 from typing import Any
 
 import aiohttp
-import yaml
 
 from daemon import errors
 from daemon.app.dependencies import Dependencies
@@ -19,6 +18,7 @@ from daemon.kubernetes.client import KubernetesClient
 from daemon.kubernetes.transport.connection import ApiConnection
 from daemon.model.canary import Canary, CanaryRef
 from daemon.model.resources import CONFIG_MAPS, SERVICES
+from daemon.parsing import _yaml_writer
 from daemon.protect import changes, monitoring, removal
 from daemon.protect.changes import Change, MissingError
 from daemon.protect.installation import Installation
@@ -132,10 +132,10 @@ def _print_for_git(planned: Sequence[Change]) -> None:
     """Values of the chart are a comment, so that kubectl accepts the output."""
     for change in planned:
         if change.settings is not None:
-            values = yaml.safe_dump({"config": change.settings})
+            values = _yaml_writer.dump({"config": change.settings})
             sys.stdout.write("# Add to the values of Pullback's chart:\n" + textwrap.indent(values, "#   "))
     manifests = [one.manifest for one in planned if one.manifest is not None]
-    sys.stdout.write(yaml.safe_dump_all(manifests, explicit_start=True, sort_keys=False, width=1000))
+    sys.stdout.write(_yaml_writer.dump_all(manifests, explicit_start=True, sort_keys=False, width=1000))
 
 
 def run_unprotect(options: argparse.Namespace) -> int:

@@ -8,8 +8,6 @@ import json
 from collections.abc import Awaitable, Callable
 from typing import Any
 
-import yaml
-
 from daemon import errors
 from daemon.compat import names
 from daemon.errors import PullbackError
@@ -18,7 +16,7 @@ from daemon.kubernetes.client import KubernetesClient
 from daemon.model import alert
 from daemon.model.resources import CANARY_REVISIONS, EVENTS, ROLLBACKS
 from daemon.model.rollback import ConditionType, Rollback, RollbackPhase
-from daemon.parsing import formats
+from daemon.parsing import _yaml_writer, formats
 
 # -- steps and result
 
@@ -155,7 +153,7 @@ def format_result(run: DrillRun, output: str) -> str:
     if output == "json":
         return json.dumps(names.DRILL_OUTPUT.add_old_keys(result_document(run)), indent=2) + "\n"
     if output == "yaml":
-        return str(yaml.safe_dump(names.DRILL_OUTPUT.add_old_keys(result_document(run)), sort_keys=False))
+        return str(_yaml_writer.dump(names.DRILL_OUTPUT.add_old_keys(result_document(run)), sort_keys=False))
     return "\n".join(_format_lines(run)) + "\n"
 
 

@@ -16,6 +16,7 @@ from daemon.model.canary import CanaryRef
 from daemon.model.resources import CONFIG_MAPS, DEPLOYMENTS, SERVICES, Resource
 from daemon.options import decode_text
 from daemon.ownership import USER
+from daemon.parsing import _yaml_writer
 from daemon.protect import changes
 from daemon.protect.changes import Change, MissingError
 from daemon.protect.monitoring import Endpoint
@@ -79,7 +80,7 @@ class Installation:
 
     def plan_settings(self, description: str, discovered: Mapping[str, Any] | None) -> Change:
         """None removes the settings."""
-        text = None if discovered is None else yaml.safe_dump(dict(discovered))
+        text = None if discovered is None else _yaml_writer.dump(dict(discovered))
 
         async def apply() -> None:
             await self._write({DISCOVERED_FILE: text})
