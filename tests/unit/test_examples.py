@@ -33,8 +33,10 @@ Json = dict[str, Any]
 
 CHECKOUT = Path(__file__).parents[2]
 CONFIG = CHECKOUT / "config"
-FOLDERS = sorted({path.parent.name for path in CONFIG.glob("*/*.yaml")} - {"alertmanager", "prometheus"})
-"""The folders with Kubernetes objects."""
+FOLDERS = sorted(
+    {path.parent.name for path in CONFIG.glob("*/*.yaml")} - {"alertmanager", "argo-cd", "flux", "prometheus"}
+)
+"""The folders with the objects of applications."""
 SELECTOR = re.compile(r"(\w+)\{([^}]*(?:\{\{[^}]*\}\}[^}]*)*)\}\[")
 FLAGGER_SPLIT = {
     "apiVersion": "networking.istio.io/v1",

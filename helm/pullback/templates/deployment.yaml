@@ -134,8 +134,10 @@ spec:
           projected:
             # Readable by any uid. There is only one user in the container.
             defaultMode: 0444
-            {{- $sources := include "pullback.secretSources" . }}
-            sources: {{- if $sources }}{{ $sources | nindent 14 }}{{ else }} []{{ end }}
+            {{- /* The API server drops an empty list, so Argo CD would always report a difference. */}}
+            {{- with include "pullback.secretSources" . }}
+            sources: {{- . | nindent 14 }}
+            {{- end }}
         {{- with .Values.tls.secretName }}
         - name: tls
           secret:

@@ -58,7 +58,8 @@ def test_the_shipped_routes_have_no_problems() -> None:
 
 def test_the_shipped_canaries_without_flagger_are_found() -> None:
     paths = sorted((CHECKOUT / "config").glob("*/*.yaml"))
-    report = examine_files(*(path for path in paths if path.parent.name not in {"alertmanager", "prometheus"}))
+    others = {"alertmanager", "argo-cd", "flux", "prometheus"}
+    report = examine_files(*(path for path in paths if path.parent.name not in others))
     assert problem_ids(report.findings) == []
     found = {one.where.split(" ", 1)[1]: one.observed for one in report.findings if one.id == "canary/found"}
     examples = {f"{kind} shop/{sample.example.name}" for kind, sample in SAMPLES.items()}
