@@ -203,8 +203,8 @@ follow_ups:
   helm: {}
     # shop/web: {release: web, weight_value: canary.weight}      # namespace: of the release. Default: the canary's
   # If Argo CD or Flux raises a canary during a rollback, Pullback sets it to 0 again each time, and reports the
-  # Application, Kustomization or HelmRelease once. With suspend, it also suspends that object until the rollback ends. For
-  # all canaries, or by canary: {shop/web: suspend}. The chart needs gitops.namespaces.
+  # Application, Kustomization or HelmRelease once. With suspend, it also suspends that object until the rollback ends, and
+  # before a revert. For all canaries, or by canary: {shop/web: suspend}. The chart needs gitops.namespaces.
   gitops: off
   argocd_namespace: argocd          # for Applications whose namespace the route does not name
   timeout: 10s                      # of one attempt

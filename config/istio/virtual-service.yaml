@@ -5,8 +5,8 @@
 #
 # Istio ignores the weight of a rule with one destination. So in a rollback, Pullback changes the destination of the first rule to
 # the stable version. It restores the original one when the next version has pods, or after `pullback release`. If Argo CD or Flux
-# manages this object, it raises the canary again during a rollback, and Pullback changes the rule back each time. To prevent this, let
-# it ignore spec.http[0].route.
+# manages this object, it raises the canary again during a rollback, and Pullback changes the rule back each time. The Rollback object
+# contains the change to commit.
 #
 # Between releases the canary has no pods, and internal users would get errors. Remove the first rule after a release, or do not
 # send the header.

@@ -15,6 +15,7 @@ from daemon.features.gates.check_runner import CheckRunner, CheckTiming
 from daemon.features.gates.gate_context import GateContext, GateLimits
 from daemon.features.gates.gate_service import GateService
 from daemon.features.status.query_service import QueryService
+from daemon.kubernetes._gitops_fields import FieldOwners
 from daemon.kubernetes.canary_client import KubernetesCanaryClient
 from daemon.kubernetes.client import KubernetesClient
 from daemon.kubernetes.revision_client import KubernetesRevisionClient
@@ -156,6 +157,7 @@ def build_stage_driver(
     from daemon.kubernetes.rollback_client import KubernetesRollbackClient
 
     return StageDriver(
+        find_owners=FieldOwners(client, settings.follow_ups.argocd_namespace).of_weights,
         store=view.store,
         states=view.states,
         snapshots=view.snapshots,

@@ -4,6 +4,7 @@ import datetime
 from collections.abc import Mapping, Sequence
 
 from daemon import protocols, redaction
+from daemon.app import _gitops
 from daemon.app.cluster_view import ClusterView
 from daemon.app.dependencies import Dependencies
 from daemon.core.cluster.record_updater import RecordUpdater, RevisionUpdater
@@ -18,6 +19,7 @@ from daemon.features.cleanup.task import CleanupTask
 from daemon.features.evidence.clients.collector import EvidenceLimits
 from daemon.features.evidence.clients.store import ConfigMapEvidenceStore
 from daemon.features.evidence.task import EvidenceTask
+from daemon.features.gitops._revert_suspension import RevertSuspensionTask
 from daemon.features.gitops.clients import GitOpsClient
 from daemon.features.gitops.task import DriftRecorder, GitOpsTask
 from daemon.features.helm.clients import HelmClient
@@ -25,6 +27,7 @@ from daemon.features.helm.task import HelmTask
 from daemon.features.notices.missed_alert_task import MissedAlertTask
 from daemon.features.notices.notice_task import DeliveryQueue, GateNoticeTask, PromotionNoticeTask, RollbackNoticeTask
 from daemon.features.notices.policy.rollback_summary import SummaryOptions
+from daemon.features.revert._undone import UndoneRevertTask
 from daemon.features.revert.clients import KubernetesRevertClient
 from daemon.features.revert.task import RevertTask
 from daemon.kubernetes.canary_client import KubernetesCanaryClient
@@ -130,6 +133,7 @@ def _build_rollback_tasks(
             store=view.store,
             snapshots=view.snapshots,
             reverts=KubernetesRevertClient(client, lambda canary: Actor(canary.ref.namespace)),
+            hold=_gitops.build_suspension(settings, client).hold,
             clock=dependencies.clock,
             dry_run=settings.rollback.dry_run,
         ),
@@ -157,7 +161,19 @@ def _build_follow_up_tasks(
             clock_tolerance=settings.correlation.clock_tolerance,
             timeout=follow_ups.timeout,
             give_up_after=follow_ups.give_up_after,
-        )
+        ),
+        RevertSuspensionTask(
+            view.store,
+            KubernetesRevertClient(client, lambda canary: Actor(canary.ref.namespace)),
+            _gitops.build_suspension(settings, client),
+        ),
+        UndoneRevertTask(
+            store=view.store,
+            rollbacks=KubernetesRollbackClient(client),
+            find_owner=_gitops.build_owners(settings, client).of_template,
+            clock=dependencies.clock,
+            dry_run=settings.rollback.dry_run,
+        ),
     ]
     if follow_ups.helm:
         releases = HelmClient(client, view.cluster_domain)

@@ -11,6 +11,7 @@ from typing import NamedTuple
 import aiohttp
 
 from daemon import errors, protocols
+from daemon.app import _gitops
 from daemon.app.cluster_view import ClusterView
 from daemon.app.dependencies import Dependencies
 from daemon.clients.prometheus import PrometheusCanaryMetrics
@@ -215,6 +216,7 @@ def build_slack_sockets(
         observer=observer,
         clock=dependencies.clock,
         clock_tolerance=settings.correlation.clock_tolerance,
+        hold=_gitops.build_suspension(settings, client).hold,
     )
     return [
         SlackSocket(

@@ -8,7 +8,7 @@ import asyncio
 from typing import Any
 
 from daemon import errors
-from daemon.cli import arguments, cluster, terminal
+from daemon.cli import _gitops, arguments, cluster, terminal
 from daemon.cli.cluster import AnnotationChange, CanaryReading
 from daemon.core.rollback.policy import messages
 from daemon.features.actions import user_actions
@@ -16,6 +16,7 @@ from daemon.features.gates.policy import stages
 from daemon.features.helm import policy as helm_follow_up
 from daemon.features.status.query_service import CanaryStatus
 from daemon.model import annotations
+from daemon.model._field_owner import FieldOwner
 from daemon.model.canary import CanaryRef, Controller
 from daemon.model.weights import FULL_PERCENT, is_same_weight
 from daemon.parsing import text
@@ -31,25 +32,33 @@ _PAUSE = (annotations.PAUSED, annotations.PAUSED_BY, annotations.PAUSED_REASON, 
 def run_pause(options: argparse.Namespace) -> int:
     settings = cluster.load_daemon_settings(options)
     ref = arguments.read_canary_ref(options, settings)
-    document, controller = asyncio.run(_pause(settings, ref, options.reason))
+    document, controller, owner = asyncio.run(_pause(settings, ref, options.reason))
     state = "paused" if document["changed"] else "already paused"
+    is_undone = owner is not None and owner.undoes
+    effect = owner.describe("the pause") if owner and owner.may_undo else CONTROLLERS[controller].texts.pause_effect
     table = (
         f"{ref} {state} {messages.describe_pause(document)}\n"
-        f"  {CONTROLLERS[controller].texts.pause_effect}; alerts still roll the canary back\n"
+        f"  {effect}; alerts still roll the canary back\n"
         f"  to resume: pullback resume {ref.name} -n {ref.namespace}"
     )
     terminal.print_document(document, options.output, table=table)
-    return 0
+    return 1 if is_undone else 0
 
 
-async def _pause(settings: Settings, ref: CanaryRef, reason: str) -> tuple[dict[str, Any], Controller]:
+async def _pause(
+    settings: Settings, ref: CanaryRef, reason: str
+) -> tuple[dict[str, Any], Controller, FieldOwner | None]:
+    """The third value is the GitOps object that states ``spec.paused`` of a Rollout."""
     async with cluster.connect(settings) as client:
         user = annotations.limit_text(await cluster.read_user_or_login(client))
         values = ("true", user, annotations.limit_text(reason) or None, None)
+        owner: FieldOwner | None = None
 
         async def plan() -> AnnotationChange:
+            nonlocal owner
             canary = await cluster.read_canary(settings, client, ref)
             user_actions.require_gate_webhooks(canary)
+            owner = owner or await _gitops.warn_about_pause(_gitops.build_owners(settings, client), canary)
             return AnnotationChange(canary, {} if canary.paused else dict(zip(_PAUSE, values, strict=True)))
 
         change, canary = await cluster.change_annotations(client, plan)
@@ -57,7 +66,7 @@ async def _pause(settings: Settings, ref: CanaryRef, reason: str) -> tuple[dict[
         "namespace": ref.namespace, "name": ref.name, "paused": canary.paused, "changed": bool(change.annotations),
         "by": canary.paused_by or None, "reason": canary.paused_reason or None,
     }  # fmt: skip
-    return document, canary.controller
+    return document, canary.controller, owner
 
 
 def run_resume(options: argparse.Namespace) -> int:
@@ -125,11 +134,12 @@ async def _promote(
             user_actions.require_gates(reading.status.canary, allow_manual=True)
             # After a conflict, the request is still for the revision of the first attempt.
             revision = user_actions.require_analysis(reading.status, revision)
-            return AnnotationChange(
-                reading.status.canary,
-                _with_reason(_plan_advance(reading.status, weight, revision, user), reason),
-                reading,
-            )
+            canary, changes = reading.status.canary, _plan_advance(reading.status, weight, revision, user)
+            if not canary.has_controller:
+                owners = _gitops.build_owners(settings, client)
+                commits = await _gitops.find_weight_commits(owners, reading.view, canary, weight)
+                _gitops.refuse_or_warn(f"the weight {weight:g}%", commits)
+            return AnnotationChange(canary, _with_reason(changes, reason), reading)
 
         change, canary = await cluster.change_annotations(client, plan)
         assert change.reading is not None  # noqa: S101 - ``plan`` sets it

@@ -12,7 +12,7 @@ from typing import Any
 from daemon import errors
 from daemon.app import gates
 from daemon.app.dependencies import Dependencies
-from daemon.cli import arguments, cluster, terminal
+from daemon.cli import _gitops, arguments, cluster, terminal
 from daemon.cli.route_check import find_route_problems
 from daemon.cli.terminal import ProgressLine
 from daemon.core.cluster.policy import revisions
@@ -59,6 +59,8 @@ def run_finish(options: argparse.Namespace) -> int:
     settings = cluster.load_daemon_settings(options)
     ref = arguments.read_canary_ref(options, settings)
     progress = asyncio.run(_check(settings, ref))
+    if not progress.is_finished:
+        asyncio.run(_check_owners(settings, progress))
     if not progress.is_finished and not _runs_same_version(progress) and not options.yes:
         if not terminal.can_confirm("finish"):
             return 2
@@ -97,6 +99,14 @@ async def _check(settings: Settings, ref: CanaryRef) -> FinishProgress:
             f"pullback promote {ref.name} -n {ref.namespace} --weight 100"
         )
     return progress
+
+
+async def _check_owners(settings: Settings, progress: FinishProgress) -> None:
+    """Raises PullbackError if a GitOps controller would undo it."""
+    async with cluster.connect(settings) as client:
+        view = await cluster.read_cluster(settings, client, warn=lambda _: None)
+        owners = _gitops.build_owners(settings, client)
+        await _gitops.check_finish(owners, view, progress.canary, copies_template=not _runs_same_version(progress))
 
 
 def _runs_same_version(progress: FinishProgress) -> bool:

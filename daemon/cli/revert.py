@@ -7,7 +7,7 @@ from typing import Any
 
 from daemon import errors
 from daemon.app.dependencies import Dependencies
-from daemon.cli import arguments, cluster, rollback_commands, terminal
+from daemon.cli import _gitops, arguments, cluster, rollback_commands, terminal
 from daemon.cli.route_check import _prepare_subsets, find_route_problems
 from daemon.cli.terminal import ProgressLine
 from daemon.features.actions.user_actions import PlannedRevert, plan_revert
@@ -30,7 +30,7 @@ _MAX_ROLLBACK_WAIT = 30.0
 
 def run_revert(options: argparse.Namespace) -> int:
     """Exit code 0 if the version serves (with ``--wait 0``: if its pod template is written), 1 if it fails, takes too
-    long or is not confirmed, 2 if it cannot ask for confirmation."""
+    long, cannot last or is not confirmed, 2 if it cannot ask for confirmation."""
     settings = cluster.load_daemon_settings(options)
     ref = arguments.read_canary_ref(options, settings)
     reason = getattr(options, "reason", "")
@@ -40,6 +40,7 @@ def run_revert(options: argparse.Namespace) -> int:
             settings, ref, reason=reason or "pullback revert: the revision is not promoted yet", dry_run=False,
             wait=min(options.wait, _MAX_ROLLBACK_WAIT), output=options.output,
         )  # fmt: skip
+    asyncio.run(_gitops.warn_about_revert(settings, plan))
     if plan.choice is not None and not options.yes:
         if not terminal.can_confirm("revert"):
             return 2
@@ -51,8 +52,12 @@ def run_revert(options: argparse.Namespace) -> int:
         asyncio.run(_roll_back_canary(settings, ref))
     if document["state"] == "finished":
         document |= asyncio.run(_verify(settings, plan.canary, document["images"], options))
+    if (undone := asyncio.run(_gitops.verify_revert(settings, plan, options.wait))) and (
+        undone["state"] == "failed" or document["state"] in {"finished", "written"}
+    ):
+        document |= undone
     terminal.print_document(document, options.output, table=_format_result(document))
-    return 1 if document["state"] in {"failed", "waiting"} else 0
+    return 1 if document["state"] in {"failed", "waiting", "temporary"} else 0
 
 
 async def _verify(settings: Settings, canary: Canary, images: list[str], options: argparse.Namespace) -> dict[str, str]:
@@ -99,7 +104,8 @@ async def _roll_back_canary(settings: Settings, ref: CanaryRef) -> None:
 async def _execute(settings: Settings, plan: PlannedRevert, wait: float, reason: str) -> dict[str, Any]:
     clock = Dependencies().clock
     async with cluster.connect(settings) as client:
-        reverter = Reverter(_build_client(client), clock, replaces_flagger=True)
+        hold = _gitops.build_suspension(settings, client, terminal.print_warning).hold
+        reverter = Reverter(_build_client(client), clock, replaces_flagger=True, hold=hold)
         plan = await _prepare(settings, client, plan)
         if plan.choice is not None:
             await reverter.begin(plan.canary, plan.state, plan.choice, await cluster.read_user_or_login(client), reason)
@@ -210,6 +216,8 @@ def _format_result(document: dict[str, Any]) -> str:
             ]
         case "failed":
             lines = [f"{name} not reverted: {document['detail']}"]
+        case "temporary":
+            return f"{name} has {images} only for now: {document['detail']}"
         case "written":
             lines = [f"{name}: pod template with {images} written; to finish: {command}"]
         case _:

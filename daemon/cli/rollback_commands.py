@@ -13,7 +13,7 @@ from typing import Any
 from daemon import errors
 from daemon.app.cluster_view import ClusterView
 from daemon.app.dependencies import Dependencies
-from daemon.cli import arguments, cluster, terminal
+from daemon.cli import _gitops, arguments, cluster, terminal
 from daemon.cli.terminal import ProgressLine
 from daemon.core.rollback.policy import preconditions, rollback_plan
 from daemon.features.actions import clients as user_client
@@ -150,7 +150,7 @@ async def _release(settings: Settings, ref: CanaryRef, reason: str, wait: float)
     """The document describes the cluster as it is after the release."""
     async with cluster.connect(settings) as client:
         user = await cluster.read_user(client)
-        rollback, before = await _request_release(settings, client, ref, user, reason)
+        rollback, before, owner = await _request_release(settings, client, ref, user, reason)
         if wait > 0:
             rollback = await _wait_until(client, rollback, wait, lambda one: one.is_finished)
         after = await cluster.read_cluster(settings, client) if wait > 0 else before
@@ -165,6 +165,7 @@ async def _release(settings: Settings, ref: CanaryRef, reason: str, wait: float)
         "waitsForPods": bool(left) and not preconditions.can_restore_routes(snapshot),
         "hasController": canary is not None and (canary.has_controller or canary.stage_driven),
         "weight": after.snapshots.weight(canary) if canary else None,
+        "gitopsOwner": owner or None,
         "retry": _retry_command(canary) or None,
     }  # fmt: skip
 
@@ -179,10 +180,10 @@ def _list_replaced(view: ClusterView, rollback: Rollback) -> list[str]:
 
 async def _request_release(
     settings: Settings, client: KubernetesClient, ref: CanaryRef, user: str, reason: str
-) -> tuple[Rollback, ClusterView]:
-    """Annotates the active rollback. The second value is the cluster before that."""
+) -> tuple[Rollback, ClusterView, str]:
+    """Annotates the active rollback. Also returns the cluster before that, and the GitOps owner of the weight."""
 
-    async def attempt() -> tuple[Rollback, ClusterView]:
+    async def attempt() -> tuple[Rollback, ClusterView, str]:
         view = await cluster.read_cluster(settings, client)
         canary = view.store.canary(ref)
         active = [one for one in view.store.records(ref) if not one.is_finished]
@@ -191,9 +192,10 @@ async def _request_release(
         if not active:
             raise errors.PullbackError(f"{ref}: no rollback is active{_retry_advice(_retry_command(canary))}")
         rollback = min(active, key=lambda one: one.dry_run)
+        owner = await _gitops.warn_about_release(_gitops.build_owners(settings, client), view, canary)
         if rollback.released_by:
-            return rollback, view
-        return await user_client.request_release(client, rollback, user, reason), view
+            return rollback, view, owner
+        return await user_client.request_release(client, rollback, user, reason), view, owner
 
     return await user_actions.retry_conflicts(attempt, "Rollback")
 
@@ -223,6 +225,8 @@ def _format_release(rollback: Rollback, document: dict[str, Any], *, has_waited:
         lines.append("  not processed yet: is `pullback serve` running?")
     if document["weight"]:
         lines.append(f"  the canary is at {document['weight']:g}%")
+    elif document["gitopsOwner"]:
+        lines.append(f"  the canary is at 0% until {document['gitopsOwner']} applies the weight in Git")
     elif document["retry"]:
         lines.append(f"  the canary stays at 0%, because the revision has failed{_retry_advice(document['retry'])}")
     elif document["hasController"]:

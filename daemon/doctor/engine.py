@@ -14,11 +14,11 @@ from collections.abc import Sequence
 from typing import Any
 
 import aiohttp
-import yaml
 
 from daemon import errors
 from daemon.compat import names
 from daemon.doctor import (
+    _gitops,
     alert_rules,
     alertmanager_config,
     analysis,
@@ -39,8 +39,9 @@ from daemon.doctor.canaries import DocumentStore
 from daemon.doctor.documents import Document, Script
 from daemon.doctor.examination import DoctorContext, Finding, FindingSeverity
 from daemon.doctor.time_budget import TimePath
+from daemon.kubernetes._gitops_fields import FieldOwners
 from daemon.kubernetes.client import KubernetesClient
-from daemon.parsing import text
+from daemon.parsing import _yaml_writer, text
 from daemon.parsing.formats import format_duration
 from daemon.settings import Settings
 
@@ -110,6 +111,8 @@ async def examine_cluster(settings: Settings, context: DoctorContext, daemon_url
             route_config.examine_unwatched(settings, client, state.documents, context),
         )
         measured = await analysis.examine_detection(settings, client)
+        store = DocumentStore(state.documents, context, is_complete=True)
+        others.append(await _gitops.examine_cluster(store, FieldOwners(client, settings.follow_ups.argocd_namespace)))
     context = dataclasses.replace(context, alertmanager_replicas=live.alertmanager_replicas)
     report = examine_documents([*live.documents, *state.documents], [], context, is_complete=True)
     groups = (permissions, state.findings, objects, live.findings, *others, measured, report.findings)
@@ -138,6 +141,7 @@ def examine_documents(
     findings += route_config.examine_routes(found, context, other_writer, store.find_shared_paths())
     findings += route_config.examine_canaries(store)
     findings += canaries.examine_discovered(store, context)
+    findings += _gitops.examine_files(store, found)
     for document in found:
         findings += installation.examine_annotations(document)
         findings += time_budget.examine_prometheus(document)
@@ -192,7 +196,7 @@ def format_report(report: Report, output: str) -> str:
     if output == "json":
         return json.dumps(names.DOCTOR_OUTPUT.add_old_keys(describe_report(report)), indent=2) + "\n"
     if output == "yaml":
-        return yaml.safe_dump(names.DOCTOR_OUTPUT.add_old_keys(describe_report(report)), sort_keys=False)
+        return _yaml_writer.dump(names.DOCTOR_OUTPUT.add_old_keys(describe_report(report)), sort_keys=False)
     return _format_text(report) + "\n"
 
 

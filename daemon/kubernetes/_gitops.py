@@ -14,7 +14,7 @@ from daemon.model.gitops import GitOpsOwner, GitOpsState, Suspension
 from daemon.model.resources import Resource
 from daemon.model.rollback_status import FollowUpKind
 from daemon.model.route import RouteRef
-from daemon.parsing import json_reader
+from daemon.parsing import formats, json_reader
 from daemon.routing import kind
 
 APPLICATIONS = Resource("argoproj.io", "v1alpha1", "applications", "Application")
@@ -128,6 +128,7 @@ def read_state(owner: GitOpsOwner, document: Mapping[str, Any], route: RouteRef 
         value = spec.get("suspend")
         is_reconciling, inactive_reason = value is not True, "is suspended already"
     drift_mode = kind.mapping(spec.get("driftDetection")).get("mode")
+    is_synced = route is not None and _find_resource(fields["status"], route).get("status") == "Synced"
     return GitOpsState(
         owner=owner,
         resource_version=fields["resource_version"],
@@ -140,6 +141,7 @@ def read_state(owner: GitOpsOwner, document: Mapping[str, Any], route: RouteRef 
         writer=fields["writers"][0] if fields["writers"] else "",
         corrects_drift=owner.kind is not FollowUpKind.HELM_RELEASE or drift_mode == "enabled",
         parent=_find_parent(owner, fields["annotations"], fields["labels"]) if is_application else "",
+        synced_at=formats.parse_time(fields["status"].get("reconciledAt")) if is_synced else None,
     )
 
 
@@ -158,12 +160,15 @@ def _find_application_set(document: Mapping[str, Any]) -> str:
     return ""
 
 
+def _find_resource(status: Mapping[str, Any], ref: RouteRef) -> Mapping[str, Any]:
+    """The entry of an object in the status of an Application."""
+    listed, identity = map(kind.mapping, kind.sequence(status.get("resources"))), (ref.kind, ref.namespace, ref.name)
+    return next((one for one in listed if (one.get("kind"), one.get("namespace"), one.get("name")) == identity), {})
+
+
 def _has_in_inventory(owner: GitOpsOwner, spec: Mapping[str, Any], status: Mapping[str, Any], route: RouteRef) -> bool:
     if owner.kind is FollowUpKind.APPLICATION:
-        resources = status.get("resources")
-        listed = map(kind.mapping, resources if isinstance(resources, list) else ())
-        identity = (route.kind, route.namespace, route.name)
-        return any((one.get("kind"), one.get("namespace"), one.get("name")) == identity for one in listed)
+        return bool(_find_resource(status, route))
     entries = kind.mapping(status.get("inventory")).get("entries")
     if not isinstance(entries, list):
         # Older helm-controllers have no inventory. Then the release must at least be in the namespace of the route.

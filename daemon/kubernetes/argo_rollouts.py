@@ -165,7 +165,9 @@ def read_replica_set(document: Json) -> ReplicaSet | None:
             return ReplicaSet(
                 rollout=CanaryRef(pods.namespace, text(owner.get("name"))),
                 revision=revision,
-                pods=dataclasses.replace(pods, replicas=replicas, has_status=True, pending_rollout="", revert=None),
+                pods=dataclasses.replace(
+                    pods, replicas=replicas, has_status=True, pending_rollout="", revert=None, undone_revert=None
+                ),
                 created_at=formats.parse_time(metadata.get("creationTimestamp")),
             )
     return None

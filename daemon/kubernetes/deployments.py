@@ -30,6 +30,7 @@ def read_deployment(document: Mapping[str, Any]) -> Workload:
     template = spec.get("template") or {}
     pod_spec = template.get("spec") or {}
     replicas, hash_ = spec.get("replicas"), template_hash(template)
+    revert = _read_revert(metadata)
     return Workload(
         namespace=metadata.get("namespace", ""),
         name=metadata["name"],
@@ -45,7 +46,8 @@ def read_deployment(document: Mapping[str, Any]) -> Workload:
         template_changed_at=min(filter(None, (template_changed_at(metadata), _rolled_out_at(document))), default=None),
         init_images=_read_images(pod_spec, "initContainers"),
         pending_rollout=describe_pending_rollout(document),
-        revert=_read_revert(metadata, hash_),
+        revert=revert if revert is not None and revert.template_hash == hash_ else None,
+        undone_revert=revert if revert is not None and _is_undone(revert, hash_, document) else None,
         earlier_pods=_count_earlier_pods(document),
         selector=dict((spec.get("selector") or {}).get("matchLabels") or {}),
     )
@@ -80,6 +82,13 @@ def _rolled_out_at(document: Mapping[str, Any]) -> datetime.datetime | None:
 def _is_observed(document: Mapping[str, Any]) -> bool:
     observed = str((document.get("status") or {}).get("observedGeneration") or "0")  # a string in a Rollout
     return observed.isdigit() and int(observed) >= int(document["metadata"].get("generation") or 0)
+
+
+def _is_undone(revert: Revert, current_hash: str, document: Mapping[str, Any]) -> bool:
+    """An apply leaves the defaults that a revert has written into a Rollout. They do not change its revision."""
+    revision = (document.get("status") or {}).get("currentPodHash") if _is_observed(document) else None
+    is_replaced = current_hash == revert.replaced_template_hash or revision == revert.revision
+    return is_replaced and current_hash != revert.template_hash
 
 
 def _count_earlier_pods(document: Mapping[str, Any]) -> int:
@@ -119,8 +128,8 @@ def write_revert(revert: Revert) -> str:
     })  # fmt: skip
 
 
-def _read_revert(metadata: Mapping[str, Any], current_template_hash: str) -> Revert | None:
-    """None without a valid annotation, and for an annotation about an earlier template."""
+def _read_revert(metadata: Mapping[str, Any]) -> Revert | None:
+    """None without a valid annotation. It can be about an earlier template."""
     value = (metadata.get("annotations") or {}).get(REVERTED)
     if not value:
         return None
@@ -129,13 +138,14 @@ def _read_revert(metadata: Mapping[str, Any], current_template_hash: str) -> Rev
     except (TypeError, ValueError, RecursionError):
         return None
     at = formats.parse_time(fields.get("at")) if isinstance(fields, dict) else None
-    if at is None or fields.get("templateHash") != current_template_hash:
+    if at is None:
         return None
-    replaced_hash, revision, by = (
-        str(fields.get(name) or "")[:_MAX_TEXT_LENGTH] for name in ("replacedTemplateHash", "revision", "by")
+    written_hash, replaced_hash, revision, by = (
+        str(fields.get(name) or "")[:_MAX_TEXT_LENGTH]
+        for name in ("templateHash", "replacedTemplateHash", "revision", "by")
     )
     return Revert(
-        current_template_hash,
+        written_hash,
         replaced_hash,
         revision,
         " ".join(by.split()),

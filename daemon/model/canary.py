@@ -203,6 +203,8 @@ class Workload:
     """Pods that still run an earlier pod template. ``ready_replicas`` can include them."""
     selector: Mapping[str, str] = dataclasses.field(default_factory=dict)
     """The labels that the pods of every template have."""
+    undone_revert: Revert | None = None
+    """Set if the current pod template is the one that the last revert has replaced."""
 
     @property
     def all_images(self) -> tuple[str, ...]:

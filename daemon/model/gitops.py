@@ -1,6 +1,7 @@
 """GitOps objects (Argo CD, Flux) that own fields of routes, and Helm releases whose values hold weights."""
 
 import dataclasses
+import datetime
 from collections.abc import Mapping
 from typing import Any
 
@@ -32,8 +33,8 @@ class GitOpsOwner:
 class WeightDrift:
     """A GitOps controller has raised the weight of a canary that is held at zero.
 
-    ``manager`` is its name in ``managedFields``. ``pointers`` (RFC 6901) are the fields that Pullback has corrected and
-    that the controller should ignore. ``advice`` is one line that explains how to configure this.
+    ``manager`` is its name in ``managedFields``. ``pointers`` (RFC 6901) are the fields that Pullback has corrected.
+    ``advice`` is one line with the change to commit.
     """
 
     owner: GitOpsOwner
@@ -78,6 +79,8 @@ class GitOpsState:
     """False for a ``HelmRelease`` without drift detection. It writes only during an upgrade."""
     parent: str = ""
     """The ``Application`` that deploys this ``Application``."""
+    synced_at: datetime.datetime | None = None
+    """When Argo CD has last compared the route or workload with Git, if it has found no difference."""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)

@@ -25,6 +25,9 @@ class RollbackPhase(enum.StrEnum):
     DRY_RUN = "DryRun"
 
 
+UNDONE_REVERT = "pullback (undone revert)"
+"""Who requests the record about a reverted version that is the stable one again. It moves no traffic, and pages."""
+
 FINISHED = frozenset({RollbackPhase.COMPLETED, RollbackPhase.FAILED, RollbackPhase.DRY_RUN})
 
 

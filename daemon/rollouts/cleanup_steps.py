@@ -80,9 +80,12 @@ CleanupStep = (
 
 
 def stop_scaling(state: CleanupInput, cleanup: Cleanup, workload: Workload) -> CleanupStep:
+    # Flagger must start the pods of the next revision, so Git must not state a number for it.
+    is_flagger = state.canary is not None and state.canary.has_controller
+    commit = "remove spec.replicas from it in Git" if is_flagger else "commit spec.replicas: 0"
     detail = (
         f"another client scales {workload.name} up again ({cleanup.scaled_down} times scaled down); it has no traffic"
-        ". If Argo CD or Flux manages this Deployment, let it ignore /spec/replicas"
+        f". If Argo CD or Flux manages this Deployment, {commit}"
     )
     return finish_cleanup(state, cleanup, CleanupState.MANUAL_ACTION, detail)
 

@@ -133,9 +133,9 @@ class FollowUpSettings(Group):
     this value is 0. Not for releases that Flux or Argo CD manage: change the value in Git."""
     gitops: GitOpsChoice | dict[str, GitOpsChoice] = "off"
     """What happens to a Kustomization, HelmRelease or Application that raises the canary during a rollback. Pullback
-    always sets the canary to 0 again. ``off``: it also reports the object, and how to make it ignore the field.
-    ``suspend``: it also suspends the object until the rollback ends. Applies to all canaries, or by canary, as
-    NAMESPACE/NAME."""
+    always sets the canary to 0 again. ``off``: it also reports the object, and the change to commit.
+    ``suspend``: it also suspends the object until the rollback ends, and before a revert. Applies to all canaries, or
+    by canary, as NAMESPACE/NAME."""
     argocd_namespace: Annotated[str, pydantic.Field(pattern=rf"^{_NAMESPACE}$")] = "argocd"
     """The namespace of Argo CD, for Applications whose namespace the route does not name."""
     timeout: Annotated[Seconds, pydantic.Field(gt=0, le=60)] = 10.0

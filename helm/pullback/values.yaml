@@ -43,7 +43,7 @@ helm:
 # For config.follow_ups.gitops: suspend, which suspends a GitOps object that raises a canary during a rollback. Kubernetes
 # cannot limit `patch` to a field. So Pullback gets the permission to change *all* Kustomizations, HelmReleases and
 # Applications in these namespaces. An attacker who controls its pod could deploy anything with them. Pullback changes only
-# objects that manage the route of a canary with an active rollback. Without these values, it cannot read these objects.
+# objects that manage a canary with an active rollback or a revert. Without these values, it cannot read these objects.
 gitops:
   # Set this to true to accept this permission. Required with `namespaces`.
   allowPatch: false

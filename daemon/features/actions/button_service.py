@@ -5,6 +5,7 @@ present state of the canary. The API server decides whether the person may do it
 """
 
 import asyncio
+import contextlib
 import dataclasses
 import shlex
 from collections.abc import AsyncIterator, Callable, Mapping
@@ -90,12 +91,14 @@ class ButtonService:
         observer: protocols.Observer,
         clock: protocols.Clock,
         clock_tolerance: float,
+        hold: Callable[[Canary], contextlib.AbstractAsyncContextManager[object]] = contextlib.nullcontext,
     ) -> None:
         """``connect`` returns a client with the permissions of this Kubernetes user."""
         self._store = store
         self._snapshots = snapshots
         self._queries = queries
         self._connect = connect
+        self._hold = hold
         self._observer = observer
         self._clock = clock
         self._clock_tolerance = clock_tolerance
@@ -281,7 +284,7 @@ class ButtonService:
         planned = await self._plan_revert(record, user)
         if planned.choice is None or _choice_of(planned) != choice:
             raise errors.PullbackError(f"{record.canary} has changed since the dialog was opened; click again")
-        reverter = Reverter(self._connect(user).reverts, self._clock)
+        reverter = Reverter(self._connect(user).reverts, self._clock, hold=self._hold)
         await reverter.begin(planned.canary, planned.state, planned.choice, user)
         images = ", ".join(planned.choice.template.images)
         yield Reply(f"{user} reverts {record.canary} to {images}")

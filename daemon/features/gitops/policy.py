@@ -10,17 +10,13 @@ import json
 import shlex
 from dataclasses import dataclass, replace
 
+from daemon.model._field_owner import API_GROUPS
 from daemon.model.canary import CanaryRef
 from daemon.model.gitops import GitOpsOwner, GitOpsState, Suspension, WeightDrift
 from daemon.model.rollback import Rollback, RollbackPhase
 from daemon.model.rollback_status import GITOPS, FollowUp, FollowUpKind, FollowUpState
 from daemon.model.steps import ManualAction
 
-_API_GROUPS = {
-    FollowUpKind.APPLICATION: "argoproj.io",
-    FollowUpKind.KUSTOMIZATION: "kustomize.toolkit.fluxcd.io",
-    FollowUpKind.HELM_RELEASE: "helm.toolkit.fluxcd.io",
-}
 _MAX_DETAIL_LENGTH = 1024
 
 
@@ -105,7 +101,8 @@ def _describe_resumed(state: GitOpsState) -> str:
         return (
             f"{state.owner} was resumed, and Application {state.parent:.253} deploys it: not suspended again; "
             f"add to the spec of {state.parent:.253}: "
-            f"ignoreDifferences: [{{{target}, jsonPointers: [/spec/syncPolicy/automated]}}]"
+            f"ignoreDifferences: [{{{target}, jsonPointers: [/spec/syncPolicy/automated/selfHeal]}}], "
+            "syncPolicy.syncOptions: [RespectIgnoreDifferences=true]"
         )
     client = f" by {state.writer}" if state.writer and state.writer != "pullback" else ""
     return f"{state.owner} was resumed{client}: not suspended again"
@@ -113,7 +110,7 @@ def _describe_resumed(state: GitOpsState) -> str:
 
 def _describe_lost_suspension(owner: GitOpsOwner) -> str:
     """The stored value was removed, so Pullback cannot resume the object. The text contains the command for it."""
-    resource = f"{owner.kind.lower()}.{_API_GROUPS[owner.kind]}"
+    resource = f"{owner.kind.lower()}.{API_GROUPS[owner.kind]}"
     is_application = owner.kind is FollowUpKind.APPLICATION
     spec = {"syncPolicy": {"automated": {"selfHeal": True}}} if is_application else {"suspend": False}
     command = (
@@ -197,7 +194,7 @@ def build_follow_up(record: Rollback, drift: WeightDrift, *, suspends: bool, now
         state = FollowUpState.PENDING if can_suspend else FollowUpState.MANUAL_ACTION
         detail = f"{drift.owner} ({drift.manager}) raised {drift.route}; to prevent this, {drift.advice}"
         return FollowUp(drift.owner.kind, drift.owner.path, state, _truncate_detail(detail), now)
-    extended = f"{present.detail}; the same for {drift.route}: {', '.join(drift.pointers)}"
+    extended = f"{present.detail}; also {drift.advice}"
     if str(drift.route) in present.detail or len(extended) > _MAX_DETAIL_LENGTH:
         return None
     return replace(present, detail=extended)
@@ -258,7 +255,7 @@ def after_resumption(
 
 
 def _describe_drift(follow_up: FollowUp) -> str:
-    """The part of the detail that names the raised route and the setting that prevents it."""
+    """The part of the detail that names the raised route and the commit that prevents it."""
     start = follow_up.detail.find(f"{follow_up.kind} {follow_up.name} (")
     return follow_up.detail[max(0, start) :]
 

@@ -199,7 +199,6 @@ class GitOpsTask:
                 if not was_suspended:
                     await self._update(record, entry, lambda one: policy.after_suspension(one, owner, now))
             case policy.NotNeeded(detail) if found is not None and not found.corrects_drift:
-                # Without the advice of the entry, because an ignore rule would have no effect.
                 state = FollowUpState.NOT_NEEDED
                 await self._update(
                     record, entry, lambda one: dataclasses.replace(one, state=state, detail=detail, at=now)

@@ -34,21 +34,33 @@ _POLL_SECONDS = 0.5
 _MAX_ATTEMPTS, _RETRY_SECONDS = 6, 0.1
 
 T = TypeVar("T")
+_Hold = Callable[[Canary], contextlib.AbstractAsyncContextManager[object]]
+"""Surrounds the write of the pod template. It can suspend a GitOps object that would undo the write."""
 
 
 class Reverter:
     """Executes one step for each call. All steps are idempotent."""
 
     def __init__(
-        self, reverts: protocols.RevertClient, clock: protocols.Clock, *, replaces_flagger: bool = False
+        self,
+        reverts: protocols.RevertClient,
+        clock: protocols.Clock,
+        *,
+        replaces_flagger: bool = False,
+        hold: _Hold = contextlib.nullcontext,
     ) -> None:
         """``replaces_flagger``: if Flagger does not promote the version, write it to the stable Deployment."""
         self._reverts = reverts
         self._clock = clock
         self._replaces_flagger = replaces_flagger
+        self._hold = hold
 
     async def begin(self, canary: Canary, state: RevertState, choice: ChosenVersion, by: str, reason: str = "") -> None:
         """Writes the pod template. Raises Conflict if the workload has another one than in ``state``."""
+        async with self._hold(canary):
+            await self._write(canary, state, choice, by, reason)
+
+    async def _write(self, canary: Canary, state: RevertState, choice: ChosenVersion, by: str, reason: str) -> None:
         revert = Revert(
             template_hash=choice.template.template_hash,
             replaced_template_hash=state.workload.template_hash,
@@ -145,11 +157,12 @@ class RevertTask:
         reverts: protocols.RevertClient,
         clock: protocols.Clock,
         dry_run: bool,
+        hold: _Hold = contextlib.nullcontext,
     ) -> None:
         self._store = store
         self._snapshots = snapshots
         self._reverts = reverts
-        self._reverter = Reverter(reverts, clock)
+        self._reverter = Reverter(reverts, clock, hold=hold)
         self._clock = clock
         self._dry_run = dry_run
 
@@ -211,6 +224,9 @@ class RevertTask:
         workload = self._store.workload(canary)
         if workload is None or workload.revert is not None or self._snapshots.bake_ends_at(canary) is None:
             return False
+        reverted = workload if canary.has_controller else self._store.stable_workload(canary)
+        if reverted is not None and reverted.undone_revert is not None:
+            return False  # the deployment would undo it again; a person is paged
         return any(_is_alert_after_promotion(record, canary) for record in self._store.records(canary.ref))
 
     async def _begin(self, canary: Canary) -> None:

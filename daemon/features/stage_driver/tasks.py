@@ -6,6 +6,7 @@ change of the leader. A write fails if a route has changed since it was read, fo
 
 import dataclasses
 import datetime
+from collections.abc import Awaitable, Callable, Iterable
 
 from daemon import errors, protocols
 from daemon.compat import _old_calls
@@ -34,6 +35,7 @@ from daemon.features.stage_driver.policy import (
     StartRollback,
 )
 from daemon.model import steps
+from daemon.model._field_owner import MANAGERS, FieldOwner
 from daemon.model.canary import Canary, CanaryRef
 from daemon.model.decision import Reason
 from daemon.model.gate import ACCEPTANCE_GATES, WebhookType
@@ -78,8 +80,10 @@ class StageDriver:
         dry_run: bool,
         timing: StageDriverTiming,
         states: ReconcileStates,
+        find_owners: Callable[[Canary, Iterable[Route]], Awaitable[list[tuple[Route, FieldOwner]]]] | None = None,
     ) -> None:
         self._states = states
+        self._find_owners = find_owners
         self._store = store
         self._snapshots = snapshots
         self._gates = gates
@@ -118,7 +122,11 @@ class StageDriver:
         match step:
             case AskGates(health, gates, ahead):
                 healthy = await self._is_healthy(canary, weight or 0.0, health)
-                if healthy and await self._are_open(canary, gates):
+                if (
+                    healthy
+                    and await self._will_last(canary, weight or 0.0, ahead)
+                    and await self._are_open(canary, gates)
+                ):
                     leadership.check()
                     self._increases[ref] = leadership, (canary.revision, ahead)
                     await self._set_weight(canary, weight, ahead)
@@ -225,6 +233,23 @@ class StageDriver:
             if not answer.opened:
                 return False
         return True
+
+    async def _will_last(self, canary: Canary, current: float, weight: float) -> bool:
+        """Names a GitOps object that undoes the weight in the timeline. If it cannot be read, its last write counts."""
+        owners = await self._find_owners(canary, self._store.own_routes(canary)) if self._find_owners else []
+        revision, staged = canary.staged_weight or ("", 0.0)
+        is_lowered = revision == canary.revision and staged > current and not is_same_weight(staged, current)
+        for route, owner in owners:
+            if owner.undoes:
+                text = f"{weight:g}% is not set: {owner.describe('it')}"
+            elif is_lowered and any(writer in MANAGERS for writer in route.writers[:1]):
+                text = f"{owner.owner} has set the weight back from {staged:g}% to {current:g}%"
+            else:
+                continue
+            text += "; pullback doctor prints what to change"
+            entry = TimelineEntry(self._clock.now(), EntryKind.ACTION, f"undone by {owner.owner}", text)
+            self._revision_recorder.add_entries(canary.ref, CURRENT_REVISION, PendingEntries(entries=(entry,)))
+        return not any(owner.undoes for _, owner in owners)
 
     def _record_reset(self, canary: Canary, before: float, after: float, reason: str) -> None:
         if self._dry_run:

@@ -1,14 +1,15 @@
-"""Finds the GitOps object that raised a canary, and how its controller can ignore the weight.
+"""Finds the GitOps object that raised a canary, and the commit that ends the conflict.
 
-The settings are for Argo CD 2.3 or newer, for the kustomize-controller of Flux 2.9 or newer (``spec.ignore``), and for
-the helm-controller of Flux.
+An ignore rule is no remedy for a weight in Git: later commits of the weight then change nothing. It is for weights
+that a controller sets. The rules are for Argo CD 2.3 or newer, for the kustomize-controller of Flux 2.9 or newer
+(``spec.ignore``), and for the helm-controller of Flux.
 """
 
 import json
 import re
 import shlex
 
-from daemon.model import _field_owner
+from daemon.model import _field_owner, _git_changes
 from daemon.model.gitops import GitOpsOwner, WeightDrift
 from daemon.model.rollback_status import FollowUpKind
 from daemon.model.route import Route, RoutePatch, RouteRef, RouteStatus
@@ -31,9 +32,8 @@ def find_drift(status: RouteStatus, route: Route | None, argocd_namespace: str) 
         return None
     named = find_owners(route, argocd_namespace) if route is not None else ()
     owner = next((one for one in named if one.kind is kind), GitOpsOwner(kind, "", ""))
-    group = route.api_version.rpartition("/")[0] if route is not None else ""
-    fields = changed_fields(status.zero)
-    return WeightDrift(owner, manager, status.ref, fields, describe_ignore_rule(owner, status.ref, group, fields))
+    advice = _git_changes.describe_commit(status.ref, route.labels if route is not None else {}, status.zero.operations)
+    return WeightDrift(owner, manager, status.ref, changed_fields(status.zero), advice)
 
 
 def find_owners(route: Route, argocd_namespace: str) -> tuple[GitOpsOwner, ...]:

@@ -11,7 +11,7 @@ from daemon.core.rollback.policy import _succession
 from daemon.model.alert import Alert, LabelNames
 from daemon.model.canary import PRIMARY_CHANGING, Canary, CanaryPhase
 from daemon.model.decision import UNKNOWN_PREFIX, CanarySnapshot, Decision, Reason, Verdict, has_no_pods
-from daemon.model.rollback import RollbackPhase
+from daemon.model.rollback import UNDONE_REVERT, RollbackPhase
 from daemon.model.route import is_last_writer
 from daemon.rollouts.controllers import controller_of, is_controller_kind
 
@@ -233,6 +233,9 @@ def check_not_promoted(snapshot: CanarySnapshot) -> Decision | None:
     canary = snapshot.canary
     if canary is None:
         return None
+    if snapshot.request is not None and snapshot.request.requested_by == UNDONE_REVERT:
+        detail = f"the reverted version is the stable version, so no traffic is moved: {snapshot.request.reason}"
+        return Decision(Verdict.IGNORE, Reason.REVISION_PROMOTED, detail)
     if canary.phase not in {CanaryPhase.SUCCEEDED, CanaryPhase.INITIALIZED} and snapshot.promotion.bake_ends_at is None:
         return None
     return Decision(

@@ -45,6 +45,9 @@ NEEDS_ATTENTION = frozenset(HealthState) - {HealthState.PROGRESSING, HealthState
 
 _AT_STABLE = "All requests go to stable."
 _FIX = "Deploy a corrected version. The canary gets no requests until then."
+_ENDED_PAUSE = (
+    "Another client has ended the pause, so the weight can rise. Argo CD and Flux do so if Git has spec.paused."
+)
 _STATISTICS = "; a false alarm"
 """The reason of a detected problem continues with its probability, which people on call do not need."""
 _ENDED = frozenset({CanaryPhase.FAILED, CanaryPhase.AT_ZERO})
@@ -279,11 +282,17 @@ def _failure(canary: Canary, last_good: str) -> CanaryHealth | None:
     )
 
 
+def _has_lost_pause(canary: Canary) -> bool:
+    """Without gates, a pause is a field of the controller's object. Argo CD and Flux restore it if Git states it."""
+    return canary.is_under_analysis and not (controller_of(canary).traits.uses_gates or canary.paused_in_controller)
+
+
 def _release_health(canary: Canary, weight: float | None, gate: GateAnswer | None) -> CanaryHealth:
     alerts = canary.active_alert_pauses
     if alerts and canary.is_under_analysis:
         names, since = ", ".join(sorted({one.alertname for one in alerts})), min(one.starts_at for one in alerts)
         effect = "Without gates, the weight still rises." if canary.skips_gates else "The weight does not rise."
+        effect = _ENDED_PAUSE if _has_lost_pause(canary) else effect
         if weight:
             why = f"{names} fires, and {weight:g}% of the requests go to the canary. {effect}"
             return CanaryHealth(
@@ -300,6 +309,9 @@ def _release_health(canary: Canary, weight: float | None, gate: GateAnswer | Non
             since,
             "Correct the cause. The analysis continues when the alert ends.",
         )
+    if canary.paused and _has_lost_pause(canary):
+        step = "Remove spec.paused from the Rollout in Git. Then resume it, and pause it again."
+        return CanaryHealth(HealthState.ACTION_REQUIRED, _ENDED_PAUSE, None, step, _command("resume", canary))
     if canary.paused and not canary.skips_gates:
         person = f"Paused by {canary.paused_by or 'a person'}"
         why = f"{person}: {canary.paused_reason}" if canary.paused_reason else person

@@ -76,8 +76,8 @@ async def test_each_increase_is_corrected_and_reported_once_with_advice(
     name = f"{setup.namespace}/{OWNER}"
     assert (entry["kind"], entry["name"]) == (tool.kind, name)
     assert f"{tool.kind} {name} ({tool.manager}) raised VirtualService {setup.namespace}/{NAME}" in entry["detail"]
-    assert {"Kustomization": "ignore: [{paths:", "HelmRelease": "driftDetection: ignore: [{paths:",
-            "Application": '".spec.http[]?.route[]?.weight"'}[tool.kind] in entry["detail"]  # fmt: skip
+    assert "route[0].weight: 100, spec.http[1].route[1].weight: 0" in entry["detail"]
+    assert "ignore" not in entry["detail"], "an ignored weight is dead in Git"
     assert [(one["kind"], one["state"]) for one in rollback["followUps"]] == [(tool.kind, "ManualAction")]
     assert len(await events(setup, "GitopsDrift")) == 1
     assert f"{tool.kind} {name}" in (await events(setup, "GitopsDrift"))[0]
@@ -213,7 +213,7 @@ async def test_an_application_of_an_application_set_is_not_suspended(
             entry = await gitops_setup.wait_for_follow_up(setup, "Failed", "is managed by ApplicationSet all")
             await controller.wait_for_writes(controller.writes + 1)
         await gitops_setup.wait_for_zero(setup)
-    assert "ignoreDifferences" in entry["detail"]
+    assert "commit to VirtualService" in entry["detail"]
     assert not is_suspended(APPLICATION, await owner(setup, APPLICATION))
 
 
@@ -304,7 +304,7 @@ async def test_a_missing_permission_is_reported_and_the_follow_up_fails_after_it
             )
             await controller.wait_for_writes(controller.writes + 1)
         await gitops_setup.wait_for_zero(fault_setup.setup)
-    assert "to prevent this, add to its spec" in entry["detail"]
+    assert "to prevent this, commit to" in entry["detail"]
     assert "savedValues" not in entry
 
 
@@ -382,4 +382,5 @@ async def test_the_parent_that_resumes_an_application_is_named_with_its_ignore_r
         await gitops_setup.wait_for_follow_up(setup, "Suspended")
         await setup.merge(APPLICATION.collection, OWNER, {"spec": child["spec"]}, manager=APPLICATION.manager)
         entry = await gitops_setup.wait_for_follow_up(setup, "Failed", "Application root deploys it")
-    assert f"name: {OWNER}, jsonPointers: [/spec/syncPolicy/automated]" in entry["detail"]
+    assert f"name: {OWNER}, jsonPointers: [/spec/syncPolicy/automated/selfHeal]" in entry["detail"]
+    assert "RespectIgnoreDifferences=true" in entry["detail"]

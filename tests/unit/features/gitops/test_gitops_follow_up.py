@@ -116,39 +116,56 @@ def parse_list(instructions: str, key: str) -> Any:
     raise AssertionError(instructions)
 
 
+@pytest.mark.parametrize("manager", ["argocd-controller", "kustomize-controller"])
+def test_the_advice_about_a_weight_in_git_is_the_commit(manager):
+    advice = find_drift(manager, route()).advice
+    assert advice == "commit to VirtualService shop/podinfo: spec.http[0].route[1].weight: 0"
+
+
+def test_the_advice_about_a_chart_names_its_values_and_the_annotation():
+    pointer = "/metadata/annotations/a.b~1weight"
+    assert find_drift("helm-controller", route(HELM), pointer).advice == (
+        'commit to the Helm values of VirtualService shop/podinfo: metadata.annotations["a.b/weight"]: 0'
+    )
+
+
+def ignore_rule(owner, *fields):
+    return describe_ignore_rule(owner, REF, "networking.istio.io", fields)
+
+
 def test_argo_cd_ignores_the_weights_by_a_jq_path() -> None:
-    found = find_drift("argocd-controller", route(), *WEIGHTS)
-    assert parse_list(found.advice, "ignoreDifferences") == [{
+    found = ignore_rule(APPLICATION, *WEIGHTS)
+    assert parse_list(found, "ignoreDifferences") == [{
         "group": "networking.istio.io", "kind": "VirtualService", "namespace": "shop", "name": "podinfo",
         "jqPathExpressions": [".spec.http[]?.route[]?.weight"],
     }]  # fmt: skip
-    assert parse_list(found.advice, "syncOptions") == ["RespectIgnoreDifferences=true"]
+    assert parse_list(found, "syncOptions") == ["RespectIgnoreDifferences=true"]
 
 
 def test_argo_cd_ignores_fields_without_indexes_by_a_pointer() -> None:
     pointer = "/metadata/annotations/nginx.ingress.kubernetes.io~1canary-weight"
-    found = find_drift("argocd-controller", route(version="networking.k8s.io/v1"), pointer)
-    (entry,) = parse_list(found.advice, "ignoreDifferences")
+    found = ignore_rule(APPLICATION, pointer)
+    (entry,) = parse_list(found, "ignoreDifferences")
     assert entry["jsonPointers"] == [pointer]
     assert "jqPathExpressions" not in entry
 
 
 def test_jq_paths_quote_special_keys() -> None:
-    found = find_drift("argocd-controller", route(), "/metadata/annotations/a.b~1c", "/spec/rules/0/http")
-    (entry,) = parse_list(found.advice, "ignoreDifferences")
+    found = ignore_rule(APPLICATION, "/metadata/annotations/a.b~1c", "/spec/rules/0/http")
+    (entry,) = parse_list(found, "ignoreDifferences")
     assert entry["jqPathExpressions"] == ['.metadata.annotations["a.b/c"]', ".spec.rules[]?.http"]
 
 
 def test_flux_ignores_the_weights_by_a_pointer() -> None:
     rule = {"paths": list(WEIGHTS), "target": {"kind": "VirtualService", "namespace": "shop", "name": "podinfo"}}
-    apps = find_drift("kustomize-controller", route(FLUX), *WEIGHTS)
-    assert parse_list(apps.advice, "spec: ignore") == [rule]
+    apps = ignore_rule(APPS, *WEIGHTS)
+    assert parse_list(apps, "spec: ignore") == [rule]
     assert (
         "kubectl annotate virtualservice.networking.istio.io podinfo -n shop "
         "kustomize.toolkit.fluxcd.io/reconcile=disabled"
-    ) in apps.advice
-    release = find_drift("helm-controller", route(HELM), *WEIGHTS)
-    assert parse_list(release.advice, "spec.driftDetection: ignore") == [rule]
+    ) in apps
+    release = ignore_rule(RELEASE, *WEIGHTS)
+    assert parse_list(release, "spec.driftDetection: ignore") == [rule]
 
 
 def test_for_many_fields_the_list_is_ignored() -> None:
@@ -187,8 +204,9 @@ def test_a_second_route_of_the_same_owner_is_added_once() -> None:
     first = entry(record(), find_drift("kustomize-controller", route(FLUX)))
     found = find_drift("kustomize-controller", route(FLUX))
     other = dataclasses.replace(found, route=dataclasses.replace(REF, name="podinfo-opt-in"))
+    other = dataclasses.replace(other, advice=found.advice.replace("podinfo", "podinfo-opt-in"))
     longer = entry(record(first), other)
-    assert "the same for VirtualService shop/podinfo-opt-in: /spec/http/0/route/1/weight" in longer.detail
+    assert "also commit to VirtualService shop/podinfo-opt-in: spec.http[0].route[1].weight: 0" in longer.detail
     assert (longer.state, longer.at) == (first.state, first.at)
     assert gitops_follow_up.build_follow_up(record(longer), other, suspends=False, now=samples.after(99)) is None
 

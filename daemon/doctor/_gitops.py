@@ -1,0 +1,117 @@
+"""Examines whether Argo CD or Flux undoes what Pullback and the controllers write, or ignores what Git states."""
+
+import asyncio
+from collections.abc import Iterator, Sequence
+
+from daemon.core.rollback.policy import drift
+from daemon.doctor import examination
+from daemon.doctor.canaries import DocumentStore
+from daemon.doctor.documents import Document
+from daemon.doctor.examination import Finding
+from daemon.kubernetes import _gitops, _ignore_rules
+from daemon.kubernetes._gitops_fields import FieldOwners, find_weight_fields
+from daemon.model._field_owner import FieldOwner, Undo
+from daemon.model.canary import Canary, Controller
+from daemon.model.rollback_status import FollowUpKind
+from daemon.model.route import Route
+from daemon.routing.kind import mapping
+
+_AT_ONCE = 8
+"""Canaries whose owners are read at the same time."""
+
+
+async def examine_cluster(store: DocumentStore, owners: FieldOwners) -> list[Finding]:
+    slots = asyncio.Semaphore(_AT_ONCE)
+
+    async def examine(canary: Canary) -> list[Finding]:
+        async with slots:
+            weights = await owners.of_weights(canary, store.store.own_routes(canary))
+            replicas, pause = await owners.of_replicas(canary), await owners.of_pause(canary)
+        found = [_examine_weight(canary, route, owner) for route, owner in weights]
+        return list(filter(None, (*found, _examine_replicas(canary, replicas), _examine_pause(pause))))
+
+    return [one for found in await asyncio.gather(*map(examine, store.store.canaries())) for one in found]
+
+
+def examine_files(store: DocumentStore, documents: Sequence[Document]) -> Iterator[Finding]:
+    """Files do not show who deploys an object. A rule that matches it does."""
+    for document in documents:
+        kind = "Application" if document.kind == "ApplicationSet" else document.kind
+        if kind not in {resource.kind for resource in _gitops.RESOURCES.values()}:
+            continue
+        owner_kind, spec = FollowUpKind(kind), mapping(document.data.get("spec"))
+        if document.kind == "ApplicationSet":
+            spec = mapping(mapping(spec.get("template")).get("spec"))
+        if not _ignore_rules.keeps_ignored_fields(owner_kind, spec):
+            continue
+        for canary in filter(_has_weight_in_git, store.store.canaries()):
+            for route in store.store.own_routes(canary):
+                data, fields = store.routes[route.ref].data, find_weight_fields(route, canary)
+                if any(_ignore_rules.is_ignored(owner_kind, spec, data, one) for one in fields):
+                    yield _report_ignored_weight(document.locate("spec"), f"{document.kind} {document.name}", route)
+
+
+def _has_weight_in_git(canary: Canary) -> bool:
+    return not (canary.has_controller or canary.stage_driven)
+
+
+def _report_ignored_weight(where: str, owner: str, route: Route) -> Finding:
+    return examination.fail(
+        "gitops/ignored-weight", where,
+        f"{owner} ignores the weights of {route.ref}: a commit of weight 0 changes nothing, and a commit that removes "
+        "the canary leaves its share of the requests without pods",
+        "no ignore rule for weights that people set in Git",
+        "commit the weights that the cluster has now; then remove the rules that make it ignore the weights and the "
+        "canary's replicas",
+    )  # fmt: skip
+
+
+def _examine_weight(canary: Canary, route: Route, owner: FieldOwner) -> Finding | None:
+    where = f"cluster {route.ref}"
+    if owner.undo is Undo.UNKNOWN:
+        fix = "run doctor with the files of the route and of this object, or as a user who may read it"
+        return examination.not_checked("gitops/owner", where, owner.describe("a change of the weights"), fix)
+    if _has_weight_in_git(canary):
+        if owner.undo is Undo.NEVER:
+            return _report_ignored_weight(where, str(owner.owner), route)
+        return examination.ok("gitops/weight", where, f"{owner.owner} deploys the weights in Git")
+    writer = canary.controller if canary.has_controller else "the stage driver"
+    if owner.undo is Undo.NEVER:
+        return examination.ok("gitops/weight", where, f"{owner.owner} leaves the weights to {writer}")
+    return examination.warn(
+        "gitops/undone-weight", where, owner.describe(f"each weight that {writer} sets"),
+        f"only {writer} sets the weights",
+        _describe_rule(owner, route.api_version.rpartition("/")[0], find_weight_fields(route, canary)),
+    )  # fmt: skip
+
+
+def _examine_replicas(canary: Canary, owner: FieldOwner | None) -> Finding | None:
+    """If the weight is in Git, the replicas belong there too."""
+    if owner is None or not owner.undoes or _has_weight_in_git(canary):
+        return None
+    writer = "Flagger" if canary.controller is Controller.FLAGGER else "Pullback"
+    return examination.warn(
+        "gitops/undone-replicas", f"cluster {owner.target} spec.replicas",
+        owner.describe(f"each scale-down of the canary by {writer}"), "a failed version has no pods",
+        _describe_rule(owner, "apps", (owner.pointer,)),
+    )  # fmt: skip
+
+
+def _examine_pause(owner: FieldOwner | None) -> Finding | None:
+    if owner is None or owner.undo is Undo.NEVER:
+        return None
+    return examination.warn(
+        "gitops/undone-pause", f"cluster {owner.target} spec.paused",
+        owner.describe("the pause of a warning or a person"), "Git does not state spec.paused",
+        f"remove spec.paused from {owner.target} in Git",
+    )  # fmt: skip
+
+
+def _describe_rule(owner: FieldOwner, group: str, fields: tuple[str, ...]) -> str:
+    """A rule that is only added in the cluster does not last if another object defines the owner."""
+    place = f"{owner.owner}"
+    if owner.defined_by.startswith("ApplicationSet"):
+        place = f"spec.template of {owner.defined_by}"
+    elif owner.defined_by:
+        place = f"the manifest of {owner.owner} that {owner.defined_by} deploys"
+    return f"in {place}, {drift.describe_ignore_rule(owner.owner, owner.target, group, fields)}"

@@ -1,0 +1,138 @@
+"""Commands and tasks whose fields an Application with self-heal deploys."""
+
+import datetime
+import json
+
+import pytest
+
+from daemon.features.gitops import _revert_suspension
+from tests.support.cluster import discovered_canary, stage_driver_setup
+from tests.support.cluster.canary_setup import DEPLOYMENTS, ROUTES
+from tests.support.cluster.daemon_runner import eventually, running
+from tests.support.cluster.discovered_canary import NAME, weights_by_rule
+from tests.support.cluster.finish_setup import STABLE, image, kubelet
+from tests.support.cluster.gitops_setup import APPLICATION, OWNER
+from tests.support.cluster.staged_release_setup import REVISIONS
+
+
+@pytest.fixture
+def command(pullback, setup, tmp_path):
+    async def run(name, *options, gitops="off"):
+        path = tmp_path / "command.yaml"
+        path.write_text(json.dumps({"follow_ups": follow_ups(setup, gitops)}))
+        code, out, err = await pullback(name, NAME, "-n", setup.namespace, "--config", str(path), *options)
+        return code, " ".join((err + out).split())
+
+    return run
+
+
+def follow_ups(setup, gitops="off"):
+    return {"gitops": gitops, "argocd_namespace": setup.namespace}
+
+
+def inventory(setup, status, **fields):
+    entry = {"namespace": setup.namespace, "status": status}
+    resources = [entry | {"kind": "VirtualService", "name": NAME}, entry | {"kind": "Deployment", "name": STABLE}]
+    return {"status": {"resources": resources, **fields}}
+
+
+async def deploy(setup, weight):
+    await discovered_canary.create_release(setup, weight=weight)
+    await setup.delete(ROUTES, f"{NAME}-opt-in")
+    await setup.create(APPLICATION.collection, APPLICATION.owner(setup.namespace) | inventory(setup, "OutOfSync"))
+    rules = discovered_canary.routes(setup.namespace, weight)["spec"]["http"][1:]
+    await setup.merge(ROUTES, NAME, {"metadata": APPLICATION.metadata(setup.namespace), "spec": {"http": rules}})
+    annotations = {"argocd.argoproj.io/tracking-id": f"{OWNER}:apps/Deployment:{setup.namespace}/{STABLE}"}
+    await setup.merge(DEPLOYMENTS, STABLE, {"metadata": {"annotations": annotations}})
+
+
+async def sync_stable(setup, version):
+    template = discovered_canary.workload(setup.namespace, "stable", version)["spec"]["template"]
+    await setup.merge(DEPLOYMENTS, STABLE, {"spec": {"template": template}}, manager=APPLICATION.manager)
+
+    async def is_rolled_out():
+        found = await setup.get(DEPLOYMENTS, STABLE)
+        return found["status"].get("observedGeneration") == found["metadata"]["generation"]
+
+    await eventually(is_rolled_out)
+
+
+async def self_heals(setup):
+    return (await setup.get(APPLICATION.collection, OWNER))["spec"]["syncPolicy"]["automated"]["selfHeal"]
+
+
+@pytest.mark.parametrize(
+    ("weight", "words", "commit"),
+    [
+        (25, ("promote", "--weight", "50"), "spec.http[0].route[1].weight: 25 -> 50"),
+        (100, ("finish", "--yes"), "spec.http[0].route[1].weight: 100 -> 0"),
+    ],
+)
+async def test_a_command_that_cannot_last_writes_nothing_and_prints_the_commit(setup, command, weight, words, commit):
+    await deploy(setup, weight)
+    before = await setup.get(ROUTES, NAME), await image(setup, STABLE)
+    code, output = await command(*words)
+    assert code == 1
+    assert f"Application {setup.namespace}/{OWNER} will undo" in output
+    assert commit in output
+    assert (await setup.get(ROUTES, NAME), await image(setup, STABLE)) == before
+
+
+async def test_without_self_heal_promote_only_warns(setup, command):
+    await deploy(setup, 25)
+    await setup.merge(APPLICATION.collection, OWNER, {"spec": {"syncPolicy": {"automated": {"selfHeal": False}}}})
+    code, output = await command("promote", "--weight", "50")
+    assert (code, "will undo the weight 50% the next time it deploys" in output) == (0, True), output
+
+
+async def test_release_does_not_promise_0_percent(cluster, setup, tmp_path, command):
+    await deploy(setup, 25)
+    async with running(cluster, tmp_path):
+        assert (await command("rollback", "--reason", "errors"))[0] == 0
+        code, output = await command("release", "--reason", "false alarm")
+    assert code == 0, output
+    assert f"at 0% until Application {setup.namespace}/{OWNER} applies the weight in Git" in output
+
+
+async def test_the_stage_driver_names_the_application_instead_of_raising_the_weight(cluster, setup, tmp_path):
+    await deploy(setup, 0)
+    await setup.merge(ROUTES, NAME, {"metadata": {"annotations": {"pullback.dev/stage-driver": "true"}}})
+    policy = {"stages": [{"weight": 0, "soak": "0s"}, {"weight": 5, "soak": "1h"}]}
+
+    async def is_named():
+        async with setup.http.get(REVISIONS.format(setup.namespace)) as response:
+            return f"5% is not set: Application {setup.namespace}/{OWNER} will undo it" in await response.text()
+
+    gates = stage_driver_setup.FAST_STAGE_DRIVER
+    async with running(cluster, tmp_path, follow_ups=follow_ups(setup), policy=policy, gates=gates):
+        await eventually(is_named)
+        assert await stage_driver_setup.weight(setup) == 0
+        await setup.merge(APPLICATION.collection, OWNER, {"spec": {"syncPolicy": None}})
+        await stage_driver_setup.wait_for_weight(setup, 5)
+
+
+async def test_a_revert_that_is_undone_fails_and_pages_without_moving_traffic(cluster, setup, tmp_path, command):
+    await deploy(setup, 0)
+    async with kubelet(cluster, setup):
+        await sync_stable(setup, "v4")
+        code, output = await command("revert", "--yes")
+        assert (code, "only for now" in output, "commit the pod template with" in output) == (1, True, True), output
+        await sync_stable(setup, "v4")
+        before = await weights_by_rule(setup)
+        async with running(cluster, tmp_path, follow_ups=follow_ups(setup)):
+            record = await setup.record("Failed")
+            assert "has undone the revert" in (await command("status"))[1]
+    assert f"Application {setup.namespace}/{OWNER} has undone the revert" in record["status"]["message"]
+    assert (await weights_by_rule(setup), len(await setup.records())) == (before, 1)
+
+
+async def test_a_revert_suspends_the_application_until_git_agrees(cluster, setup, tmp_path, command, monkeypatch):
+    monkeypatch.setattr(_revert_suspension, "_CHECK_SECONDS", 0.05)
+    await deploy(setup, 0)
+    async with kubelet(cluster, setup), running(cluster, tmp_path, follow_ups=follow_ups(setup, "suspend")):
+        await sync_stable(setup, "v4")
+        code, output = await command("revert", "--yes", gitops="suspend")
+        assert (code, await self_heals(setup)) == (0, False), output
+        later = datetime.datetime.now(datetime.UTC) + datetime.timedelta(minutes=1)
+        await setup.merge(APPLICATION.collection, OWNER, inventory(setup, "Synced", reconciledAt=f"{later:%FT%TZ}"))
+        await eventually(lambda: self_heals(setup))

@@ -1,0 +1,286 @@
+"""Releases that real Argo CD deploys, with self-heal. Each piece of printed advice is applied as it is printed."""
+
+import asyncio
+import contextlib
+import functools
+import operator
+import re
+import shutil
+
+import pytest
+import yaml
+
+from tests.controllers.argo_cd import ArgoCd, GitRelease
+from tests.controllers.drivers import (
+    CANARY,
+    ROLLOUT,
+    ROUTE,
+    STABLE,
+    Argo,
+    Flagger,
+    NoController,
+    template,
+    virtual_service,
+)
+from tests.support.cluster.api import ROOT
+
+
+@pytest.fixture(scope="session")
+def argo_cd(assets, control_plane, tmp_path_factory):
+    if not (assets / "argocd").exists():
+        pytest.skip("CONTROLLER_ASSETS has no argocd")
+    with ArgoCd(control_plane, assets, tmp_path_factory.mktemp("argocd")).running() as running:
+        yield running
+
+
+@pytest.fixture
+async def start(argo_cd, assets, cluster, setup, pullback, tmp_path):
+    async with contextlib.AsyncExitStack() as stack:
+
+        async def start_release(driver, layout="plain", **settings):
+            release = GitRelease(argo_cd, layout, driver, cluster, setup, pullback, tmp_path, settings)
+            stack.callback(release.remove)
+            await release.start(stack, assets)
+            return release
+
+        yield start_release
+
+
+def apply_commit(release, advice):
+    """Changes the files as ``commit to KIND NAMESPACE/NAME: PATH: VALUE, …`` says."""
+    kind, name, changes = re.search(r"commit to (\w+) \S+/(\S+): (.*)", advice).groups()
+    found = re.findall(r"(spec\S+): (?:\d+ -> )?(\d+)", changes)
+    assert found, advice
+    for path, new in found:
+        *parents, field = (int(one) if one.isdigit() else one for one in re.findall(r"\w+", path))
+        holder = functools.reduce(operator.getitem, parents, release.manifests[f"{kind}/{name}"])
+        holder[field] = int(new)
+
+
+def apply_rule(spec, advice):
+    rule, options = re.search(r"ignoreDifferences: (\[.*\]), syncPolicy.syncOptions: (\[.*?\])", advice).groups()
+    spec.setdefault("ignoreDifferences", []).extend(yaml.safe_load(rule))
+    spec["syncPolicy"]["syncOptions"] += yaml.safe_load(options)
+
+
+def self_heals(application):
+    return application["spec"]["syncPolicy"]["automated"]["selfHeal"]
+
+
+async def test_the_printed_commit_ends_the_conflict_and_a_fix_gets_traffic(start):
+    release = await start(NoController())
+    await release.deploy("v2")
+    assert await release.alert() == "alert-fires"
+    await release.until(release.follow_up)
+    await release.until(lambda: "commit spec.replicas: 0" in release.rollback().get("cleanup", {}).get("detail", ""))
+    await release.until_event("CleanupFailed")
+
+    apply_commit(release, release.follow_up()["detail"])
+    release.manifests[f"Deployment/{CANARY}"]["spec"]["replicas"] = 0
+    await release.until_synced()
+    await release.until(lambda: release.percent("v1") == 100 and not release.pods("v2"))
+
+    await release.patch(f"Deployment/{CANARY}", spec={"replicas": 2, "template": template("v3", CANARY)})
+    await release.until(lambda: release.condition("Completed"))
+    await release.deploy("v3")
+    await release.until_synced()
+    assert release.percent("v3") == 25
+
+
+async def test_release_names_the_application_that_raises_the_canary_again(start):
+    release = await start(NoController())
+    await release.deploy("v2")
+    await release.alert()
+    await release.until(lambda: release.condition("Zeroed"))
+    await release.record("rolled-back", ROUTE)
+    code, output = await release.run("release", "--reason", "false alarm")
+    assert code == 0
+    assert f"{release.owner} will undo 0%" in output
+    assert "stays at 0%" not in output
+    await release.until(lambda: release.percent("v2") == 25)
+
+
+async def test_a_good_release_ends_by_the_commits_that_promote_and_finish_print(start):
+    release = await start(NoController(), "set")
+    await release.deploy("v2")
+    code, output = await release.run("promote", "--weight", "100")
+    assert (code, f"{release.owner} will undo the weight 100%" in output) == (1, True), output
+    apply_commit(release, output)
+    await release.until_synced()
+    await release.until(lambda: release.percent("v2") == 100)
+
+    code, output = await release.run("finish", "--yes")
+    assert (code, f"pod template with cart:v2 to Deployment {release.namespace}/{STABLE}" in output) == (1, True)
+    await release.patch(f"Deployment/{STABLE}", spec={"template": template("v2", STABLE)})
+    await release.until(lambda: not release.pods("v1"))
+    apply_commit(release, output)
+    await release.until_synced()
+    for kind in ("Deployment", "Service"):
+        del release.manifests[f"{kind}/{CANARY}"]
+    del release.manifests[ROUTE]["spec"]["http"][0]["route"][1]
+    await release.until_synced()
+    assert release.objects[ROUTE]["spec"] == release.manifests[ROUTE]["spec"]
+    assert release.percent("v2") == 100
+
+
+async def test_doctor_finds_the_rule_that_makes_a_commit_of_weight_0_useless(start):
+    release = await start(NoController())
+    await release.deploy("v2")
+    rule = {"group": "networking.istio.io", "kind": "VirtualService"}
+    release.spec["ignoreDifferences"] = [rule | {"jqPathExpressions": [".spec.http[]?.route[]?.weight"]}]
+    release.spec["syncPolicy"]["syncOptions"] += ["RespectIgnoreDifferences=true"]
+    await release.patch(ROUTE, spec=virtual_service(0))
+    assert release.percent("v2") == 25
+    await release.record("ignored-weight", ROUTE)
+    assert (await release.examine())["gitops/ignored-weight"]["severity"] == "fail"
+
+    del release.spec["ignoreDifferences"]
+    await release.until_synced()
+    await release.until(lambda: release.percent("v2") == 0)
+    assert list(await release.examine()) == ["gitops/weight"]
+
+
+@pytest.mark.parametrize("layout", ["set", "parent"])
+async def test_with_the_advice_of_doctor_a_rollout_keeps_its_weight_and_its_pause(start, layout):
+    release = await start(Argo(spec={"paused": False}), layout)
+    findings = await release.examine()
+    await release.record(f"paused-in-git-{layout}", ROLLOUT)
+    advice = findings["gitops/undone-weight"]["fix"]
+    assert {"set": "spec.template of ApplicationSet", "parent": "-parent deploys"}[layout] in advice
+    apply_rule(release.spec, advice)
+    await release.deploy("v2")
+
+    assert await release.alert("warning") == "alert-pauses"
+    await release.until_status("Another client has ended the pause")
+    code, output = await release.run("pause")
+    assert (code, f"{release.owner} will undo the pause" in output) == (1, True), output
+    await release.command("resume", "--alerts")
+    assert findings["gitops/undone-pause"]["fix"].startswith("remove spec.paused")
+    del release.manifests[ROLLOUT]["spec"]["paused"]
+    await release.until_synced()
+
+    await release.command("pause")
+    await release.until_synced()
+    await release.record("paused-by-pullback", ROLLOUT)
+    assert (release.objects[ROLLOUT]["spec"]["paused"], release.percent("v2")) == (True, 25)
+    assert list(await release.examine()) == ["gitops/weight"]
+
+    assert await release.alert() == "alert-fires"
+    await release.until(lambda: release.condition("Completed"))
+    await release.until_synced()
+    assert release.percent("v1") == 100
+    await release.deploy("v3")
+
+
+async def test_with_the_advice_of_doctor_flagger_keeps_a_failed_version_without_pods(start):
+    release = await start(Flagger())
+    apply_rule(release.spec, (await release.examine())["gitops/undone-replicas"]["fix"])
+    await release.until_synced()
+    await release.deploy("v2")
+    assert await release.alert() == "alert-fires"
+    await release.until(lambda: release.condition("Completed") and not release.pods("v2"))
+    await release.until_synced()
+    assert (release.objects[release.driver.scaled]["spec"]["replicas"], await release.examine()) == (0, {})
+
+
+async def test_the_printed_rule_makes_a_parent_keep_the_suspension(start):
+    release = await start(NoController(), "parent", follow_ups={"gitops": "suspend"})
+    await release.deploy("v2")
+    await release.alert()
+    await release.until(lambda: "was resumed" in release.follow_up().get("detail", ""))
+    apply_rule(release.parent_spec, release.follow_up()["detail"])
+    await release.patch(f"Deployment/{CANARY}", spec={"template": template("v3", CANARY)})
+    await release.until(lambda: release.condition("Completed") and release.percent("v3") == 25 and release.ready("v3"))
+
+    await release.command("rollback", "--reason", "also bad")
+    await release.until(lambda: release.follow_up().get("state") == "Suspended")
+    release.spec["revisionHistoryLimit"] = 5  # the parent writes its child
+    await release.commit()
+    application = await release.until_application(lambda one: one["spec"].get("revisionHistoryLimit") == 5)
+    assert not self_heals(application)
+
+
+async def finish_by_commits(release):
+    await release.deploy("v2")
+    await release.patch(ROUTE, spec=virtual_service(100))
+    await release.patch(f"Deployment/{STABLE}", spec={"template": template("v2", STABLE)})
+    await release.until(lambda: not release.pods("v1"))
+    await release.patch(ROUTE, spec=virtual_service(0))
+    await release.until(lambda: release.revision("v2").get("phase") == "Promoted")
+
+
+async def promote(release):
+    if not release.driver.program:
+        return await finish_by_commits(release)
+    await release.deploy("v2")
+    return await release.promote("v2")
+
+
+@pytest.mark.parametrize("driver", [NoController(), Argo("replicas")], ids=["none", "argo"])
+async def test_a_revert_that_self_heal_undoes_fails_and_pages(start, driver):
+    release = await start(driver)
+    await promote(release)
+    code, output = await release.run("revert", "--yes")
+    assert (code, f"{release.owner} will undo the revert" in output) == (1, True), output
+    assert "commit the pod template with cart:v1" in output
+    await release.until(lambda: release.of_kind("Rollback") and release.rollback().get("phase"))
+    assert f"{release.owner} has undone the revert" in release.of_kind("Rollback")[0]["spec"]["reason"]
+    await release.until_status("has undone the revert")
+
+
+async def test_a_revert_with_a_suspension_lasts_until_git_has_the_good_version(start):
+    release = await start(NoController(), follow_ups={"gitops": "suspend"})
+    await promote(release)
+    code, output = await release.run("revert", "--yes", "--config", release.write_settings())
+    assert code == 0, output
+    application = await release.until_application(lambda one: one["status"]["sync"]["status"] == "OutOfSync")
+    assert (self_heals(application), release.percent("v1")) == (False, 100)
+
+    await release.patch(f"Deployment/{STABLE}", spec={"template": template("v1", STABLE)})
+    await asyncio.sleep(10)  # an earlier comparison does not count
+    await release.commit()  # instead of the next periodic comparison
+    await release.until_application(self_heals)
+    assert (release.percent("v1"), release.of_kind("Rollback")) == (100, [])
+
+
+async def test_a_reverted_revision_that_another_commit_brings_back_is_rolled_back(start):
+    release = await start(Argo("replicas"), follow_ups={"gitops": "suspend"})
+    await promote(release)
+    code, output = await release.run("revert", "--yes", "--config", release.write_settings())
+    assert code == 0, output
+    await release.patch(f"Service/{STABLE}", spec={"ports": [{"port": 81}]})
+    await release.until(lambda: release.condition("Completed"))
+    assert (release.rollback()["phase"], release.percent("v1")) == ("Completed", 100)
+    await release.until_application(self_heals)
+
+
+async def test_a_revert_under_flagger_that_self_heal_undoes_pages(start):
+    release = await start(Flagger())
+    del release.manifests[release.driver.scaled]["spec"]["replicas"]
+    await promote(release)
+    code, output = await release.run("revert", "--yes", "--wait", "30")
+    assert (code, f"{release.owner} has undone the revert" in output) == (1, True), output
+    await release.until_status("has undone the revert")
+
+
+@pytest.mark.parametrize("has_secrets", [True, False], ids=["example", "anonymous"])
+async def test_the_example_installs_the_chart_and_stays_synced(
+    argo_cd, cluster, setup, pullback, tmp_path, has_secrets
+):
+    release = GitRelease(argo_cd, "plain", NoController(), cluster, setup, pullback, tmp_path, {})
+    text = (ROOT / "config/argo-cd/pullback.yaml").read_text().replace("REPLACE_ME", "YWJj" * 16)
+    text = text.replace("namespace: pullback", f"namespace: {setup.namespace}").replace("shop", setup.namespace)
+    _, *others, application, canary = yaml.safe_load_all(text)
+    source = application["spec"]["source"]
+    if not has_secrets:
+        values = source["helm"]["valuesObject"]
+        values["secrets"] = {"alertmanager": {"bearerTokens": []}, "flagger": {"webhookSecrets": []}}
+        values["config"]["web"] = {name: {"allow_anonymous": True} for name in values["secrets"]}
+    shutil.copytree(ROOT / source["path"], tmp_path / "git" / source["path"])
+    release.spec["source"] |= {"path": source["path"], "helm": source["helm"]}
+    argo_cd.apply(*others, canary)
+    try:
+        await release.until_synced()
+    finally:
+        release.remove()
+    assert "pullback" in argo_cd.kubectl("get", "deployments", "-n", setup.namespace)
