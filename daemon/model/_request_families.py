@@ -144,6 +144,7 @@ _WORDS = {
 }
 
 
+_REFUSALS = frozenset({"notfound", "unauthorized", "unauthenticated", "5", "16"})
 ERROR_TYPE = "error_type"
 
 
@@ -168,6 +169,12 @@ def find_series_outcome(family: Family, labels: Mapping[str, str]) -> Outcome:
     return find_outcome(labels, family.status, is_grpc=has_grpc_codes(family, labels))
 
 
+def is_refusal(labels: Mapping[str, str], names: tuple[str, ...]) -> bool:
+    """Whether a client error is 401 or 404, or one of their gRPC codes. A lost route or key causes these."""
+    words = (_normalise(labels.get(name, "")) for name in names)
+    return any(word[:3] in {"401", "404"} or word in _REFUSALS for word in words)
+
+
 def describe_unknown_status(family: Family) -> str:
     return f"{family.counter} has requests without a known status; name its status label in detection.metrics"
 
@@ -184,9 +191,13 @@ def failure_pattern(label: str, values: Collection[str], *, is_grpc: bool) -> st
     return f"({numbers})([. ].*)?|(?i:(.*[.])?({'|'.join('[_ ]?'.join(word) for word in words)}))"
 
 
+def _normalise(status: str) -> str:
+    """Also StatusCode.DEADLINE_EXCEEDED and "Not Found"."""
+    return status.removesuffix(".0").rpartition(".")[2].lower().replace("_", "").replace(" ", "")
+
+
 def _read_status(value: str, *, is_grpc: bool) -> Outcome:
-    # Also StatusCode.DEADLINE_EXCEEDED and "Not Found".
-    word = value.removesuffix(".0").rpartition(".")[2].lower().replace("_", "").replace(" ", "")
+    word = _normalise(value)
     if is_grpc:
         return _GRPC.get(word, Outcome.UNKNOWN)
     if _HTTP_CODE.fullmatch(word[:3]):

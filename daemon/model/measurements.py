@@ -32,6 +32,8 @@ class RequestCounters:
     """No label tells probes from the requests of users."""
     in_progress: float = math.inf
     """Requests that have not completed at the time of the read. Infinite if it is unknown."""
+    other_rejected: float = 0.0
+    """The part of ``rejected`` that is not known to be 401 or 404. A client can cause these alone, as with a 429."""
 
     def is_below(self, before: "RequestCounters") -> bool:
         """Whether a counter has decreased."""
@@ -46,7 +48,7 @@ class RequestCounters:
         return RequestCounters(
             self.requests - before.requests, self.failed - before.failed, buckets, self.source,
             self.rejected - before.rejected, max(0.0, self.duration - before.duration), self.is_from_application,
-            self.includes_probes, self.in_progress,
+            self.includes_probes, self.in_progress, max(0.0, self.other_rejected - before.other_rejected),
         )  # fmt: skip
 
     def slower_than(self, limit: float) -> tuple[int, int] | None:
@@ -65,16 +67,18 @@ SOURCE_SEPARATOR = " + "
 
 def add_up(counters: Iterable[RequestCounters]) -> RequestCounters:
     """The sums of all numbers. The histogram has the limits that all histograms share."""
-    requests = failed = rejected = duration = 0.0
+    requests = failed = rejected = other = duration = 0.0
     buckets: dict[float, float] | None = None
     for one in counters:
         requests, failed = requests + one.requests, failed + one.failed
-        rejected, duration = rejected + one.rejected, duration + one.duration
+        rejected, other, duration = rejected + one.rejected, other + one.other_rejected, duration + one.duration
         if one.buckets and buckets is not None:
             buckets = {limit: buckets[limit] + count for limit, count in one.buckets if limit in buckets}
         elif one.buckets:
             buckets = dict(one.buckets)
-    return RequestCounters(requests, failed, tuple((buckets or {}).items()), "", rejected, duration)
+    return RequestCounters(
+        requests, failed, tuple((buckets or {}).items()), "", rejected, duration, other_rejected=other
+    )
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
@@ -139,6 +143,8 @@ class MeasuredPod:
     """Seconds between two requests, for each probe that calls a ready pod."""
     has_sidecar: bool = False
     """The first endpoint is that of a proxy."""
+    guesses: tuple[str, ...] = ()
+    """Without ``endpoints``: URLs on the ports of its containers, one of which can have the metrics."""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)

@@ -9,9 +9,9 @@ import enum
 from collections.abc import Iterable, Mapping
 from typing import Any
 
+from daemon.model import _suspicion
 from daemon.model.canary import Canary, CanaryRef, Workload
 from daemon.model.gate import CheckState, ImageDigest
-from daemon.model.measurements import HOLD_PREFIX
 from daemon.model.notice import DeliveryState
 from daemon.model.resources import FLAGGER_CANARY, ObjectKind
 from daemon.model.route import OriginalValue
@@ -102,7 +102,7 @@ class CheckRecord:
     @property
     def holds_weight(self) -> bool:
         """Whether the detection has first evidence against the canary."""
-        return self.gate == DETECTION_GATE and self.detail.startswith(HOLD_PREFIX)
+        return self.gate == DETECTION_GATE and _suspicion.closes_gates(self.detail)
 
 
 @dataclasses.dataclass(frozen=True, slots=True)

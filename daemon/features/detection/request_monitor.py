@@ -18,9 +18,10 @@ from daemon.features.detection.policy import detection
 from daemon.features.detection.policy.availability import Crashes, compare_crashes
 from daemon.features.detection.policy.detection import Candidate, Comparison, CpuBudget, NoDifference
 from daemon.features.detection.request_readers import GatewayReader, Measurement, PodReader, has_foreign_routes
+from daemon.model import _suspicion
 from daemon.model.canary import Canary, CanaryRef
 from daemon.model.gate import CheckResult, CheckState
-from daemon.model.measurements import HOLD_PREFIX, DetectionLimits, MeasurementState, RequestFinding, TrafficSplit
+from daemon.model.measurements import DetectionLimits, MeasurementState, RequestFinding, TrafficSplit
 
 _FIND_CANARIES_SECONDS = 1.0
 _MANY_CANARIES = 1_000
@@ -32,6 +33,8 @@ _IDLE_INTERVAL_SECONDS = 5.0
 _REPORT_SECONDS = 60.0
 _CHANGE_REPORT_SECONDS = 5.0
 """The same if the reason why nothing can be measured has changed, for example because the first pods run now."""
+_LASTING_SECONDS = 60.0
+"""After this time, people hear of any suspicion."""
 _CHECK_MEMORY_SECONDS = 300.0
 """How long another replica than the leader measures after a check has asked."""
 _MAX_MARGINS = 20
@@ -63,6 +66,10 @@ class _Measured:
     crashes: tuple[Crashes, Crashes] = (Crashes(), Crashes())
     suspicion: str = ""
     suspected_at: float = float("-inf")
+    suspected_since: float = 0.0
+    """The beginning of the present suspicion."""
+    is_lasting: bool = False
+    """A person must decide about the suspicion."""
     measured_at: float = float("-inf")
     reported_at: float = float("-inf")
     reported_problem: str = ""
@@ -320,10 +327,17 @@ class RequestMonitor:
         new, old = (known.observe(pods, now) for known, pods in zip(measured.crashes, reader.pods, strict=True))
         measured.crashes = new, old
         crashes, is_loop = compare_crashes(new, old, now)
+        lasting = None
         if problem := reader.problem():
             suspicion = crashes or (problem if reader.has_lost_canary else "")
-        else:
-            suspicion = crashes or detection.find_suspicion(measured.comparison, self._limits)
+        elif suspicion := crashes or detection.find_suspicion(measured.comparison, self._limits):
+            lasting = detection.find_lasting_difference(measured.comparison, self._limits)
+            suspicion = lasting.text if lasting is not None else suspicion
+        measured.suspected_since = measured.suspected_since if suspicion and measured.suspicion else now
+        is_lasting = lasting is not None or now - measured.suspected_since >= _LASTING_SECONDS
+        if is_lasting and not measured.is_lasting:
+            measured.reported_at = float("-inf")
+        measured.is_lasting = bool(suspicion) and (is_lasting or measured.is_lasting)
         if suspicion and not measured.suspicion and now - measured.suspected_at >= _CHANGE_REPORT_SECONDS:
             measured.suspected_at, measured.reported_at = now, float("-inf")
         measured.suspicion = suspicion
@@ -341,7 +355,7 @@ class RequestMonitor:
         problem = measured.reader.problem()
         if measured.suspicion:
             holds = self._holds_weight or (canary.detection_acts and not self._dry_run)
-            problem = HOLD_PREFIX if holds else "no finding yet: "
+            problem = _suspicion.prefix(canary, is_lasting=measured.is_lasting) if holds else "no finding yet: "
         interval = _REPORT_SECONDS if problem == measured.reported_problem else _CHANGE_REPORT_SECONDS
         if now - measured.reported_at < interval or not self._leader.is_leading:
             return

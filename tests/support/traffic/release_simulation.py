@@ -172,12 +172,14 @@ class Release:
         return tuple((limit, requests if limit > 0.25 else requests - slow) for limit in _LATENCY_LIMITS)
 
 
-def seconds_to_finding(release: Release, seconds: float, limits: DetectionLimits = _LIMITS) -> tuple[float, str]:
+def seconds_to_finding(
+    release: Release, seconds: float, limits: DetectionLimits = _LIMITS, find=detection.find_fault
+) -> tuple[float, str]:
     """When the canary is found to be worse, and the finding. Infinite if it never is."""
     comparison = Comparison()
     for now, canary, stable in release.intervals(seconds):
         comparison = detection.add_interval(comparison, canary, stable, release.interval, limits)
-        finding = detection.find_fault(comparison, limits)
+        finding = find(comparison, limits)
         if finding is not None:
             return now, finding.text
     return math.inf, ""

@@ -45,6 +45,9 @@ class Pod:
     """Beginning, end, and additional requests per second that get a 404."""
     slowdown: Callable[[float], float] = lambda _: 1.0
     retries: list = dataclasses.field(default_factory=list)
+    is_limited: bool = False
+    """Its client errors are 429."""
+    served: int = 0
 
 
 class Traffic:
@@ -94,7 +97,12 @@ class Traffic:
             pod.retries = [one for one in due if one >= at + self.interval]
             requests, failed = (count + len(due) - len(pod.retries) for count in (requests, failed))
         buckets = self._buckets(requests, pod.slowdown(at)) if self.durations else ()
-        counters = RequestCounters(requests + scanned, failed, buckets, rejected=rejected + scanned)
+        waiting = sum(pod.rate * share * (at - a) for a, b, share in pod.hangs if a <= at < b)
+        pod.served += requests
+        counters = RequestCounters(
+            requests + scanned, failed, buckets, rejected=rejected + scanned, in_progress=waiting,
+            other_rejected=(rejected + scanned) * pod.is_limited,
+        )  # fmt: skip
         return PodInterval(pod.name, counters, at, pod.node)
 
     def _buckets(self, requests, slowdown):
@@ -115,10 +123,10 @@ class Traffic:
             comparison = detection.add_interval(comparison, canary, stable, self.interval, LIMITS, split=split)
             yield comparison
 
-    def find(self, seconds=SECONDS):
+    def find(self, seconds=SECONDS, find=detection.find_fault):
         """The time and the text of the finding. Infinite if there is none."""
         for comparison in self.comparisons(seconds):
-            if found := detection.find_fault(comparison, LIMITS):
+            if found := find(comparison, LIMITS):
                 return comparison.seconds, found.text
         return math.inf, ""
 
@@ -193,10 +201,34 @@ def scanner(traffic):
     traffic.canary[0].scans.append((began, began + traffic.source.uniform(5, 60), traffic.source.uniform(5, 100)))
 
 
+def cold_cache(traffic):
+    """New pods take 10 times as long until they have served 10,000 requests"""
+    traffic.add_histograms()
+    for pod in traffic.canary:
+        pod.slowdown = lambda _, pod=pod: 10.0 if pod.served < 10_000 else 1.0
+
+
+def rate_limit(traffic):
+    """Clients of the canary hit a rate limit, and up to 90% of its requests get 429"""
+    began, share = traffic.source.uniform(0, 200), traffic.source.uniform(0.2, 0.9)
+    for pod in traffic.canary:
+        pod.is_limited, pod.rejections = True, [(began, math.inf, share)]
+
+
+def sticky_clients(traffic):
+    """Twenty clients each stay on one pod"""
+    chosen = traffic.source.choices(traffic.pods, [pod.rate for pod in traffic.pods], k=20)
+    for pod in traffic.pods:
+        pod.rate = traffic.rate * sum(one is pod for one in chosen) / 20
+
+
 MODELS = {
     model.__name__: model
-    for model in (independent, outage, bursts, retries, warm_up, overload, unequal_pods, other_clients, scanner)
-}
+    for model in (
+        independent, outage, bursts, retries, warm_up, overload, unequal_pods, other_clients, scanner, cold_cache,
+        rate_limit, sticky_clients,
+    )
+}  # fmt: skip
 
 
 def false_rollback(model, seed):
@@ -230,8 +262,9 @@ FAULTS = {
     "5% fail": _all_pods("failures", 0.05),
     "all fail": _all_pods("failures", 1.0),
     "all hang": _all_pods("hangs", 1.0),
+    "half hang": _all_pods("hangs", 0.5),
     "all get 404": _all_pods("rejections", 1.0),
-    "30% slower": _slower,
+    "30% slower (notice only)": _slower,
 }
 
 
@@ -240,4 +273,5 @@ def delay(fault, seed, *, model="independent", pods=2, began=30.0, weight=10):
     traffic = Traffic(seed, canary_rate=50, weight=weight, canary_pods=pods, stable_pods=5, errors=0.001)
     MODELS[model](traffic)
     FAULTS[fault](traffic, began)
-    return traffic.find(began + SECONDS)[0] - began
+    find = detection.find_lasting_difference if FAULTS[fault] is _slower else detection.find_fault
+    return traffic.find(began + SECONDS, find)[0] - began

@@ -1,10 +1,12 @@
 """Finds the pods of a canary and of its stable version, and where each of them has metrics of its requests.
 
-A pod with a sidecar of Istio or Linkerd is read there. Others are read as their ``prometheus.io`` annotations say.
+A pod with a sidecar of Istio or Linkerd is read there. Others are read as their ``prometheus.io`` annotations say, or
+else on the ports of their containers.
 """
 
 import functools
 import ipaddress
+import re
 from collections.abc import Mapping, Sequence
 from typing import Any
 
@@ -28,6 +30,12 @@ _PROBE_SECONDS = 10
 _MAX_CONTAINERS = 50
 _Address = ipaddress.IPv4Address | ipaddress.IPv6Address
 _PORT, _PATH, _SCRAPE = "prometheus.io/port", "prometheus.io/path", "prometheus.io/scrape"
+_METRICS_PORT = re.compile("metric|prom|monitor|manage|actuator|admin|telemetry")
+_HTTP_PORT = re.compile("(?!.*(https|tls|grpc)).*(http|web|api|app|server).*|")
+"""Names of ports. Others, such as ``postgres``, get no HTTP request."""
+_MAX_GUESSED_PORTS = 3
+_FRAMEWORK_PATHS = ("/actuator/prometheus", "/q/metrics")
+"""Of Spring and Quarkus."""
 
 
 class KubernetesPodClient:
@@ -88,7 +96,7 @@ def read_pod(document: Mapping[str, Any], port: int = 0, path: str = "/metrics")
     address = _find_address(document)
     if address is None or spec.get("hostNetwork"):
         return None
-    endpoints, sidecar = [], ""
+    endpoints, sidecar, guesses = [], "", []
     containers = [*(spec.get("containers") or ()), *(spec.get("initContainers") or ())][:_MAX_CONTAINERS]
     if port:
         endpoints.append(_url(address, port, path))
@@ -103,6 +111,9 @@ def read_pod(document: Mapping[str, Any], port: int = 0, path: str = "/metrics")
         annotated = str(annotations.get(_PORT) or "")
         if annotated.isascii() and annotated.isdigit() and annotations.get(_SCRAPE) != "false":
             endpoints.append(_url(address, int(annotated), str(annotations.get(_PATH) or path)))
+        elif not sidecar and annotations.get(_SCRAPE) != "false":
+            tried = (str(annotations[_PATH]),) if annotations.get(_PATH) else (path, *_FRAMEWORK_PATHS)
+            guesses = [_url(address, number, one) for number in _guess_ports(containers) for one in tried]
     name, namespace = (str(metadata.get(field) or "") for field in ("name", "namespace"))
     status = document["status"]
     states, conditions = (status.get(field) or () for field in ("containerStatuses", "conditions"))
@@ -112,8 +123,20 @@ def read_pod(document: Mapping[str, Any], port: int = 0, path: str = "/metrics")
         name, tuple(filter(None, endpoints)), namespace, node=str(spec.get("nodeName") or ""),
         is_ready=all(one.get("status") == "True" for one in conditions if one.get("type") == "Ready"),
         crashes=sum(int(one.get("restartCount") or 0) for one in states) + down, is_down=bool(down),
-        probe_paths=paths, probe_periods=periods, has_sidecar=bool(sidecar),
+        probe_paths=paths, probe_periods=periods, has_sidecar=bool(sidecar), guesses=tuple(filter(None, guesses)),
     )  # fmt: skip
+
+
+def _guess_ports(containers: Sequence[Mapping[str, Any]]) -> list[int]:
+    """The ports that can have metrics, the most likely first."""
+    declared = [port for container in containers for port in (container.get("ports") or ())[:_MAX_CONTAINERS]]
+    named = [
+        (str(one.get("name") or ""), int(one["containerPort"]))
+        for one in declared
+        if one.get("protocol", "TCP") == "TCP"
+    ]
+    found = [number for fits in (_METRICS_PORT.search, _HTTP_PORT.fullmatch) for name, number in named if fits(name)]
+    return list(dict.fromkeys(found))[:_MAX_GUESSED_PORTS]
 
 
 def _is_down(container: Mapping[str, Any]) -> bool:

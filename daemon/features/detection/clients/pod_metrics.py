@@ -1,6 +1,7 @@
 """Reads request counters from the metrics endpoints of application pods and gateway pods."""
 
 import asyncio
+import dataclasses
 import functools
 from collections import defaultdict
 from collections.abc import Callable, Mapping, Sequence
@@ -19,6 +20,7 @@ from daemon.model._request_families import (
     Outcome,
     find_outcome,
     is_failure,
+    is_refusal,
 )
 from daemon.model.measurements import MeasuredPod, RequestCounters
 from daemon.model.route import Service
@@ -47,13 +49,17 @@ def read_services(text: str) -> dict[Service, RequestCounters]:
 
 def _add_up(counter: str, series: list[str]) -> dict[Service, RequestCounters]:
     totals = defaultdict[Service, dict[Outcome, float]](lambda: dict.fromkeys(Outcome, 0.0))
+    others = defaultdict[Service, float](float)
     for line in series:
         name, _, number = line.rpartition("} ")
         value, counted = read_count(number), _read_labels(name)
         if value is not None and counted is not None and counted.outcome is not Outcome.UNKNOWN:
             totals[counted.service][counted.outcome] += value
+            others[counted.service] += value if counted.outcome is Outcome.REJECTED and not counted.is_refusal else 0.0
     return {
-        service: RequestCounters(sum(one.values()), one[Outcome.FAILED], (), counter, one[Outcome.REJECTED])
+        service: RequestCounters(
+            sum(one.values()), one[Outcome.FAILED], (), counter, one[Outcome.REJECTED], other_rejected=others[service]
+        )
         for service, one in totals.items()
     }
 
@@ -63,6 +69,7 @@ class _Counted(NamedTuple):
 
     service: Service
     outcome: Outcome
+    is_refusal: bool
 
 
 @functools.lru_cache(_MAX_GATEWAY_SERIES)
@@ -76,7 +83,7 @@ def _read_labels(series: str) -> _Counted | None:
     labels = {name.strip(",= "): value for name, value in zip(parts[::2], parts[1::2], strict=False)}
     find_service, status = _FAMILIES[counter]
     service = find_service(labels)
-    return _Counted(service, find_outcome(labels, status)) if service is not None else None
+    return _Counted(service, find_outcome(labels, status), is_refusal(labels, status)) if service is not None else None
 
 
 def _find_istio_service(labels: Mapping[str, str]) -> Service | None:
@@ -139,6 +146,9 @@ _BURST_SECONDS = 2.0
 _RECONNECT_SECONDS = 3
 """In one of so many seconds, each read of an application uses a new connection. An open connection always reaches the
 same worker, which would hide that there are others."""
+_GUESS_AGAIN_SECONDS = 30.0
+"""After no port of a pod had metrics. The application counts each wrong guess as a request."""
+_MAX_GUESSED_PODS = 10_000
 
 
 class PodMetricsClient:
@@ -165,13 +175,13 @@ class PodMetricsClient:
         self._parsing_of = defaultdict[str, asyncio.Lock](asyncio.Lock)
         self._next_parsing_of = defaultdict[str, float](float)
         """Time of the event loop from which the next large answer can be parsed."""
+        self._guessed: dict[tuple[str, ...], tuple[str, float]] = {}
+        """By the guesses of a pod: the right one, or else when to try them again."""
 
     async def read(self, pod: MeasuredPod) -> RequestCounters:
         """The counters since the pod's start. Raises Unavailable, or Rejected if it has no metrics of requests."""
         if not pod.endpoints:
-            raise errors.Rejected(
-                f"pod {pod.name}: no sidecar of Istio or Linkerd, and no annotation prometheus.io/port"
-            )
+            return await self._read_guess(pod)
         problem: errors.ExternalError = errors.Rejected(
             f"pod {pod.name}: no metrics of requests; if it has its own, name them in detection.metrics"
         )
@@ -193,6 +203,30 @@ class PodMetricsClient:
         if idle is None:
             raise problem
         return idle
+
+    async def _read_guess(self, pod: MeasuredPod) -> RequestCounters:
+        key, now = (pod.name, *pod.guesses), asyncio.get_running_loop().time
+        known, not_before = self._guessed.get(key, ("", 0.0))
+        if len(self._guessed) >= _MAX_GUESSED_PODS:
+            self._guessed.clear()
+        for endpoint in pod.guesses if not known and now() >= not_before else ():
+            try:
+                if await self._read_endpoint(pod, endpoint, is_sidecar=False) is None:
+                    continue
+            except (TimeoutError, errors.Unavailable):
+                continue
+            except errors.Rejected:
+                pass  # it has metrics, and the read below says what is wrong with them
+            known = endpoint
+            break
+        if not known:
+            self._guessed[key] = "", not_before if now() < not_before else now() + _GUESS_AGAIN_SECONDS
+            raise errors.Rejected(
+                f"pod {pod.name}: no sidecar of Istio or Linkerd, no annotation prometheus.io/port, and no known "
+                "metrics of requests on the ports of its containers"
+            )
+        self._guessed[key] = known, 0.0
+        return await self.read(dataclasses.replace(pod, endpoints=(known,)))
 
     async def _read_endpoint(self, pod: MeasuredPod, endpoint: str, *, is_sidecar: bool) -> RequestCounters | None:
         reconnects = not is_sidecar and int(asyncio.get_running_loop().time()) % _RECONNECT_SECONDS == 0

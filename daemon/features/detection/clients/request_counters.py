@@ -34,6 +34,7 @@ class _Meaning(NamedTuple):
     is_monitoring: bool
     has_path: bool
     is_grpc_call: bool
+    is_refusal: bool
 
 
 _meanings: dict[int, _Meaning | None] = {}
@@ -123,10 +124,12 @@ class _Answer:
         is_application = family not in families.PROXY_FAMILIES
         if not series and (not is_application or family.counter in self._lines):
             return None
-        counts = dict.fromkeys(Outcome, 0.0)
+        counts, other_rejected = dict.fromkeys(Outcome, 0.0), 0.0
         for meaning, _, value in series:
             self.has_grpc_calls |= meaning.is_grpc_call and not meaning.is_monitoring
-            counts[meaning.outcome] += 0.0 if meaning.is_monitoring or meaning.is_grpc_call else value
+            if not meaning.is_monitoring and not meaning.is_grpc_call:
+                counts[meaning.outcome] += value
+                other_rejected += value if meaning.outcome is Outcome.REJECTED and not meaning.is_refusal else 0.0
         counts[Outcome.FAILED] += sum(value for _, _, value in self._series(family, family.exceptions))
         if counts.pop(Outcome.UNKNOWN) > _MAX_UNKNOWN * sum(counts.values()):
             raise errors.Rejected(families.describe_unknown_status(family))
@@ -141,7 +144,7 @@ class _Answer:
         return RequestCounters(
             sum(counts.values()), counts[Outcome.FAILED], tuple(sorted(buckets.items())), family.counter,
             counts[Outcome.REJECTED], duration * family.seconds, is_application, is_application and not has_paths,
-            sum(filter(None, self._in_progress)) if has_gauge else math.inf,
+            sum(filter(None, self._in_progress)) if has_gauge else math.inf, other_rejected,
         )  # fmt: skip
 
     def _series(self, family: Family, name: str) -> Iterator[tuple[_Meaning, str, float]]:
@@ -173,6 +176,7 @@ class _Answer:
             families.is_monitoring(labels, self._paths),
             "grpc_service" in labels or any("/" in path for path in families.find_paths(labels)),
             families.is_grpc_call(family, labels),
+            families.is_refusal(labels, family.status),
         )
 
 

@@ -5,13 +5,14 @@ import math
 from collections.abc import Mapping, Sequence
 
 from daemon.features.detection.policy import persistence
-from daemon.model.measurements import MeasuredPod
+from daemon.model.measurements import MeasuredPod, PodInterval
 from daemon.parsing.formats import describe_duration
 
 # -- completed requests
 #
 # Stable can get requests that do not follow the weight, for example from clients that bypass the route. A low share
-# alone is therefore no fault. It is one if the canary completes almost nothing, or far less than it did before.
+# alone is therefore no fault, and neither is a canary that no sticky client reaches.
+# Only the requests in progress show a hang.
 
 _OF_WEIGHT, _OF_EARLIER = 0.02, 0.25
 _MEMORY_SECONDS = 30.0
@@ -21,6 +22,9 @@ _SUSPECTED_REQUESTS, _CONFIRMED_REQUESTS = 20, 100
 _MIN_RATE = 1.0
 """Missing requests per second. Health checks of load balancers, which only reach stable, can explain fewer."""
 _SIGNIFICANT = 3.0
+_LATEST_REQUESTS = 100.0
+_EXACT = 1000.0
+"""A weight is no sample, so it counts as many requests."""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
@@ -46,16 +50,18 @@ class Completions:
     earlier: _Period = _Period()
     gap: _Period = _Period()
     weight: float = 0.0
+    latest: _Period = _Period()
+    """About the last hundred requests."""
 
     def add(self, canary: float, stable: float, seconds: float, weight: float) -> "Completions":
         """``weight`` in percent, above 0 and below 100."""
         if weight < self.weight:
             return Completions(weight=weight)
         new = _Period(seconds, canary, stable, stable * weight / (100 - weight))
-        gap = self.gap.add(new)
+        gap, latest = self.gap.add(new), self.latest.add(new, math.exp(-min(stable, new.expected) / _LATEST_REQUESTS))
         if gap.canary < self._usual(gap) * (_OF_EARLIER if self._has_served else _OF_WEIGHT):
-            return Completions(self.earlier, gap, weight)
-        return Completions(self.earlier.add(gap, math.exp(-gap.seconds / _MEMORY_SECONDS)), _Period(), weight)
+            return Completions(self.earlier, gap, weight, latest)
+        return Completions(self.earlier.add(gap, math.exp(-gap.seconds / _MEMORY_SECONDS)), _Period(), weight, latest)
 
     @property
     def _has_served(self) -> bool:
@@ -88,12 +94,50 @@ class Completions:
         ratio = persistence.log_ratio((recent.stable + least, least), (recent.stable + recent.canary, recent.canary))
         return ratio >= _SIGNIFICANT
 
+    def is_above(self, share: float) -> bool:
+        """Whether the latest requests show that the canary completes more than this part of those of its weight."""
+        latest, least = self.latest, share * self.latest.expected
+        by_weight = (latest.stable + least) * _EXACT, least * _EXACT
+        return persistence.log_ratio((latest.stable + latest.canary, latest.canary), by_weight) >= _SIGNIFICANT
+
     def describe(self) -> str:
-        period = self.gap if self.is_suspected else self.earlier.add(self.gap)
+        period = self.gap if self.is_suspected else self.latest
         return (
             f"the canary completed {period.canary:,.0f} requests in {describe_duration(period.seconds)}, and its "
             f"weight of {self.weight:g}% means about {period.expected:,.0f}: requests hang, or do not reach it"
         )
+
+
+_IDLE_REQUESTS = 2
+"""In progress in a pod without users: a probe, and the read of its metrics."""
+_MIN_WAITING, _TIMES_STABLE_WAITING, _HANGING_SECONDS = 3, 2.0, 10.0
+
+
+@dataclasses.dataclass(frozen=True, slots=True)
+class Backlog:
+    """``requests`` are in progress on the canary. For ``seconds``, each pod has had far more than a stable pod."""
+
+    requests: float = 0.0
+    seconds: float = 0.0
+
+    def add(self, canary: Sequence[PodInterval], stable: Sequence[PodInterval], seconds: float) -> "Backlog":
+        new, old = (
+            [pod.counters.in_progress for pod in pods if pod.counters.in_progress < math.inf]
+            for pods in (canary, stable)
+        )
+        waiting = sum(new) - _IDLE_REQUESTS * len(new)
+        if waiting < max(_MIN_WAITING, _TIMES_STABLE_WAITING * max(old, default=0.0) * len(new)):
+            return Backlog()
+        return Backlog(waiting, self.seconds + seconds)
+
+    def shows_hang(self, completions: Completions, request_seconds: float, min_share: float) -> bool:
+        """Whether requests are missing because they wait. A slow canary completes all of them in the end."""
+        if self.requests and completions.is_confirmed(request_seconds):
+            return True
+        latest = completions.latest
+        wait = _HANGING_SECONDS + request_seconds
+        is_stuck = self.seconds >= _CONFIRMED_SECONDS and self.requests * latest.seconds > wait * latest.canary
+        return is_stuck and not completions.is_above(min_share) and latest.expected >= _SUSPECTED_REQUESTS
 
 
 # -- crashes

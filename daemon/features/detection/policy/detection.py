@@ -1,16 +1,19 @@
 """Chooses the canaries to measure, compares their requests with those of stable, and finds a canary that is worse.
 
 Tests of failed, rejected and slow requests run side by side, and share the probability of a false alarm. First evidence
-is a suspicion, which holds the weight. Evidence that persists is a finding.
+is a suspicion, which holds the weight. Evidence that persists is a finding if the release is certainly the cause:
+server errors, a 401 or 404 for most requests, or requests that hang. Identical code can be slower, get other client
+errors, or get few requests, so a person decides about these.
 """
 
 import dataclasses
+import enum
 import math
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from typing import Generic, TypeVar
 
 from daemon.features.detection.policy import latency, outcome_test, persistence, sequential_test
-from daemon.features.detection.policy.availability import Completions
+from daemon.features.detection.policy.availability import Backlog, Completions
 from daemon.features.detection.policy.latency import LatencyTest
 from daemon.features.detection.policy.outcome_test import OutcomeTest
 from daemon.features.detection.policy.persistence import Allowance, Tallies
@@ -34,14 +37,21 @@ _BURST_SECONDS, _LONG_BURST_SECONDS, _DRIFT_SECONDS = 5.0, 10.0, 45.0
 """How long a healthy pod can fail; be lost or reject requests; be a little slower."""
 _SLOW_SPELL_SECONDS = 36.0
 """How long a healthy pod can be slow if others are not, or if stable's pods have slow spells, too."""
-_IDLE_REQUESTS = 2
-"""In progress in a pod without users: a probe, and the read of its metrics."""
+_WARM_UP_RATE, _MAX_STRETCH = 10.0, 10.0
+"""A second of a pod's warm-up lasts until it has served so many requests, and at most so many seconds. Requests fill
+caches, time does not."""
+_TIMES_MEAN, _MIN_MEAN_SECONDS = 2.0, 0.005
+"""A check does not pass if requests take so many times as long on average, and so much longer."""
 _RELATIVE_TOLERANCE = 0.5
 _REJECTED = Allowance(0.1, _LONG_BURST_SECONDS, is_burst_shared=True)
 """Clients cause most rejections, so only a large difference counts."""
 _OVERLOAD = 1.3
 """A canary pod with this many times the requests of a stable pod can be slow only because of them."""
 _SAME_MEAN = 0.1
+_MIN_TIMED = 0.25
+"""The part of the requests that must be in the histogram. Envoy adds them only every 5 seconds."""
+_MIN_EXPECTED = 50
+"""With fewer requests, not even a healthy canary can show that it completes its share."""
 _CHANCE_DEVIATIONS = 4.0
 _MIN_SECONDS, _MIN_SECONDS_OF_ONE_POD = 2.0, 8.0
 """The median times to a finding with very many requests."""
@@ -58,6 +68,12 @@ _DAY_SECONDS = 86_400.0
 _SUSPICIOUS_RISE = 1.0
 
 _ByPod = tuple[tuple[str, float], ...]
+
+
+class _Level(enum.Enum):
+    SUSPECTED = enum.auto()
+    LASTING = enum.auto()
+    FAULT = enum.auto()
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
@@ -77,13 +93,25 @@ class _Load:
     per_pod: float = 0.0
     timed: float = 0.0
     duration: float = 0.0
+    requests: float = 0.0
+    refused: float = 0.0
+    """With 401 or 404."""
+    histogram: RequestCounters = NO_COUNTERS
 
     def add(self, counters: RequestCounters, pods: int, kept: float) -> "_Load":
         return _Load(
             self.per_pod * kept + counters.requests / max(pods, 1),
             self.timed * kept + _timed_requests(counters),
             self.duration * kept + counters.duration,
+            self.requests * kept + counters.requests,
+            self.refused * kept + counters.rejected - counters.other_rejected,
+            _decayed(self.histogram, counters, kept),
         )
+
+    @property
+    def mean(self) -> float:
+        """Seconds per request. 0 if it is unknown."""
+        return self.duration / (self.timed or self.requests or math.inf)
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
@@ -113,7 +141,12 @@ class Comparison:
     read_ratio: float = 1.0
     """The fraction of the canary's pods that is read, divided by that of stable's."""
     is_idle: bool = False
-    """All canary pods report that no request of a user is in progress."""
+    """No requests wait on the canary, as far as its pods report them."""
+    backlog: Backlog = dataclasses.field(default_factory=Backlog)
+    served_by_pod: _ByPod = ()
+    """All requests of the canary pods."""
+    counted: tuple[_Load, _Load] = (_Load(), _Load())
+    """As ``loads``, but from the gateways if they are used."""
 
     @property
     def is_suspicious(self) -> bool:
@@ -144,31 +177,30 @@ def add_interval(
 ) -> Comparison:
     """Adds what the pods of both versions served in the same ``seconds``, and what ``gateway`` sent to them. Without
     ``split``, the number of completed requests is not compared with the weight."""
-    of_pods = _total(canary), _total(stable)
+    so_far = dict(before.served_by_pod)
+    so_far |= {pod.pod: so_far.get(pod.pod, 0.0) + pod.counters.requests for pod in canary}
+    canary = [_with_age(pod, so_far[pod.pod]) for pod in canary]
+    backlog, of_pods = before.backlog.add(canary, stable, seconds), (_total(canary), _total(stable))
     served, baseline = of_pods if gateway is None else (gateway.canary, gateway.stable)
     failed = failures_by_location(canary, stable)
     failures = before.failures.add(
         failed, _failures(stable), seconds, _failure_allowance(canary, limits), _threshold(limits, _FAILURES_PART)
     )
     completions, scales = Completions(), (1.0, 1.0)
-    # A gateway that has never counted the canary may know it by another name.
-    is_counted = (canary and stable) or (gateway and before.total.canary)
+    is_counted = (canary and stable) or (gateway and before.total.canary)  # else a gateway may use another name
     if split is not None and 0 < split.weight < 100 and limits.min_share and is_counted:
         scales = scales if gateway else (split.canary_pods / len(canary), split.stable_pods / len(stable))
         completions = before.completions.add(
             served.requests * scales[0], baseline.requests * scales[1], seconds, split.weight
         )
-    rejections = before.rejections
-    if served.rejected or baseline.rejected or rejections.evidence.seconds:
-        tallies = [{"": (one.requests, min(one.rejected, one.requests))} for one in (served, baseline)]
-        rejections = rejections.add(tallies[0], tallies[1], seconds, _REJECTED, _threshold(limits, _OTHER_PART))
     kept = min(math.exp(-seconds / _RATE_MEMORY_SECONDS), before.seconds / (before.seconds + seconds))
     recent = math.exp(-seconds / _POD_MEMORY_SECONDS)
+    loads = before.loads[0].add(of_pods[0], len(canary), recent), before.loads[1].add(of_pods[1], len(stable), recent)
     return dataclasses.replace(
         _add_durations(before, canary, stable, seconds, limits) if of_pods[1].buckets else before,
         failures=failures,
         gateway_failures=_add_gateway(before.gateway_failures, gateway, seconds, limits),
-        rejections=rejections,
+        rejections=_add_rejections(before.rejections, served, baseline, seconds, limits),
         completions=completions,
         total=before.total + _to_counts(served, baseline),
         seconds=before.seconds + seconds,
@@ -178,15 +210,22 @@ def add_interval(
             before.rates[0] * kept + served.requests / seconds * (1 - kept),
             before.rates[1] * kept + baseline.requests / seconds * (1 - kept),
         ),
-        loads=(
-            before.loads[0].add(of_pods[0], len(canary), recent),
-            before.loads[1].add(of_pods[1], len(stable), recent),
-        ),
+        loads=loads,
+        counted=(before.counted[0].add(served, 1, recent), before.counted[1].add(baseline, 1, recent))
+        if gateway
+        else loads,
         interval=before.interval * kept + seconds * (1 - kept),
         independent_pods=len(failed),
         read_ratio=scales[1] / scales[0],
-        is_idle=bool(canary) and all(pod.counters.in_progress <= _IDLE_REQUESTS for pod in canary),
+        is_idle=not backlog.requests,
+        backlog=backlog,
+        served_by_pod=tuple(so_far.items()),
     )
+
+
+def _with_age(pod: PodInterval, served: float) -> PodInterval:
+    age = max(served / _WARM_UP_RATE, pod.seconds_serving / _MAX_STRETCH)
+    return dataclasses.replace(pod, seconds_serving=age) if age < pod.seconds_serving < math.inf else pod
 
 
 def failures_by_location(canary: Sequence[PodInterval], stable: Sequence[PodInterval]) -> Tallies:
@@ -200,6 +239,15 @@ def failures_by_location(canary: Sequence[PodInterval], stable: Sequence[PodInte
 
 def _failures(pods: Sequence[PodInterval]) -> Tallies:
     return {pod.pod: (pod.counters.requests, _failed(pod.counters)) for pod in pods}
+
+
+def _add_rejections(
+    test: OutcomeTest, served: RequestCounters, baseline: RequestCounters, seconds: float, limits: DetectionLimits
+) -> OutcomeTest:
+    if not (served.rejected or baseline.rejected or test.evidence.seconds):
+        return test
+    tallies = [{"": (one.requests, min(one.rejected, one.requests))} for one in (served, baseline)]
+    return test.add(tallies[0], tallies[1], seconds, _REJECTED, _threshold(limits, _OTHER_PART))
 
 
 def _add_gateway(
@@ -241,7 +289,12 @@ def _timed_requests(counters: RequestCounters) -> float:
 
 def find_fault(comparison: Comparison, limits: DetectionLimits) -> RequestFinding | None:
     """The finding, if the evidence suffices and persists."""
-    return next((found for found, is_confirmed in _find_differences(comparison, limits) if is_confirmed), None)
+    return next((found for found, level in _find_differences(comparison, limits) if level is _Level.FAULT), None)
+
+
+def find_lasting_difference(comparison: Comparison, limits: DetectionLimits) -> RequestFinding | None:
+    """A confirmed difference that a healthy canary can have too."""
+    return next((found for found, level in _find_differences(comparison, limits) if level is _Level.LASTING), None)
 
 
 def find_suspicion(comparison: Comparison, limits: DetectionLimits) -> str:
@@ -251,15 +304,24 @@ def find_suspicion(comparison: Comparison, limits: DetectionLimits) -> str:
 
 def find_doubt(comparison: Comparison, limits: DetectionLimits) -> str:
     """Why few failures do not show that the canary is healthy, even without a suspicion. Empty if they do."""
-    if comparison.completions.is_below(limits.min_share):
-        return f"{comparison.completions.describe()}; if stable has other clients, lower detection.min_share"
+    completions, (canary, stable) = comparison.completions, comparison.loads
+    is_unproved = completions.latest.expected >= _MIN_EXPECTED and not completions.is_above(limits.min_share)
+    if is_unproved or completions.is_below(limits.min_share):
+        return f"{completions.describe()}; if stable has other clients, lower detection.min_share"
+    if any(one.histogram.buckets and one.timed < _MIN_TIMED * one.requests for one in (canary, stable)):
+        return "the durations of the requests are not known yet"
+    # A warm-up is no excuse here: it only delays the check.
+    limit = latency.find_slow_limit(canary.histogram, stable.histogram, limits.latency_tolerance)
+    if limit is not None and not _has_same_mean(canary, stable):
+        return f"more requests take longer than {_milliseconds(limit)} on the canary than on stable"
+    if stable.mean and canary.mean > max(_TIMES_MEAN * stable.mean, stable.mean + _MIN_MEAN_SECONDS):
+        return f"requests take {canary.mean * 1000:.0f} ms on the canary, and {stable.mean * 1000:.0f} ms on stable"
     if comparison.rejections.rise > _SUSPICIOUS_RISE:
         return describe_counts(comparison.rejections.lifetime, "got a client error")
     return ""
 
 
-def _find_differences(comparison: Comparison, limits: DetectionLimits) -> Iterator[tuple[RequestFinding, bool]]:
-    """Each difference, and whether it is confirmed."""
+def _find_differences(comparison: Comparison, limits: DetectionLimits) -> Iterator[tuple[RequestFinding, _Level]]:
     for test in (comparison.failures, comparison.gateway_failures):
         if (found := test.difference) is not None:
             notes = _describe_pod(comparison.failed_by_pod) + _describe_overload(comparison)
@@ -268,13 +330,19 @@ def _find_differences(comparison: Comparison, limits: DetectionLimits) -> Iterat
                     "; if requests fail independently, a false alarm this strong happens once in "
                     f"{1 / limits.false_alarm:,.0f} revisions at most"
                 )
-            yield RequestFinding(describe_counts(found.counts) + notes), found.is_confirmed
+            yield RequestFinding(describe_counts(found.counts) + notes), _level(found.is_confirmed, is_fault=True)
     if (found := comparison.rejections.difference) is not None:
         text = describe_counts(found.counts, "got a client error")
-        yield RequestFinding(text), found.is_confirmed and not _are_additional(found.counts, comparison)
-    if comparison.completions.is_suspected:
-        is_confirmed = comparison.completions.is_confirmed(_request_seconds(comparison.histogram))
-        yield RequestFinding(comparison.completions.describe()), is_confirmed and not comparison.is_idle
+        is_fault = _refuses_most(*comparison.counted) and not _are_additional(found.counts, comparison)
+        yield RequestFinding(text), _level(found.is_confirmed, is_fault=is_fault)
+    completions, usual = comparison.completions, _request_seconds(comparison.histogram)
+    if comparison.backlog.shows_hang(completions, usual, limits.min_share):
+        yield (
+            RequestFinding(f"{completions.describe()}; {comparison.backlog.requests:,.0f} are in progress"),
+            _Level.FAULT,
+        )
+    elif completions.is_suspected:
+        yield RequestFinding(completions.describe()), _level(completions.is_confirmed(usual), is_fault=False)
     for slow in (comparison.latency, comparison.typical_latency):
         if (found := slow.test.difference) is not None and not _has_same_mean(*comparison.loads):
             overload = _describe_overload(comparison)
@@ -284,7 +352,20 @@ def _find_differences(comparison: Comparison, limits: DetectionLimits) -> Iterat
                 text += "; its pods may still warm up"
             is_uneven = slow.test.clusters.has_bursts or found.is_clustered or _is_one_pod(comparison.slow_by_pod)
             may_end = is_uneven and found.seconds < _SLOW_SPELL_SECONDS
-            yield RequestFinding(text, is_latency=True), found.is_confirmed and not overload and not may_end
+            yield (
+                RequestFinding(text, is_latency=True),
+                _level(found.is_confirmed and not overload and not may_end, is_fault=False),
+            )
+
+
+def _level(is_confirmed: bool, *, is_fault: bool) -> _Level:
+    return _Level.SUSPECTED if not is_confirmed else _Level.FAULT if is_fault else _Level.LASTING
+
+
+def _refuses_most(canary: _Load, stable: _Load) -> bool:
+    """Whether most requests get a 401 or 404 on the canary, and at most half as many on stable."""
+    shares = [one.refused / (one.requests or math.inf) for one in (canary, stable)]
+    return shares[0] > max(0.5, 2 * shares[1])
 
 
 def _describe_pod(by_pod: _ByPod) -> str:

@@ -20,6 +20,7 @@ _TAIL_SHARE, _TYPICAL_SHARE, _MAX_TYPICAL_SHARE = 0.05, 0.35, 0.9
 _HYSTERESIS = 0.02
 _MIN_REQUESTS = 200
 _MIN_SHARE = 1e-5
+_SIGNIFICANT = 3.0
 _RECENT_SECONDS = 20.0
 _IMPROVING = 0.75
 """A pod still warms up if its recent excess of slow requests is less than this part of its average one."""
@@ -62,6 +63,20 @@ def _allowed_excess(shares: Shares, limit: float) -> float:
         return 0.0
     here, there = (_NORMAL.inv_cdf(min(max(shares[one], _MIN_SHARE), 1 - _MIN_SHARE)) for one in (limit, other))
     return _NORMAL.cdf(here + (there - here) * math.log(MAX_SLOWDOWN) / math.log(limit / other)) - shares[limit]
+
+
+def find_slow_limit(canary: RequestCounters, stable: RequestCounters, tolerance: float) -> float | None:
+    """A limit that significantly more requests exceed on the canary, beyond ``MAX_SLOWDOWN`` and the ``tolerance``."""
+    new, old = dict(canary.buckets), dict(stable.buckets)
+    if not new.get(math.inf) or not old.get(math.inf):
+        return None
+    shares = {limit: 1 - count / old[math.inf] for limit, count in old.items() if 0 < limit < math.inf}
+    for limit in sorted(shares.keys() & new.keys(), reverse=True):
+        allowed = min(1.0, shares[limit] + max(tolerance, _allowed_excess(shares, limit)))
+        slow = new[math.inf], new[math.inf] - new[limit]
+        if persistence.log_ratio(slow, (old[math.inf], allowed * old[math.inf])) >= _SIGNIFICANT:
+            return limit
+    return None
 
 
 def count_slow(pods: Sequence[PodInterval], limit: float | None) -> Tallies:

@@ -12,6 +12,7 @@ from collections.abc import Iterable, Iterator
 
 from daemon.core.correlation import missed_alerts, versions
 from daemon.core.rollback.policy.messages import pullback_command
+from daemon.model import _suspicion
 from daemon.model.canary import Canary, CanaryPhase
 from daemon.model.decision import Reason
 from daemon.model.gate import ACCEPTANCE_GATES, WebhookType
@@ -130,6 +131,32 @@ def build_gate_notice(
         buttons=(Button.APPROVE, Button.NOT_YET) if waits_for_approval(gate) else (),
     )  # fmt: skip
     return _build_notice(gate_notice_key(record, gate), summary, style, now)
+
+
+# -- differences that the detection does not roll back
+
+
+def build_difference_notice(
+    record: CanaryRevision, canary: Canary, style: ChannelStyle, severity: Severity
+) -> Notice | None:
+    """``None`` if the revision under analysis has no lasting difference, and for an incident service."""
+    check = next((one for one in record.checks if one.holds_weight and _suspicion.is_lasting(one.detail)), None)
+    if check is None or record.is_ended or record.revision != canary.revision or not canary.is_under_analysis:
+        return None
+    key = f"difference-{record.attempt}"
+    effect = "its weight is held" if _suspicion.can_hold(canary) else "nothing holds its weight"
+    commands = (pullback_command("rollback", canary.ref, "--reason ..."), pullback_command("status", canary.ref))
+    summary = _build_summary(
+        record, canary, key, severity,
+        state=RollbackState.ACTION_REQUIRED,
+        title=f"{canary.ref} differs from stable, and {effect}",
+        summary=f"{versions.describe_revision(record.version, record.revision)}: {check.detail}",
+        facts=(),
+        commands=commands,
+        received_at=check.at,
+    )  # fmt: skip
+    notice = _build_notice(key, summary, style, check.at)
+    return notice and dataclasses.replace(notice, text=f"{summary.title}. {summary.description}")
 
 
 # -- alerts without a match

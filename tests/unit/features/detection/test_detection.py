@@ -84,7 +84,7 @@ def test_slow_requests_are_found_in_histograms_that_envoy_updates_every_5_second
 ) -> None:
     release = Release(random.Random(2), canary_pods=pods, histogram_seconds=histogram_seconds)
     release.disturbances = [Disturbance(70.0, 110.0, 0.3, f"canary-{pod}", is_slow=True) for pod in range(pods)]
-    assert 70 < seconds_to_finding(release, 110.0)[0] <= 70 + longest
+    assert 70 < seconds_to_finding(release, 110.0, find=detection.find_lasting_difference)[0] <= 70 + longest
 
 
 @pytest.mark.parametrize(("has_lost_pod", "shortest", "longest"), [(False, 5, 8), (True, 9, 20)])
@@ -107,7 +107,7 @@ def test_requests_that_reach_no_pod_are_found_at_the_gateway(
 def test_a_slow_pod_among_fast_ones_takes_longer() -> None:
     release = Release(random.Random(1), canary_pods=4)
     release.disturbances = [Disturbance(70.0, 120.0, 1.0, "canary-0", is_slow=True)]
-    assert 80 < seconds_to_finding(release, 120.0)[0] < 110
+    assert 80 < seconds_to_finding(release, 120.0, find=detection.find_lasting_difference)[0] < 110
 
 
 def test_slow_requests_are_found_after_the_warm_up() -> None:
@@ -117,7 +117,8 @@ def test_slow_requests_are_found_after_the_warm_up() -> None:
         comparison = detection.add_interval(
             comparison, [_pod("canary", 50, slow, second)], [_pod("stable", 450, 0.02, math.inf)], 1.0, _LIMITS
         )
-        found = detection.find_fault(comparison, _LIMITS)
+        assert detection.find_fault(comparison, _LIMITS) is None
+        found = detection.find_lasting_difference(comparison, _LIMITS)
         if found is not None:
             assert 80 <= second < 90
             assert found.is_latency

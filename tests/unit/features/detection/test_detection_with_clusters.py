@@ -6,7 +6,7 @@ import statistics
 import pytest
 
 from daemon.features.detection.policy import detection
-from daemon.model.measurements import GatewayInterval, RequestCounters, TrafficSplit
+from daemon.model.measurements import GatewayInterval, RequestCounters, RequestFinding, TrafficSplit
 from tests.support.traffic.traffic_models import FAULTS, LIMITS, MODELS, Traffic, delay, false_rollback
 
 
@@ -24,7 +24,8 @@ def test_healthy_releases_are_not_found_worse(model, seeds):
         ("all hang", 1, 0, 3, 15),
         ("all hang", 2, 30, 3, 15),
         ("all get 404", 1, 0, 3, 15),
-        ("30% slower", 2, 0, 3, 300),
+        ("half hang", 2, 30, 3, 20),
+        ("30% slower (notice only)", 2, 0, 3, 300),
     ],
 )
 def test_median_delay(fault, pods, began, runs, seconds):
@@ -74,9 +75,43 @@ def test_clusters_that_only_a_canary_with_little_traffic_meets(model, seed):
 
 
 @pytest.mark.parametrize("at_first", [0, 50])
-def test_a_gateway_alone_shows_a_hang_only_if_it_has_counted_the_canary(at_first):
+def test_a_gateway_alone_shows_missing_requests_only_if_it_has_counted_the_canary(at_first):
     comparison = detection.Comparison()
     for second in range(30):
         gateway = GatewayInterval(RequestCounters(at_first if second < 10 else 0), RequestCounters(450))
         comparison = detection.add_interval(comparison, (), (), 1.0, LIMITS, gateway, split=TrafficSplit(10, 0, 0))
-    assert bool(detection.find_fault(comparison, LIMITS)) is bool(at_first)
+    assert bool(detection.find_lasting_difference(comparison, LIMITS)) is bool(at_first)
+    assert detection.find_fault(comparison, LIMITS) is None
+
+
+@pytest.mark.parametrize("model", ["cold_cache", "rate_limit"])
+def test_differences_of_identical_code_only_hold_the_weight(model):
+    traffic = Traffic(1, canary_rate=30, weight=5, canary_pods=1)
+    MODELS[model](traffic)
+    traffic.interval = 1.0
+    *_, last = comparisons = list(traffic.comparisons())
+    assert detection.find_lasting_difference(last, LIMITS)
+    assert not any(detection.find_fault(one, LIMITS) for one in comparisons)
+
+
+def test_the_warm_up_lasts_longer_with_few_requests():
+    def seconds_to_suspicion(rate):
+        traffic = Traffic(1, canary_rate=rate, weight=5, canary_pods=1)
+        MODELS["cold_cache"](traffic)
+        traffic.interval = 1.0
+        return traffic.find(find=lambda one, _: one.latency.test.difference and RequestFinding(""))[0]
+
+    assert 60 <= seconds_to_suspicion(30) < 80
+    assert 190 <= seconds_to_suspicion(3) < 240
+
+
+@pytest.mark.parametrize("began", [0, 30])
+@pytest.mark.parametrize("fault", ["none", "half hang", "ten times slower"])
+def test_a_check_has_doubts_within_5_seconds_of_a_fault_and_keeps_them(fault, began):
+    traffic = Traffic(2, canary_rate=50, weight=10, canary_pods=2)
+    traffic.add_histograms()
+    for pod in traffic.canary:
+        pod.hangs = [(began, math.inf, 0.5)] * (fault == "half hang")
+        pod.slowdown = lambda at: 10.0 if at >= began and fault == "ten times slower" else 1.0
+    doubts = [bool(detection.find_doubt(one, LIMITS)) for one in traffic.comparisons(70) if one.seconds > began + 5]
+    assert statistics.mean(doubts) == 1 if fault != "none" else statistics.mean(doubts) < 0.05

@@ -16,7 +16,7 @@ from daemon.model.measurements import HOLD_PREFIX, DetectionLimits
 from tests.support.builders import samples
 from tests.support.simulation.virtual_time import run_in_virtual_time
 
-CANARY = samples.canary()
+CANARY = samples.canary(webhook_types=frozenset({"confirm-traffic-increase"}))
 
 
 @dataclasses.dataclass
@@ -117,10 +117,18 @@ def monitored(test):
 @pytest.mark.parametrize(("answer", "text"), [(None, "completed 0 requests"), (404, "client error"), (500, "failed")])
 @monitored
 async def test_a_broken_canary_never_passes_and_is_found_in_15_seconds(release, answer, text):
-    release.new[0].answer = answer
+    release.new[0].answer, release.new[0].gauges = answer, "" if answer else "http_requests_in_flight 40\n"
     assert await release.states(15) == {CheckState.UNDECIDED, CheckState.FAILED}
     assert text in release.check().detail
     assert any(report.startswith(HOLD_PREFIX) for report in release.reports)
+
+
+@pytest.mark.parametrize("answer", [None, 429, 400])
+@monitored
+async def test_a_difference_that_clients_can_cause_only_needs_a_person(release, answer):
+    release.new[0].answer = answer
+    assert await release.states(30) == {CheckState.UNDECIDED}
+    assert release.reports[-1].startswith(f"{HOLD_PREFIX}a lasting difference that causes no rollback")
 
 
 @monitored

@@ -1,0 +1,51 @@
+"""A pod without annotations is read on the ports of its containers."""
+
+import aiohttp
+import pytest
+from aiohttp import web
+from aiohttp.test_utils import TestServer
+
+from daemon import errors
+from daemon.features.detection.clients.pod_client import read_pod
+from daemon.features.detection.clients.pod_metrics import PodMetricsClient
+
+
+def pod(*ports, annotations=None):
+    return read_pod({
+        "metadata": {"name": "web", "annotations": annotations},
+        "spec": {"containers": [{"ports": [{"name": name, "containerPort": number} for name, number in ports]}]},
+        "status": {"phase": "Running", "podIP": "127.0.0.1"},
+    })  # fmt: skip
+
+
+def test_only_ports_of_metrics_and_http_are_tried():
+    ports = ("postgres", 5432), ("http", 8080), ("https", 8443), ("grpc-web", 81), ("http-metrics", 9090)
+    assert [one.split(":")[2] for one in pod(*ports).guesses if one.endswith("0/metrics")] == [
+        "9090/metrics",
+        "8080/metrics",
+    ]
+    assert len(pod(*ports).guesses) == 6
+    assert pod(*ports, annotations={"prometheus.io/scrape": "false"}).guesses == ()
+
+
+@pytest.mark.parametrize("path", ["/actuator/prometheus", "/elsewhere"])
+async def test_wrong_guesses_are_not_repeated_with_each_read(path):
+    missed = []
+
+    async def answer(request):
+        if request.path == path:
+            return web.Response(text='http_requests_total{code="200"} 7')
+        missed.append(request.path)
+        return web.Response(status=404)
+
+    application = web.Application()
+    application.router.add_get("/{path:.*}", answer)
+    async with TestServer(application, host="127.0.0.1") as server, aiohttp.ClientSession() as session:
+        client, measured = PodMetricsClient(session, timeout=30), pod(("", server.port))
+        for _ in range(3):
+            if path == "/elsewhere":
+                with pytest.raises(errors.Rejected, match="ports of its containers"):
+                    await client.read(measured)
+            else:
+                assert (await client.read(measured)).requests == 7
+    assert len(missed) == len(set(missed)) > 0
