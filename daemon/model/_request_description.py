@@ -11,6 +11,7 @@ from typing import NamedTuple
 from daemon.model import _request_families as families
 from daemon.model._request_families import Family
 from daemon.model.canary import Canary
+from daemon.model.measurements import ChartSource, ComparedVersions, SourceLabel
 from daemon.parsing import promql
 
 HASH_LABEL = "rollouts_pod_template_hash"
@@ -108,6 +109,23 @@ class RequestDescription:
 
     def _select(self, names: str) -> str:
         return select_place(self.place, self.namespace, names)
+
+
+@dataclasses.dataclass(frozen=True, slots=True)
+class DescribedSource(ChartSource):
+    """The pods of one version, as the ``matchers`` select them."""
+
+    description: RequestDescription
+    matchers: str
+
+
+def select_sources(description: RequestDescription, canary: Canary, versions: Sequence[str]) -> ComparedVersions | None:
+    """``versions`` are the version labels of canary and stable. None if no label identifies one of them."""
+    new, old = (description.select(canary, stable=bool(side), version=one) for side, one in enumerate(versions))
+    if new is None or old is None:
+        return None
+    names = SourceLabel.WORKLOAD, description.namespace, description.name
+    return ComparedVersions(DescribedSource(*names, description, new), DescribedSource(*names, description, old))
 
 
 def select_place(place: Place, namespace: str, names: str) -> str:

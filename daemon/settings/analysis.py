@@ -7,6 +7,7 @@ from typing import Annotated, Any, Literal
 import pydantic
 
 from daemon.model import gate
+from daemon.model._request_families import Family, build_family
 from daemon.model.alert import AlertAction, DefaultMode, LabelNames
 from daemon.model.measurements import DetectionLimits, GatewayPods
 from daemon.model.notice import Severity
@@ -308,12 +309,13 @@ class DetectionSettings(Group):
     latency_tolerance: Annotated[float, pydantic.Field(gt=0, le=0.5)] = 0.05
     """The same for requests that are slower than about 95% of stable's."""
     warm_up: Annotated[Seconds, pydantic.Field(gt=0)] = 5.0
-    """How long after its first request a canary pod can fail more requests, because its caches are empty."""
+    """How long after its first request a canary pod can fail more requests, because its caches are empty. Here and in
+    ``latency_warm_up``, a second lasts until the pod has served 10 requests, and at most 10 seconds."""
     warm_up_tolerance: _Fraction = 0.02
     """The additional tolerance at the first request. It decreases to 0 during ``warm_up``."""
     latency_warm_up: Seconds = 60.0
     """How long after its first request slow requests of a canary pod do not count. For four times as long, a
-    difference that can be a warm-up only holds the weight."""
+    difference that can be a warm-up is not confirmed."""
     interval: Annotated[Seconds, pydantic.Field(ge=0.2, le=60)] = 0.33
     """The shortest time between two measurements of a canary."""
     cpu_share: Annotated[float, pydantic.Field(gt=0, le=1)] = 0.15
@@ -321,8 +323,8 @@ class DetectionSettings(Group):
     timeout: Annotated[Seconds, pydantic.Field(gt=0, le=10)] = 1.0
     """How long Pullback waits for the metrics of a pod."""
     port: Annotated[int, pydantic.Field(ge=0, le=65535)] = 0
-    """The port of the metrics in every pod. Default: that of an Istio or Linkerd sidecar, or the annotation
-    ``prometheus.io/port``."""
+    """The port of the metrics in every pod. Default: that of an Istio or Linkerd sidecar, the annotation
+    ``prometheus.io/port``, or a port of its containers."""
     path: Annotated[str, pydantic.Field(pattern="^/")] = "/metrics"
     """The path of the metrics, unless the pod has the annotation ``prometheus.io/path``."""
     gateways: tuple[GatewaySettings, ...] = ()
@@ -341,6 +343,11 @@ class DetectionSettings(Group):
         if self.source is CounterSource.GATEWAYS and not self.gateways:
             raise ValueError("source: gateways needs an entry in gateways")
         return self
+
+    @property
+    def families(self) -> tuple[Family, ...]:
+        """Those of ``metrics``."""
+        return tuple(build_family(one.name, one.status_label, one.histogram) for one in self.metrics)
 
     @property
     def used_gateways(self) -> tuple[GatewayPods, ...]:

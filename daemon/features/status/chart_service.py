@@ -4,13 +4,14 @@ import asyncio
 import datetime
 import math
 from collections import OrderedDict
-from collections.abc import Callable, Collection, Coroutine, Hashable, Iterable, Sequence
+from collections.abc import Awaitable, Callable, Collection, Coroutine, Hashable, Iterable, Sequence
 from typing import Any, TypeVar
 
 from daemon import errors, protocols
 from daemon.core.cluster.store import Store
 from daemon.features.status.policy import canary_health, last_requests
 from daemon.model import measurements
+from daemon.model._request_description import RequestDescription, select_sources
 from daemon.model.canary import Canary, CanaryRef
 from daemon.model.measurements import (
     ChartMetric,
@@ -26,8 +27,10 @@ from daemon.model.rollback import Rollback, Trigger
 NOT_CONFIGURED = (
     "No Prometheus is configured. Set gates.prometheus_url or proof.prometheus_url to see error rates and latencies."
 )
-NOT_COMPARABLE = "Both versions have the same workload and the same Service, so Istio's metrics do not tell them apart."
-NO_SERIES = "Prometheus has no istio_requests_total for this canary in this time."
+NOT_COMPARABLE = (
+    "Both versions have the same workload and the same Service, and no label in Prometheus tells them apart."
+)
+NO_SERIES = "Prometheus has no known metric of requests for this canary in this time."
 
 _OVERVIEW_SECONDS = 900
 _OVERVIEW_POINTS = 60
@@ -44,7 +47,8 @@ Result = TypeVar("Result")
 
 class ChartService:
     """``metrics`` is None if no Prometheus is configured. ``criteria`` returns the queries of a canary's checks for
-    rates over a number of seconds."""
+    rates over a number of seconds. ``describe`` says how Prometheus counts the requests of a canary. Without a
+    description, the charts show the standard metrics of Istio."""
 
     def __init__(
         self,
@@ -53,7 +57,9 @@ class ChartService:
         metrics: protocols.CanaryMetrics | None,
         criteria: Callable[[Canary, float], Sequence[CriterionQuery]],
         clock: protocols.Clock,
+        describe: Callable[[Canary], Awaitable[RequestDescription | None]] | None = None,
     ) -> None:
+        self._describe = describe
         self._criteria = criteria
         self._store = store
         self._metrics = metrics
@@ -68,7 +74,8 @@ class ChartService:
         span = measurements.align_range(
             since.timestamp(), now.timestamp(), points=_OVERVIEW_POINTS, finest=self._finest(since, now)
         )
-        pairs = {ref: pair for ref, pair in self._comparisons(refs) if pair is not None}
+        selected = await asyncio.gather(*(self._select(self._store.canary(ref)) for ref in refs))
+        pairs = {ref: pair for ref, pair in zip(refs, selected, strict=True) if pair is not None}
         document: dict[str, Any] = {"start": span.start, "step": span.step, "problem": None, "canaries": {}}
         sources = frozenset(one for pair in pairs.values() for one in (pair.canary, pair.stable))
         if self._metrics is None:
@@ -96,7 +103,7 @@ class ChartService:
             return document | {"problem": NOT_CONFIGURED}
         if canary is not None:
             document["criteria"] = [await self._criterion(one, span) for one in self._criteria(canary, span.step * 4)]
-        pair = measurements.select_versions(canary) if canary is not None else None
+        pair = await self._select(canary)
         if pair is None:
             return document | {"problem": NOT_COMPARABLE}
         sources = frozenset({pair.canary, pair.stable})
@@ -130,7 +137,7 @@ class ChartService:
 
         None if they are unknown, or if the canary has another revision now."""
         canary, metrics, zeroed_at = self._store.canary(record.canary), self._metrics, record.timeline.zeroed_at
-        pair = measurements.select_versions(canary) if canary and canary.revision == record.revision else None
+        pair = await self._select(canary) if canary and canary.revision == record.revision else None
         if metrics is None or pair is None or zeroed_at is None:
             return None
         zero = zeroed_at.timestamp()
@@ -158,9 +165,7 @@ class ChartService:
     ) -> tuple[datetime.datetime | None, datetime.datetime | None]:
         """Of the canary, as exact as Prometheus scrapes. None where that is unknown."""
         canary = self._store.canary(record.canary)
-        pair = (
-            measurements.select_versions(canary) if canary is not None and canary.revision == record.revision else None
-        )
+        pair = await self._select(canary) if canary is not None and canary.revision == record.revision else None
         if self._metrics is None or pair is None:
             return None, None
         onset = canary_health.began_at(record).timestamp()
@@ -190,11 +195,17 @@ class ChartService:
         # Whole minutes, so that requests at about the same time ask for the same range.
         return min(_OVERVIEW_SECONDS, max(2, math.ceil(age / 60)) * 60)
 
-    def _comparisons(self, refs: Iterable[CanaryRef]) -> Iterable[tuple[CanaryRef, ComparedVersions | None]]:
-        for ref in refs:
-            canary: Canary | None = self._store.canary(ref)
-            if canary is not None:
-                yield ref, measurements.select_versions(canary)
+    async def _select(self, canary: Canary | None) -> ComparedVersions | None:
+        if canary is None:
+            return None
+        try:
+            found = await self._describe(canary) if self._describe is not None else None
+        except errors.ExternalError:
+            found = None  # the read of the series reports the error
+        if found is None:
+            return measurements.select_versions(canary)
+        versions = self._store.version(canary), self._store.stable_version(canary)
+        return select_sources(found, canary, versions) or measurements.select_versions(canary)
 
     async def _criterion(self, query: CriterionQuery, span: ChartRange) -> dict[str, Any]:
         document: dict[str, Any] = {"name": query.name, "min": query.min, "max": query.max, "problem": None}

@@ -1,0 +1,152 @@
+"""The queries of charts and of the proof of zero, from the description of a canary's requests.
+
+Without a description, their base classes ask for the standard metrics of Istio.
+"""
+
+import asyncio
+import datetime
+import math
+from collections.abc import Sequence
+from typing import Any
+
+import aiohttp
+
+from daemon import errors
+from daemon.clients._request_describer import RequestDescriber
+from daemon.clients.access import Access
+from daemon.clients.prometheus import (
+    _PERCENTILES,
+    PrometheusCanaryMetrics,
+    PrometheusTrafficMetrics,
+    _on_grid,
+    _parse_number,
+)
+from daemon.model._request_description import (
+    DescribedSource,
+    Naming,
+    RequestDescription,
+    count_requests,
+    is_rollout,
+    match,
+    select_requests,
+)
+from daemon.model._request_families import FAMILIES, Family
+from daemon.model.canary import Canary, CanaryRef
+from daemon.model.measurements import ChartMetric, ChartRange, ChartSource, Points, Readings
+
+_SOURCES_PER_QUERY = 20
+_MIN_WINDOW_SECONDS, _SCRAPE_JITTER_SECONDS = 60.0, 5.0
+_MONITORING_RATE = 5.0
+"""Requests per second that probes and reads of metrics can cause in one pod, if no label tells them apart."""
+_UNCLEAR_SECONDS = 30.0
+
+
+class DescribedCanaryMetrics(PrometheusCanaryMetrics):
+    """Also reads sources of the type ``DescribedSource``."""
+
+    def __init__(
+        self, session: aiohttp.ClientSession, *, url: str, window: float, timeout: float, access: Access,
+        custom: Sequence[Family] = (),
+    ) -> None:  # fmt: skip
+        super().__init__(session, url=url, window=window, timeout=timeout, access=access)
+        self.describe = RequestDescriber(self._api, custom).describe
+
+    async def read(self, metric: ChartMetric, sources: frozenset[ChartSource], span: ChartRange) -> Readings:
+        described = sorted((one for one in sources if isinstance(one, DescribedSource)), key=lambda one: one.matchers)
+        found = dict(await super().read(metric, sources - set(described), span))
+        queries = [
+            f'label_replace({query}, "source", "{index}", "", "")'
+            for index, one in enumerate(described)
+            if (query := _chart_query(metric, one, max(self._window, span.step, 2 * one.description.scrape_seconds)))
+        ]
+        for start in range(0, len(queries), _SOURCES_PER_QUERY):
+            result = await self._ask(" or ".join(queries[start : start + _SOURCES_PER_QUERY]), span)
+            try:
+                found |= {described[int(one["metric"]["source"])]: _on_grid(one["values"], span) for one in result}
+            except (ArithmeticError, LookupError, TypeError, ValueError) as error:
+                raise errors.Unavailable(f"{self._what}: the series cannot be read") from error
+        return found
+
+    async def read_counters(self, source: ChartSource, span: ChartRange) -> tuple[Points, Points]:
+        if not isinstance(source, DescribedSource):
+            return await super().read_counters(source, span)
+        every, good = (
+            f"sum({' or '.join(select_requests(source.description.counters, source.matchers, successes=successes))})"
+            for successes in (False, True)
+        )
+        return await self.read_query(every, span), await self.read_query(f"{every} - ({good} or vector(0))", span)
+
+
+def _chart_query(metric: ChartMetric, source: DescribedSource, seconds: float) -> str:
+    """Empty for a percentile without a histogram."""
+    found, window = source.description, f"{math.ceil(seconds * 1000)}ms"
+    if metric is ChartMetric.REQUESTS:
+        rates = (f"rate({one}[{window}])" for one in select_requests(found.counters, source.matchers))
+        return f"sum({' or '.join(rates)})"
+    if metric is ChartMetric.ERRORS:
+        every, good = (
+            f"sum({count_requests(found.counters, source.matchers, window, successes=one)})" for one in (False, True)
+        )
+        return f"1 - ({good} or vector(0)) / ({every} > 0)"
+    if not found.histogram:
+        return ""
+    (buckets,) = select_requests((found.counters[0]._replace(name=found.histogram),), source.matchers)
+    percentile = f"histogram_quantile({_PERCENTILES[metric]}, sum by (le) (rate({buckets}[{window}])))"
+    return f"{percentile} * {found.histogram_seconds * 1000:g}"
+
+
+class DescribedTrafficMetrics(PrometheusTrafficMetrics):
+    """For the default of ``proof.prometheus_query``. That query comes first, because it also counts requests that reach
+    no pod. It does not apply to a Rollout."""
+
+    def __init__(
+        self, session: aiohttp.ClientSession, *, url: str, query: str, timeout: float, access: Access,
+        custom: Sequence[Family] = (),
+    ) -> None:  # fmt: skip
+        super().__init__(session, url=url, query=query, timeout=timeout, access=access)
+        self._describer = RequestDescriber(self._api, custom)
+        self._counters = match("__name__", "|".join(one.counter for one in (*custom, *FAMILIES)))
+        self._unclear_until: dict[CanaryRef, float] = {}
+
+    def has_canary_metrics(self, canary: Canary) -> bool:
+        """False for a while after a read that has shown neither requests of users nor their absence."""
+        return asyncio.get_running_loop().time() >= self._unclear_until.get(canary.ref, -math.inf)
+
+    async def read_canary_rate(self, canary: Canary) -> float | None:
+        rate = None if is_rollout(canary) else await super().read_canary_rate(canary)
+        if rate is not None:
+            return rate
+        found = await self._describer.describe(canary)
+        if found is not None:
+            rate = await self._read_described_rate(canary, found)
+        elif not is_rollout(canary) and await super().read_missing_metrics() == await self.read_missing_metrics():
+            return None  # the default query applies, and has no data
+        if rate is None:
+            now = asyncio.get_running_loop().time()
+            self._unclear_until = {ref: until for ref, until in self._unclear_until.items() if until > now}
+            self._unclear_until[canary.ref] = now + _UNCLEAR_SECONDS
+        return rate
+
+    async def read_last_request_time(
+        self, canary: Canary, since: datetime.datetime, until: datetime.datetime
+    ) -> datetime.datetime | None:
+        return None if is_rollout(canary) else await super().read_last_request_time(canary, since, until)
+
+    async def read_missing_metrics(self) -> tuple[str, ...]:
+        missing = await super().read_missing_metrics()
+        has_other = missing and await self._request("label/__name__/values", {"match[]": f"{{{self._counters}}}"})
+        return () if has_other else missing
+
+    async def _read_described_rate(self, canary: Canary, found: RequestDescription) -> float | None:
+        matchers = found.select(canary)
+        if matchers is None:
+            return None
+        seconds = math.ceil(max(_MIN_WINDOW_SECONDS, found.scrape_seconds + _SCRAPE_JITTER_SECONDS))
+        query = f"sum by ({found.place.label}) ({count_requests(found.counters, matchers, f'{seconds}s')}) / {seconds}"
+        rates = self._convert(_read_values, await self._api.read("POST", "query", {"query": query}))
+        is_unclear = found.place.naming is Naming.POD and 0 < max(rates, default=0) <= _MONITORING_RATE
+        return sum(rates) if rates and not is_unclear else None
+
+
+def _read_values(data: Any) -> list[float]:
+    return [_parse_number(one["value"][1]) for one in data["result"]]

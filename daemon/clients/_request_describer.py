@@ -1,0 +1,58 @@
+"""Asks Prometheus how it counts the requests of a canary."""
+
+import asyncio
+import math
+from collections.abc import Sequence
+
+from daemon import errors
+from daemon.clients.prometheus_api import PrometheusApi
+from daemon.model import _request_discovery
+from daemon.model._request_description import RequestDescription
+from daemon.model._request_families import Family
+from daemon.model.canary import Canary
+
+_FOUND_SECONDS, _MISSING_SECONDS = 300.0, 60.0
+"""How long an answer is used."""
+_MAX_ANSWERS = 10_000
+_MAX_QUERIES = 4
+_MAX_ANSWER_BYTES = 4 * 1024 * 1024
+
+
+class RequestDescriber:
+    """``custom`` are the metrics of ``detection.metrics``."""
+
+    def __init__(self, api: PrometheusApi, custom: Sequence[Family] = ()) -> None:
+        self._api = api
+        self._custom = custom
+        self._queries = asyncio.Semaphore(_MAX_QUERIES)
+        self._answers: dict[tuple[str, str], tuple[RequestDescription | None, float]] = {}
+        """With the time until which they are used."""
+
+    async def describe(self, canary: Canary) -> RequestDescription | None:
+        """None if no series describe it. Raises ExternalError if Prometheus does not answer."""
+        key, now = (str(canary.ref), canary.uid), asyncio.get_running_loop().time
+        async with self._queries:
+            found, until = self._answers.get(key, (None, -math.inf))
+            if now() >= until:
+                found = await self._ask(canary)
+                if len(self._answers) >= _MAX_ANSWERS:
+                    self._answers.clear()
+                self._answers[key] = found, now() + (_FOUND_SECONDS if found else _MISSING_SECONDS)
+        return found
+
+    async def _ask(self, canary: Canary) -> RequestDescription | None:
+        query = _request_discovery.discovery_query(canary, self._custom)
+        if not query:
+            return None
+        data = await self._api.read("POST", "query", {"query": query}, max_bytes=_MAX_ANSWER_BYTES)
+        try:
+            series = [
+                ({str(name): str(value) for name, value in one["metric"].items()}, float(one["value"][1]))
+                for one in data["result"]
+            ]
+        except (AttributeError, LookupError, TypeError, ValueError) as error:
+            raise errors.Rejected(f"{self._api.name}: expected an instant vector") from error
+        try:
+            return _request_discovery.describe_series(canary, series, custom=self._custom)
+        except errors.Rejected:
+            return None

@@ -1,0 +1,93 @@
+"""Charts and the proof of zero for an application without a mesh, with a real Prometheus."""
+
+import asyncio
+import socket
+import subprocess
+import time
+
+import aiohttp
+import pytest
+
+from daemon import errors
+from daemon.clients._described_metrics import DescribedCanaryMetrics, DescribedTrafficMetrics
+from daemon.clients.access import ANONYMOUS
+from daemon.model._request_description import select_sources
+from daemon.model.canary import CanaryRef
+from daemon.model.measurements import ChartMetric, ChartRange
+from daemon.settings import Settings
+from tests.support.builders import samples
+from tests.support.servers.promtool import run
+
+pytestmark = pytest.mark.e2e
+
+OLD, NEW = "5b6f4d9c8", "7c9d8f6b5"
+RATES = {"stopped": 0, "probed": 1, "leaking": 40}
+"""Requests per second of each canary. A quarter of them fails. Stable gets 100."""
+
+
+def canary(name, **changes):
+    return samples.canary(ref=CanaryRef("shop", name), uid=name, workload=name, service=name, **changes)
+
+
+def history(now):
+    """Ten minutes of OpenMetrics. The Rollout `cart` has the traffic of `leaking`."""
+    pods = {f"{name}-{NEW}": rate for name, rate in {**RATES, "cart": 40}.items()}
+    pods |= {f"{name}-{OLD}": 100 for name in (*(f"{one}-primary" for one in RATES), "cart")}
+    for pod, rate in pods.items():
+        failing = 0.25 * (NEW in pod)
+        for name, label, share in (
+            ("echo_requests_total", 'code="200"', 1 - failing), ("echo_requests_total", 'code="500"', failing),
+            *(("echo_request_duration_seconds_bucket", f'le="{le}"', le != 0.1) for le in (0.1, 0.3, "+Inf")),
+        ):  # fmt: skip
+            labels = f'namespace="shop",pod="{pod}-x2x7q",endpoint="metrics",{label}'
+            yield from (f"{name}{{{labels}}} {9 + rate * share * at} {now - 300 + at}" for at in range(0, 600, 15))
+    yield "# EOF\n"
+
+
+@pytest.fixture(scope="module")
+def prometheus(alerting_binaries, tmp_path_factory):
+    folder, now = tmp_path_factory.mktemp("prometheus"), int(time.time())
+    (folder / "history").write_text("\n".join(history(now)))
+    (folder / "config").write_text("{}")
+    run(alerting_binaries.promtool, "tsdb", "create-blocks-from", "openmetrics", folder / "history", folder / "data")
+    with socket.create_server(("127.0.0.1", 0)) as free:
+        address = f"127.0.0.1:{free.getsockname()[1]}"
+    flags = [f"--config.file={folder}/config", f"--storage.tsdb.path={folder}/data", f"--web.listen-address={address}"]
+    with subprocess.Popen([alerting_binaries.prometheus, *flags], stderr=subprocess.DEVNULL) as process:
+        yield f"http://{address}", now
+        process.terminate()
+
+
+async def when_ready(read):
+    async with asyncio.timeout(60):
+        while True:
+            try:
+                return await read()
+            except errors.Unavailable:
+                await asyncio.sleep(0.1)
+
+
+@pytest.mark.parametrize(
+    "one", [canary("leaking"), canary("cart", workload_kind="Rollout", revision=NEW, promoted_revision=OLD)]
+)
+async def test_the_charts_show_both_versions(prometheus, one):
+    url, now = prometheus
+    async with aiohttp.ClientSession() as session:
+        metrics = DescribedCanaryMetrics(session, url=url, window=60, timeout=30, access=ANONYMOUS)
+        pair = select_sources(await when_ready(lambda: metrics.describe(one)), one, ("", ""))
+        span, sources = ChartRange(now - 60, now, 60), frozenset({pair.canary, pair.stable})
+        for metric, expected in {"requests": (40, 100), "errors": (0.25, 0), "p50": (200, 200)}.items():
+            found = await metrics.read(ChartMetric(metric), sources, span)
+            assert (found[pair.canary][-1], found[pair.stable][-1]) == pytest.approx(expected)
+        every, failed = await metrics.read_counters(pair.canary, span)
+    assert (every[1] - every[0], failed[1] - failed[0]) == (2400, 600)
+
+
+@pytest.mark.parametrize(("name", "rate"), [("stopped", 0), ("leaking", 40), ("probed", None), ("absent", None)])
+async def test_the_proof_gets_a_rate_only_if_it_tells_users_from_probes(prometheus, name, rate):
+    async with aiohttp.ClientSession() as session:
+        query = Settings().proof.prometheus_query
+        metrics = DescribedTrafficMetrics(session, url=prometheus[0], query=query, timeout=30, access=ANONYMOUS)
+        assert await when_ready(lambda: metrics.read_canary_rate(canary(name))) == pytest.approx(rate)
+        assert metrics.has_canary_metrics(canary(name)) is (rate is not None)
+        assert await metrics.read_missing_metrics() == ()
