@@ -90,6 +90,7 @@ IN_PROGRESS = (
     "http_server_requests_active_seconds_gcount", "http_server_requests_active_seconds_active_count",
 )  # fmt: skip
 """Gauges of HTTP requests that have not completed."""
+OPEN_FILES = ("process_open_fds", "process_files_open_files")
 AWAITED = {
     "http_server_requests_active_seconds": ("http_server_requests_seconds_count",),
     "http_server_active_requests": (

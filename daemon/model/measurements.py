@@ -34,6 +34,8 @@ class RequestCounters:
     """Requests that have not completed at the time of the read. Infinite if it is unknown."""
     other_rejected: float = 0.0
     """The part of ``rejected`` that is not known to be 401 or 404. A client can cause these alone, as with a 429."""
+    open_files: float = math.inf
+    """Of the process, including its connections. Infinite if it is unknown."""
 
     def is_below(self, before: "RequestCounters") -> bool:
         """Whether a counter has decreased."""

@@ -87,7 +87,7 @@ async def assert_only_users_count(session, port):
 @pytest.mark.parametrize(
     ("name", "fault", "reason"),
     [
-        ("express", "hang", "requests hang"),
+        ("express", "hang", None),  # it reports neither requests in progress nor connections
         ("fastapi", "hang", "requests hang"),
         ("starlette", 401, "got a client error"),
         ("flask", 500, "requests failed on the canary"),
@@ -118,6 +118,15 @@ async def test_a_healthy_canary_passes_and_a_broken_one_is_rolled_back(
         await eventually(is_open, within=60, every=0.2)
         assert await setup.records() == []
         answer["canary"] = fault
+        if reason is None:
+
+            async def is_held():
+                _, text = await daemon.hook("confirm-traffic-increase", builders.hook(setup.namespace))
+                return "a lasting difference that causes no rollback" in text
+
+            await eventually(is_held, within=90, every=0.2)
+            assert await setup.records() == []
+            return
         (record,) = await eventually(setup.records, within=90, every=0.2)
         assert reason in record["spec"]["reason"]
 

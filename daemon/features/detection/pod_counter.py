@@ -15,6 +15,8 @@ _DECREASE_SECONDS, _WORKERS_SECONDS = 30.0, 120.0
 """Two decreases in the first time mean several processes. The pod is then unreadable for the second time."""
 _RESTARTED = 0.5
 """A proxy whose counters keep more than this part has not restarted. It has removed unused series."""
+_MIN_NEW_FILES = 50
+"""Without a gauge, requests that hang show as connections. A pool of connections rarely grows by this many."""
 
 
 class PodCounter:
@@ -30,6 +32,8 @@ class PodCounter:
         self._calibrations = 0
         self._due_probes = 0.0
         self._crashes = 0
+        self._open_files = math.inf
+        """The fewest since a request of a user last completed."""
         self._has_workers_until = -math.inf
         self.decreased_at = -math.inf
 
@@ -67,8 +71,13 @@ class PodCounter:
             add_up((self._total, new)),
             source=counters.source,
             is_from_application=counters.is_from_application,
-            in_progress=counters.in_progress,
+            in_progress=self._in_progress(counters, new),
         )
+
+    def _in_progress(self, counters: RequestCounters, new: RequestCounters) -> float:
+        self._open_files = counters.open_files if new.requests else min(self._open_files, counters.open_files)
+        opened = counters.open_files - self._open_files
+        return opened if counters.in_progress == math.inf and opened >= _MIN_NEW_FILES else counters.in_progress
 
     def _without_monitoring(self, new: RequestCounters, pod: MeasuredPod, seconds: float) -> RequestCounters:
         succeeded = new.requests - new.failed - new.rejected

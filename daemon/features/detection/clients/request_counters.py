@@ -69,6 +69,7 @@ class _Answer:
         self._in_progress: list[float | None] = []
         self._lines: dict[str, list[str]] = {}
         self._declared: set[str] = set()
+        self._open_files = math.inf
         self._awaited: tuple[str, ...] = ()
         self.has_grpc_calls = False
         """The metrics that were read count gRPC calls without their status."""
@@ -87,6 +88,8 @@ class _Answer:
                     one for gauge, names in families.AWAITED.items() for one in names
                     if line.startswith(gauge) and one not in self._awaited
                 )  # fmt: skip
+            elif line.startswith(families.OPEN_FILES) and len(line) <= _MAX_LINE_LENGTH:
+                self._open_files = (_split(line)[2] if name else read_count(line.partition(" ")[2])) or math.inf
             elif name == families.GRPC_WITHOUT_STATUS and "grpc.health" not in line:
                 self.has_grpc_calls = True
             elif not name:
@@ -144,7 +147,7 @@ class _Answer:
         return RequestCounters(
             sum(counts.values()), counts[Outcome.FAILED], tuple(sorted(buckets.items())), family.counter,
             counts[Outcome.REJECTED], duration * family.seconds, is_application, is_application and not has_paths,
-            sum(filter(None, self._in_progress)) if has_gauge else math.inf, other_rejected,
+            sum(filter(None, self._in_progress)) if has_gauge else math.inf, other_rejected, self._open_files,
         )  # fmt: skip
 
     def _series(self, family: Family, name: str) -> Iterator[tuple[_Meaning, str, float]]:

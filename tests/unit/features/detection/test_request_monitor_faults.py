@@ -123,6 +123,18 @@ async def test_a_broken_canary_never_passes_and_is_found_in_15_seconds(release, 
     assert any(report.startswith(HOLD_PREFIX) for report in release.reports)
 
 
+@pytest.mark.parametrize(("opened", "is_found"), [(50, True), (1, False)])
+@monitored
+async def test_connections_that_pile_up_show_a_hang_without_a_gauge(release, opened, is_found):
+    release.new[0].gauges = "process_open_fds 300\n"
+    await release.states(10)
+    release.new[0].answer = None
+    for second in range(20):
+        release.new[0].gauges = f"process_open_fds {300 + opened * second}\n"
+        await release.states(1)
+    assert (release.check().state is CheckState.FAILED) is is_found
+
+
 @pytest.mark.parametrize("answer", [None, 429, 400])
 @monitored
 async def test_a_difference_that_clients_can_cause_only_needs_a_person(release, answer):
