@@ -1,5 +1,6 @@
 """Builds the path to a rollback: alert intake, detection, work queues, reconciler, and the proof of zero."""
 
+import functools
 from collections.abc import Callable, Mapping, Sequence
 
 import aiohttp
@@ -8,6 +9,7 @@ from daemon import protocols
 from daemon.app.cluster_view import ClusterView
 from daemon.app.dependencies import Dependencies, cpu_time
 from daemon.clients import alertmanager
+from daemon.clients._described_metrics import DescribedTrafficMetrics
 from daemon.clients.prometheus import PrometheusTrafficMetrics
 from daemon.core.alerts.cache_check import CacheCheck
 from daemon.core.alerts.intake import AlertIntake, WatchdogMonitor
@@ -30,7 +32,6 @@ from daemon.kubernetes.informer import Informers
 from daemon.kubernetes.rollback_client import KubernetesRollbackClient
 from daemon.kubernetes.workload_client import KubernetesFallbackClient
 from daemon.model import alert
-from daemon.model._request_families import build_family
 from daemon.model.alert import find_rule
 from daemon.model.canary import CanaryRef
 from daemon.settings import Settings
@@ -135,8 +136,7 @@ def build_sources(
 ) -> tuple[KubernetesPodClient | None, PodMetricsClient, GatewayReader | None]:
     """What reads the pods of canaries, and the gateways. None for a source that is not used."""
     configured = settings.detection
-    families = [build_family(one.name, one.status_label, one.histogram) for one in configured.metrics]
-    metrics = PodMetricsClient(session, timeout=configured.timeout, families=families, cpu_time=cpu_time)
+    metrics = PodMetricsClient(session, timeout=configured.timeout, families=configured.families, cpu_time=cpu_time)
     pods = KubernetesPodClient(client, port=configured.port, path=configured.path)
     gateways = configured.used_gateways
     reader = GatewayReader(lambda: find_gateways(client, gateways), metrics.read_gateway) if gateways else None
@@ -203,7 +203,10 @@ def build_detection_tasks(
 def build_traffic_metrics(settings: Settings, session: aiohttp.ClientSession) -> protocols.TrafficMetrics | None:
     if not settings.proof.prometheus_url:
         return None
-    return PrometheusTrafficMetrics(
+    build: Callable[..., protocols.TrafficMetrics] = PrometheusTrafficMetrics
+    if settings.proof.prometheus_query == type(settings.proof).model_fields["prometheus_query"].default:
+        build = functools.partial(DescribedTrafficMetrics, custom=settings.detection.families)
+    return build(
         session,
         url=settings.proof.prometheus_url,
         query=settings.proof.prometheus_query,

@@ -29,5 +29,10 @@ def closes_gates(detail: str) -> bool:
     return bool(kind(detail))
 
 
+def as_held(detail: str) -> str:
+    """For the answer of a gate, which does hold the weight."""
+    return HOLD_PREFIX + detail.removeprefix(_NO_GATE).removeprefix(HOLD_PREFIX)
+
+
 def is_lasting(detail: str) -> bool:
     return kind(detail).endswith(_LASTING)

@@ -10,6 +10,7 @@ from collections.abc import Iterable, Sequence
 
 from daemon.core.rollback.policy.messages import pullback_command
 from daemon.features.gates.policy import approvals, stages
+from daemon.model import _suspicion
 from daemon.model.canary import AlertPause, Canary
 from daemon.model.decision import (
     MAX_ANSWER_BYTES,
@@ -220,7 +221,7 @@ def _check_detection(snapshot: GateSnapshot) -> GateAnswer | None:
     for check in snapshot.record.checks if snapshot.record is not None else ():
         is_current = (snapshot.now - check.at).total_seconds() < _MAX_HOLD_AGE_SECONDS
         if check.holds_weight and is_current and not _is_soak_skipped(snapshot):
-            return closed_gate(Verdict.IGNORE, Reason.CHECK_UNDECIDED, check.detail)
+            return closed_gate(Verdict.IGNORE, Reason.CHECK_UNDECIDED, _suspicion.as_held(check.detail))
     return None
 
 
