@@ -13,7 +13,7 @@ from daemon import errors
 from daemon.app import gates
 from daemon.app.dependencies import Dependencies
 from daemon.cli import _gitops, arguments, cluster, terminal
-from daemon.cli.route_check import find_route_problems
+from daemon.cli.route_check import _prepare_subsets, find_route_problems
 from daemon.cli.terminal import ProgressLine
 from daemon.core.cluster.policy import revisions
 from daemon.features.revert.clients import KubernetesRevertClient
@@ -120,6 +120,7 @@ async def _execute(settings: Settings, progress: FinishProgress, wait: float) ->
     canary, stable = progress.canary, progress.scene.stable
     async with cluster.connect(settings) as client:
         if stable is not None and not _runs_same_version(progress):
+            canary = await _prepare_subsets(settings, client, canary)
             added = await KubernetesRevertClient(client, lambda _: USER).promote_to_stable(canary, stable.template_hash)
             if added:
                 terminal.print_warning(

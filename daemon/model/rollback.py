@@ -147,6 +147,8 @@ class Rollback:
     released_by: str = ""
     """The person who released the rollback (``pullback.dev/released-by``). Empty if it is not released."""
     released_reason: str = ""
+    next_template: str = ""
+    """The hash of a newer pod template that had the requests already. Its revision is rolled back too."""
 
     @property
     def is_finished(self) -> bool:
@@ -235,6 +237,7 @@ class StatusPatch:
     notices: tuple[DeliveryState, ...] | None = None
     drill_result: DrillResult | None = None
     follow_ups: tuple[FollowUp, ...] | None = None
+    next_template: str | None = None
 
     def __bool__(self) -> bool:
         return self != StatusPatch()

@@ -1,10 +1,11 @@
 """Starts a rollback when a rolled-back revision returns. Every replica does this, without a wait for a record."""
 
+import dataclasses
 from collections.abc import Callable
 
 from daemon import protocols
 from daemon.core.cluster.store import Store
-from daemon.core.rollback.policy import returned_revision
+from daemon.core.rollback.policy import _succession, returned_revision
 from daemon.core.rollback.policy.active_rollback import ActiveRollback, State
 from daemon.core.rollback.reconcile_state import ReconcileStates
 from daemon.model.canary import Canary, CanaryRef
@@ -31,22 +32,37 @@ class ReturnGuard:
         self._clock = clock
         self._observed: dict[CanaryRef, tuple[str, str]] = {}
         """The revision, and the uid of the rollback that it had when it appeared."""
+        self._inherited: dict[CanaryRef, str] = {}
+        """The uid of the rollback that the revision has inherited. A person can delete the record of the new one."""
 
     def enqueue(self, ref: CanaryRef) -> None:
         canary = self._store.canary(ref)
         if canary is None:
             self._observed.pop(ref, None)
+            self._inherited.pop(ref, None)
             return
         last, state = self._find_earlier_rollback(canary), self._states.get(ref)
         active = state.request if state is not None else None
+        inherited = _succession.find_inherited(canary, self._store.workload(canary), self._store.records(ref))
+        is_held = active is not None and active.revision == canary.revision
+        if inherited is not None and not is_held and self._inherited.get(ref) != inherited.uid:
+            self._inherited[ref] = inherited.uid
+            reason = f"the pods of this revision had the requests at the time of Rollback {inherited.name}"
+            self._begin(canary, inherited, reason)
+            return
         if last is None or (active and active.revision == canary.revision and active.record_name != last.name):
             return
         if returned_revision.has_returned(canary, self._store.workload(canary), last, self._store.revisions(ref)):
-            request = returned_revision.build_request(canary, last, self._store.records(ref), self._clock.now())
-            self._states.get_or_create(ref).begin(ActiveRollback(request, State.ZEROING))
-            self._request_pass(ref)
-            decision = Decision(Verdict.ROLL_BACK, Reason.ROLLBACK_REQUESTED, request.reason)
-            self._observer.rollback_decided(ref, request, decision)
+            self._begin(canary, last)
+
+    def _begin(self, canary: Canary, last: Rollback, reason: str = "") -> None:
+        ref = canary.ref
+        request = returned_revision.build_request(canary, last, self._store.records(ref), self._clock.now())
+        request = dataclasses.replace(request, reason=reason or request.reason)
+        self._states.get_or_create(ref).begin(ActiveRollback(request, State.ZEROING))
+        self._request_pass(ref)
+        decision = Decision(Verdict.ROLL_BACK, Reason.ROLLBACK_REQUESTED, request.reason)
+        self._observer.rollback_decided(ref, request, decision)
 
     def _find_earlier_rollback(self, canary: Canary) -> Rollback | None:
         """The last rollback of the revision, if it is from before this replica saw the revision appear.

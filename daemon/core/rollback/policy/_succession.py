@@ -8,7 +8,7 @@ rollback can already have been for the pods of the next revision.
 import datetime
 from collections.abc import Iterable
 
-from daemon.model.canary import Canary, Workload
+from daemon.model.canary import Canary, CanaryPhase, Workload
 from daemon.model.decision import CanarySnapshot, RollbackRequest
 from daemon.model.revision import CanaryRevision
 from daemon.model.rollback import Rollback, Trigger
@@ -122,3 +122,23 @@ def find_unnoticed_template(canary: Canary, workload: Workload | None, revisions
     named = {one.template_hash for one in revisions if one.revision == canary.revision}
     is_new = bool(named) and workload.template_hash not in named
     return workload.template_hash if is_new and workload.ready_replicas > workload.earlier_pods else ""
+
+
+def find_served_template(snapshot: CanarySnapshot, request: RollbackRequest) -> str:
+    """The unnoticed template, unless it was deployed after the problem began. It can then be the fix."""
+    changed_at = snapshot.workload.template_changed_at if snapshot.workload is not None else None
+    began_at = request.alert.starts_at if request.alert is not None else request.received_at
+    return snapshot.traffic.unnoticed_template if changed_at is not None and changed_at <= began_at else ""
+
+
+def find_inherited(canary: Canary, workload: Workload | None, records: Iterable[Rollback]) -> Rollback | None:
+    """The latest rollback, if it was for the pods of this revision before Flagger had a name for them."""
+    real = (one for one in records if not (one.dry_run or one.is_drill))
+    last = max(real, key=lambda one: one.started_at, default=None)
+    if last is None or workload is None or last.released_by or last.next_template != workload.template_hash:
+        return None
+    is_next = canary.phase is CanaryPhase.PROGRESSING and canary.revision not in {
+        last.revision,
+        canary.promoted_revision,
+    }
+    return last if is_next and last.next_template and last.trigger is not Trigger.CONTROLLER else None

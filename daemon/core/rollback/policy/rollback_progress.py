@@ -138,6 +138,7 @@ def _build_patch(
         proof=snapshot.zero.proof.statements if timeline.proved_at is not None and snapshot.zero.proof else None,
         conditions=conditions if conditions != record.conditions else None,
         message=progress.message,
+        next_template=_succession.find_served_template(snapshot, request) or None if is_first else None,
     )
 
 

@@ -88,9 +88,11 @@ async def test_a_promotion_by_a_deployment_is_noticed_and_reverted(cluster, setu
         assert code == 0, (out, err)
         assert await images_behind_stable(setup) == {old_image}
         await wait_for_phase(setup, "Reverted")
+        await set_subsets(setup, stable="v3")  # the next deployment, before it has changed any pod
+        assert await images_behind_stable(setup) == {old_image}
 
 
-@pytest.mark.parametrize(("by_version", "label"), [(False, "v4"), (True, "v3")])
+@pytest.mark.parametrize(("by_version", "label"), [(False, "v4"), (True, "v4")])
 async def test_after_finish_an_alert_about_the_stable_pods_counts(
     cluster, setup, tmp_path, pullback, by_version, label
 ):
@@ -105,6 +107,8 @@ async def test_after_finish_an_alert_about_the_stable_pods_counts(
         assert labels == {"app": NAME, "track": "stable", "version": label}
         assert await images_behind_stable(setup) == {await image(setup, CANARY)}
         await wait_for_escalation(daemon, setup, label)
+        await set_subsets(setup, stable="v4")  # the next deployment, before it has changed any pod
+        assert await images_behind_stable(setup) == {await image(setup, CANARY)}
 
 
 async def test_finish_names_added_fields_and_pauses_keda_until_the_next_revision(cluster, setup, tmp_path, pullback):
@@ -140,3 +144,42 @@ async def test_a_route_without_pods_is_reported_and_fails_a_revert(cluster, setu
             assert problem in (await pullback(*command, "-o", "json"))[1]
         code, out, _ = await pullback("revert", NAME, "-n", setup.namespace, "--yes", "--to-revision", "1")
         assert (code, problem in out) == (1, True), out
+
+
+async def test_a_header_route_returns_to_the_canary_in_the_release_after_a_promotion(cluster, setup, tmp_path):
+    await discovered_canary.create_release(setup, weight=50)
+    staff = documented_release.rendered()[-1]
+    await setup.create(COLLECTIONS["HTTPRoute"], staff)
+
+    def leads_to(name):
+        async def check():
+            route = await setup.get(COLLECTIONS["HTTPRoute"], staff["metadata"]["name"])
+            return route["spec"]["rules"][0]["backendRefs"][0]["name"] == name
+
+        return check
+
+    async with kubelet(cluster, setup), running(cluster, tmp_path):
+        await wait_for_phase(setup, "Analysing")
+        await deploy(setup, "stable", "v4")
+        await setup.merge(ROUTES, NAME, {"spec": {"http": [{"route": [discovered_canary.to("stable")]}]}})
+        await setup.delete(DEPLOYMENTS, CANARY)
+        await eventually(leads_to(NAME))
+
+        await setup.create(DEPLOYMENTS, discovered_canary.workload(setup.namespace, "canary", "v5"))
+        await setup.merge(ROUTES, NAME, {"spec": discovered_canary.routes(setup.namespace, 0)["spec"]})
+
+        await eventually(leads_to(CANARY))
+
+
+async def test_status_reports_a_subset_whose_label_only_unready_pods_have(cluster, setup, pullback):
+    await discovered_canary.create_release(setup, weight=0)
+    async with kubelet(cluster, setup):
+        pass
+    await deploy(setup, "stable", "v5")
+    await set_subsets(setup, stable="v5", canary="v4")
+
+    _, out, _ = await pullback("status", NAME, "-n", setup.namespace, "-o", "json")
+
+    health = json.loads(out)["canaries"][0]["health"]
+    assert f"{NAME}/stable, which has no ready pod" in health["why"]
+    assert health["nextStep"].startswith("These requests fail")
