@@ -147,8 +147,11 @@ class Flagger:
             spec["ingressRef"] = {"apiVersion": "networking.k8s.io/v1", "kind": "Ingress", "name": NAME}
         if self.provider == "gatewayapi:v1":
             spec["service"] |= {"hosts": ["cart.example"], "gatewayRefs": [{"name": "public"}]}
-        await release.create("Deployment", NAME, workload(replicas=2))
+        await release.create("Deployment", NAME, self.workload())
         await release.create("Canary", NAME, spec)
+
+    def workload(self):
+        return workload(replicas=2)
 
     async def deploy(self, release, version):
         await self._pause(release, None)

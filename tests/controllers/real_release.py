@@ -63,7 +63,7 @@ class RealRelease:
     def __init__(self, driver, cluster, setup, pullback, folder, settings):
         self.driver, self.namespace, self.port = driver, setup.namespace, free_port()
         self.objects, self.events, self.broken, self.starts_pods = {}, [], set(), True
-        self._cluster, self._setup, self._pullback, self._folder = cluster, setup, pullback, folder
+        self._cluster, self.setup, self._pullback, self._folder = cluster, setup, pullback, folder
         self._settings, self._marks, self._daemon_stack = settings, [], contextlib.AsyncExitStack()
 
     async def start(self, stack, assets):
@@ -94,7 +94,7 @@ class RealRelease:
     async def create(self, kind, name, spec):
         document = {"apiVersion": API_VERSIONS[kind], "kind": kind, "metadata": {"name": name}, "spec": spec}
         path = collection(kind).format(self.namespace)
-        async with self._setup.http.post(path, json=document, params={"fieldManager": "pipeline"}) as response:
+        async with self.setup.http.post(path, json=document, params={"fieldManager": "pipeline"}) as response:
             assert response.status == 201, await response.text()
 
     async def patch(self, key, manager="pipeline", **body):
@@ -104,7 +104,7 @@ class RealRelease:
             await self.until(
                 lambda: all((now() - at).total_seconds() > 1 for at, _, one in self.events if one["kind"] == kind)
             )
-        await self._setup.merge(collection(kind), f"{name}/status" if "status" in body else name, body, manager=manager)
+        await self.setup.merge(collection(kind), f"{name}/status" if "status" in body else name, body, manager=manager)
 
     async def deploy(self, version):
         """Returns when the version waits at its first step, and Pullback has recorded it."""
@@ -203,7 +203,7 @@ class RealRelease:
         return "\n".join([f"timeout; objects and logs are in {self._folder}", str(shares), *phases])
 
     async def _watch(self, kind):
-        async with self._setup.http.get(
+        async with self.setup.http.get(
             collection(kind).format(self.namespace), params={"watch": "true", "resourceVersion": "0"}
         ) as response:
             async for line in response.content:
@@ -219,7 +219,7 @@ class RealRelease:
                 if traffic_observer.is_ready(pod) is not is_ready and (self.starts_pods or not is_ready):
                     status = {"phase": "Running", "conditions": [{"type": "Ready", "status": str(is_ready)}]}
                     path = f"{collection('Pod').format(self.namespace)}/{pod['metadata']['name']}/status"
-                    async with self._setup.http.patch(path, json={"status": status}, headers=headers) as response:
+                    async with self.setup.http.patch(path, json={"status": status}, headers=headers) as response:
                         assert response.status in {200, 404}, await response.text()
             for route in self.of_kind("HTTPRoute") + self.of_kind("HTTPProxy"):
                 await self._accept_route(route, headers)
@@ -237,7 +237,7 @@ class RealRelease:
             status = {"parents": [parent | {"conditions": accepted}]}
         if route.get("status") != status:
             path = f"{collection(route['kind']).format(self.namespace)}/{route['metadata']['name']}/status"
-            async with self._setup.http.patch(path, json={"status": status}, headers=headers) as response:
+            async with self.setup.http.patch(path, json={"status": status}, headers=headers) as response:
                 assert response.status in {200, 404}, await response.text()
 
 

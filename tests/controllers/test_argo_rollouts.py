@@ -1,10 +1,12 @@
 """Behaviour that only Argo Rollouts has."""
 
 import datetime
+import json
+import shlex
 
 import pytest
 
-from tests.controllers.drivers import ROLLOUT, Argo
+from tests.controllers.drivers import CANARY, ROLLOUT, STABLE, Argo, ingress
 from tests.controllers.real_release import now
 
 
@@ -176,3 +178,55 @@ async def test_one_pod_that_is_not_ready_does_not_prevent_the_rollback(start, ro
     await release.until(lambda: release.condition("Completed"))
     assert release.percent("v1") == 100
     release.save(f"unready-{version}-argo-{router}")
+
+
+async def test_a_preview_ingress_without_a_router_pages_nobody(start):
+    release = await start(Argo("replicas", canaryService=CANARY, stableService=STABLE))
+    await release.deploy("v2")
+    await release.create("Ingress", "preview", ingress(CANARY))
+
+    assert await release.alert() == "alert-fires"
+
+    await release.until(lambda: release.condition("Completed"))
+    assert (release.pods("v2"), release.condition("Escalated")) == ([], "")
+
+
+async def test_the_header_rule_of_the_canary_ingress_is_left_to_argo_rollouts(start):
+    nginx = {"stableIngress": "cart", "additionalIngressAnnotations": {"canary-by-header": "x-canary"}}
+    release = await start(Argo("nginx", trafficRouting={"nginx": nginx}))
+    await release.driver.deploy(release, "v2")
+    await release.until(lambda: release.driver.is_waiting(release) and release.revision("v2"))
+
+    assert await release.alert() == "alert-fires"
+
+    await release.until(lambda: release.condition("Completed"))
+    assert not release.condition("Escalated")
+    assert release.of_kind("Rollback")[0]["status"].get("driftCorrections", 0) < 3
+
+
+@pytest.mark.parametrize("field", [{"abortScaleDownDelaySeconds": 5}, {"minPodsPerReplicaSet": 2}], ids=str)
+async def test_the_printed_command_ends_an_abort_that_stops_at_a_step(start, field):
+    steps = [{"setWeight": 25}, {"setWeight": 50}, {"pause": {}}]
+    release = await start(Argo(weight=50, steps=steps, dynamicStableScale=True, **field), rollback={"deadline": 8})
+    await release.deploy("v2")
+    await release.alert()
+    await release.until(lambda: f"until {next(iter(field))} is removed" in release.condition("Escalated"))
+    assert release.percent("v2") == 25
+
+    command = next(line for line in (await release.command("plan")).splitlines() if '"strategy"' in line)
+    await release.patch(ROLLOUT, **json.loads(shlex.split(command)[-1]))
+
+    await release.until(lambda: release.condition("Completed") and release.percent("v1") == 100)
+
+
+async def test_zero_is_not_proved_while_an_experiment_has_a_weight(start):
+    templates = [{"name": "trial", "specRef": "canary", "weight": 20}]
+    release = await start(Argo(steps=[{"experiment": {"duration": "1h", "templates": templates}}]))
+    await release.driver.deploy(release, "v2")
+    await release.until(lambda: release.status(ROLLOUT).get("canary", {}).get("weights", {}).get("additional"))
+    await release.until(lambda: release.revision("v2"))
+
+    assert await release.alert() == "alert-fires"
+
+    await release.until(lambda: release.condition("Completed"))
+    assert {percent for percent, written in release.history("v2") if written.get("status", {}).get("zeroedAt")} == {0}

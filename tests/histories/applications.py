@@ -22,7 +22,8 @@ class Application:
 
     def __init__(self, run, namespace):
         self.run, self.api, self.namespace = run, run.api, namespace
-        self.version = "v1"
+        self.version, self.never_ready = "v1", set()
+        self._ready_version = None
 
     async def install(self):
         raise NotImplementedError
@@ -32,6 +33,26 @@ class Application:
 
     def has_failed(self):
         return False
+
+    def served_version(self):
+        """The version of the ready pods behind the canary's backend. None if there is no such pod."""
+        return self._ready_version
+
+    def run_pods(self, deployment, status):
+        """Returns the status of a Deployment. Earlier pods stay while the new ones do not get ready."""
+        if (DEPLOYMENTS, deployment["metadata"]["name"]) != self.canary_workload:
+            return status
+        version = deployment["spec"]["template"]["spec"]["containers"][0]["image"].rpartition(":")[2]
+        if version not in self.never_ready or not deployment["spec"]["replicas"]:
+            self._ready_version = version if status.get("readyReplicas") else None
+            return status
+        earlier = deployment["spec"]["replicas"] if self._ready_version else 0
+        counts = {"replicas": earlier + 1, "updatedReplicas": 1, "readyReplicas": earlier, "availableReplicas": earlier}
+        return status | counts
+
+    def deploy_with_weight(self, version):
+        """One `helm upgrade`. Only a pipeline has weights in its manifests."""
+        self.deploy(version)
 
     def deploy(self, version):
         self.version = version
@@ -100,10 +121,16 @@ class WithArgoRollouts(Application):
 
     def deploy(self, version):
         if self.controller is None:
-            self.version, self.controller = version, argo.ArgoRollouts(self.run.loop, self.api, self.namespace)
+            self.version, self.controller = (
+                version,
+                argo.ArgoRollouts(self.run.loop, self.api, self.namespace, self.never_ready),
+            )
             self.controller.install()
         else:
             super().deploy(version)
+
+    def served_version(self):
+        return self.controller.served_version() if self.controller is not None else None
 
     def notice_change(self):
         if self.controller is not None:
@@ -131,11 +158,14 @@ class WithPipeline(Application):
         self.api.create(discovered_canary.destination_rule(self.namespace))
         self.api.create(route)
 
-    def deploy(self, version):
+    def deploy(self, version, weight_after=8):
         super().deploy(version)
         self.api.patch(*self.canary_workload, self.namespace, {"spec": {"replicas": 2}}, manager="pipeline")
         if not self.is_staged:
-            self.run.loop.call_later(8, self.set_weight, 25, "pipeline")
+            self.run.loop.call_later(weight_after, self.set_weight, 25, "pipeline")
+
+    def deploy_with_weight(self, version):
+        self.deploy(version, weight_after=0.1)
 
     async def raise_weight_later(self):
         await self.run.calm.wait()

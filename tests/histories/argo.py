@@ -34,7 +34,8 @@ def recorded(mark, key, namespace, version="v2"):
 class ArgoRollouts:
     """Manages the Rollout of one namespace."""
 
-    def __init__(self, loop, api, namespace):
+    def __init__(self, loop, api, namespace, never_ready):
+        self._never_ready = never_ready
         self._loop, self._api, self._namespace = loop, api, namespace
         self._version, self._is_ready, self._aborted_at, self._is_queued = "", False, None, False
         self._released_at = None
@@ -46,6 +47,10 @@ class ArgoRollouts:
         del rollout["status"]
         self._uid = self._api.create(rollout, manager="pipeline")["metadata"]["uid"]
         self._create_replica_set("v1", ready=True)
+
+    def served_version(self):
+        pods = self._api.read(REPLICA_SETS, f"{NAME}-hash-{self._version}", self._namespace) or {}
+        return self._version if pods.get("status", {}).get("readyReplicas") else None
 
     def notice_change(self):
         if not self._is_queued:
@@ -79,7 +84,7 @@ class ArgoRollouts:
         self._loop.call_later(self._loop.random.uniform(2, 6), self._finish_start, version)
 
     def _finish_start(self, version):
-        if version == self._version and self._aborted_at is None:
+        if version == self._version and self._aborted_at is None and version not in self._never_ready:
             self._set_pods(version, 1)
             self._is_ready = True
 

@@ -38,6 +38,7 @@ class History:
             application, faults.disturb_namespace(self._run, application.namespace, resources)
         )
         self._run.on_calm(disturbing.cancel)
+        self._run.start_for(application, self.observer.follow_requests())
         await self._sleep(0, 10)
         application.deploy("v2")
         deployed_at = self._loop.time()
@@ -88,27 +89,60 @@ class History:
         await self._ask_for_rollback()
         await asyncio.gather(self._interfere(), self._repeat_and_resolve())
         await self._expect(5, self._has_ended, "the rollback ends at 0%")
+        observer.has_lagging_proxy = False
         await self._sleep(0, 10)
         if any(shares(application.read(ROUTES))):
             observer.report(6, "the canary has traffic after its rollback")
         await self._resolve_all()
         await self._expect(5, lambda: not application.pauses(), "the pauses end")
         observer.may_roll_back, observer.acknowledged_at = False, None
-        application.deploy("v3")
+        records = await self._random.choice([self._fix, self._fix, self._fix_in_vain, self._fix_badly, self._undo])()
+        await self._expect(5, lambda: self._phases() == ["Completed"] * records, "each record is completed")
+
+    # What people do after a rollback. Each returns the number of rollbacks in the end.
+
+    async def _fix(self, version="v3"):
+        application = self.application
+        self._random.choice([application.deploy, application.deploy_with_weight])(version)
         self._run.start_for(application, application.raise_weight_later())
         await self._expect_traffic()
-        await self._expect(5, lambda: self._phases() == ["Completed"], "one record is completed")
+        await self._expect(6, lambda: application.served_version() == version, "the pods run the next version")
+        return 1
+
+    async def _fix_in_vain(self):
+        """The pods of the first fix never get ready."""
+        self.application.never_ready.add("v3")
+        self.application.deploy_with_weight("v3")
+        await self._run.calm.wait()
+        await self._sleep(25, 30)
+        return await self._fix("v4")
+
+    async def _fix_badly(self):
+        await self._fix()
+        await self._run.calm.wait()
+        await self._sleep(25, 30)
+        await self._ask_for_rollback("by-hand-again")
+        await self._expect(5, lambda: self._has_ended(earlier=1), "the second rollback ends at 0%")
+        await self._resolve_all()
+        await self._expect(5, lambda: not self.application.pauses(), "the pauses end")
+        self.observer.may_roll_back, self.observer.acknowledged_at = False, None
+        self.observer.has_lagging_proxy = False
+        return 1 + await self._fix("v4")
+
+    async def _undo(self):
+        """A controller releases nothing for its stable version, so only a pipeline has this story."""
+        return await self._fix("v3" if self.application.has_controller or self.application.is_staged else "v1")
 
     # Their parts
 
-    async def _ask_for_rollback(self):
+    async def _ask_for_rollback(self, name="by-hand"):
         application, observer, sent_at = self.application, self.observer, self._loop.time()
         observer.may_roll_back = True
         if not self._has_route_faults:
             self._run.start_for(application, self._check_speed(sent_at))
         if self._random.random() < 0.15:
             reference = {"name": application.name}
-            metadata = {"namespace": application.namespace, "name": "by-hand"}
+            metadata = {"namespace": application.namespace, "name": name}
             spec = {"canaryRef": reference, "reason": "errors"}
             self._run.api.create(
                 {"apiVersion": "pullback.dev/v1alpha1", "kind": "Rollback", "metadata": metadata, "spec": spec}
@@ -118,6 +152,10 @@ class History:
             if not application.rollbacks() and not application.has_failed():
                 observer.report(3, f"the alert is acknowledged without a record: {result}")
         observer.acknowledged_at = self._loop.time()
+        observer.rolled_back.add(application.version)
+        observer.has_lagging_proxy = not (self._has_route_faults or self._stable_has_failed) and self._run.is_known(
+            sent_at - self._run.SETTLE_SECONDS
+        )
 
     async def _check_speed(self, sent_at):
         """Only records are slow in this namespace."""
@@ -143,6 +181,7 @@ class History:
         for _ in range(self._random.choice([0, 0, 1, 3])):
             await self._sleep(0, 10)
             if not self.application.has_failed():
+                self.observer.has_lagging_proxy = False
                 self.application.set_weight(self._random.randint(1, 50), "helm")
 
     async def _repeat_and_resolve(self):
@@ -192,11 +231,11 @@ class History:
         return any(shares(route)[-1] == 0 for route in routes)
 
     def _phases(self):
-        return [one.get("status", {}).get("phase") for one in self.application.rollbacks()]
+        return [one.get("status", {}).get("phase", "") for one in self.application.rollbacks()]
 
-    def _has_ended(self):
-        expected = ["Completed" if self.application.has_controller else "Proved"]
-        return self._phases() == expected and not any(shares(self.application.read(ROUTES)))
+    def _has_ended(self, earlier=0):
+        expected = ["Completed"] * earlier + ["Completed" if self.application.has_controller else "Proved"]
+        return sorted(self._phases()) == expected and not any(shares(self.application.read(ROUTES)))
 
     async def _expect_traffic(self):
         """The stage driver gets more time only if a replica has undone its first stage."""

@@ -4,14 +4,17 @@ A replica acts on what it has observed. So a rule about its decisions holds only
 seconds old, and no fault has kept it from the replicas since.
 """
 
+import asyncio
 import copy
 import datetime
 
-from tests.histories.applications import ROLLBACKS, ROUTES
+from tests.histories.applications import DEPLOYMENTS, ROLLBACKS, ROUTES
 from tests.support.simulation import network as simulation
 
 PROOF_AGE_SECONDS = 8
 """A proof describes the last read of the routes, which precedes it by at most this time."""
+PROXY_LAG_SECONDS = 5
+"""A proxy of a busy mesh uses the earlier routes for this time. It is less than the proof window."""
 
 
 def shares(route):
@@ -22,6 +25,14 @@ def shares(route):
 
 def _is_canary(entry):
     return entry["destination"]["host"].endswith("-canary") or entry["destination"].get("subset") == "canary"
+
+
+def _is_requested(route, weight):
+    """Whether a deployment has asked for this weight."""
+    annotations = route["metadata"].get("annotations", {})
+    return (annotations.get("pullback.dev/advance-to"), annotations.get("pullback.dev/advance-by")) == (
+        str(weight), "pipeline",
+    )  # fmt: skip
 
 
 def _without_backends(route):
@@ -44,6 +55,24 @@ class Observer:
         self.stable_down_at = None
         self.raised_at = None
         """Since when a route sends requests to the canary."""
+        self.rolled_back = set()
+        """The versions that must get no request."""
+        self.has_lagging_proxy = False
+        """Nothing disturbs the rollback, so the canary's pods must outlive the routes of a slow proxy."""
+        self._lowered_at = None
+
+    async def follow_requests(self):
+        """From the route to the ready pods and their version, after the faults have ended."""
+        await self._run.calm.wait()
+        since = None
+        while True:
+            version, now = self._application.served_version(), self._run.loop.time()
+            is_wrong = self.raised_at is not None and (version is None or version in self.rolled_back)
+            since = (since or now) if is_wrong and self.rolled_back and self.stable_down_at is None else None
+            if self._run.is_known(since):
+                self.report(6 if version else 9, f"requests reach {version or 'no pod'} since {since:.2f} s")
+                return
+            await asyncio.sleep(2)
 
     def report(self, invariant, text):
         self.violations.append(f"invariant {invariant} at {self._run.loop.time():.2f} s: {text}")
@@ -53,7 +82,10 @@ class Observer:
         before, after = change.previous.value if change.previous else {}, change.stored.value
         self.writes.append((now, process.name if process else "", resource, change))
         if resource == ROUTES:
+            self._lowered_at = now if self.raised_at is not None else self._lowered_at
             self.raised_at = (self.raised_at or now) if any(shares(after)) else None
+        elif resource == DEPLOYMENTS and (resource, change.key[1]) == self._application.canary_workload:
+            self._check_scale_down(before, after)
         if process is None:
             return
         if resource == ROUTES:
@@ -63,13 +95,24 @@ class Observer:
         elif (resource, change.key[1]) == self._application.stable and before["spec"] != after["spec"]:
             self.report(9, "Pullback has changed the stable workload")
 
+    def _check_scale_down(self, before, after):
+        is_removed = before and before["spec"]["replicas"] and not after["spec"]["replicas"]
+        if not (
+            is_removed
+            and self.has_lagging_proxy
+            and self._run.is_known(self.acknowledged_at - self._run.SETTLE_SECONDS)
+        ):
+            return
+        if self.raised_at is not None or self._run.loop.time() - self._lowered_at < PROXY_LAG_SECONDS:
+            self.report(9, "the canary's pods are removed while a proxy can still send requests to them")
+
     def _check_route(self, before, after):
         application, pairs = self._application, list(zip(shares(before), shares(after), strict=True))
         if _without_backends(before) != _without_backends(after):
             self.report(7, "Pullback has changed other fields of the route")
         if any(sum(one.get("weight", 0) for one in rule["route"]) != 100 for rule in after["spec"]["http"][-1:]):
             self.report(7, "the weights do not add up to 100")
-        if pairs[-1][1] > pairs[-1][0] and not application.is_staged:
+        if pairs[-1][1] > pairs[-1][0] and not application.is_staged and not _is_requested(before, pairs[-1][1]):
             self.report(1, f"Pullback has raised the weight: {pairs}")
         if any(new > old for old, new in pairs) and self._run.is_known(self.acknowledged_at):
             self.report(1, f"Pullback has raised the traffic during a rollback: {pairs}")

@@ -146,7 +146,8 @@ class Run:
             self.loop.call_later(self.loop.random.uniform(1, 6), self._start_pods, change.key, context=self._outside)
 
     def _start_pods(self, key):
-        status = self._kubelet._status(self.api.read(DEPLOYMENTS, key[1], key[0]))
+        deployment = self.api.read(DEPLOYMENTS, key[1], key[0])
+        status = self._histories[key[0]].application.run_pods(deployment, self._kubelet._status(deployment))
         self.api.patch(DEPLOYMENTS, key[1], key[0], {"status": status}, subresource="status", manager="kubelet")
 
     # For histories and faults

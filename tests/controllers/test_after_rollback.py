@@ -1,0 +1,114 @@
+"""What people do after a rollback or a promotion, with the real Deployment controller and real Flagger."""
+
+import datetime
+
+from tests.controllers.drivers import CANARY, ROUTE, Flagger, NoController, template, virtual_service
+from tests.controllers.real_release import NAME, now
+
+CANARY_OBJECT = f"Canary/{NAME}"
+CONFIG_MAPS = "/api/v1/namespaces/{}/configmaps"
+
+
+class FlaggerWithConfig(Flagger):
+    """The pods read a ConfigMap."""
+
+    async def install(self, release):
+        document = {"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": NAME}, "data": {"mode": "good"}}
+        await release.setup.create(CONFIG_MAPS, document)
+        await super().install(release)
+
+    def workload(self):
+        spec = super().workload()
+        spec["template"]["spec"]["containers"][0]["envFrom"] = [{"configMapRef": {"name": NAME}}]
+        return spec
+
+    async def configure(self, release, mode):
+        """Returns when Flagger analyses the new content."""
+        before = release.status(CANARY_OBJECT)["trackedConfigs"]
+        await release.setup.merge(CONFIG_MAPS, NAME, {"data": {"mode": mode}})
+        await release.until(
+            lambda: release.status(CANARY_OBJECT)["trackedConfigs"] != before and self.is_waiting(release)
+        )
+
+
+def phase(release):
+    return release.status(CANARY_OBJECT).get("phase")
+
+
+async def test_a_fix_that_is_never_ready_does_not_give_the_bad_pods_their_traffic_back(start):
+    release = await start(NoController(), cleanup={"policy": "keep"})
+    await release.deploy("v2")
+    await release.command("rollback", "--reason", "errors")
+    release.broken.add("v3")
+
+    await release.patch(release.driver.scaled, spec={"template": template("v3", CANARY)})
+    await release.patch(ROUTE, spec=virtual_service(25))
+
+    await release.until(lambda: release.of_kind("Rollback")[0]["status"].get("driftCorrections"))
+    assert "still has pods of an earlier version" in await release.command("status")
+    assert (release.percent("v2"), release.condition("Completed")) == (0, "")
+    corrected = len(list(release.history("v2")))
+    release.broken.clear()
+    await release.until(lambda: release.percent("v3") == 25 and release.condition("Completed"))
+    assert not any(percent for percent, _ in list(release.history("v2"))[corrected:])
+
+
+async def test_a_second_push_that_had_the_requests_is_not_promoted(start):
+    release = await start(Flagger())
+    await release.deploy("v2")
+    await release.patch(CANARY_OBJECT, spec={"suspend": True})  # stands for a long interval
+    await release.patch(release.driver.scaled, spec={"template": template("v3")})
+    await release.until(lambda: release.percent("v3") == 25 and release.ready("v3") == 2)
+    await release.until(lambda: release.status(release.driver.scaled)["replicas"] == 2)
+
+    await release.command("rollback", "--reason", "errors")
+    await release.patch(CANARY_OBJECT, spec={"suspend": False}, metadata={"annotations": {"pullback.dev/paused": None}})
+
+    await release.until(lambda: phase(release) == "Failed" and release.revision("v3").get("phase") == "Failed")
+    assert sorted(one["spec"]["trigger"] for one in release.of_kind("Rollback")) == ["Manual", "Return"]
+    assert release.percent("v1") == 100
+
+
+async def test_a_corrected_config_map_is_released_and_revert_names_it(start, pullback):
+    release = await start(FlaggerWithConfig(), proof={"window": 15, "read_interval": 0.5})
+    await release.driver.configure(release, "bad")
+    await release.command("rollback", "--reason", "errors", "--wait", "0")
+    await release.until(lambda: release.condition("Zeroed"))
+
+    await release.driver.configure(release, "corrected")
+    await release.until(lambda: phase(release) == "Succeeded")
+
+    assert "other ConfigMaps or Secrets" in release.condition("Completed")
+    code, _, err = await pullback("revert", NAME, "-n", release.namespace, "--yes")
+    assert (code, f"restore the earlier content of configmap/{NAME}" in err) == (1, True), err
+
+
+async def test_flagger_fails_a_config_map_by_its_own_criteria_and_gets_a_record(start):
+    driver = FlaggerWithConfig(
+        stepWeights=[25], threshold=1, metrics=[{"name": "request-success-rate", "interval": "1m"}]
+    )
+    release = await start(driver)
+    await release.setup.merge(CONFIG_MAPS, NAME, {"data": {"mode": "bad"}})
+
+    await release.until(lambda: phase(release) == "Failed" and release.condition("Completed"))
+
+    assert [one["spec"]["trigger"] for one in release.of_kind("Rollback")] == ["Controller"]
+    assert "corrected version" in await release.command("status")
+
+
+async def test_after_a_git_revert_the_stable_version_is_not_called_failed(start):
+    release = await start(Flagger(), proof={"window": 11, "read_interval": 0.5})
+    await release.deploy("v2")
+    assert await release.alert() == "alert-fires"
+    alerted_at = now()
+    await release.until(lambda: phase(release) == "Failed")
+    assert now() - alerted_at > datetime.timedelta(seconds=10), "the pods are removed before the mesh has the routes"
+
+    await release.patch(release.driver.scaled, spec={"template": template("v1")})
+    await release.until(
+        lambda: len({release.status(CANARY_OBJECT)[f"last{one}Spec"] for one in ("Applied", "Promoted")}) == 1
+    )
+
+    await release.until(lambda: release.condition("Completed"))
+    assert "has the stable version again" in await release.command("status")
+    assert "unchanged" in await release.command("wait", "--timeout", "2s")
