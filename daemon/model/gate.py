@@ -61,8 +61,6 @@ class CheckResult:
     """The source of the data responded, but there were no requests, or too few."""
     window: float = dataclasses.field(default=0.0, compare=False)
     """Seconds of the past that the result covers. Results within this time can be about the same requests."""
-    interrupted_window: float = dataclasses.field(default=0.0, compare=False)
-    """The same, for a check that has passed within this time. An earlier failure was then another burst."""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)

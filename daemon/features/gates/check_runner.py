@@ -202,7 +202,6 @@ class CheckRunner:
         try:
             async with self._slot(name, target):
                 result, entry.pause = await self._run_check(name, target)
-            result = self._separate_bursts(name, target, result)
             if gate in {WebhookType.PRE_ROLLOUT, WebhookType.ROLLOUT}:  # their failures add up to a rollback
                 result = entry.count_once(result, asyncio.get_running_loop().time())
             entry.result, entry.at, entry.late = result, self._clock.now(), entry.missed
@@ -210,16 +209,6 @@ class CheckRunner:
             entry.ended = asyncio.get_running_loop().time()
             entry.task, entry.began, entry.missed = None, None, False
         self._observer.check_finished(gate, target, self._status(name, entry))
-
-    def _separate_bursts(self, name: str, target: CheckTarget, result: CheckResult) -> CheckResult:
-        """A failure has not lasted for its whole window if the check has passed in it, at any gate and weight."""
-        last_pass = self._get_or_create((target.canary.ref, name, f"{target.template_hash} {target.attempt} passed"))
-        now = asyncio.get_running_loop().time()
-        if result.state is CheckState.PASSED:
-            last_pass.result, last_pass.ended = result, now
-        elif last_pass.result is not None and now - last_pass.ended < result.interrupted_window:
-            return dataclasses.replace(result, window=result.interrupted_window)
-        return result
 
     @contextlib.asynccontextmanager
     async def _slot(self, name: str, target: CheckTarget) -> AsyncIterator[None]:

@@ -46,6 +46,8 @@ _SCRAPE_SECONDS = 20.0
 """The errors of one burst can reach Prometheus in two scrapes."""
 _SMALLEST_VALUE = 1e-12
 """Smaller values count as 0."""
+_EARLIER_TIMES = 6
+"""At so many times of its window, a failed check is evaluated again."""
 
 
 class Ratio(KindOptions):
@@ -158,8 +160,7 @@ class PromqlCheck:
         if result.state is not CheckState.FAILED or result.no_data:
             return result
         window = self._burst_window(target)
-        is_lasting = window and await self._has_failed(target, self._clock.now().timestamp() - window)
-        return dataclasses.replace(result, window=0.0 if is_lasting else window, interrupted_window=window)
+        return dataclasses.replace(result, window=0.0 if window and await self._has_lasted(target, window) else window)
 
     def _burst_window(self, target: CheckTarget) -> float:
         """For how long one burst can make the check fail."""
@@ -167,11 +168,16 @@ class PromqlCheck:
         longest = max((duration_or_default(one, 0.0) for one in ranges), default=0.0)
         return min(longest, _MAX_RANGE_SECONDS) + min(longest, _SCRAPE_SECONDS)
 
-    async def _has_failed(self, target: CheckTarget, at: float) -> bool:
+    async def _has_lasted(self, target: CheckTarget, window: float) -> bool:
+        """Whether the check has failed throughout the window. A failure at its beginning can be an earlier burst."""
+        now = self._clock.now().timestamp()
         with contextlib.suppress(errors.ExternalError):
             async with time_limit(TIMEOUT_MARGIN_SECONDS / 2, self._prometheus.name):
-                earlier = await self._evaluate(target, at)
-            return earlier.state is CheckState.FAILED and not earlier.no_data
+                for number in range(_EARLIER_TIMES, 0, -1):
+                    earlier = await self._evaluate(target, now - window * number / _EARLIER_TIMES)
+                    if earlier.state is not CheckState.FAILED or earlier.no_data:
+                        return False
+            return True
         return False
 
     async def _evaluate(self, target: CheckTarget, at: float | None = None) -> CheckResult:

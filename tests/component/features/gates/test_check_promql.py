@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+import time
 import urllib.parse
 from pathlib import Path
 from typing import Any
@@ -36,6 +37,20 @@ class FakePrometheus:
 
 ERROR_RATE = {"kind": "promql", "query": "errors", "max": 0.01}
 RATIO = {"kind": "promql", "query": "canary", "stable": "stable", "ratio": {"max": 1.5}}
+
+
+@pytest.mark.parametrize("age", range(1, 63, 10))
+async def test_a_second_burst_is_no_lasting_failure(age: int) -> None:
+    """It began ``age`` seconds ago. The errors of the first burst had left the range 40 seconds before that."""
+
+    async def answer(request: web.Request) -> web.Response:
+        ago = time.time() - float((await request.post()).get("time", time.time()))
+        value = "0" if age < ago <= age + 40 else "0.1"
+        return web.json_response({"status": "success", "data": {"resultType": "scalar", "result": [0, value]}})
+
+    async with serving(answer) as url:
+        result = await run({"kind": "promql", "query": "rate(errors[1m])", "max": 0.001, "url": url})
+    assert (result.state.name, result.window) == ("FAILED", 80)
 
 
 async def evaluate(run_check: Any, entry: dict[str, Any], **numbers: Any) -> str:

@@ -383,14 +383,3 @@ def test_failures_whose_windows_overlap_count_once(seconds, failures):
     states = [simulation.run_checks("errors", gate="rollout", wait=10)[1]["errors"] for _ in results]
     assert states.count(CheckState.FAILED) == failures
     assert states.index(CheckState.PASSED) == results.index(PASSED)
-
-
-@pytest.mark.parametrize(("has_passed", "failures"), [(True, 1), (False, 4)])
-def test_a_second_burst_counts_once_if_the_check_has_passed_since_the_first(has_passed, failures):
-    """The window of the second burst begins within the failures of the first, so the check takes it as lasting."""
-    results = [PASSED if has_passed else UNDECIDED, *[dataclasses.replace(FAILED, interrupted_window=80)] * 4]
-    simulation = Simulation(errors=FakeCheck(once=False, result=return_in_turn(*results)))
-    simulation.run_checks("errors", gate="confirm-traffic-increase", wait=10)
-    raised = dataclasses.replace(TARGET, weight=25.0)
-    states = [simulation.run_checks("errors", gate="rollout", target=raised, wait=10)[1]["errors"] for _ in range(4)]
-    assert states.count(CheckState.FAILED) == failures
