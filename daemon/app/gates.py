@@ -95,6 +95,7 @@ def build_gate_service(
         clock_tolerance=settings.correlation.clock_tolerance,
         dry_run=settings.rollback.dry_run,
         propagation=settings.proof.window,
+        are_assumed=settings._are_assumed,  # noqa: SLF001 - no setting, so not a field
     )
     context = GateContext(
         store=view.store,

@@ -24,6 +24,7 @@ from daemon.features.gitops.clients import GitOpsClient
 from daemon.features.gitops.task import DriftRecorder, GitOpsTask
 from daemon.features.helm.clients import HelmClient
 from daemon.features.helm.task import HelmTask
+from daemon.features.notices._firing_alert_task import FiringAlertTask
 from daemon.features.notices.missed_alert_task import MissedAlertTask
 from daemon.features.notices.notice_task import DeliveryQueue, GateNoticeTask, PromotionNoticeTask, RollbackNoticeTask
 from daemon.features.notices.policy.rollback_summary import SummaryOptions
@@ -237,6 +238,9 @@ def _build_notice_tasks(
                 drills=settings.notices.drills,
                 manual_incidents=settings.notices.manual_incidents,
             )
+        )
+        tasks.append(
+            FiringAlertTask(delivery_queue, view.store, revisions, dependencies.clock, settings.policy.severity)
         )
         if channel.style is ChannelStyle.INCIDENT:
             continue

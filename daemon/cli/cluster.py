@@ -54,6 +54,7 @@ async def _complete_settings(loaded: Settings, options: argparse.Namespace) -> S
                 loaded = arguments.select_cluster(parse_installation(found), options)
         except (errors.Rejected, errors.ConfigurationError) as error:  # for example a setting of another version
             _warn_about_defaults(error)
+            loaded._are_assumed = True
         if not hasattr(options, "namespace") or getattr(options, "all_namespaces", False):
             return loaded
         return await _limit_to_permitted(loaded, client, namespace)

@@ -98,6 +98,7 @@ def parse_rollout(document: Json) -> Rollout | None:
         weight_steps=_read_weight_steps(strategy),
         dynamic_stable_scale=bool(strategy.get("dynamicStableScale")),
         own_workload=read_workload(document),
+        added_pod_labels=_read_added_labels(strategy or blue_green),
         **read_control_fields(document),
         **annotations.read(mapping(metadata.get("annotations"))),
     )
@@ -192,6 +193,15 @@ def find_destination_rule(document: Json) -> tuple[str, str] | None:
     strategy = mapping(mapping(mapping(document.get("spec")).get("strategy")).get("canary"))
     name = text(argo_traffic.read_destination_rule(strategy).get("name"))
     return (document["metadata"].get("namespace", ""), name) if name else None
+
+
+def _read_added_labels(strategy: Json) -> tuple[tuple[str, str], ...]:
+    def read(*fields: str) -> dict[str, str]:
+        found = (mapping(mapping(strategy.get(field)).get("labels")) for field in fields)
+        return {name: text(value) for labels in found for name, value in labels.items()}
+
+    of_stable = dict.fromkeys(read("stableMetadata", "activeMetadata"), "")
+    return tuple(sorted((of_stable | read("canaryMetadata", "previewMetadata")).items()))
 
 
 def _read_phase(status: Json, revision: str, stable_revision: str) -> CanaryPhase:

@@ -347,6 +347,10 @@ class Canary:
     """The objects of ``config_hash``, such as ``configmap/podinfo``."""
     detection_acts: bool = False
     """The detection acts on it, unless it is off (``pullback.dev/detection``)."""
+    added_pod_labels: tuple[tuple[str, str], ...] = ()
+    """What the controller adds to the template's labels. Empty values are labels that it gives only to stable pods."""
+    is_way_back: bool = False
+    """The revision under analysis is the last good version. Only evidence about its own pods stops it."""
 
     @property
     def has_controller(self) -> bool:
@@ -414,7 +418,8 @@ class Canary:
     @property
     def active_alert_pauses(self) -> tuple[AlertPause, ...]:
         """The alerts that keep the traffic-increase gate closed for the current revision."""
-        current = (pause for pause in self.alert_pauses if pause.revision in {self.revision, ANY_REVISION})
+        revisions = {self.revision} if self.is_way_back else {self.revision, ANY_REVISION}
+        current = (pause for pause in self.alert_pauses if pause.revision in revisions)
         return tuple(pause for pause in current if not self.has_resolved(pause))
 
     def has_resolved(self, pause: AlertPause) -> bool:

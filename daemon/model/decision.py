@@ -115,8 +115,8 @@ class Reason(enum.StrEnum):
     """An alert fires for a revision that was just promoted. Its traffic cannot be removed, so a person must revert
     it."""
     REVERT_IN_PROGRESS = "revert-in-progress"
-    """A revert brings an earlier version back. An alert about the replaced version has no effect, and a new version
-    waits until the revert has ended."""
+    """A revert or a release brings the last good version back. An alert that is not about its pods has no effect. After
+    a revert, a new version waits until the revert has ended."""
     PAUSED = "paused"
     """A person paused this canary."""
     OPEN = "open"
@@ -265,7 +265,9 @@ class CanarySnapshot:
     # From the cluster and the settings
     stable_workload: Workload | None = None
     version: str = ""
-    """The version label of the canary's pods, else the image tag."""
+    """The version of the canary's pods, as people call it."""
+    earlier_versions: frozenset[str] = frozenset()
+    """The versions and image tags in the records of the canary."""
     traffic: TrafficFacts = dataclasses.field(default_factory=TrafficFacts)
     promotion: PromotionFacts = dataclasses.field(default_factory=PromotionFacts)
     opt_in_rules: Mapping[str, tuple[OriginalValue, ...]] = dataclasses.field(default_factory=dict)

@@ -74,6 +74,18 @@ class AlertFacts:
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
+class AlertEvidence:
+    """How much one alert says about the pods of the revision under analysis."""
+
+    names_pods: bool = False
+    """A label fits only the canary pods."""
+    names_canary: bool = False
+    """A label has the name of the canary. A rule about the whole application can add such a label, too."""
+    is_current: bool = False
+    """Alertmanager has just listed the alert as firing. A webhook can be a late repetition."""
+
+
+@dataclasses.dataclass(frozen=True, slots=True)
 class PromotionFacts:
     """Whether the revision is the stable version, or about to become it. The times are set only in the bake time."""
 
@@ -99,6 +111,8 @@ class TrafficFacts:
     """The controller has failed the revision, and reports that it has removed its traffic. This is no proof."""
     ended_at: datetime.datetime | None = None
     """When the controller has failed the release. Without one: when the routes of an unfinished release went to 0."""
+    started_at: datetime.datetime | None = None
+    """Since when the routes send requests to this revision without a break."""
     unnoticed_template: str = ""
     """The hash of a newer pod template whose pods get the requests before the controller has started its analysis."""
 

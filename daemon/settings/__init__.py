@@ -106,6 +106,8 @@ class Settings(pydantic_settings.BaseSettings):
     prometheus: PrometheusSettings = PrometheusSettings()
 
     _deprecations: tuple[str, ...] = ()
+    _are_assumed: bool = False
+    """A command uses them because it cannot read the settings of the daemon."""
 
     @pydantic.model_validator(mode="before")
     @classmethod

@@ -7,7 +7,7 @@ from collections.abc import Iterable, Iterator, Mapping
 
 from daemon import ownership
 from daemon.core.cluster.indexes import MAX_CANARY_BACKENDS, MAX_SERVICE_BACKENDS, RecordIndex, RouteIndex
-from daemon.core.correlation.versions import display_version
+from daemon.core.correlation.versions import display_version, distinguishing_version
 from daemon.model.alert import LabelNames
 from daemon.model.canary import Canary, CanaryRef, Workload
 from daemon.model.resources import DEPLOYMENT
@@ -78,12 +78,16 @@ class ClusterCache(abc.ABC):
         return self._workloads.get(namespace, {})
 
     def version(self, canary: Canary) -> str:
-        """The version label of the canary's workload."""
-        return display_version(self.workload(canary), self._labels)
+        """The version of the canary's workload, as people call it."""
+        return distinguishing_version(self.workload(canary), self.stable_workload(canary), self._labels)
 
     def stable_version(self, canary: Canary) -> str:
-        """The version label of the stable workload."""
-        return display_version(self.stable_workload(canary), self._labels)
+        """The version of the stable workload, as people call it."""
+        return distinguishing_version(self.stable_workload(canary), self.workload(canary), self._labels)
+
+    def version_label(self, workload: Workload | None) -> str:
+        """The version with which metrics name the pods. Both sides can have the same one."""
+        return display_version(workload, self._labels)
 
     def route(self, ref: RouteRef) -> Route | None:
         return self._routes.get(ref)

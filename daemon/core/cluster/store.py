@@ -17,6 +17,7 @@ from daemon.core.cluster.burst import AlertBurst
 from daemon.core.cluster.cache import ClusterCache
 from daemon.core.cluster.canary_discovery import CanaryDiscovery
 from daemon.core.cluster.indexes import discard
+from daemon.core.cluster.policy import _way_back
 from daemon.core.cluster.policy.empty_routes import Destinations
 from daemon.core.correlation.canary_identity import identify
 from daemon.core.correlation.canary_index import CanaryIndex, CorrelationResult
@@ -98,7 +99,7 @@ class Store(ClusterCache):
             if _is_outdated_canary(canary, known):
                 return
             canary = controller_of(canary).follow_start(canary, known, self._clock.now())
-        canary = use_recorded_start(canary, self.revisions(canary.ref))
+        canary = self._add_history(canary)
         if canary == known:
             return
         if known is not None:
@@ -113,6 +114,10 @@ class Store(ClusterCache):
             if canary.has_controller and (known is None or _claim(known) != _claim(canary)):
                 self.discovery.controller_changed(canary.ref, canary.services | (known or canary).services)
             self.notify(canary.ref)
+
+    def _add_history(self, canary: Canary) -> Canary:
+        revisions = self.revisions(canary.ref)
+        return _way_back.mark(use_recorded_start(canary, revisions), revisions, self.records(canary.ref))
 
     def drop_canary(self, ref: CanaryRef) -> None:
         known = self._canaries.pop(ref, None)
@@ -210,7 +215,7 @@ class Store(ClusterCache):
         self._revisions[ref][record.name] = record
         self._revision_canaries[ref.namespace, record.name] = ref
         if ref in self._canaries:
-            self._canaries[ref] = use_recorded_start(self._canaries[ref], self.revisions(ref))
+            self._canaries[ref] = self._add_history(self._canaries[ref])
         with self.updates.change(ref.namespace):
             if known is None or known.phase is not record.phase:
                 self.discovery.routes_changed([RouteRef(record.canary_kind.kind, ref.namespace, ref.name)])

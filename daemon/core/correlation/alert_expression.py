@@ -26,6 +26,8 @@ Correlate = Callable[[Mapping[str, str], Collection[str]], CorrelationResult]
 _EXPRESSION = re.compile(r"[?&](?:g0\.)?expr=([^&#]+)")
 _MAX_EXPRESSION_LENGTH = 16 * 1024
 _LITERAL_PATTERN = re.compile(r"(?:[\w.-]|\\\.)+")
+_ANY_VALUE = frozenset({"", ".*", ".+"})
+_OPPOSITES = {"=": "!=", "!=": "=", "=~": "!~", "!~": "=~"}
 _OTHER_PODS = frozenset({Reason.NAMES_STABLE, Reason.NAMES_ANOTHER_VERSION})
 _MAX_COMPARED_CANARIES = 50
 """With more active canaries, regular expressions do not choose among them, because each one would be compared."""
@@ -38,10 +40,13 @@ def correlate_alert(
     labels: Mapping[str, str], generator_url: str, index: CanaryIndex, correlate: Correlate
 ) -> CorrelationResult:
     """``correlate`` is ``CanaryIndex.correlate`` with the arguments ``labels`` and ``selected``."""
+    if "name" in labels and "canary" not in labels:
+        labels = {"__name__": _read_metric(generator_url), **labels}  # it can show what kind of object has that name
     by_labels = correlate(labels, ())
     if index.fallback is not DefaultMode.AUTO or by_labels.is_exact or by_labels.reason in _OTHER_PODS:
         return by_labels
-    search = _Search(labels, index, correlate)
+    is_placed = by_labels.namespace and not index.reader.is_infrastructure(by_labels.namespace)
+    search = _Search(labels, index, correlate, is_placed=bool(is_placed))
     try:
         expression = read_expression(generator_url)
         found = None if expression is None else search.find(expression)
@@ -67,6 +72,15 @@ def read_expression(generator_url: str) -> Expression | None:
     return None if found is None else _parse(found[1])
 
 
+def _read_metric(generator_url: str) -> str:
+    try:
+        expression = read_expression(generator_url)
+    except ValueError:
+        return ""
+    nodes = () if expression is None else promql_syntax.iterate_nodes(expression)
+    return next((one.metric for one in nodes if isinstance(one, Selector)), "")
+
+
 @functools.lru_cache(maxsize=32)
 def _parse(quoted: str) -> Expression:
     return promql_syntax.parse(urllib.parse.unquote_plus(quoted), checks_patterns=False)
@@ -77,36 +91,66 @@ class _Search:
     labels: Mapping[str, str]
     index: CanaryIndex
     correlate: Correlate
+    is_placed: bool
+    """The labels of the alert name its namespace, so the expression cannot name another one."""
     cost: int = 0
     patterns: dict[str, Pattern] = dataclasses.field(default_factory=dict)
     """Those that were compared with a value. The others are never compiled."""
 
-    def find(self, expression: Expression) -> CorrelationResult | None:
-        """``None`` if the expression has no selector. Raises ValueError."""
+    def find(self, expression: Expression, joined: tuple[LabelMatcher, ...] = ()) -> CorrelationResult | None:
+        """``None`` if the expression has no selector. Raises ValueError.
+
+        ``joined`` are the namespace matchers of other operands. They limit a selector that has none of its own.
+        """
         match expression:
             case Selector():
-                return self._find_by_selector(expression)
+                inherited = () if self._list_namespace_matchers(expression) else joined
+                return self._find_by_selector(dataclasses.replace(expression, matchers=expression.matchers + inherited))
             case Subquery():
-                return self.find(expression.expression)
+                return self.find(expression.expression, joined)
             case Call() | Aggregation():
-                return next(filter(None, map(self.find, expression.arguments)), None)
+                return next(filter(None, (self.find(one, joined) for one in expression.arguments)), None)
             case Binary():
-                left, right = self.find(expression.left), self.find(expression.right)
+                left = self.find(expression.left, self._find_join(expression) or joined)
+                right = self.find(expression.right, joined)
                 return _combine(expression.operator, left, right) if left and right else left or right
             case _:
                 return None
+
+    def _find_join(self, binary: Binary) -> tuple[LabelMatcher, ...]:
+        """The namespaces to which the right operand limits the left one."""
+        for node in promql_syntax.iterate_nodes(binary.right) if binary.operator != "or" else ():
+            self._spend(1)
+            if isinstance(node, Selector) and (found := self._list_namespace_matchers(node)):
+                if binary.operator != "unless":
+                    return found
+                is_whole_namespace = len(node.matchers) == 1
+                return (dataclasses.replace(found[0], operator=_OPPOSITES[found[0].operator]),) * is_whole_namespace
+        return ()
+
+    def _list_namespace_matchers(self, selector: Selector) -> tuple[LabelMatcher, ...]:
+        """Without those that name a gateway or an exporter."""
+        reader = self.index.reader
+        self._spend(len(selector.matchers))
+        return tuple(
+            one
+            for one in selector.matchers
+            if reader.is_namespace(one.label)
+            and one.value not in _ANY_VALUE
+            and not reader.is_infrastructure(one.value)
+        )
 
     def _find_by_selector(self, selector: Selector) -> CorrelationResult:
         reader, stated, patterns = self.index.reader, {}, []
         self._spend(_SELECTOR_COST + 2 * len(selector.matchers))
         for one in selector.matchers:
-            if one.label in self.labels:
+            if one.label in self.labels or (self.is_placed and reader.is_namespace(one.label)):
                 continue
             if one.operator == "=" or (one.operator == "=~" and _LITERAL_PATTERN.fullmatch(one.value)):
                 stated[one.label] = one.value.replace("\\.", ".")
-            elif one.value not in {"", ".*", ".+"}:
+            elif one.value not in _ANY_VALUE:
                 patterns.append(one)
-        labels = {**stated, **self.labels}
+        labels = {"__name__": selector.metric, **stated, **self.labels}
         result = self.correlate(labels, stated)
         if stated.get("canary") == "":
             # These are the requests that ingress-nginx does not send to a canary.
@@ -122,7 +166,7 @@ class _Search:
                 return CorrelationResult(
                     None, Reason.NAMES_ANOTHER_VERSION, f"{_describe(matcher)[:200]} excludes {identity.ref}"
                 )
-        return _check_version(identity, stated) or result
+        return _check_version(identity, stated, is_exact=result.is_exact) or result
 
     def find_only_active(
         self, result: CorrelationResult, labels: Mapping[str, str], patterns: tuple[LabelMatcher, ...]
@@ -197,11 +241,14 @@ def _list_values(identity: CanaryIdentity, kind: Kind, *, stable: bool) -> Itera
             yield from (f"{name}-80{provider}" for provider in ("", "@kubernetes", "@kubernetescrd"))
 
 
-def _check_version(identity: CanaryIdentity, stated: Mapping[str, str]) -> CorrelationResult | None:
+def _check_version(identity: CanaryIdentity, stated: Mapping[str, str], *, is_exact: bool) -> CorrelationResult | None:
+    """If another matcher names the canary, a version that neither side runs decides nothing."""
+    stable = set(map(without_prefix, identity.stable_versions))
     running = set(map(without_prefix, identity.versions))
     for label in ALERT_VERSION_LABELS if identity.has_version else ():
         version = stated.get(label, "")
-        if version not in UNKNOWN_VALUES and without_prefix(version) not in running:
+        is_decisive = not (is_exact and stable) or without_prefix(version) in stable
+        if is_decisive and version not in UNKNOWN_VALUES and without_prefix(version) not in running:
             detail = f'{label}="{version}", but {identity.ref} runs {", ".join(sorted(identity.versions))}'
             return CorrelationResult(None, Reason.NAMES_ANOTHER_VERSION, detail)
     return None

@@ -38,6 +38,20 @@ _BACKEND = re.compile(r"(.{1,127}?)(?:-(?:https?|grpc|h2c|tcp))?-[a-z0-9]+(?:@ku
 """``NAMESPACE-SERVICE-PORT`` of ingress-nginx. Traefik adds its provider."""
 _CONTOUR_CLUSTER = re.compile(r"([a-z0-9-]{1,63})_([a-z0-9-]{1,63})_[a-z0-9-]{1,15}")
 _ISTIO_CLUSTER = re.compile(r"outbound\|\d+\|([^|]*)\|([^|]+)")
+_GATEWAY_CLUSTER = re.compile(r"(?:http|grpc)route/([a-z0-9-]{1,63})/([a-z0-9.-]{1,253})/rule/-?\d+")
+"""A rule of Envoy Gateway. With ``/backend/N`` after it, the cluster can be either version."""
+_CRON_JOB_POD = re.compile(r".+-[23]\d{7}-[a-z0-9]{5}")
+"""The number is the minute of the run. The hash of a ReplicaSet has no digit below 4."""
+_JOB_LABELS = frozenset({"cronjob", "job_name", "k8s_cronjob_name", "k8s_job_name"})
+_OWNER_KIND_LABELS = ("owner_kind", "created_by_kind", "workload_type", "workload_kind")
+_RESOURCE_LABELS = frozenset({"condition", "issuer_name", "issuer_kind", "health_status", "sync_status", "dest_server",
+                              "ready", "suspended", "customresource_kind", "kind"})  # fmt: skip
+"""Exporters of custom resources add one of these beside ``name``."""
+_ABOUT_RELEASE = re.compile(r"canary|flagger|rollout", re.IGNORECASE)
+_ABOUT_RESOURCE = re.compile(
+    r"cert(?!ain)|job|secret|argo_?cd|argo_?app|flux|gotk|helm|kustomiz|backup|velero|volume|lease\b|scaledobject|systemd",
+    re.IGNORECASE,
+)
 _ENVOY_CLUSTER_LABELS = frozenset({"envoy_cluster_name", "cluster_name"})
 
 
@@ -121,9 +135,13 @@ class LabelReader:
     def is_namespace(self, label: str) -> bool:
         return normalise_label(label) in self._namespace_labels
 
+    def is_infrastructure(self, namespace: str) -> bool:
+        return namespace in self._names.infrastructure_namespaces
+
     def read(self, given: Mapping[str, str]) -> Subject:
         labels = {normalise_label(label): value for label, value in given.items() if value}
         named = {label: kind for label in sorted(labels) if (kind := self._find_kind(label, labels[label]))}
+        named |= dict.fromkeys(_list_names_of_other_objects(labels, named), Kind.OTHER)
         reporter, namespace_label, namespace = self._find_namespaces(labels)
         is_trusted = reporter in self._names.infrastructure_namespaces
         refusal = ""
@@ -149,6 +167,8 @@ class LabelReader:
             return Kind.OTHER if cluster[1] else Kind.HOST  # with a subset, it can be either version
         if label == "envoy_cluster_name" and _CONTOUR_CLUSTER.fullmatch(value):
             return Kind.BACKEND
+        if label in _ENVOY_CLUSTER_LABELS and value.startswith(("httproute/", "grpcroute/")):
+            return Kind.ROUTE if _GATEWAY_CLUSTER.fullmatch(value) else Kind.OTHER
         if label in {"instance", "target", "url"} and value.startswith(("http://", "https://")):
             return Kind.HOST  # the target of a blackbox probe
         is_flag = (kind is Kind.CANARY and value.lower() in _FLAGS) or (kind is Kind.SERVICE and value in _GENERIC_JOBS)
@@ -174,6 +194,24 @@ def normalise_label(label: str) -> str:
     return label.replace(".", "_").replace("/", "_").replace("-", "_")
 
 
+def _list_names_of_other_objects(labels: Mapping[str, str], named: Mapping[str, Kind]) -> Iterator[str]:
+    """A chart gives its Certificate and its CronJob the name of the application. They are not the canary."""
+    is_job = (
+        not _JOB_LABELS.isdisjoint(labels)
+        or any(labels.get(label, "").lower() in {"job", "cronjob"} for label in _OWNER_KIND_LABELS)
+        or any(kind is Kind.POD and _CRON_JOB_POD.fullmatch(labels[label]) for label, kind in named.items())
+    )
+    if is_job:
+        yield from (label for label in named if label != "canary")
+    elif "name" in named:
+        origin = " ".join(labels.get(label, "")[:200] for label in ("alertname", "__name__", "job"))
+        is_release = _ABOUT_RELEASE.search(f"{origin} {labels.get('kind', '')[:200]}")
+        if not is_release and (
+            _ABOUT_RESOURCE.search(origin.replace(labels["name"], "")) or not _RESOURCE_LABELS.isdisjoint(labels)
+        ):
+            yield "name"
+
+
 def _describes_other_namespace(namespace_label: str, named: Mapping[str, Kind]) -> bool:
     """Whether a name belongs to this label. Labels that no scraped pod has do not get the prefix ``exported_``."""
     origin = namespace_label.partition("_")[0] + "_"
@@ -194,6 +232,9 @@ def _parse(kind: Kind, label: str, value: str, scope: str, wide_scope: str) -> I
     pod_name = f"{value}-xxxxx" if "replicaset" in label else value
     if kind is Kind.BACKEND and (cluster := _CONTOUR_CLUSTER.fullmatch(value)):
         name, scope = f"{cluster[1]}-{cluster[2]}", wide_scope
+    elif kind is Kind.ROUTE and (cluster := _GATEWAY_CLUSTER.fullmatch(value)):
+        if wide_scope in {"", cluster[1]}:
+            name, scope = cluster[2], cluster[1]
     elif kind is Kind.POD and (pod := _POD.fullmatch(pod_name) or _TRUNCATED_POD.fullmatch(value)):
         name, pod_hash = pod[1], pod[2] or ""
     elif kind is Kind.HOST:

@@ -5,7 +5,13 @@ import enum
 from collections.abc import Iterable, Iterator
 
 from daemon.core.correlation.alert_labels import Kind, normalise_label
-from daemon.core.correlation.versions import display_version, possible_versions, without_prefix, workload_versions
+from daemon.core.correlation.versions import (
+    display_version,
+    pod_labels,
+    possible_versions,
+    without_prefix,
+    workload_versions,
+)
 from daemon.model.alert import LabelNames
 from daemon.model.canary import Canary, CanaryRef, Workload
 from daemon.model.route import Backend
@@ -92,6 +98,8 @@ class CanaryIdentity:
         # After a promotion, the stable pods run the version of the canary.
         own_versions = self.versions if self.active else self.versions - self.stable_versions - {self.stable_pod_hash}
         yield Kind.VERSION, Side.CANARY, map(without_prefix, own_versions)
+        # Such as the version of a chart or of a sidecar.
+        yield Kind.VERSION, Side.BOTH, map(without_prefix, own_versions & self.stable_versions)
 
 
 def build_identity(canary: Canary, versions: frozenset[str], hosts: frozenset[str]) -> CanaryIdentity:
@@ -122,8 +130,8 @@ def identify(
 ) -> CanaryIdentity:
     """The names of the canary object, and those of the pods of both versions."""
     own, other = (
-        {normalise_label(label): value for label, value in one.labels.items()} if one else {}
-        for one in (workload, stable)
+        {normalise_label(label): value for label, value in found.items()}
+        for found in (pod_labels(canary, workload), stable.labels if stable else {})
     )
     return dataclasses.replace(
         build_identity(canary, possible_versions(canary, workload, labels), frozenset()),

@@ -14,7 +14,7 @@ An alert never matches a canary of another namespace than it names.
 import dataclasses
 from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, Sequence
 
-from daemon.core.correlation.alert_labels import Kind, LabelReader, Reference, Subject
+from daemon.core.correlation.alert_labels import Kind, LabelReader, Reference, Subject, normalise_label
 from daemon.core.correlation.canary_identity import SAME_NAMES, CanaryIdentity, Side, build_identity
 from daemon.core.correlation.versions import ALERT_VERSION_LABELS
 from daemon.model.alert import CANARY_ALERT_PREFIX, DefaultMode, LabelNames
@@ -70,6 +70,8 @@ class CorrelationResult:
     """The result depends on which canaries are active."""
     names_nothing: bool = False
     """No label names an object, except a namespace."""
+    names_pods: bool = False
+    """Like ``is_exact``, but by more than the name of the canary, which a rule can also add as a constant."""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
@@ -148,6 +150,10 @@ class CanaryIndex:
             if not is_about_canary or (one.kind in {Kind.CANARY, Kind.WORKLOAD} and one.label not in selected)
         }
         result = self._select(subject, hits, cluster, unplaced)
+        if result is not None and result.ref is not None and selected:
+            # The labels of the alert outrank those of its expression.
+            own = [hit for hit in hits if hit.reference.label not in map(normalise_label, selected)]
+            result = _check_no_other(self._identities[result.ref], own, _RANKS[Kind.HOST], cluster) or result
         result = result or self._explain_no_match(subject, hits)
         if result.reason is Reason.UNMATCHED and namespace and self._watched and namespace not in self._watched:
             result = unmatched(
@@ -198,12 +204,17 @@ class CanaryIndex:
         identity = self._identities[found.pop()]
         if best[0].kind is Kind.CANARY and best[0].namespace:
             description += f" in namespace {best[0].namespace}"
+        exact = {hit.reference.kind for hit in hits if hit.sides.get(identity.ref) is Side.CANARY}
+        has_own_label = any(
+            (label, subject.own_labels.get(label)) in identity.pod_labels for label, _ in identity.stable_labels
+        )
         return (
             self._check_side(identity, subject, hits)
             or _check_no_other(identity, hits, rank, cluster)
             or CorrelationResult(
                 identity.ref, None, description,
-                is_exact=any(hit.sides.get(identity.ref) is Side.CANARY for hit in hits),
+                is_exact=bool(exact),
+                names_pods=has_own_label or bool(exact - {Kind.CANARY}),
                 is_inferred=all(map(_needs_active, best)),
             )
         )  # fmt: skip

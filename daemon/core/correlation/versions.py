@@ -1,9 +1,11 @@
 """Identifies the version that a canary runs, as people and metrics call it."""
 
-from collections.abc import Mapping
+from collections.abc import Collection, Iterable, Mapping
 
 from daemon.model.alert import Alert, LabelNames
 from daemon.model.canary import Canary, Workload
+from daemon.model.revision import CanaryRevision
+from daemon.model.rollback import Rollback
 from daemon.rollouts.start_times import (  # noqa: F401 - also importable from this module
     correct_analysis_start,
     use_recorded_start,
@@ -11,6 +13,10 @@ from daemon.rollouts.start_times import (  # noqa: F401 - also importable from t
 
 UNKNOWN_VALUES = frozenset({"", "unknown", "latest"})
 """Label values and image tags that name no version. Istio writes ``unknown`` where it has no value."""
+
+_ROLES = frozenset({"canary", "stable", "primary", "preview", "active"})
+"""Values of a version label that say which side a pod is on, and not what it runs."""
+_SHOWN_DIGEST_LENGTH = len("sha256:") + 12
 
 ALERT_VERSION_LABELS = ("version", "destination_version")
 """Alert labels with the version of the pods. ``revision`` is not among them: it can be the revision of the mesh."""
@@ -33,9 +39,30 @@ def display_version(workload: Workload | None, labels: LabelNames) -> str:
     return next((version for version in (*labelled, *tags) if version not in UNKNOWN_VALUES), "")
 
 
+def distinguishing_version(workload: Workload | None, other: Workload | None, labels: LabelNames) -> str:
+    """The first version label, image tag or digest that the other side does not have, else ``display_version``.
+
+    The version of a chart or of a sidecar is the same on both sides, and tells people nothing about the release.
+    """
+    if workload is None or other is None:
+        return display_version(workload, labels)
+    shared = workload_versions(other, labels) | UNKNOWN_VALUES | _ROLES
+    labelled = (workload.labels.get(name, "") for name in labels.template_version)
+    named = (*labelled, *map(_tag_without_digest, workload.images))
+    digests = (one[:_SHOWN_DIGEST_LENGTH] for one in map(image_tag, workload.images) if one not in shared)
+    return next((one for one in named if one not in shared), "") or next(digests, display_version(workload, labels))
+
+
+def pod_labels(canary: Canary, workload: Workload | None) -> Mapping[str, str]:
+    """The labels of the pod template, and those that the controller adds to the canary pods."""
+    own = workload.labels if workload is not None else {}
+    return {**own, **{name: value or own.get(name, "") for name, value in canary.added_pod_labels}}
+
+
 def possible_versions(canary: Canary, workload: Workload | None, labels: LabelNames) -> frozenset[str]:
     """Every value with which a metric label can name the version that a canary runs."""
-    return (workload_versions(workload, labels) | {canary.revision, *canary.version_labels}) - UNKNOWN_VALUES
+    added = (value for name, value in canary.added_pod_labels if name in labels.template_version)
+    return (workload_versions(workload, labels) | {canary.revision, *canary.version_labels, *added}) - UNKNOWN_VALUES
 
 
 def workload_versions(workload: Workload | None, labels: LabelNames) -> frozenset[str]:
@@ -45,6 +72,14 @@ def workload_versions(workload: Workload | None, labels: LabelNames) -> frozense
     labelled = (workload.labels.get(name, "") for name in (*labels.template_version, "pod-template-hash"))
     tags = (read(image) for image in workload.images for read in (image_tag, _tag_without_digest))
     return frozenset({*labelled, *tags}) - UNKNOWN_VALUES
+
+
+def recorded_versions(records: Iterable[CanaryRevision | Rollback]) -> frozenset[str]:
+    """The versions and image tags that these records name."""
+    found: set[str] = set()
+    for one in records:
+        found.update((one.version, *map(_tag_without_digest, one.images if isinstance(one, CanaryRevision) else ())))
+    return frozenset(found) - UNKNOWN_VALUES
 
 
 def is_reported_by_caller(labels: Mapping[str, str]) -> bool:
@@ -57,22 +92,31 @@ def names_version(alert: Alert) -> bool:
     return any(alert.labels.get(name, "") not in UNKNOWN_VALUES for name in ALERT_VERSION_LABELS)
 
 
-def find_other_version(alert: Alert, canary: Canary, workload: Workload, labels: LabelNames) -> str:
-    """Describes a version in the alert's labels that the canary does not run. Empty if there is none.
+def find_other_version(
+    alert: Alert, canary: Canary, workload: Workload, labels: LabelNames, others: Collection[str] | None = None
+) -> str:
+    """Describes a version in the alert's labels that means other pods than the canary's. Empty if there is none.
+
+    ``others`` are the versions of the stable pods and of earlier revisions. A version that is not among them decides
+    nothing, because an application can report any. If they are unknown, every version can be one of them.
 
     Pods without a version label are known by the tags of their images. If one image has no tag that names a version,
     the alert can mean that image, so the versions are not compared.
     """
-    is_labelled = any(workload.labels.get(name) for name in labels.template_version)
+    own_labels = pod_labels(canary, workload)
+    is_labelled = any(own_labels.get(name) for name in labels.template_version)
     tags = [_tag_without_digest(image) for image in workload.images]
-    if not is_labelled and (not tags or any(tag in UNKNOWN_VALUES for tag in tags)):
+    if others is None and not is_labelled and (not tags or any(tag in UNKNOWN_VALUES for tag in tags)):
         return ""
     running = possible_versions(canary, workload, labels)
     comparable = {without_prefix(version) for version in running}
     is_of_caller = is_reported_by_caller(alert.labels) and "destination_version" in alert.labels
     for name in ("destination_version",) if is_of_caller else ALERT_VERSION_LABELS:
         version = alert.labels.get(name, "")
-        if version not in UNKNOWN_VALUES and without_prefix(version) not in comparable:
+        # Istio copies its label from the pod.
+        is_certain = others is None or (name == "destination_version" and bool(own_labels.get("version")))
+        is_known = is_certain or without_prefix(version) in map(without_prefix, others or ())
+        if is_known and version not in UNKNOWN_VALUES and without_prefix(version) not in comparable:
             return f'{name}="{version}", but {canary.ref} runs {", ".join(sorted(filter(None, running)))}'
     return ""
 

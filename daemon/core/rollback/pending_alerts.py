@@ -16,6 +16,7 @@ from daemon.model.annotations import MAX_ALERT_PAUSES
 from daemon.model.canary import CanaryRef
 from daemon.model.decision import CanarySnapshot, Decision, Reason, RollbackRequest, Verdict
 from daemon.model.rollback import AlertRecord, Trigger
+from daemon.model.snapshot_parts import AlertEvidence
 from daemon.model.steps import AddAlertPause, CreateRollback, RemoveAlertPause, Step, StepResult
 
 REQUESTED_BY = "alertmanager"
@@ -32,6 +33,7 @@ class PendingAlert:
     answer: "asyncio.Future[Decision]"
     source: AlertSource = AlertSource.ALERTMANAGER
     matched_by: str = ""
+    evidence: AlertEvidence = dataclasses.field(default_factory=AlertEvidence)
 
     def reply(self, decision: Decision) -> None:
         if not self.answer.done():
@@ -117,7 +119,9 @@ class AlertEvaluator:
         # Drills come last, so that they find the rollbacks of real alerts.
         for pending in sorted(pending_alerts, key=lambda pending: pending.alert.is_drill):
             try:
-                decision = evaluation.evaluate_alert(snapshot, pending.alert, pending.rule, self._labels)
+                decision = evaluation.evaluate_alert(
+                    snapshot, pending.alert, pending.rule, self._labels, pending.evidence
+                )
             except Exception as error:  # noqa: BLE001 - reported and answered 503; the other alerts are still evaluated
                 self._observer.reconcile_failed(state.ref, error)
                 pending.fail(f"the alert could not be evaluated: {type(error).__name__}")

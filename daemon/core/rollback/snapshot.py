@@ -3,6 +3,7 @@
 import copy
 import dataclasses
 import datetime
+import itertools
 from collections.abc import Mapping, Sequence
 
 from daemon import ownership, protocols
@@ -10,6 +11,7 @@ from daemon.core.cluster.policy.revisions import find_current, find_traffic_end,
 from daemon.core.cluster.store import Store
 from daemon.core.cluster.unreadable_objects import UnreadableObjects
 from daemon.core.correlation.canary_index import CorrelationResult
+from daemon.core.correlation.versions import recorded_versions
 from daemon.core.rollback import rollback_tracking
 from daemon.core.rollback.policy import _succession, correction_rate, messages, preconditions, rollback_plan
 from daemon.core.rollback.policy.active_rollback import ActiveRollback
@@ -19,6 +21,7 @@ from daemon.model.canary import PRIMARY_CHANGING, Canary, CanaryPhase, CanaryRef
 from daemon.model.decision import CanarySnapshot, Reason, RollbackLimits, RollbackRequest
 from daemon.model.gate import GateProfile, PromotionPolicy
 from daemon.model.resources import FLAGGER_CANARY
+from daemon.model.revision import CanaryRevision
 from daemon.model.rollback import Rollback
 from daemon.model.route import OriginalValue, RoutePatch, RouteStatus, percent
 from daemon.model.snapshot_parts import AbsenceFacts, AlertFacts, DriftFacts, PromotionFacts, TrafficFacts
@@ -83,10 +86,12 @@ class SnapshotBuilder:
                 unread,
                 controller_of(canary).reports_zero(canary),
                 find_traffic_end(revisions, canary, now),
+                _find_traffic_start(find_current(revisions, canary)),
                 _succession.find_unnoticed_template(canary, self._store.workload(canary), revisions),
             ),
             records=records,
             version=self._store.version(canary),
+            earlier_versions=recorded_versions((*revisions, *records)),
             dry_run=self._dry_run,
             promotion=PromotionFacts(
                 at=promotion.at if promotion else None,
@@ -268,6 +273,11 @@ class SnapshotBuilder:
 
     def next_record_name(self, canary: Canary, *, dry_run: bool) -> str:
         return rollback_plan.next_record_name(canary, self._store.records(canary.ref), dry_run=dry_run)
+
+
+def _find_traffic_start(record: CanaryRevision | None) -> datetime.datetime | None:
+    weights = reversed(record.weights if record is not None else ())
+    return min((one.since for one in itertools.takewhile(lambda one: one.weight, weights)), default=None)
 
 
 def _checksum(request: RollbackRequest | None, canary: Canary | None) -> str:

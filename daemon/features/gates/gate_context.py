@@ -36,6 +36,8 @@ class GateLimits:
     """A traffic increase needs a result of each success criterion that is not older."""
     clock_tolerance: float = 5.0
     dry_run: bool = False
+    are_assumed: bool = False
+    """A command cannot read the settings of the daemon, so these are only the defaults."""
     propagation: float = 0.0
     """The time in which the proxies apply a route."""
 
@@ -125,7 +127,7 @@ class GateContext:
     def stage(self, canary: Canary) -> dict[str, Any] | None:
         """Returns the stage and its soak time for the API. ``None`` if the revision is in no stage."""
         profile, record, weight = self.profile(canary), self.record(canary), self._snapshots.weight(canary)
-        uses_gates = controller_of(canary).traits.uses_gates and not canary.skips_gates
+        uses_gates = controller_of(canary).traits.uses_gates and not (canary.skips_gates or self._limits.are_assumed)
         if not uses_gates or profile is None or record is None or weight is None or record.is_ended:
             return None
         soak = stages.find_soak(profile.stages, record.weights, weight, self._clock.now())
@@ -155,7 +157,8 @@ class GateContext:
             canary = dataclasses.replace(canary, revision=record.revision if record is not None else "")
         # Attempt 0 is the time before the first analysis. Its results are valid for the first attempt, too.
         run = max(1, record.attempt) if record is not None else 1
-        version = record.version if record is not None else self._store.version(canary)
+        is_replaced = workload is None or workload.template_hash != template
+        version = record.version if record is not None and is_replaced else self._store.version_label(workload)
         return CheckTarget(canary, template, images, weight, run, window, version)
 
     def known_results(

@@ -121,6 +121,9 @@ class GateService:
             return open_gate(Reason.OPEN, "the Canary has no webhook for this gate")
         if canary.webhook_types and self._only_observes(canary):
             return _DRY_RUN
+        if self._limits.are_assumed:
+            snapshot = self.context.build_snapshot(webhook_type, canary, GateResults(), ours=True)
+            return gate_rules.repeat_recorded(snapshot, webhook_type)
         return self._preview(webhook_type, canary, ours=True)
 
     def _only_observes(self, canary: Canary) -> bool:

@@ -82,6 +82,8 @@ class StageInput:
     accepted: frozenset[WebhookType] = frozenset()
     restarts: bool = False
     finishing: bool = False
+    hold: str = ""
+    """Why the weight must not rise, if no person has paused the canary."""
     awaits_pods: bool = False
     """``rollback`` is that of an earlier revision, whose pods are not replaced yet."""
 
@@ -144,7 +146,8 @@ def is_relevant(canary: Canary, checked: frozenset[WebhookType]) -> bool:
     if canary.has_controller or canary.deleting or canary.is_removed:
         return False
     is_requested = canary.stage_driven or canary.advance_request is not None
-    return is_requested or canary.paused or canary.paused_weight is not None or bool(checked)
+    is_held = canary.paused or canary.paused_weight is not None or bool(canary.active_alert_pauses)
+    return is_requested or is_held or bool(checked)
 
 
 def must_restart(
@@ -218,11 +221,31 @@ def plan_stage(state: StageInput) -> StageStep:
         return Wait("the known state of the canary is outdated, or its weight is unknown")
     if canary.stage_driven and state.restarts and not is_same_weight(weight, 0):
         return RestartStages()
-    return _plan_pause(canary, weight) or _plan_running(state, weight)
+    return _plan_pause(canary, weight, is_held=canary.paused or bool(state.hold)) or _plan_running(state, weight)
 
 
-def _plan_pause(canary: Canary, weight: float) -> StageStep | None:
-    if not canary.paused:
+def describe_hold(state: StageInput, failures: CheckFailures | None, stable: Workload | None) -> str:
+    """The alert or the failed check that holds the weight against other clients, as a pause does. Empty if none does.
+
+    A critical alert that has outlived its rollback holds only the stage driver: a person can have released it as wrong.
+    """
+    canary = state.canary
+    if state.finishing or not canary.is_under_analysis or (stable is not None and not stable.can_serve):
+        return ""  # invariant 9
+    for pause in canary.active_alert_pauses:
+        if canary.stage_driven or pause.revision == canary.revision:
+            return f"{pause.alertname} fires"
+    held = canary.paused_weight if canary.paused_weight is not None else state.weight
+    failed = list(failures.at(canary.revision, held or 0.0).counts) if failures is not None else []
+    # Unlike the count of failures, the record outlives a change of the leader.
+    gates = state.checked.intersection(ACCEPTANCE_GATES) - state.accepted
+    recorded = state.record.checks if state.record is not None else ()
+    failed += [one.name for one in recorded if one.gate in gates and one.state is CheckState.FAILED]
+    return f"the check {failed[0]} has failed" if failed else ""
+
+
+def _plan_pause(canary: Canary, weight: float, *, is_held: bool) -> StageStep | None:
+    if not is_held:
         return None if canary.paused_weight is None else RecordPausedWeight(None)
     if canary.paused_weight is None:
         return RecordPausedWeight(weight)

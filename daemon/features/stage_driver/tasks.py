@@ -118,7 +118,8 @@ class StageDriver:
         if canary is None or not policy.is_relevant(canary, self._gates_with_checks(canary)):
             return None
         weight = self._snapshots.weight(canary)
-        step = policy.plan_stage(self._build_input(canary, weight, leadership))
+        state = self._build_input(canary, weight, leadership)
+        step = policy.plan_stage(state)
         match step:
             case AskGates(health, gates, ahead):
                 healthy = await self._is_healthy(canary, weight or 0.0, health)
@@ -138,8 +139,8 @@ class StageDriver:
             case RestorePausedWeight(held):
                 leadership.check()
                 await self._set_weight(canary, weight, held)
-                by = canary.paused_by or "a person"
-                self._record_reset(canary, weight or 0.0, held, f"the canary is paused by {by}")
+                paused = f"the canary is paused by {canary.paused_by or 'a person'}"
+                self._record_reset(canary, weight or 0.0, held, paused if canary.paused else state.hold)
             case RestartStages():
                 self._failures.pop(ref, None)  # earlier failures must not count in the restarted stages
                 leadership.check()
@@ -199,7 +200,8 @@ class StageDriver:
         if canary.staged_weight is not None and is_same_weight(canary.staged_weight[1], weight or 0.0):
             increase = canary.staged_weight
         restarts = policy.must_restart(state, self._store.revisions(canary.ref), stable, increase)
-        return dataclasses.replace(state, restarts=restarts)
+        hold = "" if self._dry_run else policy.describe_hold(state, self._failures.get(canary.ref), stable)
+        return dataclasses.replace(state, restarts=restarts, hold=hold)
 
     def _awaits_pods(self, canary: Canary) -> bool:
         revisions = {one.revision for one in self._store.records(canary.ref) if one.is_active}

@@ -5,16 +5,21 @@ from collections.abc import Iterable
 
 from daemon.core.cluster.policy.revisions import is_back_at_stable
 from daemon.core.correlation import versions
-from daemon.core.rollback.policy import preconditions
+from daemon.core.rollback.policy import _own_pods, preconditions
 from daemon.model.alert import Alert, AlertAction, LabelNames, PolicyRule
 from daemon.model.canary import ANY_REVISION, AlertPause, Canary
 from daemon.model.decision import CanarySnapshot, Decision, Reason, RollbackRequest, Verdict
 from daemon.model.revision import CanaryRevision, EntryKind, RevisionPhase
 from daemon.model.rollback import Rollback, Trigger
+from daemon.model.snapshot_parts import AlertEvidence
 from daemon.rollouts.controllers import controller_of
 
+_NO_EVIDENCE = AlertEvidence()
 
-def evaluate_alert(snapshot: CanarySnapshot, alert: Alert, rule: PolicyRule, labels: LabelNames) -> Decision:
+
+def evaluate_alert(
+    snapshot: CanarySnapshot, alert: Alert, rule: PolicyRule, labels: LabelNames, evidence: AlertEvidence = _NO_EVIDENCE
+) -> Decision:
     """What to do about one alert of this canary.
 
     Alerts can arrive in any order and more than once. The order does not change whether a rollback starts.
@@ -28,12 +33,14 @@ def evaluate_alert(snapshot: CanarySnapshot, alert: Alert, rule: PolicyRule, lab
     if rule.action is AlertAction.ROLLBACK and snapshot.promotion.bake_ends_at is not None:
         return _evaluate_after_promotion(snapshot, alert, labels)
     is_interrupted = rule.action is AlertAction.ROLLBACK and preconditions.is_zero_without_record(snapshot, alert)
+    has_outlasted = _own_pods.has_outlasted_earlier_pods(snapshot, alert, evidence)
     failed = (
         (None if is_interrupted else preconditions.check_canary_active(snapshot))
         or preconditions.check_no_revert(snapshot)
-        or preconditions.check_alert_start(snapshot, alert)
+        or _own_pods.check_way_back(snapshot, alert, evidence)
+        or (None if has_outlasted else preconditions.check_alert_start(snapshot, alert))
         or preconditions.check_alert_version(snapshot, alert, labels)
-        or preconditions.check_alert_not_handled(snapshot, alert)
+        or (None if has_outlasted else preconditions.check_alert_not_handled(snapshot, alert))
     )
     if failed is not None:
         return _evaluate_earlier(snapshot, alert, labels, failed) if rule.action is AlertAction.ROLLBACK else failed

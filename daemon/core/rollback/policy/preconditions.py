@@ -62,17 +62,14 @@ def check_alert_start(snapshot: CanarySnapshot, alert: Alert) -> Decision | None
 
 
 def check_alert_version(snapshot: CanarySnapshot, alert: Alert, labels: LabelNames) -> Decision | None:
-    """An alert that names a version must name the version that this canary runs."""
+    """An alert must not name the version of the stable pods, or that of an earlier revision."""
     if snapshot.canary is None or snapshot.workload is None:
         return None
-    other = versions.find_other_version(alert, snapshot.canary, snapshot.workload, labels)
-    stable = snapshot.stable_workload
-    if (
-        other
-        and snapshot.promotion.bake_ends_at is not None
-        and stable
-        and stable.all_images == snapshot.workload.all_images
-    ):
+    stable, others, is_baking = snapshot.stable_workload, None, snapshot.promotion.bake_ends_at is not None
+    if stable is not None and (stable.labels or stable.images) and not is_baking:
+        others = versions.workload_versions(stable, labels) | snapshot.earlier_versions
+    other = versions.find_other_version(alert, snapshot.canary, snapshot.workload, labels, others)
+    if other and is_baking and stable and stable.all_images == snapshot.workload.all_images:
         # The stable pods keep their earlier version label if a subset selects them by it.
         other = versions.find_other_version(alert, snapshot.canary, stable, labels) and other
     return Decision(Verdict.IGNORE, Reason.NAMES_ANOTHER_VERSION, other) if other else None

@@ -8,7 +8,7 @@ import dataclasses
 import datetime
 from collections.abc import Iterable
 
-from daemon.core.cluster.policy import discovery
+from daemon.core.cluster.policy import _way_back, discovery
 from daemon.core.cluster.policy.revisions import ANALYSED_PHASES, MIN_RUN_INTERVAL, is_new_run
 from daemon.core.correlation import missed_alerts
 from daemon.features.history.policy import timeline
@@ -152,6 +152,9 @@ def _start_analysis(
         gates=(),
         annotations=_reset_annotations(record, canary),
     )
+    if canary.is_way_back:
+        entry = TimelineEntry(observed.now, EntryKind.PHASE, _way_back.TIMELINE_KEY, "returns to the last good version")
+        started = timeline.add_entry(started, entry)
     attempt = f" (attempt {started.attempt})" if record.attempt else ""
     text = f"analysis of revision {canary.revision} started{attempt}"
     return timeline.add_entry(started, TimelineEntry(observed.now, EntryKind.PHASE, f"run {started.attempt}", text))

@@ -210,7 +210,7 @@ def release_notice_key(record: CanaryRevision, canary: Canary, now: datetime.dat
 
 
 def must_be_finished(record: CanaryRevision, canary: Canary) -> bool:
-    """Whether the stage driver has raised the canary to 100%. A person must then make its version the stable one."""
+    """Whether a canary of the stage driver has 100%. A person must then make its version the stable one."""
     if not canary.stage_driven or record.phase is not RevisionPhase.ANALYSING or record.revision != canary.revision:
         return False
     return bool(record.weights) and is_same_weight(record.weights[-1].weight, FULL_PERCENT)
@@ -221,13 +221,19 @@ def build_finish_notice(
 ) -> Notice | None:
     """``None`` for an incident service."""
     since, version = record.weights[-1].since, image_versions(record)
+    gate = record.gate(WebhookType.CONFIRM_PROMOTION)
+    has_passed = canary.staged_weight == (record.revision, FULL_PERCENT) or (gate is not None and gate.opened)
+    advice, command = "To finish the release, make it stable.", pullback_command("finish", canary.ref)
+    if not has_passed:
+        advice = "Another client has set this weight, and the promotion gate has not opened. If that was a mistake:"
+        command = pullback_command("rollback", canary.ref, "--reason skipped-stages")
     summary = _build_summary(
         record, canary, finish_notice_key(record), severity,
-        state=RollbackState.COMPLETED,
-        title=f"{canary.ref} has passed all stages",
-        summary=f"{version} gets all requests since {since:%H:%M:%SZ}. To finish the release, make it stable.",
+        state=RollbackState.COMPLETED if has_passed else RollbackState.ACTION_REQUIRED,
+        title=f"{canary.ref} " + ("has passed all stages" if has_passed else "was set to 100% without its stages"),
+        summary=f"{version} gets all requests since {since:%H:%M:%SZ}. {advice}",
         facts=(Fact("Version", version), Fact("Revision", record.revision), *_stage_facts(record, now)),
-        commands=(pullback_command("finish", canary.ref), pullback_command("timeline", canary.ref)),
+        commands=(command, pullback_command("timeline", canary.ref)),
         received_at=record.started_at or since,
     )  # fmt: skip
     return _build_notice(finish_notice_key(record), summary, style, since)
@@ -247,8 +253,11 @@ def build_promotion_notice(
     if promoted_at is None:
         return None
     previous = _find_previous(record, promoted_at, records)
-    new, old = image_versions(record), image_versions(previous) if previous is not None else ""
     is_revert = previous is not None and previous.phase is RevisionPhase.REVERTED
+    if previous and is_revert and not (canary.has_controller and record.stable_template in {"", previous.revision}):
+        # The revert has ended before this release, which replaces the version that the revert has restored.
+        is_revert, previous = False, None
+    new, old = image_versions(record), image_versions(previous) if previous is not None else ""
     reverts = () if is_revert else (pullback_command("revert", canary.ref),)
     started_at = record.started_at or promoted_at
     duration = describe_duration(max(0.0, (promoted_at - started_at).total_seconds()))

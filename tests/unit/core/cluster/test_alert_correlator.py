@@ -189,3 +189,45 @@ def test_an_alert_without_a_match_is_reported_to_the_canaries_that_it_can_concer
     cluster.put(builders.canary(SHOP) | {"status": builders.canary_status("Failed")})
     snapshots = cluster.view.snapshots
     assert [ref.name for ref in snapshots.find_candidates(snapshots.correlate(labels))] == candidates
+
+
+@pytest.mark.parametrize(
+    ("labels", "expression", "expected"),
+    [
+        ("", 'rate(a[5m]) * on(pod) group_left kube_pod_info{namespace="blog"}', NONE),
+        ("", 'rate(a[5m]) * on(pod) group_left kube_pod_info{namespace="shop"}', "cart"),
+        ("", 'rate(a[5m]) > 1 and on(pod) max by(pod) (b{namespace=~"blog|news"})', NONE),
+        ("", 'a{deployment="cart"} / on() group_left b{namespace="blog"}', NONE),
+        ("", 'a unless on(pod) kube_pod_info{namespace="shop"}', NONE),
+        ("", 'a unless on(pod) kube_pod_info{namespace="blog"}', "cart"),
+        ("", 'a{namespace="shop"} / on() group_left b{namespace="blog"}', "cart"),
+        ("", 'a and on() up{namespace="monitoring"}', "cart"),
+        ("destination_workload_namespace=blog", 'a{namespace="shop"}', NONE),
+        ("namespace=shop deployment=payments", 'a{canary="cart"}', NONE),
+        ("namespace=shop app=payments", 'a{deployment="cart"}', NONE),
+        ("namespace=shop alertname=Errors name=cart", "", "cart"),
+        ("namespace=shop alertname=CanaryFailed name=cart condition=False", "", "cart"),
+        ("namespace=shop alertname=Expiry name=cart", "certmanager_certificate_expiration_timestamp_seconds", NONE),
+        ("namespace=shop alertname=Expiry name=cart issuer_name=acme", "", NONE),
+        ("namespace=shop alertname=ArgoCDAppDegraded name=cart", "", NONE),
+        ("namespace=shop pod=cart-29971234-x2x7q", "", NONE),
+        ("namespace=shop pod=cart-x2x7q job_name=cart", "", NONE),
+        ("namespace=shop workload=cart workload_type=cronjob", "", NONE),
+        ("namespace=shop cronjob=cart app=cart", "", NONE),
+    ],
+)
+def test_an_alert_about_another_namespace_or_kind_of_object_is_not_about_the_canary(labels, expression, expected):
+    assert find(observe(FLAGGER), labels, expression) == expected
+
+
+@pytest.mark.parametrize(
+    ("labels", "expected"),
+    [
+        ("namespace=envoy-gateway-system envoy_cluster_name=httproute/shop/cart/rule/0", "cart"),
+        ("namespace=blog envoy_cluster_name=httproute/shop/cart/rule/0", NONE),
+        ("envoy_cluster_name=httproute/blog/cart/rule/0", NONE),
+        ("envoy_cluster_name=httproute/shop/cart/rule/0/backend/0", NONE),
+    ],
+)
+def test_clusters_of_envoy_gateway(labels, expected):
+    assert find(observe("labels-envoy-gateway-rule"), labels) == expected

@@ -1,0 +1,38 @@
+"""An alert is evidence about the pods that served the requests (invariants 4 and 15)."""
+
+from daemon.core.correlation import _drain_time
+from daemon.core.rollback.policy import preconditions
+from daemon.model.alert import Alert
+from daemon.model.decision import CanarySnapshot, Decision, Reason, Verdict
+from daemon.model.snapshot_parts import AlertEvidence
+
+_RESOLVE_SECONDS = 120.0
+"""From the end of the errors in the window until Alertmanager knows it: one scrape and one evaluation, at most a minute
+each."""
+
+
+def check_way_back(snapshot: CanarySnapshot, alert: Alert, evidence: AlertEvidence) -> Decision | None:
+    """Only evidence about its own pods stops a return to the last good version."""
+    canary = snapshot.canary
+    if canary is None or not canary.is_way_back:
+        return None
+    if _concerns_canary_pods(snapshot, evidence) and preconditions.check_alert_start(snapshot, alert) is None:
+        return None
+    return Decision(
+        Verdict.IGNORE, Reason.REVERT_IN_PROGRESS,
+        f"{canary.ref} returns to its last good version, and {alert.name} is no evidence about its pods",
+    )  # fmt: skip
+
+
+def has_outlasted_earlier_pods(snapshot: CanarySnapshot, alert: Alert, evidence: AlertEvidence) -> bool:
+    """Whether an alert about the canary pods still fires, although its window has only requests of this revision."""
+    canary, since = snapshot.canary, snapshot.traffic.started_at
+    if canary is None or since is None or not evidence.is_current or not _concerns_canary_pods(snapshot, evidence):
+        return False
+    if any(one.revision == canary.revision and one.is_finished for one in snapshot.records):
+        return False  # a person can have released this revision in spite of the alert
+    return (snapshot.now - since).total_seconds() > _drain_time.estimate(alert.generator_url) + _RESOLVE_SECONDS
+
+
+def _concerns_canary_pods(snapshot: CanarySnapshot, evidence: AlertEvidence) -> bool:
+    return evidence.names_pods or (evidence.names_canary and not snapshot.receives_no_traffic)

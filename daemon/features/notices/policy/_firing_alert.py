@@ -1,0 +1,82 @@
+"""Builds the notice about a revision that will be promoted under a critical alert (invariant 15).
+
+The alert began before the revision, so it does not roll it back. Without a gate, Pullback cannot hold the release.
+"""
+
+import dataclasses
+import datetime
+
+from daemon.core.correlation import versions
+from daemon.core.rollback.policy.messages import pullback_command
+from daemon.features.notices.policy.revision_notices import _build_notice, _build_summary
+from daemon.model.canary import ANY_REVISION, AlertPause, Canary, CanaryPhase
+from daemon.model.gate import WebhookType
+from daemon.model.notice import ChannelStyle, DeliveryState, Fact, Notice, NoticeAction, RollbackState, Severity
+from daemon.model.revision import CanaryRevision, RevisionPhase
+from daemon.rollouts.controllers import controller_of
+
+_HOLDING_GATES = frozenset({WebhookType.CONFIRM_TRAFFIC_INCREASE, WebhookType.CONFIRM_PROMOTION})
+_LAST_STEPS = 2
+"""The alert of a good fix can drain until then. These steps leave a person two intervals of the controller."""
+
+
+def plan_notice(
+    record: CanaryRevision,
+    canary: Canary,
+    delivery: DeliveryState,
+    style: ChannelStyle,
+    severity: Severity,
+    now: datetime.datetime,
+) -> Notice | None:
+    """The notice that the channel still needs: the warning, or the end of its incident."""
+    key = f"firing-{record.attempt}"
+    alerts = [one for one in canary.active_alert_pauses if one.revision == ANY_REVISION]
+    if key not in delivery.finished_keys:
+        is_due = alerts and _is_near_promotion(record, canary) and not _can_hold(canary)
+        return _build(record, canary, alerts, style, severity, now) if is_due else None
+    is_over = not alerts or record.phase not in {RevisionPhase.ANALYSING, RevisionPhase.PROMOTED}
+    if style is not ChannelStyle.INCIDENT or not is_over or f"{key}-ended" in delivery.finished_keys:
+        return None
+    opened = _build(record, canary, alerts, style, severity, now)
+    return dataclasses.replace(opened, key=f"{key}-ended", action=NoticeAction.CLOSE)
+
+
+def _can_hold(canary: Canary) -> bool:
+    if not controller_of(canary).traits.polls_gates:
+        return canary.has_controller or canary.stage_driven
+    return not _HOLDING_GATES.isdisjoint(canary.webhook_types)
+
+
+def _is_near_promotion(record: CanaryRevision, canary: Canary) -> bool:
+    is_analysed = canary.is_under_analysis and canary.phase is not CanaryPhase.WAITING
+    if not is_analysed or record.revision != canary.revision or record.phase is not RevisionPhase.ANALYSING:
+        return False
+    weight = record.weights[-1].weight if record.weights else 0.0
+    if not canary.weight_steps:
+        return canary.has_controller or weight > 0
+    return weight > 0 and sum(step > weight for step in canary.weight_steps) < _LAST_STEPS
+
+
+def _build(
+    record: CanaryRevision,
+    canary: Canary,
+    alerts: list[AlertPause],
+    style: ChannelStyle,
+    severity: Severity,
+    now: datetime.datetime,
+) -> Notice:
+    key, names = f"firing-{record.attempt}", ", ".join(sorted({one.alertname for one in alerts})) or "an alert"
+    command = pullback_command("rollback", canary.ref, "--reason alert-still-fires")
+    summary = _build_summary(
+        record, canary, key, severity,
+        state=RollbackState.ACTION_REQUIRED,
+        title=f"{canary.ref} can be promoted while {names} fires",
+        summary=f"{names} began before {versions.describe_revision(record.version, record.revision)}, and Pullback has "
+        "not seen it end. No gate holds this release. If the new pods fail too, roll them back.",
+        facts=tuple(Fact("Alert", f"{one.alertname} since {one.starts_at:%Y-%m-%d %H:%M:%SZ}") for one in alerts[:5]),
+        commands=(command, pullback_command("status", canary.ref)),
+        received_at=min((one.starts_at for one in alerts), default=now),
+    )  # fmt: skip
+    notice = _build_notice(key, summary, style, now) or Notice(key, NoticeAction.OPEN, summary, now, "")
+    # A Kubernetes Event has only this text.
+    return dataclasses.replace(notice, text=f"{summary.title}. {summary.description} {command}")

@@ -1,0 +1,85 @@
+"""An alert is evidence about the pods that served the requests."""
+
+import dataclasses
+import urllib.parse
+
+import pytest
+
+from daemon.core.correlation import versions
+from daemon.core.rollback.policy import evaluation
+from daemon.model.alert import LabelNames
+from daemon.model.decision import Verdict
+from daemon.model.rollback import RollbackPhase
+from daemon.model.snapshot_parts import AlertEvidence, TrafficFacts
+from tests.support.builders import samples
+
+OWN = AlertEvidence(names_pods=True, is_current=True)
+RATE = "rate(errors[5m]) > 1"
+
+
+def decide(expression, seconds, evidence=OWN, **changes):
+    """The alert began long before this revision, which has had requests for ``seconds``."""
+    url = "/graph?g0.expr=" + urllib.parse.quote_plus(expression) if expression else ""
+    alert = dataclasses.replace(samples.alert(), starts_at=samples.after(-900), generator_url=url)
+    traffic = TrafficFacts(started_at=samples.after(10))
+    snapshot = samples.snapshot(now=samples.after(10 + seconds), traffic=traffic, **changes)
+    return evaluation.evaluate_alert(snapshot, alert, samples.ROLLBACK, LabelNames(), evidence).verdict
+
+
+@pytest.mark.parametrize(
+    ("expression", "drained"),
+    [(RATE, 420), ("job:errors:rate1m > 1", 180), ("rate(a[1h]) > 1 and rate(a[5m]) > 1", 3720),
+     ("max_over_time(rate(a[1m])[10m:]) > 1", 780), ("up == 0", 420)],
+)  # fmt: skip
+def test_an_old_alert_rolls_a_fix_back_when_its_window_has_only_requests_of_the_fix(expression, drained):
+    assert (decide(expression, drained - 1), decide(expression, drained + 1)) == (Verdict.PAUSE, Verdict.ROLL_BACK)
+
+
+@pytest.mark.parametrize(
+    ("expression", "evidence"),
+    [("", OWN), ("job:errors:ratio > 1", OWN), (RATE, AlertEvidence(is_current=True)), (RATE, AlertEvidence(True))],
+    ids=["no expression", "unknown window", "about the application", "a late webhook"],
+)
+def test_without_such_evidence_it_only_holds_the_fix(expression, evidence):
+    assert decide(expression, 86_400, evidence) is Verdict.PAUSE
+
+
+def test_it_does_not_repeat_a_rollback_that_a_person_has_released():
+    assert decide(RATE, 3600, records=(samples.record(RollbackPhase.COMPLETED),)) is Verdict.PAUSE
+
+
+def pods(*images, **labels):
+    return dataclasses.replace(samples.workload(), images=images, labels=labels)
+
+
+@pytest.mark.parametrize(
+    ("labels", "expected"),
+    [({"version": "2.0"}, Verdict.ROLL_BACK), ({"version": "3f2a9c1"}, Verdict.ROLL_BACK),
+     ({"version": "1.0"}, Verdict.IGNORE), ({"version": "v1.5"}, Verdict.IGNORE)],
+    ids=["of the canary", "unknown", "of stable", "of an earlier revision"],
+)  # fmt: skip
+def test_only_a_known_version_of_other_pods_prevents_a_rollback(labels, expected):
+    snapshot = samples.snapshot(
+        workload=pods("app:2.0"), stable_workload=pods("app:1.0"), earlier_versions=frozenset({"1.5"})
+    )
+    alert = dataclasses.replace(samples.alert(), labels={"alertname": "Errors", **labels})
+    assert evaluation.evaluate_alert(snapshot, alert, samples.ROLLBACK, LabelNames()).verdict is expected
+
+
+@pytest.mark.parametrize(
+    ("canary", "stable", "shown"),
+    [
+        (pods("proxy:1.29", "app:2.0"), pods("proxy:1.29", "app:1.0"), "2.0"),
+        (pods("app:2.0", version="1.16.0"), pods("app:1.0", version="1.16.0"), "2.0"),
+        (pods("app:2.0", version="canary"), pods("app:1.0", version="stable"), "2.0"),
+        (pods("app:2.0", version="v2"), pods("app:1.0", version="v1"), "v2"),
+        (
+            pods("app@sha256:" + "b" * 64, version="1"),
+            pods("app@sha256:" + "a" * 64, version="1"),
+            "sha256:" + "b" * 12,
+        ),
+        (pods("app:2.0", version="v2"), pods("app:2.0", version="v2"), "v2"),
+    ],
+)
+def test_people_read_the_version_that_differs(canary, stable, shown):
+    assert versions.distinguishing_version(canary, stable, LabelNames()) == shown
