@@ -7,6 +7,7 @@ from typing import Any
 
 from daemon.model.rollback_status import FollowUpKind
 from daemon.model.route import RouteRef
+from daemon.parsing import lenient
 
 
 @dataclasses.dataclass(frozen=True, slots=True, order=True)
@@ -124,15 +125,15 @@ class DeployedRelease(HelmRevision):
 
     @property
     def values(self) -> Mapping[str, Any]:
-        return _mapping(self.body.get("config"))
+        return lenient.mapping(self.body.get("config"))
 
     @property
     def defaults(self) -> Mapping[str, Any]:
-        return _mapping(_mapping(self.body.get("chart")).get("values"))
+        return lenient.mapping(lenient.mapping(self.body.get("chart")).get("values"))
 
     @property
     def description(self) -> str:
-        description = _mapping(self.body.get("info")).get("description")
+        description = lenient.mapping(self.body.get("info")).get("description")
         return description if isinstance(description, str) else ""
 
 
@@ -168,7 +169,3 @@ class HelmRelease:
         """Older revisions that still have the status ``deployed``. Helm uses the newest one."""
         newest = self.deployed.number if self.deployed else 0
         return tuple(one.number for one in self.revisions if one.status == "deployed" and one.number < newest)
-
-
-def _mapping(value: object) -> Mapping[str, Any]:
-    return value if isinstance(value, Mapping) else {}

@@ -10,6 +10,7 @@ from collections.abc import Awaitable, Callable
 from typing import TypeVar
 
 from daemon import errors, protocols
+from daemon.concurrency import _conflicts
 from daemon.core.cluster.policy.revisions import is_known_good
 from daemon.core.cluster.store import Store
 from daemon.core.leader.election import Leadership
@@ -31,7 +32,6 @@ _STEP_SECONDS = 2.0
 """Between two steps of the leader task."""
 _POLL_SECONDS = 0.5
 """Between two steps of the command."""
-_MAX_ATTEMPTS, _RETRY_SECONDS = 6, 0.1
 
 T = TypeVar("T")
 _Hold = Callable[[Canary], contextlib.AbstractAsyncContextManager[object]]
@@ -117,12 +117,7 @@ class Reverter:
 
 async def _retry(write: Callable[[], Awaitable[T]]) -> T:
     """Repeats a write after a conflict, because controllers write the same objects."""
-    for _ in range(_MAX_ATTEMPTS - 1):
-        try:
-            return await write()
-        except errors.Conflict:
-            await asyncio.sleep(_RETRY_SECONDS)
-    return await write()
+    return await _conflicts.retry(write, pause=0.05)
 
 
 async def run_until_ended(
