@@ -24,8 +24,8 @@ from daemon.kubernetes.transport.connection import ApiConnection
 from daemon.model import annotations
 from daemon.model.canary import Canary, CanaryRef
 from daemon.model.resources import CANARIES, CANARY_REVISIONS, CONFIG_MAPS, DEPLOYMENTS, ROLLBACKS, Resource
+from daemon.parsing.lenient import mapping
 from daemon.protocols import Observer
-from daemon.routing.kind import mapping
 from daemon.settings import Settings
 
 _MAX_NAME_LENGTH = 253

@@ -16,7 +16,7 @@ class Rank(enum.IntEnum):
     PROGRESS = 2
 
 
-CURRENT = contextvars.ContextVar("rank", default=Rank.INTENT)
+CURRENT = contextvars.ContextVar[Rank | None]("rank", default=None)
 
 
 @contextlib.contextmanager

@@ -17,7 +17,7 @@ from daemon.model import annotations
 from daemon.model.canary import Canary, CanaryPhase, CanaryRef, Controller, Workload
 from daemon.model.resources import DEPLOYMENT, FIELD_MANAGER, ROLLOUT_REVISION_LABEL, ROLLOUTS, ObjectKind
 from daemon.parsing import formats
-from daemon.routing.kind import mapping, sequence, text
+from daemon.parsing.lenient import mapping, sequence, text
 
 KIND = ROLLOUTS.kind
 POD_HASH = ROLLOUT_REVISION_LABEL

@@ -13,13 +13,14 @@ import aiohttp
 
 from daemon import errors, ownership
 from daemon.clients import http_responses
-from daemon.concurrency import _conflicts
+from daemon.compat import _core
+from daemon.concurrency import _conflicts, _rank
 from daemon.concurrency.time_slices import TimeSlices
 from daemon.kubernetes.transport import responses
 from daemon.kubernetes.transport.connection import ApiConnection, Background, Priority, Urgent
 from daemon.kubernetes.transport.slow_writes import SlowWrites, Write
-from daemon.kubernetes.transport.write_queue import Rank, WriteQueue
-from daemon.model.resources import FIELD_MANAGER, PODS, ROLLBACKS, SELF_SUBJECT_REVIEWS, Resource
+from daemon.kubernetes.transport.write_queue import WriteQueue
+from daemon.model.resources import FIELD_MANAGER, PODS, SELF_SUBJECT_REVIEWS, Resource
 from daemon.model.route import PatchOperation
 from daemon.ownership import DAEMON, Actor, Grants
 from daemon.parsing import json_reader
@@ -350,7 +351,9 @@ class KubernetesClient:
         # The connection distinguishes users, so that nobody gets the answer to the write of another one.
         write = Write(resource, target, (self._connection, method, body))
         queue = self._write_queue
-        turn = queue.turn(_rank(method, resource, body), namespace or "") if queue else contextlib.nullcontext()
+        if (rank := _rank.CURRENT.get()) is None:
+            rank = _rank.Rank[_core.guess_rank(method, resource.group, body)]
+        turn = queue.turn(rank, namespace or "") if queue else contextlib.nullcontext()
         with responses.map_errors(f"{method} {path}"):
             async with self._priority.slot(method), turn:
                 answer = await self._slow_writes.send(write, send)
@@ -365,13 +368,6 @@ class KubernetesClient:
                 return await _read_error(response, f"{method} {path}")
             raw, is_truncated = await http_responses.read_body(response, max_bytes)
             return None if is_truncated else raw
-
-
-def _rank(method: str, resource: Resource, body: Any) -> Rank:
-    if resource.group == ROLLBACKS.group:
-        return Rank.INTENT if method == "POST" else Rank.PROGRESS
-    is_annotation = isinstance(body, dict) and body.keys() == {"metadata"}
-    return Rank.INTENT if is_annotation else Rank.TRAFFIC
 
 
 def _raise_error(answer: _Answer) -> bytes | None:

@@ -10,6 +10,7 @@ from typing import assert_never
 from daemon import errors, protocols
 from daemon.compat import _core, _old_calls
 from daemon.concurrency import _conflicts
+from daemon.concurrency._rank import Rank, ranked
 from daemon.core.cluster.store import Store
 from daemon.model.rollback import Rollback, StatusPatch
 from daemon.model.route import RouteRef
@@ -37,8 +38,13 @@ _MAX_ROUTE_WRITES = 32
 _ABORT_WAIT_SECONDS = 0.3
 """The longest wait of the routes for the answer to an abort. Before it, the controller would undo their write."""
 _SLOW_STEP_SECONDS = 0.25
-_SEND_ITERATIONS = 3
-"""Iterations of the event loop that an HTTP request needs for its connection, headers and body."""
+
+_RANKS: dict[type[Step], Rank] = {
+    AbortRollout: Rank.TRAFFIC, SetRouteToZero: Rank.TRAFFIC, RedirectService: Rank.TRAFFIC,
+    ScaleCanaryToZero: Rank.TRAFFIC, CreateRollback: Rank.INTENT, AddAlertPause: Rank.INTENT,
+    RemoveAlertPause: Rank.INTENT,
+}  # fmt: skip
+"""The order of writes, across all canaries. Other steps have the rank PROGRESS."""
 
 
 class Executor:
@@ -88,18 +94,12 @@ class Executor:
             async with slots:
                 return await execute_step(step)
 
-        async def execute_after_routes(step: Step) -> StepResult:
-            # The writes to the routes are sent first. This step does not wait for their answers.
-            for _ in range(_SEND_ITERATIONS):
-                await asyncio.sleep(0)
-            return await execute_step(step)
-
         routes = [step for step in plan.steps if isinstance(step, SetRouteToZero)]
         others = [step for step in plan.steps if not isinstance(step, SetRouteToZero | AbortRollout)]
         loop, slots = asyncio.get_running_loop(), asyncio.Semaphore(_MAX_ROUTE_WRITES - 1)
         aborts = [loop.create_task(execute_step(step)) for step in plan.steps if isinstance(step, AbortRollout)]
         urgent = [*aborts, *(loop.create_task(execute_with_limit(step)) for step in routes[1:])]
-        rest = [loop.create_task((execute_after_routes if routes else execute_step)(step)) for step in others]
+        rest = [loop.create_task(execute_step(step)) for step in others]
         try:
             await wait_for_abort()
             # A task would start one iteration of the event loop later.
@@ -114,7 +114,8 @@ class Executor:
 
     async def _execute_step(self, step: Step) -> StepResult:
         try:
-            await self._write(step)
+            with ranked(_RANKS.get(type(step), Rank.PROGRESS)):
+                await self._write(step)
         except errors.ExternalError as error:
             if isinstance(error, errors.Conflict | errors.NotFound):
                 await self._refresh(step)

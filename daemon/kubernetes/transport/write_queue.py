@@ -7,19 +7,9 @@ Even one record slows a route write down if the API server works on both.
 import asyncio
 import collections
 import contextlib
-import enum
 from collections.abc import AsyncIterator
 
-
-class Rank(enum.IntEnum):
-    """Lower ranks are sent first."""
-
-    TRAFFIC = 0
-    """Stops requests to a canary."""
-    INTENT = 1
-    """The answer to an alert waits for it."""
-    PROGRESS = 2
-
+from daemon.concurrency._rank import Rank
 
 _MAX_IN_PROGRESS = {Rank.TRAFFIC: 40, Rank.INTENT: 24, Rank.PROGRESS: 8}
 """A write is sent if fewer writes are in progress. The differences keep places free for the lower ranks."""
