@@ -188,7 +188,8 @@ class _ZeroPlanner:
             _rule_fraction(rule, found) if Role.CANARY in found else None
             for rule, found in zip(rules, roles, strict=True)
         ]
-        open_groups = {rule.group for rule, fraction in zip(rules, fractions, strict=True) if fraction} - {""}
+        opened = (rule for rule, fraction in zip(rules, fractions, strict=True) if fraction)
+        open_groups = {rule.group for rule in opened if not self._is_restored(rule)} - {""}
         for index, rule, found, fraction in zip(indexes, rules, roles, fractions, strict=True):
             if fraction is not None:
                 self._plan_rule(index, rule, found, fraction, must_close=fraction > 0 or rule.group in open_groups)
@@ -198,12 +199,16 @@ class _ZeroPlanner:
         plan = build_plan(self._route, self._guards, self._edits, self._changes.values())
         return tuple(self._paths.values()), plan
 
+    def _is_restored(self, rule: Rule) -> bool:
+        """Argo Rollouts restores such a rule of its own object at once. It points the Service at stable instead."""
+        return rule.closed_by is ClosedBy.KIND and self._route.controller_owner == ROLLOUTS.kind
+
     def _plan_rule(self, index: int, rule: Rule, roles: Sequence[Role], fraction: float, *, must_close: bool) -> None:
         if rule.closed_by is ClosedBy.KIND:
             if fraction > 0:
                 self._add_path(rule.path, fraction, weighted=False)
-            if self._route.controller_owner == ROLLOUTS.kind:
-                return  # Argo Rollouts restores the rule at once. It points the Service at the stable pods instead.
+            if self._is_restored(rule):
+                return
             if fraction > 0:
                 self._add_change(rule.path, fraction)
             if must_close:

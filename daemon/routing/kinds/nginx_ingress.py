@@ -275,6 +275,9 @@ def _pointer(annotation: str) -> str:
 # -- patching
 
 
+_MAX_PORTS = 100
+
+
 class _Patcher:
     """Converts a plan to a patch of one Ingress."""
 
@@ -285,6 +288,7 @@ class _Patcher:
         self._pointers: defaultdict[Backend, list[str]] | None = None
         """The JSON Pointers of the backends, by Service."""
         self._written: set[str] = set()
+        self._ports: dict[Backend, list[Any]] = {}
 
     def patch(self, plan: RoutePlan) -> RoutePatch | None:
         for guard in plan.guards:
@@ -313,6 +317,16 @@ class _Patcher:
         for pointer in self._pointers.get(entry.backend, ()) if entry.backend is not None else ():
             self._builder.test(f"{pointer}/service/name", _service(entry.native))
 
+    def _refer_to(self, service: Mapping[str, Any], replacement: Backend) -> dict[str, Any]:
+        """It keeps the port, unless the object uses the other Service only on other ports."""
+        if replacement not in self._ports:
+            rules = map(self._route.rules.__getitem__, self._route.find_rules([replacement.key]))
+            ports = (mapping(one.native.get("service")).get("port") for rule in rules for one in rule.backends)
+            self._ports[replacement] = list(itertools.islice(filter(None, ports), _MAX_PORTS))
+        used = self._ports[replacement]
+        port = {"port": used[0]} if used and service.get("port") not in used else {}
+        return {**service, "name": replacement.service, **port}
+
     def _edit(self, edit: route_plan.Edit) -> None:
         match edit:
             case route_plan.SetWeight(index, _, weight):
@@ -323,7 +337,7 @@ class _Patcher:
                 self._close(self._route.rules[index])
             case route_plan.ReplaceBackend(index, _, replacement):
                 rule, entry = self._route.rules[index], self._route.rules[index].backends[0]
-                native = {**entry.native, "service": {**entry.native["service"], "name": replacement.service}}
+                native = {**entry.native, "service": self._refer_to(entry.native["service"], replacement)}
                 self._builder.write("replace", entry.pointer, native)
                 self._builder.keep_original(rule, route_plan.BACKEND, 0, entry.native, {route_plan.BACKEND: native})
             case route_plan.RemoveMirror(index, _):

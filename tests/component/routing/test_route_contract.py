@@ -289,6 +289,10 @@ def test_a_rule_that_moves_to_stable_gets_the_port_of_stable(kind):
     document = SAMPLES[kind].document("shop")
     for entry in (entry for rule in document["spec"].get("http", ()) for entry in rule["route"]):
         entry["destination"]["port"] = {}
+    if kind == "Ingress":  # only a plain Ingress names both Services
+        document["metadata"]["annotations"] = {}
+        stable = {"service": {"name": f"{NAME}-primary", "port": {}}}
+        document["spec"]["rules"][0]["http"]["paths"].append({"path": "/all", "backend": stable})
 
     def ports(document):
         found = (one for one in _port_references(document["spec"]) if "canary" not in one.get("name", one.get("host")))

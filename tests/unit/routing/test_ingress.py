@@ -18,7 +18,7 @@ from daemon.model.route import (
 )
 from daemon.routing import routes
 from daemon.routing.backends import CANARY_ANNOTATION, infer_backends
-from tests.support.builders import ingresses
+from tests.support.builders import ingresses, route_samples
 from tests.support.builders.backends import parse, restore, whole_services
 from tests.support.builders.ingresses import BACKENDS, PREFIX, Document, backend, canary, main, nginx, rule
 from tests.support.traffic import istio_evaluator
@@ -451,3 +451,13 @@ def test_patches_are_json() -> None:
     assert {"op": "remove", "path": f"{POINTER}canary-by-header"} in operations
     assert all(isinstance(one, dict) for one in operations)
     assert PatchOperation("test", f"{POINTER}affinity-canary-behavior", None).as_json() in operations
+
+
+def test_the_header_rule_of_an_ingress_of_argo_rollouts_stays():
+    document = route_samples.SAMPLES["Ingress"].document("shop")
+    document["metadata"]["ownerReferences"] = [{"kind": "Rollout", "controller": True}]
+    route, backends = routes.parse("Ingress", document, "cluster.local"), route_samples.backends("shop")
+
+    after = routes.inspect(routes.preview(route, routes.inspect(route, backends).zero.operations), backends)
+
+    assert (after.weight, after.at_zero, after.zero) == (0, False, None)
