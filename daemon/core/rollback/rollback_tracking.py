@@ -27,10 +27,15 @@ def _adopt_record(state: ReconcileState, observed: CanarySnapshot) -> None:
     open_records = [one for one in unfinished if not _succession.is_replaced_in(observed, one)]
     if state.request is not None and state.request.dry_run and not all(one.dry_run for one in open_records):
         state.end_rollback()  # a dry run does not prevent a real rollback
+    current = [
+        one for one in open_records if canary is not None and one.is_active and one.revision in {"", canary.revision}
+    ]
+    if state.request is not None and current and find_record(state, observed) not in [None, *current]:
+        state.end_rollback()  # the rollback of the present revision replaces one that waits for its pods
     if state.request is not None or not open_records:
         return
     # A real rollback comes before a dry run, even if its record is newer. That of the present revision is first.
-    record = min(open_records, key=lambda one: (one.dry_run, canary is None or one.revision != canary.revision))
+    record = min(open_records, key=lambda one: (one.dry_run, one not in current))
     # Alerts and failures were evaluated before their record was written. The record of a person was not.
     evaluated = record.trigger in {Trigger.ALERT, Trigger.CONTROLLER, Trigger.RETURN}
     has_started = evaluated or record.timeline.started_at is not None

@@ -90,6 +90,12 @@ def awaits_pods(snapshot: CanarySnapshot) -> bool:
     return bool(describe_missing_pods(rollback, snapshot.canary, snapshot.workload, snapshot.stable_workload))
 
 
+def has_held_fix(snapshot: CanarySnapshot) -> bool:
+    """Whether any rollback keeps a new revision at 0%. A person can roll that revision back too."""
+    workloads = snapshot.workload, snapshot.stable_workload
+    return any(one.is_active and describe_missing_pods(one, snapshot.canary, *workloads) for one in snapshot.records)
+
+
 def plan_weight_request(snapshot: CanarySnapshot) -> tuple[_RequestWeight, ...]:
     """Keeps the weight that was deployed with the new revision, so that it applies when the pods are replaced.
 

@@ -131,7 +131,7 @@ def check_canary_active(snapshot: CanarySnapshot) -> Decision | None:
     canary = snapshot.canary
     if canary is None:
         return Decision(Verdict.IGNORE, Reason.NO_ACTIVE_CANARY, "the canary object does not exist")
-    if canary.is_under_analysis or canary.phase in PRIMARY_CHANGING:
+    if canary.is_under_analysis or canary.phase in PRIMARY_CHANGING or _succession.has_held_fix(snapshot):
         return None
     is_raised = not all(route.at_zero for route in snapshot.routes)
     is_unread = not snapshot.receives_no_traffic and not controller_of(canary).reports_zero(canary)

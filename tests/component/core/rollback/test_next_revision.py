@@ -82,3 +82,21 @@ def test_flagger_removes_the_pods_only_after_the_proof_window(tmp_path):
             await release.wait_for(lambda: release.phase == "Failed", within=10)
 
     simulated_release.run(scenario, tmp_path, seed=0)
+
+
+def test_a_person_can_roll_back_a_fix_that_waits_for_its_pods(tmp_path):
+    async def scenario(release):
+        async with release.daemon():
+            await roll_back_a_pipeline(release, 1)
+            release.deploy("fix")
+            release.set_weight(25)
+            await asyncio.sleep(1)
+            spec = {"canaryRef": {"name": release.name}, "reason": "wrong image"}
+            metadata = {"namespace": NAMESPACE, "name": "the-fix"}
+            release.api.create(
+                {"apiVersion": "pullback.dev/v1alpha1", "kind": "Rollback", "metadata": metadata, "spec": spec}
+            )
+            await stays_at_zero(release, 40)
+            assert release.rollbacks == ["Completed", "Proved"]
+
+    simulated_release.run_staged(scenario, tmp_path, seed=0)
