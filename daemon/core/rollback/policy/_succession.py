@@ -73,7 +73,7 @@ def describe_missing_pods(
         return ""
     if rollback.revision in {"", canary.revision} or not canary.revision:
         return ""
-    if isinstance(rollback, Rollback) and rollback.trigger is Trigger.MANUAL and not rollback.is_accepted:
+    if isinstance(rollback, Rollback) and (_is_unevaluated(rollback) or _is_switched_off(rollback, canary, workload)):
         return ""
     if not workload.has_status and not (stable is not None and stable.has_status):
         return ""  # no Deployment of this cluster reports its pods
@@ -82,12 +82,22 @@ def describe_missing_pods(
     return "" if workload.replicas and workload.ready_replicas else f"{workload.name} has no ready pod"
 
 
+def _is_unevaluated(record: Rollback) -> bool:
+    return record.trigger is Trigger.MANUAL and not record.is_accepted
+
+
+def _is_switched_off(record: Rollback, canary: Canary, workload: Workload) -> bool:
+    """The deployment asks for neither pods nor a weight. Replicas that Pullback has removed return by themselves."""
+    is_expected = canary.advance_request is not None or (record.cleanup is not None and record.cleanup.scaled_from > 0)
+    return not (workload.replicas or workload.earlier_pods or is_expected)
+
+
 def awaits_pods(snapshot: CanarySnapshot) -> bool:
     """Whether the active rollback is that of an earlier revision."""
-    rollback = snapshot.record or snapshot.request
-    if rollback is None:
+    request = snapshot.request
+    if request is None or (snapshot.record is not None and _is_unevaluated(snapshot.record)):
         return False
-    return bool(describe_missing_pods(rollback, snapshot.canary, snapshot.workload, snapshot.stable_workload))
+    return bool(describe_missing_pods(request, snapshot.canary, snapshot.workload, snapshot.stable_workload))
 
 
 def has_held_fix(snapshot: CanarySnapshot) -> bool:

@@ -100,3 +100,14 @@ def test_a_person_can_roll_back_a_fix_that_waits_for_its_pods(tmp_path):
             assert release.rollbacks == ["Completed", "Proved"]
 
     simulated_release.run_staged(scenario, tmp_path, seed=0)
+
+
+def test_a_new_revision_without_replicas_and_weight_ends_the_rollback(tmp_path):
+    async def scenario(release):
+        async with release.daemon():
+            await roll_back_a_pipeline(release, 1)
+            release.api.patch("deployments.apps", release.deployment, NAMESPACE, {"spec": {"replicas": 0}})
+            release.deploy("previous")
+            await release.wait_for(lambda: release.rollbacks == ["Completed"], within=20)
+
+    simulated_release.run_staged(scenario, tmp_path, seed=0)
