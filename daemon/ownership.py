@@ -44,7 +44,7 @@ from daemon.routing.backends import role_of, role_of_entry
 
 _DAEMON_RESOURCES = frozenset(
     resource.kind for resource in (CANARY_REVISIONS, EVENTS, LEASES, ROLLBACKS, SELF_SUBJECT_REVIEWS)
-)
+) | {"SelfSubjectAccessReview"}
 
 _CLEANUP_RESOURCES = frozenset(
     resource.kind for resource in (DEPLOYMENTS, HORIZONTAL_POD_AUTOSCALERS, SCALED_OBJECTS, SERVICES)

@@ -25,6 +25,7 @@ from daemon.features.gitops.task import DriftRecorder, GitOpsTask
 from daemon.features.helm.clients import HelmClient
 from daemon.features.helm.task import HelmTask
 from daemon.features.notices._firing_alert_task import FiringAlertTask
+from daemon.features.notices._unprotected_task import UnprotectedReleaseTask
 from daemon.features.notices.missed_alert_task import MissedAlertTask
 from daemon.features.notices.notice_task import DeliveryQueue, GateNoticeTask, PromotionNoticeTask, RollbackNoticeTask
 from daemon.features.notices.policy.rollback_summary import SummaryOptions
@@ -244,24 +245,22 @@ def _build_notice_tasks(
         )
         if channel.style is ChannelStyle.INCIDENT:
             continue
-        tasks.append(
+        tasks += [
             PromotionNoticeTask(
                 delivery_queue=delivery_queue, store=view.store, recorder=revisions, clock=dependencies.clock,
                 severity=settings.policy.severity,
-            )
-        )  # fmt: skip
-        tasks.append(MissedAlertTask(delivery_queue, view.store, revisions, settings.policy.severity))
+            ),
+            MissedAlertTask(delivery_queue, view.store, revisions, settings.policy.severity),
+            UnprotectedReleaseTask(delivery_queue, view.store, revisions, dependencies.clock, settings.policy.severity),
+        ]  # fmt: skip
         has_buttons = bool(settings.notices.channels[name].get("buttons"))
         if has_buttons:
             tasks.append(
                 ApprovalRequestTask(
-                    delivery_queue=delivery_queue,
-                    store=view.store,
-                    recorder=revisions,
-                    clock=dependencies.clock,
+                    delivery_queue=delivery_queue, store=view.store, recorder=revisions, clock=dependencies.clock,
                     severity=settings.policy.severity,
                 )
-            )
+            )  # fmt: skip
         tasks.append(
             GateNoticeTask(
                 delivery_queue=delivery_queue,

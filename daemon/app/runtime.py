@@ -11,6 +11,7 @@ from collections.abc import AsyncIterator, Awaitable, Callable
 import aiohttp
 
 from daemon import errors, redaction
+from daemon.app._protection import build_checker
 from daemon.app.cluster_view import build_cluster_view, build_informers
 from daemon.app.dependencies import Dependencies
 from daemon.app.gates import (
@@ -193,6 +194,10 @@ class Daemon:
         self._build_leader_tasks()
         self._build_rollbacks(pod_session)
         self._build_queries()
+        self._protection = build_checker(
+            settings, self._view, client.in_background(2), session=session, pod_session=pod_session,
+            watchdog=self._watchdog, leader=self._elector, clock=dependencies.clock, observer=self._observer,
+        )  # fmt: skip
 
     # -- composition
 
@@ -327,6 +332,7 @@ class Daemon:
         start("rejected webhooks", self._rejected_webhooks.run())
         start("unrecorded rollbacks", self._unrecorded.run())
         start("leader election", self._run_after_sync(functools.partial(self._elector.run, self._task_runner.run)))
+        start("protection", self._run_after_sync(self._protection.run))
         for socket in self._slack_sockets:
             start("slack buttons", self._run_after_sync(socket.run))
         if self._metric_check is not None:
@@ -390,5 +396,6 @@ class Daemon:
             closed_gates=await self._queries.closed_gates(),
             drills=last_drills(self._view.store.all_records()),
             unreadable=self._view.unreadable.counts(),
+            protection=await self._queries.list_protection(),
             measurements=self._monitor.measurements() if self._monitor is not None else (),
         )

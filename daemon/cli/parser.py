@@ -353,7 +353,7 @@ def _add_protect(commands: Commands) -> None:
     parser.add_argument("--url", type=arguments.parse_url, help="URL of Pullback for Flagger; default: its Service")
     parser.add_argument(
         "--timeout", type=_parse_drill_timeout, default=180.0, metavar="DURATION",
-        help="how long to wait for the test alert, and for the rules (default 3m)",
+        help="how long to wait for the test alert, and for the check of the daemon (default 3m)",
     )  # fmt: skip
     _add_change_options(parser)
     parser.set_defaults(run=_run("protect.run_protect"))

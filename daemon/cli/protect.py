@@ -14,6 +14,7 @@ from daemon import errors
 from daemon.app.dependencies import Dependencies
 from daemon.cli import arguments, cluster, terminal
 from daemon.cli.status_reader import Selection
+from daemon.kubernetes import _port_forward
 from daemon.kubernetes.client import KubernetesClient
 from daemon.kubernetes.transport.connection import ApiConnection
 from daemon.model.canary import Canary, CanaryRef
@@ -47,28 +48,32 @@ async def _protect(settings: Settings, ref: CanaryRef, options: argparse.Namespa
         canary = await _find_canary(installation, ref)
         api = await ApiConnection.open(kubeconfig=settings.kubernetes.kubeconfig, context=settings.kubernetes.context)
         exits.push_async_callback(api.close)
-        session = await exits.enter_async_context(aiohttp.ClientSession(trust_env=True))
+        session = await exits.enter_async_context(_port_forward.open_session(client, api))
         prometheus, alertmanager = await _find_monitoring(installation, options, api, session)
         protection = Protection(installation, canary, prometheus, alertmanager)
         planned = await protection.plan(gates=options.gates, url=options.url)
+        if protection.no_alerts:
+            terminal.print_warning(f"protect adds no alert rules: {protection.no_alerts}")
         if options.output:
+            if protection.rule_file:
+                sys.stdout.write(
+                    "# Add to the rule_files of Prometheus:\n" + textwrap.indent(protection.rule_file, "#   ")
+                )
             _print_for_git(planned)
-            if protection.missing:
-                raise MissingError(protection.missing)
             return 0
         found = {
             "cluster": client.server,
             "controller": canary.controller,
-            "Prometheus": prometheus,
-            "Alertmanager": alertmanager,
+            "Prometheus": prometheus or "none",
+            "Alertmanager": alertmanager or "none",
         }
         terminal.print_text("\n".join(["Found:", *terminal.align((name, str(one)) for name, one in found.items())]))
         if not await _apply(planned, "protect", options):
             return 1
         await installation.mark({ref}, is_protected=True)
         with terminal.ProgressLine("Verifying") as progress:
-            rule = await protection.verify(Dependencies().clock, options.timeout, progress.update)
-    terminal.print_text(f"Prometheus evaluates {rule}, and a test alert has reached Pullback.\n{ref} is protected")
+            signals = await protection.verify(Dependencies().clock, options.timeout, progress.update)
+    terminal.print_text(f"{signals}\n{ref} is protected")
     return 0
 
 
@@ -100,7 +105,7 @@ async def _find_canary(installation: Installation, ref: CanaryRef) -> Canary:
 
 async def _find_monitoring(
     installation: Installation, options: argparse.Namespace, api: ApiConnection, session: aiohttp.ClientSession
-) -> tuple[Endpoint, Endpoint]:
+) -> tuple[Endpoint | None, Endpoint | None]:
     """Prometheus and Alertmanager: of the arguments, else of the daemon's settings, else from the Services."""
     settings = installation.settings
     services: list[dict[str, Any]] = []
@@ -108,11 +113,25 @@ async def _find_monitoring(
         services, _ = await installation.client.list(SERVICES)
     except errors.Rejected:
         terminal.print_warning("you may not list the Services of all namespaces")
-    url = options.alertmanager or next(iter(settings.alert_polling.alertmanager_urls), "")
-    alertmanager = Endpoint(url or monitoring.find_url("alertmanager", services), services, api, session)
-    url = options.prometheus or settings.gates.prometheus_url or settings.proof.prometheus_url
-    url = url or monitoring.find_url("prometheus", services, alertmanager.namespace)
-    return Endpoint(url, services, api, session), alertmanager
+
+    def find(program: str, configured: str, namespace: str = "") -> Endpoint | None:
+        def build(url: str) -> Endpoint:
+            return Endpoint(url, services, api, session)
+
+        given = getattr(options, program)
+        try:
+            if configured and not given:
+                return build(configured)
+            return monitoring.find_endpoint(program, given or "", services, build, namespace)
+        except MissingError as error:
+            if given:
+                raise
+            terminal.print_warning(f"protect adds no alert rules: {error}")
+            return None
+
+    alertmanager = find("alertmanager", next(iter(settings.alert_polling.alertmanager_urls), ""))
+    configured = settings.gates.prometheus_url or settings.proof.prometheus_url
+    return find("prometheus", configured, alertmanager.namespace if alertmanager else ""), alertmanager
 
 
 async def _apply(planned: Sequence[Change], command: str, options: argparse.Namespace) -> bool:
@@ -131,6 +150,8 @@ async def _apply(planned: Sequence[Change], command: str, options: argparse.Name
 def _print_for_git(planned: Sequence[Change]) -> None:
     """Values of the chart are a comment, so that kubectl accepts the output."""
     for change in planned:
+        if change.comment:
+            sys.stdout.write(f"# {change.comment}\n")
         if change.settings is not None:
             values = _yaml_writer.dump({"config": change.settings})
             sys.stdout.write("# Add to the values of Pullback's chart:\n" + textwrap.indent(values, "#   "))

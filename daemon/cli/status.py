@@ -13,13 +13,13 @@ import sys
 from typing import Any
 
 from daemon import errors
+from daemon.app._downtime import read_downtime
 from daemon.app.cluster_view import build_cluster_view, follow_cluster
 from daemon.app.dependencies import Dependencies
 from daemon.cli import arguments, cluster, status_report, terminal
 from daemon.cli.status_reader import CanaryRow, Selection, StatusReader
 from daemon.cli.terminal import Screen
 from daemon.core.correlation import versions
-from daemon.core.leader.clients import KubernetesLeaseClient
 from daemon.core.rollback.policy import messages
 from daemon.features.status import query_service
 from daemon.features.status.health_cache import ChangeFeed, Subscription
@@ -32,9 +32,6 @@ from daemon.model.resources import CANARY_REVISIONS
 from daemon.parsing import text
 from daemon.parsing.formats import describe_duration
 from daemon.settings import Settings
-
-_MISSED_RENEWALS = 2
-"""After so many durations of the ``Lease`` without a renewal, no replica is active."""
 
 
 def run_status(options: argparse.Namespace) -> int:
@@ -53,8 +50,8 @@ async def _print_status(settings: Settings, selection: Selection, options: argpa
     async with cluster.connect(settings) as client:
         view = await cluster.read_cluster(settings, client)
         rejected = await _read_rejected_webhooks(settings, client, selection.namespace)
-        await _warn_if_stopped(settings, client)
-    reader = StatusReader(settings, view, selection, rejected)
+        is_stopped = await _warn_if_stopped(settings, client)
+    reader = StatusReader(settings, view, selection, rejected, is_running=not is_stopped)
     reader.check_name()
     if selection.name is None and not options.all and options.output == "table":
         terminal.print_text(status_report.format_overview(await reader.read_overview(), terminal.read_size()))
@@ -65,19 +62,14 @@ async def _print_status(settings: Settings, selection: Selection, options: argpa
     return 0
 
 
-async def _warn_if_stopped(settings: Settings, client: KubernetesClient) -> None:
+async def _warn_if_stopped(settings: Settings, client: KubernetesClient) -> bool:
     """Without a running daemon, the state of a canary can look healthy although no alert can roll it back."""
-    namespace, name = settings.lease.namespace or cluster.DAEMON_NAMESPACE, settings.lease.name
-    try:
-        renewed_at = (await KubernetesLeaseClient(client, namespace=namespace, name=name).read()).renewed_at
-    except errors.ExternalError:
-        return  # not installed, or the user may not read it
-    age = (Dependencies().clock.now() - renewed_at).total_seconds() if renewed_at is not None else 0.0
-    if age > _MISSED_RENEWALS * settings.lease.duration:
+    if age := await read_downtime(settings, client):
         terminal.print_warning(
             f"no replica of Pullback has been active for {describe_duration(age)}, so alerts cause no rollback; see "
-            f"`kubectl -n {namespace} get pods`"
+            f"`kubectl -n {settings.lease.namespace or cluster.DAEMON_NAMESPACE} get pods`"
         )
+    return bool(age)
 
 
 async def _read_rejected_webhooks(

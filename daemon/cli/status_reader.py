@@ -18,6 +18,7 @@ from daemon.features.status.policy import canary_health
 from daemon.features.status.policy.canary_health import CanaryHealth, HealthState
 from daemon.features.status.query_service import rollback_document
 from daemon.kubernetes.event_recorder import WebhookRejection
+from daemon.model import _protection
 from daemon.model.canary import Canary, CanaryRef
 from daemon.model.revision import EntryKind
 from daemon.model.rollback import Rollback, RollbackFilter
@@ -72,8 +73,9 @@ class StatusReader:
 
     def __init__(
         self, settings: Settings, view: ClusterView, selection: Selection, rejected: Iterable[WebhookRejection] = (),
-        changes: ChangeFeed | None = None,
+        changes: ChangeFeed | None = None, *, is_running: bool = True,
     ) -> None:  # fmt: skip
+        self._is_running = is_running
         self._view = view
         self._selection = selection
         self._rejected = [one for one in rejected if selection.includes(one.canary) and self._is_last(one)]
@@ -81,7 +83,7 @@ class StatusReader:
         self._clock = Dependencies().clock
         gates = cluster.build_gate_service(view, settings)
         self._queries = build_query_service(Dependencies(), view, gates)
-        self._health = HealthReader(view.store, view.snapshots, gates)
+        self._health = HealthReader(view.store, view.snapshots, gates, self._read_protection)
         self._ranking = HealthCache(view.store, self._read_health, changes or ChangeFeed())
 
     def check_name(self) -> None:
@@ -113,10 +115,14 @@ class StatusReader:
             "canaries": [
                 self._queries.canary(one)
                 | {"health": health_document(self._read_health(one)), "rejectedWebhook": rejected.get(one.ref)}
+                | {"protection": self._read_protection(one).as_json()}
                 for one in canaries
             ],
             "rollbacks": [rollback_document(one) for one in self._read_rollbacks()],
         }
+
+    def _read_protection(self, canary: Canary) -> _protection.ProtectionState:
+        return _protection.evaluate(canary, self._clock.now(), is_running=self._is_running)
 
     def _read_health(self, canary: Canary) -> CanaryHealth:
         health, rejected_at = self._health.read(canary), self._rejected_at.get(canary.ref)

@@ -218,6 +218,10 @@ def _format_canary(canary: dict[str, Any]) -> str:
         rows.append(("stage", messages.describe_stage(canary["stage"])))
     if canary["paused"]:
         rows.append(("paused", messages.describe_pause(canary["pause"])))
+    if protection := canary.get("protection"):
+        signals = f" by {' and '.join(protection['signals'])}" if protection["signals"] else ""
+        rows.append(("protection", f"{protection['state']}{signals}: {protection['detail']}"))
+        rows += [("", f"To fix it: {protection['fix']}")] if protection["fix"] else []
     rows.append(("alerts", messages.describe_alerts(canary["alerts"])))
     if canary["advance"] is not None:
         rows.append(("advance", messages.describe_advance(canary["advance"])))

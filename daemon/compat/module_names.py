@@ -152,5 +152,6 @@ MODULES: dict[str, tuple[str, ...]] = {
     "policy.timeline": ("features.history.policy.timeline",),
     "policy.unrecorded_notices": ("features.notices.policy.unrecorded_notices",),
     "policy.versions": ("core.correlation.versions",),
+    "protect.rules": ("compat.adapters.protect_rules",),
     "time_slices": ("concurrency.time_slices",),
 }

@@ -69,7 +69,7 @@ def examine(document: Document, rules: Rules, context: DoctorContext) -> list[Fi
                 problems.append(_report_uncertain(document, name + place, own[0]))
         findings += sort_by_severity(problems)[:1]
     findings += _examine_inhibitions(document, alerts, context)
-    findings += other_receivers.examine(document, alerts)
+    findings += other_receivers.examine(document, alerts, polls=bool(context.polled))
     for match, names in alerts_by_route.items():
         findings += _examine_route(document, match, names, rules)
     for receiver in dict.fromkeys(match.receiver for match in alerts_by_route):

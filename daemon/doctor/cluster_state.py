@@ -6,11 +6,14 @@ from collections.abc import Collection, Iterator, Mapping, Sequence
 from typing import Any
 
 from daemon import errors
-from daemon.app.cluster_view import build_cluster_view, load_objects
+from daemon.app._downtime import read_downtime
+from daemon.app.cluster_view import ClusterView, build_cluster_view, load_objects
 from daemon.app.dependencies import Dependencies
+from daemon.doctor import _protection
 from daemon.doctor.documents import Document
 from daemon.doctor.examination import Finding, fail, not_checked, ok, warn
 from daemon.kubernetes import event_recorder
+from daemon.kubernetes._access_review import is_allowed
 from daemon.kubernetes.client import KubernetesClient
 from daemon.kubernetes.transport.connection import POD_NAMESPACE_FILE, read_own_namespace
 from daemon.model.gate import OnAlert
@@ -32,7 +35,6 @@ from daemon.settings import Settings
 
 # -- permissions
 
-_ACCESS_REVIEWS = Resource("authorization.k8s.io", "v1", "selfsubjectaccessreviews", "SelfSubjectAccessReview")
 _REVIEW_CONCURRENCY = 16
 RUN_IN_POD = "kubectl -n pullback exec deployment/pullback -- pullback doctor"
 RUN_AS_ADMINISTRATOR = "run this command as an administrator"
@@ -190,14 +192,7 @@ def _report_missing(user: str, permission: Permission, namespace: str, verbs: li
 
 
 async def _is_allowed(client: KubernetesClient, permission: Permission, verb: str, namespace: str) -> bool:
-    resource, _, subresource = permission.resource.partition("/")
-    attributes: dict[str, Any] = {"verb": verb, "group": permission.group, "resource": resource}
-    optional = {"subresource": subresource, "namespace": namespace, "name": permission.name}
-    attributes |= {key: value for key, value in optional.items() if value}
-    reviews = _ACCESS_REVIEWS
-    body = {"apiVersion": reviews.api_version, "kind": reviews.kind, "spec": {"resourceAttributes": attributes}}
-    review = await client.create(USER, reviews, None, body)
-    return bool((review.get("status") or {}).get("allowed"))
+    return await is_allowed(client, USER, verb, permission.group, permission.resource, namespace, permission.name)
 
 
 def runs_in_pod() -> bool:
@@ -314,6 +309,12 @@ async def examine_objects(settings: Settings, client: KubernetesClient) -> list[
     """Reads every object as the daemon does. Resources that the caller may not list are skipped."""
     view = build_cluster_view(settings, client, Dependencies())
     await load_objects(view, settings, client, permitted=False)
+    is_running = not await read_downtime(settings, client)
+    protection = _protection.examine(view.store.canaries(), Dependencies().clock.now(), is_running=is_running)
+    return [*_examine_readability(view), *protection]
+
+
+def _examine_readability(view: ClusterView) -> list[Finding]:
     unreadable = view.unreadable.all()
     if not unreadable:
         return [ok("cluster/readable", _SOURCE, "the daemon can read every object that it watches")]

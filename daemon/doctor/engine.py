@@ -13,12 +13,11 @@ from collections import Counter
 from collections.abc import Sequence
 from typing import Any
 
-import aiohttp
-
 from daemon import errors
 from daemon.compat import names
 from daemon.doctor import (
     _gitops,
+    _protection,
     alert_rules,
     alertmanager_config,
     analysis,
@@ -39,8 +38,10 @@ from daemon.doctor.canaries import DocumentStore
 from daemon.doctor.documents import Document, Script
 from daemon.doctor.examination import DoctorContext, Finding, FindingSeverity
 from daemon.doctor.time_budget import TimePath
+from daemon.kubernetes import _port_forward
 from daemon.kubernetes._gitops_fields import FieldOwners
 from daemon.kubernetes.client import KubernetesClient
+from daemon.kubernetes.transport.connection import ApiConnection
 from daemon.parsing import _yaml_writer, text
 from daemon.parsing.formats import format_duration
 from daemon.settings import Settings
@@ -53,6 +54,8 @@ _TIMEOUT_SECONDS = 5.0
 class Report:
     findings: tuple[Finding, ...]
     time_paths: tuple[time_budget.TimePath, ...]
+    is_brief: bool = False
+    """Its text has details only for problems, so that a sound cluster needs one screen."""
 
 
 def examine_files(paths: Sequence[pathlib.Path], context: DoctorContext) -> Report:
@@ -91,13 +94,9 @@ def _read_directory(directory: pathlib.Path, skipped: list[Finding]) -> list[Doc
 
 async def examine_cluster(settings: Settings, context: DoctorContext, daemon_url: str | None) -> Report:
     """Raises ExternalError if the API server does not answer."""
-    client = await KubernetesClient.connect(
-        kubeconfig=settings.kubernetes.kubeconfig,
-        context=settings.kubernetes.context,
-        timeout=settings.kubernetes.timeout * 5,
-    )
-    timeout = aiohttp.ClientTimeout(total=_TIMEOUT_SECONDS)
-    async with client, aiohttp.ClientSession(trust_env=True, timeout=timeout) as session:
+    api = await ApiConnection.open(kubeconfig=settings.kubernetes.kubeconfig, context=settings.kubernetes.context)
+    client = KubernetesClient(api, timeout=settings.kubernetes.timeout * 5)
+    async with client, _port_forward.open_session(client, api, _TIMEOUT_SECONDS) as session:
         state = await cluster_state.read_cluster(settings, client)
         permissions = await cluster_state.examine_permissions(settings, client, state.served, state.documents)
         objects = await cluster_state.examine_objects(settings, client)
@@ -116,7 +115,8 @@ async def examine_cluster(settings: Settings, context: DoctorContext, daemon_url
     context = dataclasses.replace(context, alertmanager_replicas=live.alertmanager_replicas)
     report = examine_documents([*live.documents, *state.documents], [], context, is_complete=True)
     groups = (permissions, state.findings, objects, live.findings, *others, measured, report.findings)
-    return Report(tuple(finding for group in groups for finding in group), report.time_paths)
+    findings = _protection.relax_budget([finding for group in groups for finding in group])
+    return Report(tuple(findings), report.time_paths, is_brief=True)
 
 
 def examine_documents(
@@ -172,6 +172,7 @@ def _find_other_writer(flagger_canaries: Sequence[canaries.FlaggerCanary], scrip
 # -- the report
 
 _WIDTH = 118
+_WITH_RESULT = ("protection/", "detection/", "budget/")
 
 
 def run(
@@ -213,15 +214,33 @@ def describe_report(report: Report) -> dict[str, Any]:
 def _format_text(report: Report) -> str:
     """Problems first, then one line for each successful check, the time budget and a summary."""
     found = examination.sort_by_severity(report.findings)
-    parts = [_format_finding(one) for one in found if one.severity is not FindingSeverity.OK]
-    successful = [f"ok    {one.id}  {one.where}: {one.observed}" for one in found if one.severity is FindingSeverity.OK]
-    if successful:
-        parts.append("\n".join(successful))
-    parts += [_format_time_path(path) for path in report.time_paths]
+    is_over_budget = any(one.id == "budget/over" and one.severity is FindingSeverity.FAIL for one in found)
+    short = {FindingSeverity.OK, FindingSeverity.NOT_CHECKED} if report.is_brief else {FindingSeverity.OK}
+    parts = [_format_finding(one) for one in found if one.severity not in short]
+    others = [one for one in found if one.severity in short]
+    parts += ["\n".join(_summarize(others) if report.is_brief else map(_format_line, others))] if others else []
+    parts += [_format_time_path(path) for path in report.time_paths if is_over_budget or not report.is_brief]
     counts = _count(found)
     parts.append(f"{counts[FindingSeverity.FAIL]} failed, {counts[FindingSeverity.WARN]} warnings, "
                  f"{counts[FindingSeverity.NOT_CHECKED]} not checked, {counts[FindingSeverity.OK]} ok")  # fmt: skip
     return "\n\n".join(parts)
+
+
+def _format_line(finding: Finding) -> str:
+    return f"{finding.severity.value.replace('-', ' '):<4}  {finding.id}  {finding.where}: {finding.observed}"
+
+
+def _summarize(found: Sequence[Finding]) -> list[str]:
+    """Successful checks appear by name, except those with a result. ``-o yaml`` has all details."""
+    is_named = [one.severity is FindingSeverity.OK and not one.id.startswith(_WITH_RESULT) for one in found]
+    lines = [_format_line(one) for one, named in zip(found, is_named, strict=True) if not named]
+    names = sorted(
+        {one.id for one, named in zip(found, is_named, strict=True) if named},
+        key=lambda one: (not one.startswith("cluster/"), one),
+    )
+    return lines + textwrap.wrap(
+        ", ".join(names), _WIDTH, initial_indent="ok    ", subsequent_indent="ok    ", break_on_hyphens=False
+    )
 
 
 def _count(found: Sequence[Finding]) -> dict[FindingSeverity, int]:

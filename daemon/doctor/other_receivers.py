@@ -16,7 +16,9 @@ _DISCARDING = frozenset({"null", "nobody", "blackhole"})
 _UNRELATED = [{"alertname": "DatabaseDown", "severity": severity} for severity in ("critical", "warning", "info")]
 
 
-def examine(document: Document, alerts: Sequence[tuple[str, Mapping[str, str]]]) -> Iterator[Finding]:
+def examine(
+    document: Document, alerts: Sequence[tuple[str, Mapping[str, str]]], *, polls: bool = False
+) -> Iterator[Finding]:
     """``alerts`` are the names and labels of the alerts that Pullback must receive."""
     config, where = document.data, document.locate("route")
     if not isinstance(config["route"], Mapping):
@@ -45,7 +47,8 @@ def examine(document: Document, alerts: Sequence[tuple[str, Mapping[str, str]]])
             "alertmanager/takes-alerts", where, f"because of Pullback's route, {taken[0]} no longer reaches {taken[1]}",
             "the same receivers as without Pullback", f"`continue: true`, and this last route: {_LAST_ROUTE}",
         )  # fmt: skip
-    yield from _examine_drill(document)
+    if not polls or alert_delivery.find_own_receivers(config):  # else the drill silences its alert
+        yield from _examine_drill(document)
 
 
 def _examine_drill(document: Document) -> Iterator[Finding]:

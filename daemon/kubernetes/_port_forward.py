@@ -20,6 +20,7 @@ _DATA = b"\0"
 """The first byte of a message names its channel. The first message of each channel has the port."""
 _CHUNK_BYTES = 64 * 1024
 _LOOPBACK = "127.0.0.1"
+_POD_SUFFIX = ".pod.invalid"
 
 
 class PodPort(NamedTuple):
@@ -28,11 +29,19 @@ class PodPort(NamedTuple):
     port: int
 
 
+def name_pod(pod: PodPort) -> str:
+    """A host name that only ``open_session`` knows."""
+    return f"{pod.pod}.{pod.namespace}{_POD_SUFFIX}"
+
+
 async def find_pods(client: KubernetesClient, host: str, port: int) -> list[PodPort]:
     """The running pods behind ``SERVICE.NAMESPACE[.svc...]`` or ``POD.SERVICE.NAMESPACE.svc...``.
 
     Empty for other hosts, and if the user may not read them.
     """
+    if host.endswith(_POD_SUFFIX):
+        pod_name, _, place = host.removesuffix(_POD_SUFFIX).rpartition(".")
+        return [PodPort(place, pod_name, port)]
     parts = host.split(".")
     names = parts[: parts.index("svc")] if "svc" in parts else parts if len(parts) == 2 else []
     if len(names) not in {2, 3}:

@@ -87,6 +87,7 @@ def read_canary(document: Mapping[str, Any]) -> Canary:
         progress_deadline=_read_integer(spec.get("progressDeadlineSeconds")),
         saved_progress_deadline=_read_saved_deadline(annotations),
         analysis_skipped=_read_skipped_analysis(annotations),
+        skips_analysis=bool(spec.get("skipAnalysis") or analysis.get("skipAnalysis")),
         analysis_interval=str(analysis.get("interval") or ""),
         weight_steps=_read_weight_steps(analysis),
         uses_step_weights=bool(analysis.get("stepWeights")) and not _read_integer(analysis.get("stepWeight")),

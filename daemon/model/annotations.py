@@ -29,6 +29,8 @@ STAGED_WEIGHT = "pullback.dev/staged-weight"
 """Written by the stage driver together with a weight: the revision that it was meant for, and the weight."""
 
 PROFILE = "pullback.dev/profile"
+PROTECTION = "pullback.dev/protection"
+"""Written by Pullback: its evidence that a failing release would be rolled back."""
 DETECTION = "pullback.dev/detection"
 """With the value ``act``, the detection acts on this canary although ``detection.mode`` is ``report``."""
 DETECTION_ACTS = "act"
@@ -72,6 +74,7 @@ class AnnotationFields(TypedDict):
     alert_pauses: tuple[AlertPause, ...]
     profile: str
     detection_acts: bool
+    protection: str
     approval: Approval | None
     advance_request: AdvanceRequest | None
     finish_revision: str
@@ -94,6 +97,7 @@ def read(annotations: Mapping[str, str]) -> AnnotationFields:
         "staged_weight": _read_staged_weight(annotations),
         "profile": str(annotations.get(PROFILE) or ""),
         "detection_acts": _is_act(str(annotations.get(DETECTION) or "")),
+        "protection": str(annotations.get(PROTECTION) or "")[: 8 * MAX_TEXT_LENGTH],
         "approval": _read_approval(annotations),
         "advance_request": _read_advance_request(annotations),
         "action_reason": _read_text(annotations, ACTION_REASON),

@@ -347,6 +347,10 @@ class Canary:
     """The objects of ``config_hash``, such as ``configmap/podinfo``."""
     detection_acts: bool = False
     """The detection acts on it, unless it is off (``pullback.dev/detection``)."""
+    protection: str = ""
+    """The annotation ``pullback.dev/protection``."""
+    skips_analysis: bool = False
+    """Flagger's ``skipAnalysis``."""
     added_pod_labels: tuple[tuple[str, str], ...] = ()
     """What the controller adds to the template's labels. Empty values are labels that it gives only to stable pods."""
     is_way_back: bool = False

@@ -22,6 +22,8 @@ class Change:
     apply: Callable[[], Awaitable[object]]
     manifest: Mapping[str, Any] | None = None
     settings: Mapping[str, Any] | None = None
+    comment: str = ""
+    """The change in words, if it is neither."""
 
 
 async def find(client: KubernetesClient, resource: Resource, namespace: str, name: str) -> dict[str, Any] | None:

@@ -1,7 +1,9 @@
 """Finds Prometheus and Alertmanager, and calls them from the user's computer."""
 
+import copy
+import ipaddress
 import json
-from collections.abc import Mapping, Sequence
+from collections.abc import Awaitable, Callable, Mapping, Sequence
 from typing import Any
 
 import aiohttp
@@ -10,13 +12,22 @@ import yarl
 
 from daemon import errors
 from daemon.clients import http_responses
+from daemon.kubernetes._port_forward import PodPort, find_pods, name_pod
+from daemon.kubernetes.client import KubernetesClient
 from daemon.kubernetes.status_fields import read_mapping, read_text
 from daemon.kubernetes.transport.connection import ApiConnection
 from daemon.protect.changes import MissingError
 
-_PORTS = {"prometheus": 9090, "alertmanager": 9093}
+_PROGRAMS = {
+    "prometheus": ({"prometheus": {9090}}, {"thanos-query": {9090, 10902}, "vmsingle": {8428, 8429}}),
+    "alertmanager": ({"alertmanager": {9093}},),
+}
+"""Parts of the names of Services, with their ports. A later group counts only if the earlier ones have none."""
 _NAME_LABELS = ("app.kubernetes.io/name", "app.kubernetes.io/component", "app")
 _TIMEOUT = aiohttp.ClientTimeout(total=15)
+_PROXY_TIMEOUT = aiohttp.ClientTimeout(total=15, sock_read=5)
+"""A firewall between the API server and the nodes drops packets, as on EKS."""
+_PROXY_FAILURES = frozenset({403, 500, 502, 503, 504})
 _MAX_BYTES = 64 * 1024 * 1024
 
 Service = Mapping[str, Any]
@@ -24,7 +35,8 @@ Service = Mapping[str, Any]
 
 def find_url(program: str, services: Sequence[Service], preferred_namespace: str = "") -> str:
     """The address of ``prometheus`` or ``alertmanager`` within the cluster. Raises MissingError."""
-    found = [(one, port) for one in services if (port := _find_port(program, one))]
+    groups = ([(one, port) for one in services if (port := _find_port(group, one))] for group in _PROGRAMS[program])
+    found = next(filter(None, groups), [])
     # Charts and the operator add a headless Service for the same pods.
     with_address = {one["metadata"]["namespace"] for one, _ in found if not _is_headless(one)}
     found = [
@@ -40,13 +52,21 @@ def find_url(program: str, services: Sequence[Service], preferred_namespace: str
     return urls[0]
 
 
-def _find_port(program: str, service: Service) -> int | None:
+def _find_port(ports_by_name: Mapping[str, set[int]], service: Service) -> int | None:
     metadata = service["metadata"]
     labels = {**(metadata.get("labels") or {}), **(service["spec"].get("selector") or {})}
-    if not any(program in name for name in (metadata["name"], *(labels.get(one, "") for one in _NAME_LABELS))):
-        return None
+    names = " ".join((metadata["name"], *(labels.get(one, "") for one in _NAME_LABELS)))
+    usual = {port for name, ports in ports_by_name.items() if name in names for port in ports}
     ports = service["spec"].get("ports") or ()
-    return next((one["port"] for one in ports if _PORTS[program] in {one["port"], one.get("targetPort")}), None)
+    return next((one["port"] for one in ports if usual & {one["port"], one.get("targetPort")}), None)
+
+
+def _is_loopback(url: str) -> bool:
+    host = yarl.URL(url).host or ""
+    try:
+        return ipaddress.ip_address(host).is_loopback or ipaddress.ip_address(host).is_unspecified
+    except ValueError:
+        return host.rpartition(".")[2] == "localhost"
 
 
 def _is_headless(service: Service) -> bool:
@@ -58,7 +78,10 @@ def _host(service: Service) -> str:
 
 
 class Endpoint:
-    """Reaches a Service through the proxy of the API server, and every other address directly."""
+    """Reaches a Service through the proxy of the API server, else through ``session``, which can forward a port.
+
+    ``url`` is the address for the daemon.
+    """
 
     def __init__(
         self, url: str, services: Sequence[Service], api: ApiConnection, session: aiohttp.ClientSession
@@ -70,7 +93,29 @@ class Endpoint:
         is_service = suffix == "svc" or f"{self.url.host}.svc" in map(_host, services)
         self.namespace = namespace if is_service else ""
         """Empty unless the address is a Service."""
-        self._proxy = f"/api/v1/namespaces/{namespace}/services/{self.url.scheme}:{name}:{self.url.port}/proxy"
+        proxy = f"/api/v1/namespaces/{namespace}/services/{self.url.scheme}:{name}:{self.url.port}/proxy"
+        self._proxy = proxy if is_service else ""
+        self._target = self.url
+        """The address for this computer."""
+
+    def reached_at(self, url: yarl.URL, proxy: str = "") -> "Endpoint":
+        """The same program, called in another way."""
+        other = copy.copy(self)
+        other._target, other._proxy = url, proxy  # noqa: SLF001
+        return other
+
+    def of_pod(self, namespace: str, name: str, url: yarl.URL) -> "Endpoint":
+        """Port and path of ``url`` on a pod."""
+        pod = PodPort(namespace, name, url.port or 0)
+        return self.reached_at(
+            url.with_host(name_pod(pod)), f"/api/v1/namespaces/{namespace}/pods/{name}:{pod.port}/proxy"
+        )
+
+    async def find_replicas(self, client: KubernetesClient) -> list["Endpoint"]:
+        """Each pod of a Service, because replicas of Alertmanager do not share alerts."""
+        url = self.url
+        pods = await find_pods(client, url.host or "", url.port or 0) if self.namespace and url.scheme == "http" else []
+        return [self.of_pod(one.namespace, one.pod, url.with_port(one.port)) for one in pods] if pods[1:] else [self]
 
     def __str__(self) -> str:
         return str(self.url.with_user(None))
@@ -79,29 +124,73 @@ class Endpoint:
         """The YAML in a field of the answer. Empty if the program does not show it, as Thanos does not."""
         try:
             answer = await self.call("GET", path)
-        except errors.NotFound:
+        except (errors.NotFound, errors.Rejected) as error:
+            if isinstance(error, errors.Rejected) and "HTTP 400" not in str(error):  # VictoriaMetrics: unsupported path
+                raise
             return {}
         document = yaml.safe_load(read_text(read_mapping(answer, section), field))
         return document if isinstance(document, dict) else {}
 
     async def call(self, method: str, path: str, body: Any = None, **query: str) -> Any:
         """The JSON of the answer. Raises ExternalError."""
-        path = self.url.path.rstrip("/") + path
-        request = f"{method} {self.url.with_user(None).with_path(path)}" + (
-            " through the API server" if self.namespace else ""
-        )
         try:
-            if self.namespace:
-                response = await self._api.send(method, self._proxy + path, query, body, None, _TIMEOUT)
-            else:
-                response = await self._session.request(
-                    method, self.url.with_path(path), params=query, json=body, timeout=_TIMEOUT
-                )
-            async with response:
-                raw, _ = await http_responses.read_body(response, _MAX_BYTES)
-            if response.status != 200:
-                kind = errors.NotFound if response.status == 404 else errors.Rejected
-                raise kind(f"{request}: HTTP {response.status} {raw[:300].decode(errors='replace').strip()}")
-            return json.loads(raw or "null")
+            return json.loads(await self._send(method, path, body, query) or "null")
+        except ValueError as error:
+            raise errors.Unavailable(f"{method} {self}{path}: expected JSON") from error
+
+    async def query(self, text: str) -> Any:
+        """An instant query. It is sent as a form, because a URL has a limit."""
+        return await self.call("POST", "/api/v1/query", yarl.URL.build(query={"query": text}).raw_query_string.encode())
+
+    async def read_text(self) -> str:
+        """Raises ExternalError."""
+        return (await self._send("GET", "", None, dict(self._target.query))).decode(errors="replace")
+
+    async def _send(self, method: str, path: str, body: Any, query: Mapping[str, str]) -> bytes:
+        path = self._target.path.rstrip("/") + path
+        request, before = f"{method} {self._target.with_user(None).with_path(path)}", ""
+        kind = "application/x-www-form-urlencoded" if isinstance(body, bytes) else "application/json"
+        if self._proxy:
+            try:
+                status, raw = await _read(self._api.send(method, self._proxy + path, query, body, kind, _PROXY_TIMEOUT))
+                if status not in _PROXY_FAILURES:
+                    return _require_success(f"{request} through the API server", status, raw)
+                before = f" (through the API server: HTTP {status})"
+            except (aiohttp.ClientError, OSError) as error:
+                before = f" (through the API server: {http_responses.describe(error)})"
+            self._proxy = ""
+        try:
+            url = self._target.with_path(path)
+            data = body if body is None or isinstance(body, bytes) else json.dumps(body)
+            sending = self._session.request(
+                method, url, params=query, data=data, headers={"Content-Type": kind}, timeout=_TIMEOUT
+            )
+            status, raw = await _read(sending)
         except (aiohttp.ClientError, OSError, ValueError) as error:
-            raise errors.Unavailable(f"{request}: {http_responses.describe(error)}") from error
+            raise errors.Unavailable(f"{request}: {http_responses.describe(error)}{before}") from error
+        return _require_success(request, status, raw)
+
+
+async def _read(sending: Awaitable[aiohttp.ClientResponse]) -> tuple[int, bytes]:
+    async with await sending as response:
+        return response.status, (await http_responses.read_body(response, _MAX_BYTES))[0]
+
+
+def _require_success(request: str, status: int, raw: bytes) -> bytes:
+    if status != 200:
+        kind = errors.NotFound if status == 404 else errors.Rejected
+        raise kind(f"{request}: HTTP {status} {raw[:300].decode(errors='replace').strip()}")
+    return raw
+
+
+def find_endpoint(
+    program: str, url: str, services: Sequence[Service], build: Callable[[str], Endpoint], preferred_namespace: str = ""
+) -> Endpoint:
+    """A loopback address, such as that of a port-forward, only serves this computer. Raises MissingError."""
+    if url and not _is_loopback(url):
+        return build(url)
+    try:
+        found = find_url(program, services, preferred_namespace)
+    except MissingError as error:
+        raise MissingError(f"{error} as the pods of Pullback reach it" if url else str(error)) from None
+    return build(found + yarl.URL(url).path.rstrip("/")).reached_at(yarl.URL(url)) if url else build(found)

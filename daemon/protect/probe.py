@@ -7,7 +7,7 @@ import secrets
 from collections.abc import Mapping
 
 from daemon import errors, protocols
-from daemon.drill.runner import build_alert_labels
+from daemon.drill.runner import _build_silence, build_alert_labels
 from daemon.kubernetes import event_recorder
 from daemon.model import alert
 from daemon.model.canary import CanaryRef
@@ -44,14 +44,20 @@ class Probe:
 
     async def run(self, labels: Mapping[str, str], *, is_silenced: bool) -> None:
         """Raises MissingError. Polling also finds a silenced probe; a webhook needs one without a silence."""
-        identity, now, call = labels[alert.DRILL_ID_LABEL], self._clock.now(), self._alertmanager.call
+        identity, now = labels[alert.DRILL_ID_LABEL], self._clock.now()
+        replicas = await self._alertmanager.find_replicas(self._installation.client)
+
+        async def call(method: str, path: str, body: object) -> None:
+            for result in await asyncio.gather(
+                *(one.call(method, path, body) for one in replicas), return_exceptions=True
+            ):
+                if isinstance(result, BaseException):
+                    raise result
+
         start, end = now - _MARGIN, now + datetime.timedelta(seconds=self._timeout) + _MARGIN
         if is_silenced:
             # It expires after the alert, so that nobody is notified if this command is killed.
-            await call("POST", "/api/v2/silences", {
-                "matchers": [{"name": alert.DRILL_ID_LABEL, "value": identity, "isRegex": False}],
-                "createdBy": "pullback", "comment": "Test alert of pullback protect", **_span(start, end + _MARGIN),
-            })  # fmt: skip
+            await call("POST", "/api/v2/silences", _build_silence(labels, start, end + _MARGIN))
             await asyncio.sleep(_GOSSIP_SECONDS)
         await call("POST", "/api/v2/alerts", [{"labels": labels, **_span(start, end)}])
         try:

@@ -1,48 +1,70 @@
-"""Plans what a rollback of one canary needs, and verifies the result."""
+"""Plans what a rollback of one canary needs, and asks the daemon whether it is protected."""
 
 import asyncio
-import json
+import dataclasses
 from collections.abc import Callable, Mapping
+from typing import Any
 
-from daemon import protocols
+from daemon import errors, protocols
+from daemon.app.cluster_view import build_cluster_view, load_objects
+from daemon.app.dependencies import Dependencies
 from daemon.doctor import probe_route
 from daemon.kubernetes import definitions
-from daemon.kubernetes.status_fields import read_list, read_mapping
-from daemon.model import alert
+from daemon.kubernetes._gitops import find_field_owner
+from daemon.kubernetes.canary_client import KubernetesCanaryClient
+from daemon.model import _protection, annotations
+from daemon.model._protection import ProtectionState
 from daemon.model.canary import Canary
 from daemon.model.resources import CANARIES
-from daemon.protect import probe, rules, webhooks
+from daemon.protect import _settings, probe, webhooks
+from daemon.protect._alert_rules import RuleFileNeededError, RulePlanner
 from daemon.protect.changes import Change, MissingError
 from daemon.protect.installation import Installation
 from daemon.protect.monitoring import Endpoint
 from daemon.protect.probe import Probe
+from daemon.settings.analysis import DetectionMode
 
-_POLL_SECONDS = 1.0
+_POLL_SECONDS = 0.5
+_CHECK_AGAIN_SECONDS = 3.0
 
 
 class Protection:
-    """``plan`` only reads. ``verify`` runs after its changes."""
+    """``plan`` only reads. ``verify`` runs after its changes. Without both endpoints, only requests are a signal."""
 
     def __init__(
-        self, installation: Installation, canary: Canary, prometheus: Endpoint, alertmanager: Endpoint
+        self, installation: Installation, canary: Canary, prometheus: Endpoint | None, alertmanager: Endpoint | None
     ) -> None:
         self._installation = installation
         self._canary = canary
         self._prometheus = prometheus
         self._alertmanager = alertmanager
-        self._polls = True
-        self._probe_labels: Mapping[str, str] = probe.build_labels(canary.ref, installation.settings.label_names)
+        self._canaries = KubernetesCanaryClient(installation.client, {canary.ref: canary}.get)
+        self._probe_labels: Mapping[str, str] = {}
+        self._is_silenced = True
         self.missing = ""
         """What the changes cannot provide."""
+        self.no_alerts = ""
+        """Why the changes add no alerts."""
+        self.rule_file = ""
+        """Rules that a person must load into Prometheus."""
 
     async def plan(self, *, gates: bool, url: str | None) -> list[Change]:
         """``url``: the daemon's address for Flagger. Raises MissingError."""
-        planned = await self._plan_webhooks(gates=gates, url=url)
+        planned = [*await self._plan_webhooks(gates=gates, url=url), *self._plan_detection()]
+        if self._prometheus is None:
+            return planned
         try:
-            planned += await rules.plan(self._installation, self._prometheus, self._canary.workload_namespace)
-        except MissingError as error:
-            self.missing = str(error)
-        return planned + await self._plan_polling()
+            settings = await self._plan_settings(self._prometheus)
+        except errors.ExternalError as error:
+            self.no_alerts = str(error)
+            return planned
+        try:
+            if self._alertmanager is not None:
+                planned += await self._plan_rules(self._prometheus)
+        except (MissingError, errors.ExternalError) as error:
+            self.no_alerts = str(error)
+            self.rule_file = error.rule_file if isinstance(error, RuleFileNeededError) else ""
+        return planned + settings
 
     async def _plan_webhooks(self, *, gates: bool, url: str | None) -> list[Change]:
         installation, ref = self._installation, self._canary.ref
@@ -56,65 +78,99 @@ class Protection:
             url or await installation.read_webhook_url(), ref.namespace,
             await installation.read_password(ref.namespace), gates=gates,
         )  # fmt: skip
-        return webhooks.plan(installation.client, document, wanted)
+        if self._plan_detection():
+            document["metadata"].setdefault("annotations", {})[annotations.DETECTION] = annotations.DETECTION_ACTS
+        planned = webhooks.plan(installation.client, document, wanted)
+        argocd = installation.settings.follow_ups.argocd_namespace
+        owner = (
+            await find_field_owner(installation.client, document, "/spec/analysis/webhooks", argocd)
+            if planned
+            else None
+        )
+        if owner is None:
+            return planned
+        warning = f"{owner.describe('the webhook')}; -o yaml prints the change for Git"
+        self.missing = warning if owner.undoes else ""
+        return [dataclasses.replace(one, description=f"{one.description} ({warning})") for one in planned]
 
-    async def _plan_polling(self) -> list[Change]:
-        """Polling needs no change of Alertmanager, so it cannot affect other alerts."""
-        installation, polling = self._installation, self._installation.settings.alert_polling
-        routing = await self._alertmanager.read_configuration("/api/v2/status", "config", "original")
-        sender = await self._prometheus.read_configuration("/api/v1/status/config", "data", "yaml")
-        # An Alertmanager can also have the alerts of other clusters.
-        external = read_mapping(sender.get("global"), "external_labels")
-        cluster = {name: str(value) for name, value in external.items() if "cluster" in name}
-        route = probe_route.examine(routing, {**cluster, **self._probe_labels})
-        self._probe_labels, self._polls = route.labels, route.notifies_people or not route.has_receiver
-        if not self._polls or (polling.match and not installation.discovered):
+    def _plan_detection(self) -> list[Change]:
+        canary = self._canary
+        if canary.detection_acts or self._installation.settings.detection.mode is not DetectionMode.REPORT:
             return []
-        names = alert.DRILL_ALERTNAME if route.has_receiver else f"{rules.ALERT_NAMES}|{alert.DRILL_ALERTNAME}"
-        wanted = {
-            "alert_polling": {
-                "alertmanager_urls": [str(self._alertmanager)],
-                "match": [f'alertname=~"{names}"', *(f"{name}={json.dumps(one)}" for name, one in cluster.items())],
-                "interval": "5s",
-            },
-            "gates": {"prometheus_url": str(self._prometheus)},
-        }
-        if wanted == installation.discovered:
+        subject, (name, value) = (
+            f"{canary.object_kind.kind} {canary.ref}",
+            (annotations.DETECTION, annotations.DETECTION_ACTS),
+        )
+        return [Change(
+            f"{subject}: switch the detection on, which rolls back if more requests fail than with stable",
+            lambda: self._annotate(name, value), comment=f"{subject} needs the annotation {name}: {value}",
+        )]  # fmt: skip
+
+    async def _annotate(self, name: str, value: str) -> Canary:
+        return await self._canaries.annotate(dataclasses.replace(self._canary, resource_version=""), {name: value})
+
+    async def _plan_rules(self, prometheus: Endpoint) -> list[Change]:
+        settings, client = self._installation.settings, self._installation.client
+        view = build_cluster_view(settings, client, Dependencies())
+        await load_objects(view, settings, client, permitted=False)
+        return await RulePlanner(self._installation, prometheus, view.store, self._canary).plan()
+
+    async def _plan_settings(self, prometheus: Endpoint) -> list[Change]:
+        installation, alertmanager, present = self._installation, self._alertmanager, self._installation.discovered
+        external = _settings.read_external_labels(
+            await prometheus.read_configuration("/api/v1/status/config", "data", "yaml")
+        )
+        wanted: dict[str, Any] = present | {group: {"prometheus_url": str(prometheus)} for group in ("gates", "proof")}
+        wanted["correlation"], purpose = _settings.build_correlation(external), "use Prometheus"
+        if alertmanager is not None:
+            routing = await alertmanager.read_configuration("/api/v2/status", "config", "original")
+            labels = probe.build_labels(self._canary.ref, installation.settings.label_names)
+            route = probe_route.examine(routing, {**external, **labels})
+            self._probe_labels, self._is_silenced = route.labels, route.notifies_people or not route.has_receiver
+            wanted["alert_polling"] = _settings.build_polling(str(alertmanager), routing, external, self._canary)
+            scope = ", ".join(installation.settings.kubernetes.namespaces) or "the cluster"
+            purpose += f", and poll Alertmanager for alerts about all canaries in {scope}"
+        if wanted == present:
             return []
-        scope = ", ".join(installation.settings.kubernetes.namespaces) or "the cluster"
-        return [
-            *await installation.plan_egress(self._alertmanager, self._prometheus),
-            installation.plan_settings(f"poll Alertmanager for alerts about all canaries in {scope}", wanted),
-        ]
+        endpoints = filter(None, (alertmanager, prometheus))
+        return [*await installation.plan_egress(*endpoints), installation.plan_settings(purpose, wanted)]
 
     async def verify(self, clock: protocols.Clock, timeout: float, report: Callable[[str], None]) -> str:
-        """Returns the name of the alert that rolls back. Raises MissingError."""
+        """Returns by which signals the canary is protected. Raises MissingError."""
         installation = self._installation
         if self.missing:
             raise MissingError(self.missing)
         if problem := await definitions.describe_outdated(installation.client):
             raise MissingError(f"{problem}; run `{definitions.UPDATE_COMMAND}`")
-        report("Waiting until a test alert reaches the daemon")
-        await Probe(installation, self._alertmanager, self._canary.ref, clock, timeout).run(
-            self._probe_labels, is_silenced=self._polls
-        )
-        report("Waiting until Prometheus has loaded the rules")
-        name = await self._wait_for_rule(timeout)
-        targets = await self._prometheus.call("GET", "/api/v1/alertmanagers")
-        if not read_list(read_mapping(targets, "data"), "activeAlertmanagers"):
-            raise MissingError(f"{self._prometheus} sends its alerts to no Alertmanager; set alerting.alertmanagers")
-        if installation.settings.rollback.dry_run:
-            raise MissingError("alerts arrive, but this is a dry run; remove config.rollback.dry_run from the values")
-        return name
+        if self._alertmanager is not None and self._probe_labels:
+            report("Waiting until a test alert reaches the daemon")
+            await Probe(installation, self._alertmanager, self._canary.ref, clock, timeout).run(
+                self._probe_labels, is_silenced=self._is_silenced
+            )
+        report("Waiting until the daemon has checked the protection")
+        found = await self._wait_for_state(timeout)
+        if not found.signals:
+            raise MissingError("; ".join(filter(None, (found.detail, found.fix))))
+        return f"Protected by {' and '.join(found.signals)}: {found.detail}."
 
-    async def _wait_for_rule(self, timeout: float) -> str:
-        loop, settings = asyncio.get_running_loop(), self._installation.settings
-        deadline = loop.time() + timeout
-        while not (name := await rules.find_rule_name(self._prometheus, settings, self._canary.workload_namespace)):
-            if loop.time() > deadline:
+    async def _wait_for_state(self, timeout: float) -> ProtectionState:
+        """Asks again while Prometheus can still load the new rules."""
+        found, expects_alerts = None, bool(self._probe_labels) and not self.no_alerts
+        try:
+            async with asyncio.timeout(timeout):
+                while True:
+                    canary = await self._annotate(annotations.PROTECTION, _protection.REQUEST)
+                    while (evidence := _protection.read_evidence(canary.protection)) is None:
+                        await asyncio.sleep(_POLL_SECONDS)
+                        canary = await self._canaries.read(canary.ref)
+                    found = _protection.evaluate(canary, evidence.at)
+                    if not expects_alerts or evidence.alerts.holds or not evidence.write.holds or canary.skips_analysis:
+                        return found
+                    await asyncio.sleep(_CHECK_AGAIN_SECONDS)
+        except TimeoutError:
+            if found is None:
                 raise MissingError(
-                    f"{self._prometheus} has loaded no rule that rolls back within {timeout:g} s; check its "
-                    "ruleNamespaceSelector, and policy.rules of Pullback"
-                )
-            await asyncio.sleep(_POLL_SECONDS)
-        return name
+                    f"the daemon has not checked it within {timeout:g} s; check that the pods of Deployment "
+                    f"{self._installation} are ready and current, and read their log"
+                ) from None
+            return found

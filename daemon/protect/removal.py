@@ -5,14 +5,15 @@ from collections.abc import Callable, Iterator
 
 from daemon.core.cluster.store import Store
 from daemon.doctor.flagger_config import webhook_type
+from daemon.kubernetes.canary_client import KubernetesCanaryClient
 from daemon.kubernetes.client import KubernetesClient
+from daemon.model import _protection, annotations
 from daemon.model.canary import Canary, CanaryRef
 from daemon.model.gate import WebhookType
 from daemon.model.resources import CANARIES
-from daemon.protect import changes, webhooks
+from daemon.protect import _alert_rules, changes, webhooks
 from daemon.protect.changes import Change
 from daemon.protect.installation import ADDED_FOR, Installation
-from daemon.protect.rules import PROMETHEUS_RULES
 
 
 @dataclasses.dataclass(slots=True)
@@ -39,19 +40,38 @@ async def plan(
             document = await client.get(CANARIES, canary.ref.namespace, canary.ref.name)
             # Without the rollback webhook, Flagger would raise the weight of the bad version again.
             is_held = installation is not None and any(one.is_active for one in store.records(canary.ref))
+            (document["metadata"].get("annotations") or {}).pop(annotations.DETECTION, None)
             kept = [
                 one for one in webhooks.read(document)
                 if not webhooks.is_own(one, f"{name}.{namespace}")
                 or (is_held and webhook_type(one) == WebhookType.ROLLBACK)
             ]  # fmt: skip
             removal.changes += webhooks.plan(client, document, kept)
-    if installation is not None:
-        if not all(map(is_selected, installation.protected)):
-            return removal
+        removal.changes += _plan_annotations(client, canary)
+    is_last = installation is None or all(map(is_selected, installation.protected))
+    is_last = is_last and all(is_selected(one.ref) for one in store.canaries() if one.detection_acts)
+    if installation is not None and is_last:
         removal.changes += await installation.plan_removal()
-    added = await changes.find_all(client, PROMETHEUS_RULES, labels=f"{ADDED_FOR}={namespace}")
-    removal.changes += [changes.deletion(client, PROMETHEUS_RULES, one) for one in added]
+    for resource in _alert_rules.RESOURCES:
+        for added in await changes.find_all(client, resource, labels=f"{ADDED_FOR}={namespace}"):
+            if is_selected(ref) if (ref := _alert_rules.read_canary(added)) else is_last:
+                removal.changes.append(changes.deletion(client, resource, added))
     return removal
+
+
+def _plan_annotations(client: KubernetesClient, canary: Canary) -> list[Change]:
+    if not _protection.is_expected(canary):
+        return []
+    canaries, names = (
+        KubernetesCanaryClient(client, {canary.ref: canary}.get),
+        (annotations.DETECTION, annotations.PROTECTION),
+    )
+    subject = f"{canary.object_kind.kind} {canary.ref}"
+    return [Change(
+        f"{subject}: switch the detection back to detection.mode",
+        lambda: canaries.annotate(dataclasses.replace(canary, resource_version=""), dict.fromkeys(names)),
+        comment=f"Remove the annotation {annotations.DETECTION} from {subject}",
+    )]  # fmt: skip
 
 
 def _describe_unfinished(canary: Canary, store: Store) -> Iterator[str]:

@@ -7,6 +7,7 @@ from typing import Any
 from daemon.doctor.flagger_config import webhook_type
 from daemon.kubernetes import flagger
 from daemon.kubernetes.client import KubernetesClient
+from daemon.model.annotations import PROTECTION
 from daemon.model.gate import WebhookType
 from daemon.model.resources import CANARIES
 from daemon.model.route import PatchOperation
@@ -15,8 +16,7 @@ from daemon.protect.changes import Change
 
 Webhook = Mapping[str, Any]
 
-_DEPLOYMENT_TOOLS = {"toolkit.fluxcd.io/name": "Flux", "argocd.argoproj.io/": "Argo CD", "meta.helm.sh/": "Helm"}
-_STATE_ANNOTATIONS = ("kubectl.kubernetes.io/", "paused-by.pullback.dev/", "resolved.pullback.dev/")
+_STATE_ANNOTATIONS = ("kubectl.kubernetes.io/", "paused-by.pullback.dev/", "resolved.pullback.dev/", PROTECTION)
 
 
 def read(canary: Mapping[str, Any]) -> list[Webhook]:
@@ -76,7 +76,6 @@ def plan(client: KubernetesClient, canary: Mapping[str, Any], wanted: Sequence[W
         "spec": {**canary["spec"], "analysis": changed},
     }
     action = f"{'set' if written else 'remove'} the webhook{'s' if len(types) > 1 else ''} {', '.join(types)}"
-    keys = " ".join([*metadata.get("labels", {}), *annotations])
-    if tool := next((tool for part, tool in _DEPLOYMENT_TOOLS.items() if part in keys), ""):
-        action += f" ({tool} will undo this unless you also change its source; -o yaml prints it)"
+    if "meta.helm.sh/release-name" in annotations:
+        action += " (an upgrade by Helm can undo this unless you also change the chart; -o yaml prints it)"
     return [Change(f"Canary {namespace}/{name}: {action}", apply, manifest)]

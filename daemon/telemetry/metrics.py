@@ -233,6 +233,10 @@ GAUGES: Mapping[str, tuple[Sequence[str], str]] = {
         (*_CANARY, "workload", "canary_version", "canary_hash", "stable_workload", "stable_version", "stable_hash"),
         "1 while a revision is under analysis, else 0. The labels identify the pods of both versions, for joins.",
     ),
+    "pullback_canary_protection": (
+        (*_CANARY, "state", "signals"),
+        "1 for the state of a canary that is or should be protected: protected, not protected or unknown.",
+    ),
     "pullback_watch_age_seconds": (["kind"], "Seconds since a watch last received data."),
     "pullback_rollbacks_in_progress": ([], "Active rollbacks."),
     "pullback_notices_undelivered": (["channel"], "Rollbacks with messages that the channel has not accepted."),
@@ -271,6 +275,7 @@ class GaugeValues:
     drills: Mapping[str, float]
     unreadable: Mapping[str, int]
     measurements: Sequence[MeasurementState]
+    protection: Sequence[tuple[CanaryRef, str, str]] = ()
 
 
 class GaugeSource(Protocol):
@@ -343,6 +348,9 @@ class _GaugeWriter(Collector):
 def _build_gauges(values: GaugeValues) -> Iterable[_GaugeWriter]:
     closed_gates = [(ref.namespace, ref.name, gate, seconds) for ref, gate, seconds in values.closed_gates]
     measured = [((one.canary.namespace, one.canary.name), one) for one in values.measurements]
+    yield _GaugeWriter(
+        "pullback_canary_protection", [(ref.namespace, ref.name, *labels, 1) for ref, *labels in values.protection]
+    )
     yield _GaugeWriter("pullback_watch_age_seconds", values.watch_ages)
     yield _GaugeWriter("pullback_rollbacks_in_progress", [(values.in_progress,)])
     yield _GaugeWriter("pullback_notices_undelivered", values.undelivered.items())

@@ -104,7 +104,7 @@ async def test_a_failing_canary_receives_no_more_requests_after_seconds(
     assert charts["problem"] is None
     assert max(filter(None, charts["series"]["errors"]["canary"])) > 0.01
     assert all(charts["series"][name]["stable"] for name in ("requests", "errors", "p50", "p95", "p99"))
-    assert epoch(shown["firstFailure"]) <= epoch(shown["lastRequest"]) + 1
+    assert epoch(shown["firstFailure"]) <= epoch(shown["lastRequest"] or shown["zeroed"]) + 1
     # These counters exist from the start, so that `increase()` also contains the first event.
     assert gates["200", "rollback"] >= 1
     assert gates["403", "rollback"] >= 1

@@ -52,6 +52,10 @@ class WatchdogMonitor:
         """Seconds since the last Watchdog alert. ``None`` if none is configured."""
         return asyncio.get_running_loop().time() - self._received_at if self._alertname else None
 
+    def is_arriving(self) -> bool:
+        """Each webhook reaches only one replica, so this allows for several timeouts."""
+        return self._has_received and (self.age() or 0.0) <= 3 * self._timeout
+
     def warning(self) -> str:
         """Empty if there is no problem."""
         age = self.age()

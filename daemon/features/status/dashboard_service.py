@@ -27,6 +27,7 @@ from daemon.features.status.health_cache import (
 from daemon.features.status.policy import canary_health
 from daemon.features.status.policy.canary_health import CanaryHealth, HealthState
 from daemon.features.status.query_service import QueryService, rollback_document, timestamp
+from daemon.model import _protection
 from daemon.model.canary import Canary, CanaryFilter, CanaryRef, Workload
 from daemon.model.rollback import Rollback, RollbackFilter
 from daemon.model.weights import FULL_PERCENT, is_same_weight
@@ -57,7 +58,7 @@ class DashboardService:
         self._store = store
         self._snapshots = snapshots
         self._context = gates.context
-        self._health = HealthReader(store, snapshots, gates)
+        self._health = HealthReader(store, snapshots, gates, lambda canary: _protection.evaluate(canary, clock.now()))
         self._queries = queries
         self._clock = clock
         self._summary_options = summary_options
@@ -174,6 +175,8 @@ class DashboardService:
             record, canary, manual, snapshot.promotion.revert_command, self._summary_options
         )
         first_failure, last_request = await self._charts.first_failure_and_last_request(record)
+        # Requests after the last scrape before 0% are unknown if their pod has ended before the next one.
+        is_last = last_request is not None and last_request >= (record.timeline.zeroed_at or self._clock.now())
         return rollback_document(record) | {
             "now": timestamp(self._clock.now()),
             "state": summary.state.value,
@@ -181,7 +184,7 @@ class DashboardService:
             "cause": canary_health.describe_cause(record),
             "firstFailure": timestamp(first_failure),
             "lastRequests": await self._charts.count_last_requests(record),
-            "lastRequest": timestamp(last_request),
+            "lastRequest": timestamp(last_request if is_last else None),
             "alert": _alert_document(record),
             "links": [{"name": one.name, "url": one.url} for one in summary.links],
             "commands": list(summary.commands),

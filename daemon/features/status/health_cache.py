@@ -17,8 +17,10 @@ from daemon.core.rollback.snapshot import SnapshotBuilder
 from daemon.features.gates.gate_service import GateService
 from daemon.features.gates.policy import stages
 from daemon.features.status.policy import canary_health
+from daemon.features.status.policy._lost_protection import add_protection
 from daemon.features.status.policy.canary_health import CanaryHealth
 from daemon.features.status.query_service import timestamp
+from daemon.model import _protection
 from daemon.model.canary import Canary, CanaryPhase, CanaryRef
 from daemon.model.decision import GateAnswer, Reason
 from daemon.model.gate import ACCEPTANCE_GATES, WebhookType
@@ -111,7 +113,14 @@ class ChangeFeed:
 class HealthReader:
     """Reads memory only."""
 
-    def __init__(self, store: Store, snapshots: SnapshotBuilder, gates: GateService) -> None:
+    def __init__(
+        self,
+        store: Store,
+        snapshots: SnapshotBuilder,
+        gates: GateService,
+        protection: Callable[[Canary], _protection.ProtectionState] | None = None,
+    ) -> None:
+        self._protection = protection
         self._store = store
         self._snapshots = snapshots
         self._gates = gates
@@ -130,7 +139,8 @@ class HealthReader:
         for earlier in (one for one in self._store.records(canary.ref) if one.is_active):
             if missing := _succession.describe_missing_pods(earlier, canary, *workloads):
                 return canary_health.describe_held_fix(canary, earlier, weight, missing)
-        return canary_health.add_empty_routes(health, find_empty(self._store.destinations(canary)))
+        health = canary_health.add_empty_routes(health, find_empty(self._store.destinations(canary)))
+        return health if self._protection is None else add_protection(health, canary, weight, self._protection(canary))
 
     def _find_failed_acceptance(self, canary: Canary) -> GateAnswer | None:
         """Without a controller, no phase shows that a revision waits at one of its first gates."""

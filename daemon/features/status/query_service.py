@@ -15,6 +15,7 @@ from daemon.core.rollback.snapshot import SnapshotBuilder
 from daemon.features.gates.gate_service import GateService
 from daemon.features.notices.policy import notice_plan, revision_notices
 from daemon.features.status.policy import canary_health
+from daemon.model import _protection
 from daemon.model.canary import PRIMARY_CHANGING, UNDER_ANALYSIS, Canary, CanaryPhase, CanaryRef
 from daemon.model.gate import GateProfile, WebhookType
 from daemon.model.notice import DeliveryState
@@ -106,6 +107,7 @@ class QueryService:
                 {"route": str(status.ref), "paths": [dataclasses.asdict(path) for path in status.paths]}
                 for status in statuses
             ],
+            "protection": _protection.evaluate(canary, self._clock.now()).as_json(),
             "emptyRoutes": empty_routes.find_empty(self._store.destinations(canary)),
             "rollback": state.request.record_name if state and state.request else None,
             "profile": canary.profile or "default",
@@ -207,6 +209,15 @@ class QueryService:
                 if notice.channel in counts:  # a record can name a channel that was removed from the settings
                     counts[notice.channel] += 1
         return counts
+
+    async def list_protection(self) -> list[tuple[CanaryRef, str, str]]:
+        """Returns canary, state and signals for each canary that is or should be protected."""
+        now = self._clock.now()
+        states = [
+            (canary.ref, _protection.evaluate(canary, now))
+            async for canary in iterate_in_slices(filter(_protection.is_expected, self._store.canaries()))
+        ]
+        return [(ref, one.state.value, ",".join(one.signals)) for ref, one in states]
 
     async def closed_gates(self) -> list[tuple[CanaryRef, str, float]]:
         """Returns canary, webhook type and seconds for each gate that is closed for another reason than a soak time."""

@@ -90,7 +90,9 @@ class ApiConnection:
             headers["Content-Type"] = content_type or "application/json"
         options = {
             "params": query or None,
-            "data": None if body is None else json_writer.dumps_as_go(body).encode(errors="backslashreplace"),
+            "data": body
+            if isinstance(body, bytes | None)
+            else json_writer.dumps_as_go(body).encode(errors="backslashreplace"),
             "timeout": timeout,
         }
         response = await self._request(method, path, headers, options)

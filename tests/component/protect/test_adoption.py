@@ -5,7 +5,6 @@ permissions of the chart. Flagger and the kubelet are simulators.
 """
 
 import asyncio
-import base64
 import contextlib
 import shutil
 import subprocess
@@ -14,17 +13,16 @@ import pytest
 import yaml
 
 from daemon.sandbox.demo import shop
-from daemon.sandbox.demo.stack import serve_command
 from daemon.sandbox.flagger import Flagger
 from daemon.sandbox.kubelet import FakeKubelet
-from daemon.sandbox.programs.processes import Children
 from tests.chart.rendering import CHART
 from tests.support.cluster import released
-from tests.support.cluster.api import CRDS, ROOT
+from tests.support.cluster.api import CRDS
 from tests.support.cluster.apiserver import DAEMON, INTRUDER, ControlPlane, free_port
 from tests.support.cluster.canary_setup import CANARIES, DEPLOYMENTS, CanarySetup
 from tests.support.cluster.cli_runner import pullback
 from tests.support.cluster.daemon_runner import eventually
+from tests.support.cluster.installed_daemon import CORE, cancel, run_pod
 from tests.support.cluster.real_programs import real_program
 from tests.support.servers.external_services import alerting_binaries
 from tests.support.servers.monitoring_setup import OPERATOR, run_monitoring, write_operator_definitions
@@ -32,7 +30,6 @@ from tests.support.servers.monitoring_setup import OPERATOR, run_monitoring, wri
 __all__ = ["alerting_binaries", "pullback"]
 pytestmark = [pytest.mark.real, pytest.mark.timeout(400)]
 
-CORE = "/api/v1/namespaces/{}"
 INSTALL = "-n pullback --create-namespace --set rbac.namespaces={shop}"
 
 
@@ -60,43 +57,6 @@ def shell(control_plane, tmp_path):
         return done.stdout
 
     return run
-
-
-async def run_pod(own, kubeconfig, folder, port):
-    """Runs the daemon as its Deployment describes it, and again when the pod template changes."""
-    for number in range(10):
-        template = (await own.get(DEPLOYMENTS, "pullback"))["spec"]["template"]
-        root = folder / f"pod-{number}"
-        data = (await own.get(CORE, "configmaps/pullback"))["data"]
-        files = {f"config/{name}": text.replace("/etc/pullback", str(root)) for name, text in data.items()}
-        volume = next(one for one in template["spec"]["volumes"] if one["name"] == "secrets")
-        for source in (one["secret"] for one in volume["projected"]["sources"]):
-            secret = (await own.get(CORE, f"secrets/{source['name']}"))["data"]
-            files |= {
-                f"secrets/{one['path']}": base64.b64decode(secret[one["key"]]).decode() for one in source["items"]
-            }
-        for name, text in files.items():
-            (root / name).parent.mkdir(parents=True, exist_ok=True)
-            (root / name).write_text(text)
-        environment = {
-            "KUBECONFIG": str(kubeconfig), "PULLBACK_WEB__HOST": "127.0.0.1", "PULLBACK_WEB__PORT": str(port),
-            "PULLBACK_LEASE__NAMESPACE": "pullback", "PULLBACK_LIFECYCLE__SHUTDOWN_DELAY": "0",
-        }  # fmt: skip
-
-        async def has_changed(template=template):
-            return (await own.get(DEPLOYMENTS, "pullback"))["spec"]["template"] != template
-
-        async with Children(root) as children:
-            await children.start(
-                "pullback", serve_command(root / "config/pullback.yaml"), environment=environment, folder=ROOT
-            )
-            await eventually(has_changed, within=400, every=0.3)
-
-
-async def cancel(task):
-    task.cancel()
-    with contextlib.suppress(asyncio.CancelledError):
-        await task
 
 
 async def test_protect_roll_back_upgrade_and_remove(control_plane, http, shell, pullback, alerting_binaries, tmp_path):
@@ -140,11 +100,17 @@ async def test_protect_roll_back_upgrade_and_remove(control_plane, http, shell, 
         pod = asyncio.create_task(run_pod(own, account, tmp_path, port))
         exits.push_async_callback(cancel, pod)
         for_git = await run(*protect, "-o", "yaml")
-        assert [one["kind"] for one in yaml.safe_load_all(for_git)] == ["Canary", "PrometheusRule"]
+        assert [one["kind"] for one in yaml.safe_load_all(for_git)] == ["Canary", "PrometheusRule", "ServiceMonitor"]
         assert (await app.get(CANARIES, "podinfo"))["spec"] == original
         assert (await run(*protect, "--yes")).endswith("shop/podinfo is protected\n")
         webhooks = (await app.get(CANARIES, "podinfo"))["spec"]["analysis"]["webhooks"]
         assert ([one["type"] for one in webhooks], monitoring.pages) == (["rollback"], [])
+
+        assert "protected by alerts" in await run("status", "shop/podinfo")
+        assert len((report := await run("doctor")).splitlines()) <= 40, report
+        assert "0 failed" in report, report
+        await run("drill", "-n", "shop")
+        assert monitoring.pages == []
 
         await deploy("v2")
         assert "No problem is known" in await run("status")

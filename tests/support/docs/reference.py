@@ -331,6 +331,8 @@ def _fields(schema: Mapping[str, Any], prefix: str) -> Iterator[tuple[str, str, 
 
 _LABELS: Mapping[str, str] = {
     "workload": "the workload of the canary pods",
+    "state": "`protected`, `not protected` or `unknown`",
+    "signals": "the signals that work: `requests`, `alerts`, both, or none",
     "stable_workload": "the workload of the stable pods",
     "canary_version": "the version label of the canary pods, else their image tag",
     "stable_version": "the version label of the stable pods, else their image tag",

@@ -2,6 +2,7 @@
 
 import asyncio
 import contextlib
+import json
 import types
 
 import aiohttp
@@ -12,7 +13,11 @@ from daemon.sandbox.programs.processes import Children, free_ports, wait_until_r
 from tests.support.cluster.daemon_runner import eventually
 
 OPERATOR = "/apis/monitoring.coreos.com/v1/namespaces/monitoring"
-SERIES = 'istio_requests_total{reporter="destination",destination_workload_namespace="shop"} 1\n'
+SERIES = (
+    'istio_requests_total{reporter="destination",destination_workload_namespace="shop",'
+    'destination_workload="podinfo-primary",response_code="200"} 1\n'
+)
+KINDS = {"prometheuses": "Prometheus", "prometheusrules": "PrometheusRule", "servicemonitors": "ServiceMonitor"}
 
 
 def write_operator_definitions(path):
@@ -24,13 +29,17 @@ def write_operator_definitions(path):
             "group": "monitoring.coreos.com", "scope": "Namespaced", "names": {"plural": plural, "kind": kind},
             "versions": [{"name": "v1", "served": True, "storage": True, "schema": schema}],
         },
-    } for plural, kind in (("prometheuses", "Prometheus"), ("prometheusrules", "PrometheusRule"))))  # fmt: skip
+    } for plural, kind in KINDS.items()))  # fmt: skip
     return path
 
 
 @contextlib.asynccontextmanager
-async def run_monitoring(setup, binaries, folder):
-    """`setup` is for the namespace `monitoring`. Yields the alerts that have paged, and a way to fire one."""
+async def run_monitoring(setup, binaries, folder, jobs=(), rules=()):
+    """`setup` is for the namespace `monitoring`. Yields the alerts that have paged, and a way to fire one.
+
+    ``jobs`` and ``rules`` are further scrape configurations and rules of the team. The operator loads only rules.
+    """
+    (folder / "team.rules").write_text(yaml.safe_dump({"groups": [{"name": "team", "rules": list(rules)}]}))
     pages = []
     own, prometheus, alertmanager = free_ports(3)
 
@@ -48,8 +57,9 @@ async def run_monitoring(setup, binaries, folder):
             "receivers": [{"name": "pager", "webhook_configs": [{"url": f"http://127.0.0.1:{own}/"}]}],
         }),
         "prometheus": (prometheus, 9090, ["--web.enable-lifecycle", f"--storage.tsdb.path={folder}/tsdb"], {
-            "global": {"scrape_interval": "1s"}, "rule_files": [f"{folder}/*.rules"],
-            "scrape_configs": [{"job_name": "mesh", **static(own)}],
+            "global": {"scrape_interval": "1s", "external_labels": {"region": "eu", "prometheus_replica": "0"}},
+            "rule_files": [f"{folder}/*.rules"],
+            "scrape_configs": [{"job_name": "mesh", **static(own)}, *jobs],
             "alerting": {"alertmanagers": [static(alertmanager)]},
         }),
     }  # fmt: skip
@@ -71,23 +81,27 @@ async def run_monitoring(setup, binaries, folder):
             await setup.create("/api/v1/namespaces/{}/services", service)
         await setup.create(f"{OPERATOR}/prometheuses", {
             "apiVersion": "monitoring.coreos.com/v1", "kind": "Prometheus", "metadata": {"name": "main"},
-            "spec": {"ruleSelector": {"matchLabels": {"release": "stack"}}},
+            "spec": {f"{one}Selector": {"matchLabels": {"release": "stack"}} for one in ("rule", "serviceMonitor")},
         })  # fmt: skip
 
         async def load_rules():
-            selected = (await setup.get(OPERATOR, "prometheusrules?labelSelector=release%3Dstack"))["items"]
-            for rule in selected:
-                (folder / f"{rule['metadata']['name']}.rules").write_text(yaml.safe_dump(rule["spec"]))
-                (await session.post(f"http://127.0.0.1:{prometheus}/-/reload")).close()
-            return selected
+            loaded = []
+            for _ in range(2000):
+                selected = (await setup.get(OPERATOR, "prometheusrules?labelSelector=release%3Dstack"))["items"]
+                groups = [group for rule in selected for group in rule["spec"]["groups"]]
+                if groups != loaded:
+                    (folder / "operator.rules").write_text(json.dumps({"groups": (loaded := groups)}))
+                    (await session.post(f"http://127.0.0.1:{prometheus}/-/reload")).close()
+                await asyncio.sleep(0.5)
 
         async def has_scraped():
             async with session.get(f"http://127.0.0.1:{prometheus}/api/v1/query?query=istio_requests_total") as answer:
                 return (await answer.json())["data"]["result"]
 
         async def fire(**labels):
+            labels = {"region": "eu", **labels}
             (await session.post(f"http://127.0.0.1:{alertmanager}/api/v2/alerts", json=[{"labels": labels}])).close()
 
         await eventually(has_scraped, every=0.3)
-        exits.callback(asyncio.create_task(eventually(load_rules, within=300, every=0.3)).cancel)
-        yield types.SimpleNamespace(pages=pages, fire=fire)
+        exits.callback(asyncio.create_task(load_rules()).cancel)
+        yield types.SimpleNamespace(pages=pages, fire=fire, url=f"http://127.0.0.1:{prometheus}")

@@ -11,6 +11,7 @@ interface Action {
 }
 
 const ANALYSED = ["Waiting", "Progressing", "WaitingPromotion"];
+const PROMOTED = ["Promoting", "Finalising", "Succeeded"];
 const isAnalysed = (canary: Canary) => ANALYSED.includes(canary.phase);
 const activeRollback = (canary: Canary) =>
   canary.rollbacks.find((one) => !["Completed", "Failed", "DryRun"].includes(one.phase));
@@ -28,7 +29,7 @@ const ACTIONS: Action[] = [
   { name: "release", label: "End the rollback", needsReason: false,
     isOffered: (canary) => activeRollback(canary) !== undefined },
   { name: "revert", label: "Bring the last version back", needsReason: false,
-    isOffered: (canary) => !isAnalysed(canary) && canary.phase !== "Initialized" && canary.phase !== "Initializing" },
+    isOffered: (canary) => PROMOTED.includes(canary.phase) || [canary.health.command, canary.next].some((one) => actionOf(one) === "revert") },
 ];
 
 export function Actions({ canary, session, done }: { canary: Canary; session: Session; done: () => void }) {

@@ -49,11 +49,23 @@ export function CanaryPage({ namespace, name, session }: { namespace: string; na
       <Charts canary={data} path={path} />
       <Pods canary={data} path={path} />
       <Checks canary={data} />
+      <Protection canary={data} />
       <Timeline canary={data} />
       {rollback && <Evidence rollback={rollback} session={session} />}
       <Versions canary={data} />
       <Rollbacks canary={data} />
     </main>
+  );
+}
+
+function Protection({ canary }: { canary: Canary }) {
+  const { state, signals, detail, fix } = canary.protection;
+  return (
+    <section aria-labelledby="protection">
+      <h2 id="protection">Protection</h2>
+      <p><b>{state}{signals.length > 0 && ` by ${signals.join(" and ")}`}</b>: {detail}.</p>
+      {fix && <p>To fix it: {fix}.</p>}
+    </section>
   );
 }
 

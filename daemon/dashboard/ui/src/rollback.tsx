@@ -42,7 +42,7 @@ export function RollbackPage({ namespace, name, session }: { namespace: string; 
   );
 }
 
-const ORIGINS: Record<string, string> = { Alert: "the webhook", Manual: "the request" };
+const ORIGINS: Record<string, string> = { Alert: "the alert arrived", Manual: "the request" };
 
 /** How far the weight of the canary went down, and how long that took. */
 function Change({ rollback }: { rollback: RollbackDetails }) {
@@ -76,7 +76,7 @@ function Stopwatch({ rollback }: { rollback: RollbackDetails }) {
   const steps: Step[] = [
     firstFailure(rollback),
     { label: "Alert fires", time: rollback.onset, by: "Prometheus" },
-    { label: { Alert: "Webhook received", Manual: "Request received" }[rollback.trigger] ?? "Problem found", time: rollback.received, by: "Pullback" },
+    { label: { Alert: "Alert received", Manual: "Request received" }[rollback.trigger] ?? "Problem found", time: rollback.received, by: "Pullback" },
     { label: "Decided", time: rollback.decided, by: "Pullback" },
     { label: "0% written to the routes", time: rollback.zeroed, by: "Pullback" },
     { label: "Last canary request", time: rollback.lastRequest, by: "Prometheus", note: "at the latest" },

@@ -89,6 +89,8 @@ export interface Marker {
 export interface Canary extends CanaryRow {
   now: string;
   kind: string;
+  next: string | null;
+  protection: { state: string; signals: string[]; detail: string; fix: string | null };
   steps: number[];
   stages: { weight: number; soak: number; state: "passed" | "current" | "failed" | "ahead" }[];
   gates: Record<string, GateAnswer & { answered: GateAnswer | null }>;

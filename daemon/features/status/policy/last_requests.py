@@ -30,6 +30,8 @@ def find_period(requests: Points, failures: Points) -> Period | None:
 
 
 def _find_rises(counter: Points) -> dict[int, float]:
-    """A sum of counters falls when a pod ends."""
+    """A sum of counters falls when a pod ends. A series that appears has counted its first value since the start of its
+    pod."""
     known = [(position, value) for position, value in enumerate(counter) if value is not None]
+    known = [(0, 0.0), *known] if known and known[0][0] else known
     return {position: value - before for (_, before), (position, value) in itertools.pairwise(known) if value > before}

@@ -153,6 +153,17 @@ groups:
           runbook: "docs/runbook.md#pullbackwebhooksrejected"
 
       # -- Releases -------------------------------------------------------------------------------------------------
+      # Only canaries that were protected, or for which `pullback protect` has run, have this metric.
+      - alert: PullbackCanaryUnprotected
+        expr: max by (job, namespace, canary) (pullback_canary_protection{state!="protected"})
+        for: 10m
+        labels:
+          severity: ticket
+        annotations:
+          summary: "Canary {{ $labels.canary }} in {{ $labels.namespace }} is not protected"
+          description: "Pullback has had no evidence for ten minutes that it would roll back a failing release of {{ $labels.canary }}. `pullback status` names the missing link."
+          runbook: "docs/runbook.md#pullbackcanaryunprotected"
+
       # Soak times do not count. gates.closed_notice_after has the same default.
       - alert: PullbackGateClosed
         expr: max by (job, namespace, canary, hook) (pullback_gate_closed_seconds) > 14400

@@ -1,23 +1,20 @@
-"""Makes sure that Prometheus has an alert rule that can roll the canary back."""
+"""``daemon.protect.rules``: adds the shipped rule files for a namespace. ``protect`` now generates rules."""
 
 import re
-from collections.abc import Mapping
-from typing import Any
 
 import yaml
 
 from daemon.kubernetes.status_fields import read_list, read_mapping
 from daemon.model.alert import AlertAction, find_rule
-from daemon.model.resources import CONFIG_MAPS, Resource
+from daemon.model.resources import CONFIG_MAPS
 from daemon.protect import changes
+from daemon.protect._alert_rules import _PROMETHEUSES, PROMETHEUS_RULES, satisfy
+from daemon.protect._settings import ALERT_NAMES
 from daemon.protect.changes import Change, MissingError
 from daemon.protect.installation import ADDED_FOR, Installation
 from daemon.protect.monitoring import Endpoint
 from daemon.settings import Settings
 
-ALERT_NAMES = "Canary.+"
-PROMETHEUS_RULES = Resource("monitoring.coreos.com", "v1", "prometheusrules", "PrometheusRule")
-_PROMETHEUSES = Resource("monitoring.coreos.com", "v1", "prometheuses", "Prometheus")
 _METRICS = {
     "canary-rules": 'istio_requests_total{{destination_workload_namespace="{}"}}',
     "application-rules": 'http_requests_total{{namespace="{}",version!=""}}',
@@ -75,7 +72,7 @@ async def plan(installation: Installation, prometheus: Endpoint, namespace: str)
         )
     text = (await client.get(CONFIG_MAPS, installation.namespace, source))["data"][f"{file}.yaml"]
     place, name = operated[0]["metadata"]["namespace"], f"{installation.name}-protect-{file}"
-    labels = _satisfy(operated[0]["spec"]["ruleSelector"] or {}) | {ADDED_FOR: installation.namespace}
+    labels = satisfy(operated[0]["spec"]["ruleSelector"] or {}) | {ADDED_FOR: installation.namespace}
     manifest = {
         "apiVersion": PROMETHEUS_RULES.api_version,
         "kind": PROMETHEUS_RULES.kind,
@@ -84,11 +81,3 @@ async def plan(installation: Installation, prometheus: Endpoint, namespace: str)
     }
     description = f"PrometheusRule {place}/{name}: alerts about errors and latency, which also reach your own receivers"
     return [Change(description, lambda: changes.put(client, PROMETHEUS_RULES, manifest), manifest)]
-
-
-def _satisfy(selector: Mapping[str, Any]) -> dict[str, str]:
-    """Labels that a label selector selects."""
-    required = [one for one in selector.get("matchExpressions") or () if one["operator"] in {"In", "Exists"}]
-    return {one["key"]: (one.get("values") or ["pullback"])[0] for one in required} | dict(
-        selector.get("matchLabels") or {}
-    )

@@ -1,0 +1,54 @@
+"""Builds the check of the protection of canaries."""
+
+import aiohttp
+
+from daemon import protocols
+from daemon.app.cluster_view import ClusterView
+from daemon.app.rollbacks import build_alert_query, build_sources
+from daemon.clients.prometheus_api import PrometheusApi
+from daemon.core.alerts.intake import WatchdogMonitor
+from daemon.features.protection._checker import Examiners, ProtectionChecker
+from daemon.features.protection.clients import _AlertSignal, _Cache, _RequestSignal, _WritePermission
+from daemon.kubernetes.canary_client import KubernetesCanaryClient
+from daemon.kubernetes.client import KubernetesClient
+from daemon.settings import Settings
+from daemon.settings.analysis import DetectionMode
+
+_PROMETHEUS_SECONDS = 10.0
+
+
+def build_checker(
+    settings: Settings,
+    view: ClusterView,
+    client: KubernetesClient,
+    *,
+    session: aiohttp.ClientSession,
+    pod_session: aiohttp.ClientSession,
+    watchdog: WatchdogMonitor,
+    leader: protocols.LeaderStatus,
+    clock: protocols.Clock,
+    observer: protocols.Observer,
+) -> ProtectionChecker:
+    url = settings.proof.prometheus_url or settings.gates.prometheus_url
+    alertmanager, cache = build_alert_query(settings, session, bool), _Cache()
+    alerts = _AlertSignal(
+        PrometheusApi(session, url, settings.prometheus.access, _PROMETHEUS_SECONDS) if url else None,
+        alertmanager.read_configuration if alertmanager is not None else None,
+        watchdog.is_arriving,
+        settings.alert_polling.selection,
+        settings.rules,
+        settings.label_names,
+        cache,
+    )
+    requests = _RequestSignal(view.store, settings.detection.mode.value, *build_sources(settings, client, pod_session))
+    write = _WritePermission(view.store, client, settings.rollback.dry_run, cache)
+    return ProtectionChecker(
+        store=view.store,
+        snapshots=view.snapshots,
+        leader=leader,
+        examiners=Examiners(requests, alerts, write, cache.clear),
+        annotate=KubernetesCanaryClient(client, view.store.canary).annotate,
+        clock=clock,
+        observer=observer,
+        checks_all=bool(url) or settings.detection.mode is DetectionMode.ACT,
+    )

@@ -1,0 +1,37 @@
+"""Reports the protection of each canary, as the daemon has checked it."""
+
+import dataclasses
+import datetime
+from collections.abc import Iterable, Iterator, Sequence
+
+from daemon.doctor.examination import Finding, FindingSeverity, fail, not_checked, ok, warn
+from daemon.model import _protection
+from daemon.model.canary import Canary
+
+
+def examine(canaries: Iterable[Canary], now: datetime.datetime, *, is_running: bool) -> Iterator[Finding]:
+    others = []
+    for canary in sorted((one for one in canaries if not one.is_drill), key=lambda one: one.ref):
+        found, where = _protection.evaluate(canary, now, is_running=is_running), f"cluster {canary.ref}"
+        if found.signals:
+            yield ok("protection/protected", where, found.headline)
+        elif not _protection.is_expected(canary):
+            others.append(canary.ref)
+        elif found.state is _protection.State.UNKNOWN:
+            yield warn("protection/unknown", where, found.detail, "a working signal", found.fix)
+        else:
+            yield fail("protection/missing", where, found.detail, "a working signal", found.fix)
+    if others:
+        more = f" and {len(others) - 1} more" if others[1:] else ""
+        reason = f"Pullback has no evidence about {others[0]}{more}"
+        yield not_checked("protection/not-checked", "cluster", reason, f"pullback protect {others[0]}")
+
+
+def relax_budget(findings: Sequence[Finding]) -> list[Finding]:
+    """Slow alerts are no failure if each canary that should be protected is."""
+    states = {one.id for one in findings if one.id.startswith("protection/")}
+    return [
+        dataclasses.replace(one, severity=FindingSeverity.WARN)
+        if one.id == "budget/over" and states - {"protection/not-checked"} == {"protection/protected"} else one
+        for one in findings
+    ]  # fmt: skip

@@ -1,0 +1,215 @@
+"""Examines the links of the protection: the pods, Prometheus with Alertmanager, and the permissions of the daemon."""
+
+import asyncio
+import dataclasses
+import functools
+from collections.abc import Awaitable, Callable, Hashable, Mapping
+from typing import Any, TypeVar
+
+from daemon import errors, protocols
+from daemon.clients.prometheus_api import PrometheusApi
+from daemon.core.cluster.store import Store
+from daemon.features.detection.request_readers import GatewayReader, _add, separate_services
+from daemon.features.protection.policy import _delivery, _rules
+from daemon.kubernetes._access_review import is_allowed
+from daemon.kubernetes.client import KubernetesClient
+from daemon.kubernetes.status_fields import read_list, read_mapping, read_text
+from daemon.model._protection import Link, protect_command
+from daemon.model.alert import LabelNames, PolicyRule
+from daemon.model.alert_delivery import PollSelection
+from daemon.model.canary import Canary, Controller
+from daemon.model.measurements import SOURCE_SEPARATOR
+from daemon.model.resources import ROLLBACKS, ROLLOUTS
+from daemon.ownership import DAEMON
+from daemon.parsing import strict_yaml
+from daemon.routing.kinds import ROUTE_KINDS
+
+_Result = TypeVar("_Result")
+
+_CACHE_SECONDS = 59.0
+_MAX_RULE_BYTES = 32 * 1024 * 1024
+_MAX_PODS = 3
+_METRICS_FIX = "expose request metrics on the pods and send some requests; see docs/reference/request-metrics.md"
+
+
+class _Cache:
+    """Shares answers and errors between canaries, for a minute."""
+
+    def __init__(self) -> None:
+        self._answers: dict[Hashable, tuple[float, Any]] = {}
+        self._lock = asyncio.Lock()
+
+    def clear(self) -> None:
+        self._answers = {}
+
+    async def get(self, key: Hashable, read: Callable[[], Awaitable[_Result]]) -> _Result:
+        async with self._lock:
+            now = asyncio.get_running_loop().time()
+            while self._answers and self._answers[oldest := next(iter(self._answers))][0] < now - _CACHE_SECONDS:
+                del self._answers[oldest]
+            if key in self._answers:
+                answer = self._answers[key][1]
+            else:
+                try:
+                    answer = await read()
+                except errors.ExternalError as error:
+                    answer = error
+                self._answers[key] = (now, answer)
+        if isinstance(answer, errors.ExternalError):
+            raise answer.with_traceback(None)
+        result: _Result = answer
+        return result
+
+
+@dataclasses.dataclass(frozen=True, slots=True)
+class _RequestSignal:
+    """Reads a few pods as the detection does. ``mode`` is ``detection.mode``."""
+
+    store: Store
+    mode: str
+    pods: protocols.PodClient | None
+    metrics: protocols.PodMetrics
+    gateways: GatewayReader | None
+
+    async def examine(self, canary: Canary, *, has_traffic: bool) -> Link:
+        if self.mode == "off":
+            return Link(False, "detection.mode is off")
+        if self.mode != "act" and not canary.detection_acts:
+            return Link(False, "the detection only reports", protect_command(canary))
+        if await self._is_counted_by_gateways(canary, has_traffic=has_traffic):
+            return Link(True, "the gateways count its requests")
+        stable = await self._read_pods(canary, stable=True)
+        found = await self._read_pods(canary, stable=False) if has_traffic and stable.holds else stable
+        if not found.holds:
+            return found
+        if set(found.text.split(SOURCE_SEPARATOR)).isdisjoint(stable.text.split(SOURCE_SEPARATOR)):
+            return Link(
+                False, f"the canary has {found.text}, and stable has {stable.text}", "keep the name of the metric"
+            )
+        return Link(True, f"Pullback reads {found.text} from its pods")
+
+    async def _is_counted_by_gateways(self, canary: Canary, *, has_traffic: bool) -> bool:
+        services = separate_services(canary)
+        if self.gateways is None or services is None:
+            return False
+        await self.gateways.find()
+        await self.gateways.read()
+        return any(_add(one, services[0 if has_traffic else 1]).requests for one in self.gateways.counters.values())
+
+    async def _read_pods(self, canary: Canary, *, stable: bool) -> Link:
+        """If the link holds, its text is the name of the metric."""
+        name = "stable" if stable else "the canary"
+        if self.pods is None:
+            return Link(False, f"the gateways have counted no request of {name}", "check detection.gateways")
+        workload = self.store.stable_workload(canary) if stable else self.store.workload(canary)
+        ready = [pod for pod in await self.pods.find_pods(canary, workload, stable=stable) if pod.is_ready]
+        found = Link(None, f"no pod of {name} is ready", "check its pods")
+        for pod in ready[:_MAX_PODS]:
+            try:
+                counters = await self.metrics.read(pod)
+            except errors.ExternalError as error:
+                found = Link(False, f"Pullback cannot read the requests of {name}: {error}", _METRICS_FIX)
+                continue
+            if counters.requests:
+                return Link(True, counters.source)
+            found = Link(None, f"the pods of {name} have counted no request", _METRICS_FIX)
+        return found
+
+
+@dataclasses.dataclass(frozen=True, slots=True)
+class _AlertSignal:
+    """Sends one query for each canary. All canaries share the other answers."""
+
+    prometheus: PrometheusApi | None
+    read_routing: Callable[[], Awaitable[Mapping[str, Any]]] | None
+    has_watchdog: Callable[[], bool]
+    polling: PollSelection
+    policy: tuple[PolicyRule, ...]
+    labels: LabelNames
+    cache: _Cache
+
+    async def examine(self, canary: Canary, *, has_traffic: bool) -> Link:
+        fix, api = protect_command(canary), self.prometheus
+        if api is None:
+            is_possible = self.read_routing is not None or self.has_watchdog()
+            text = "Pullback knows no Prometheus" if is_possible else "no alert can reach Pullback"
+            return Link(None if is_possible else False, text, fix)
+        rules = await self.cache.get("rules", functools.partial(self._read_rules, api))
+        examination = await asyncio.to_thread(
+            _rules.RuleExamination, canary, rules, self.labels, has_traffic=has_traffic
+        )
+        query = examination.query
+        series = await self.cache.get(query, functools.partial(_read_series, api, query)) if query else []
+        working = await asyncio.to_thread(examination.find_working, series)
+        if not working:
+            subject = "this release" if has_traffic else "its pods"
+            return Link(False, f"no alert rule that rolls back has series of the requests of {subject}", fix)
+        delivery = await self.cache.get("delivery", functools.partial(self._read_delivery, api))
+        names = {"namespace": canary.workload_namespace}
+        links = [_delivery.examine(delivery, {**names, **one.labels}, fix) for one in working]
+        return next((one for one in links if one.holds), links[0])
+
+    async def _read_rules(self, api: PrometheusApi) -> _rules.LoadedRules:
+        answer = await api.send("GET", "rules", {"exclude_alerts": "true"}, _MAX_RULE_BYTES)
+        if answer.status != 200:
+            raise errors.Unavailable(f"{api.name} does not show its rules: HTTP {answer.status}")
+        return await asyncio.to_thread(
+            lambda: _rules.read_rules(read_mapping(answer.json(api.name), "data"), self.policy)
+        )
+
+    async def _read_delivery(self, api: PrometheusApi) -> _delivery.Delivery:
+        targets, status = [await _read_if_shown(api, path) for path in ("alertmanagers", "status/config")]
+        try:
+            config = await asyncio.to_thread(strict_yaml.load, read_text(status, "yaml"), api.name)
+        except errors.ConfigurationError:
+            config = None
+        external = read_mapping(read_mapping(config, "global"), "external_labels")
+        return _delivery.Delivery(
+            bool(read_list(targets, "activeAlertmanagers")) if targets else None,
+            {name: str(value) for name, value in external.items()} if config else self.polling.required_labels,
+            await self.read_routing() if self.read_routing is not None else None,
+            self.polling,
+            self.policy,
+            self.has_watchdog(),
+        )
+
+
+async def _read_if_shown(api: PrometheusApi, path: str) -> Mapping[str, Any]:
+    answer = await api.send("GET", path, {}, _MAX_RULE_BYTES)
+    return read_mapping(answer.json(api.name), "data") if answer.status == 200 else {}
+
+
+async def _read_series(api: PrometheusApi, query: str) -> list[_rules.Series]:
+    try:
+        data = await api.read("POST", "query", {"query": query})
+        return [(one["metric"], float(one["value"][1])) for one in data["result"]]
+    except (LookupError, TypeError, ValueError) as error:
+        raise errors.Rejected(f"{api.name}: expected an instant vector") from error
+
+
+@dataclasses.dataclass(frozen=True, slots=True)
+class _WritePermission:
+    """Asks the API server whether the daemon may write what a rollback of the canary writes."""
+
+    store: Store
+    client: KubernetesClient
+    dry_run: bool
+    cache: _Cache
+
+    async def examine(self, canary: Canary, *, has_traffic: bool) -> Link:  # noqa: ARG002 - as for the signals
+        if self.dry_run:
+            return Link(False, "this is a dry run", "remove config.rollback.dry_run from the values of the chart")
+        namespace = canary.ref.namespace
+        needed = {("create", ROLLBACKS.group, ROLLBACKS.plural, namespace)}
+        if canary.controller is Controller.ARGO:
+            needed.add(("patch", ROLLOUTS.group, f"{ROLLOUTS.plural}/status", namespace))
+        for route in self.store.own_routes(canary):
+            resource = ROUTE_KINDS[route.ref.kind].resources[0]
+            needed.add(("patch", resource.group, resource.plural, route.ref.namespace))
+        for one in sorted(needed):
+            if not await self.cache.get(one, functools.partial(is_allowed, self.client, DAEMON, *one)):
+                verb, group, name, place = one
+                return Link(
+                    False, f"Pullback may not {verb} {name}.{group} in {place}", "restore the Role of its chart"
+                )
+        return Link(True, "Pullback may write")

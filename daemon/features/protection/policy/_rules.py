@@ -1,0 +1,267 @@
+"""Finds an alert rule that fires if requests of a canary fail. Shipped, generated and own rules count alike.
+
+A rule counts if it reads the failures of this canary, its other operands have series, and its alert names the canary.
+Between releases, the series of the stable pods stand for those of the canary.
+"""
+
+import dataclasses
+import functools
+import re
+from collections import defaultdict
+from collections.abc import Iterator, Mapping, Sequence
+from typing import Any, NamedTuple
+
+from daemon.model import _request_description as description
+from daemon.model import _request_families as families
+from daemon.model.alert import AlertAction, LabelNames, PolicyRule, find_rule
+from daemon.model.alert_routing import list_mappings
+from daemon.model.canary import Canary
+from daemon.parsing import promql, promql_syntax
+from daemon.parsing.matchers import Matcher
+from daemon.parsing.promql_syntax import Aggregation, Binary, Call, Expression, LabelMatcher, Selector, Subquery
+
+Series = tuple[Mapping[str, str], float]
+
+_OPERAND = "pullback_operand"
+_RATES = frozenset({"rate", "irate", "increase", "delta", "idelta"})
+"""These functions need two samples in their window."""
+_LOOKBACK_SECONDS = 300.0
+_MAX_OPERANDS, _MAX_DEPTH = 60, 20
+_OF_REQUESTS = re.compile(
+    r"(?!kube_|container_|pullback_|flagger_|rollout_|scrape_).*(request|http|rpc|_rq|response|call|error|fail|exception)"
+)
+_OF_FAILURES = re.compile(r"error|fail|exception")
+_STATUS_LABELS = frozenset({families.ERROR_TYPE, *(label for one in families.FAMILIES for label in one.status)})
+_SERVER_ERROR = re.compile(r"[\^(]*5(\.|\d\d|xx|\[|\\d)")
+
+
+class Rule(NamedTuple):
+    """``labels`` include the name of an alert. Those with a template are left out."""
+
+    group: int
+    labels: Mapping[str, str]
+    query: str
+
+
+@dataclasses.dataclass(frozen=True, slots=True)
+class LoadedRules:
+    """The rules that Prometheus evaluates without an error. ``alerts`` are those that cause a rollback."""
+
+    alerts: Sequence[Rule]
+    records: Mapping[str, Sequence[Rule]]
+
+
+def read_rules(data: Mapping[str, Any], policy: tuple[PolicyRule, ...]) -> LoadedRules:
+    """``data`` is the answer of ``/api/v1/rules``."""
+    alerts, records = [], defaultdict[str, list[Rule]](list)
+    for number, group in list_mappings(data, "groups"):
+        for _, rule in list_mappings(group, "rules"):
+            if rule.get("health") == "err":
+                continue
+            name, query = str(rule.get("name")), str(rule.get("query"))
+            labels = {key: str(value) for key, value in (rule.get("labels") or {}).items() if "{{" not in str(value)}
+            if rule.get("type") == "recording":
+                records[name].append(Rule(number, labels, query))
+            elif (found := find_rule(policy, {**labels, "alertname": name})) and found.action is AlertAction.ROLLBACK:
+                alerts.append(Rule(number, {**labels, "alertname": name}, query))
+    return LoadedRules(alerts, dict(records))
+
+
+@functools.lru_cache(maxsize=2048)
+def _parse(query: str) -> Expression | None:
+    try:
+        return promql_syntax.parse(query)
+    except promql_syntax.PromqlError:
+        return None
+
+
+class _Reading(NamedTuple):
+    """What an expression has: series, the failures of the canary among them, and labels that say whose they are."""
+
+    has_series: bool
+    has_failures: bool = False
+    has_name: bool = False
+    is_selected_by_name: bool = False
+
+
+_NOTHING = _Reading(False)
+
+
+class RuleExamination:
+    """Send ``query`` to Prometheus, then give its answer to ``find_working``."""
+
+    def __init__(self, canary: Canary, rules: LoadedRules, labels: LabelNames, *, has_traffic: bool) -> None:
+        """``has_traffic``: only the series of the current revision count."""
+        self._canary = canary
+        self._rules = rules
+        self._labels = labels
+        self._has_traffic = has_traffic
+        self._versions = {*labels.version, description.HASH_LABEL}
+        self._identity = {*labels.canary, *labels.workload, *labels.application, *labels.pod, *self._versions}
+        self._operands: dict[tuple[Selector | str, float], set[str]] = {}
+        """By a metric of requests or another selector, and the window: the labels that the rules select by."""
+        self._series: Mapping[tuple[Selector | str, float], list[Series]] = {}
+        self._known: dict[tuple[int, str], _Reading] = {}
+        self.candidates = [one for one in rules.alerts if not self._names_another(one.labels)]
+        for rule in self.candidates:
+            self._read_rule(rule, 0)  # collects the operands
+
+    @property
+    def query(self) -> str:
+        """Empty if no rule can concern the canary."""
+        parts = []
+        for number, ((operand, window), labels) in enumerate(self._operands.items()):
+            if isinstance(operand, Selector):
+                matchers = (f'{one.label}{one.operator}"{promql.quote(one.value)}"' for one in operand.matchers)
+                series = f"{operand.metric}{{{', '.join(matchers)}}}"
+            else:
+                series = " or ".join(f"count_over_time({operand}{{{one}}}[{window:.0f}s])" for one in self._places())
+            if series:
+                parts.append(
+                    f'label_replace(max by ({", ".join(sorted(labels))}) ({series}), "{_OPERAND}", "{number}", "", "")'
+                )
+        return " or ".join(parts)
+
+    def find_working(self, answer: Sequence[Series]) -> list[Rule]:
+        self._series = {
+            key: [one for one in answer if one[0].get(_OPERAND) == str(number)]
+            for number, key in enumerate(self._operands)
+        }
+        self._known = {}
+        return [
+            rule for rule in self.candidates
+            if (found := self._read_rule(rule, 0)).has_series and found.has_failures
+            and (found.has_name or found.is_selected_by_name or self._identity & rule.labels.keys())
+        ]  # fmt: skip
+
+    def _places(self) -> Iterator[str]:
+        canary = self._canary
+        for place in description.PLACES:
+            if names := description.find_names(canary, place.naming):
+                own = names[0] if self._has_traffic else "|".join(names)
+                matchers = description.select_place(place, canary.workload_namespace, own)
+                if self._has_traffic and names[0] == names[1] and place.reporter != "source":
+                    revision = f"|.*-{description.escape(canary.revision)}-.*|.*waypoint.*"
+                    matchers = description.join(matchers, description.match("pod", revision))
+                yield matchers
+
+    def _names_another(self, labels: Mapping[str, str]) -> bool:
+        canary, names = self._canary, self._labels
+        own = {canary.ref.name, canary.workload, canary.stable_workload, *(name for _, name in canary.services)}
+        namespaces = {canary.ref.namespace, canary.workload_namespace, *names.infrastructure_namespaces}
+        return any(labels[one] not in namespaces for one in names.namespace if labels.get(one)) or any(
+            labels[one] not in own
+            for one in ("canary", "app", *names.workload)
+            if labels.get(one) not in {None, "", "true"}
+        )
+
+    def _read_rule(self, rule: Rule, depth: int) -> _Reading:
+        key = (rule.group, rule.query)
+        if key not in self._known:
+            self._known[key] = _NOTHING  # for a record that refers to itself
+            expression = _parse(rule.query) if depth < _MAX_DEPTH else None
+            self._known[key] = _NOTHING if expression is None else self._read(expression, rule.group, depth)
+        return self._known[key]
+
+    def _read(self, expression: Expression, group: int, depth: int) -> _Reading:
+        def read(*parts: Expression) -> list[_Reading]:
+            return [self._read(one, group, depth) for one in parts]
+
+        match expression:
+            case Selector() if expression.metric in self._rules.records:
+                return self._read_record(expression, group, depth)
+            case Selector():
+                return self._read_series(expression, 0.0)
+            case Call(arguments=(Selector() as inner,)) if (
+                expression.function in _RATES and inner.metric not in self._rules.records
+            ):
+                return self._read_series(inner, inner.window or 0.0)
+            case Binary(operator="or"):
+                return _combine(
+                    [one for one in read(expression.left, expression.right) if one.has_series] or [_NOTHING]
+                )
+            case Binary(operator="unless"):
+                return read(expression.left)[0]
+            case Binary():
+                return _combine(read(expression.left, expression.right))
+            case Subquery():
+                return read(expression.expression)[0]
+            case Aggregation() if expression.operator not in {"topk", "bottomk"} and expression.grouping != "without":
+                found = _combine(read(*expression.arguments))
+                return found._replace(has_name=found.has_name and not self._identity.isdisjoint(expression.labels))
+            case Aggregation() | Call():
+                return _combine(read(*expression.arguments))
+            case _:
+                return _Reading(True)
+
+    def _read_record(self, selector: Selector, group: int, depth: int) -> _Reading:
+        """Generated rules have the same records for each canary, so those of the same group have priority."""
+        if self._names_another({one.label: one.value for one in selector.matchers if one.operator == "="}):
+            return _NOTHING
+        records = [one for one in self._rules.records[selector.metric] if not self._names_another(one.labels)]
+        found = [self._read_rule(one, depth + 1) for one in [one for one in records if one.group == group] or records]
+        return _combine([one for one in found if one.has_series] or [_NOTHING])
+
+    def _read_series(self, selector: Selector, rate_window: float) -> _Reading:
+        is_of_requests = _OF_REQUESTS.match(selector.metric) is not None
+        labels = {one.label for one in selector.matchers} - {"__name__"}
+        key = (selector.metric, rate_window or _LOOKBACK_SECONDS) if is_of_requests else (selector, 0.0)
+        is_plain = all(map(str.isidentifier, (selector.metric.replace(":", "_"), *labels)))
+        if not is_plain or (key not in self._operands and len(self._operands) >= _MAX_OPERANDS):
+            return _NOTHING
+        self._operands.setdefault(key, set()).update(labels if is_of_requests else ())
+        series = self._series.get(key, ())
+        if not is_of_requests:
+            return _Reading(bool(series))
+        status = [one for one in selector.matchers if _is_status(one)]
+        others = [one for one in selector.matchers if one not in status and one.label != "__name__"]
+        # A healthy canary has no series of failures, but it has the label that they will have.
+        usable = [
+            found for found, samples in series
+            if samples > bool(rate_window) and (not status or any(found.get(one.label) for one in status))
+        ]  # fmt: skip
+        is_canary, is_stable = (
+            any(self._selects(others, one) for found in usable for one in self._rename(found, stable=stable))
+            for stable in (False, True)
+        )
+        has_failures = is_canary and bool(status or _OF_FAILURES.search(selector.metric))
+        is_named = any(one.operator in {"=", "=~"} and one.label in self._identity - {"job"} for one in others)
+        return _Reading(is_canary or is_stable, has_failures, is_canary, is_canary and is_named)
+
+    def _selects(self, matchers: Sequence[LabelMatcher], labels: Mapping[str, str]) -> bool:
+        """The next version is unknown, so a label with a version only has to exist."""
+        try:
+            return all(
+                bool(one.label in self._versions and labels.get(one.label))
+                or Matcher.build(one.label, one.operator, one.value).matches(labels)
+                for one in matchers
+            )
+        except ValueError:
+            return False
+
+    def _rename(self, labels: Mapping[str, str], *, stable: bool) -> Iterator[Mapping[str, str]]:
+        """The labels that one version has, by the labels of any version."""
+        canary = self._canary
+        for new, old in ((canary.workload, canary.stable_workload), (canary.canary_service, canary.stable_service)):
+            own = {key: value for key, value in labels.items() if key in self._identity and new and old}
+            changed = {
+                key: value.replace(old, new) if old not in new or new not in value else value
+                for key, value in own.items()
+            }
+            if stable:
+                changed = {key: value.replace(new, old) for key, value in changed.items()}
+            yield {**labels, **changed}
+
+
+def _is_status(matcher: LabelMatcher) -> bool:
+    return matcher.label in _STATUS_LABELS or (matcher.label != "le" and bool(_SERVER_ERROR.match(matcher.value)))
+
+
+def _combine(parts: Sequence[_Reading]) -> _Reading:
+    """The result of an operation that needs all parts."""
+    return _Reading(
+        all(one.has_series for one in parts),
+        any(one.has_failures for one in parts),
+        any(one.has_name for one in parts),
+        any(one.is_selected_by_name for one in parts),
+    )

@@ -1,0 +1,26 @@
+"""Adds the protection of a canary to its health."""
+
+import dataclasses
+
+from daemon.features.status.policy.canary_health import CanaryHealth, HealthState, _roll_back, _sentence
+from daemon.model import _protection
+from daemon.model._protection import ProtectionState, State
+from daemon.model.canary import Canary
+
+_NO_PROBLEM = "No problem is known."
+
+
+def add_protection(health: CanaryHealth, canary: Canary, weight: float | None, found: ProtectionState) -> CanaryHealth:
+    """More urgent states stay as they are."""
+    is_relevant = _protection.is_expected(canary) or (canary.skips_analysis and canary.analysis_skipped is None)
+    if not is_relevant or health.state not in {HealthState.PROGRESSING, HealthState.IDLE}:
+        return health
+    if found.state is State.PROTECTED:
+        return dataclasses.replace(health, why=f"{health.why} {_sentence(found.headline)}")
+    subject = "Not protected" if found.state is State.NOT_PROTECTED else "Protection unknown"
+    why, step = f"{subject}: {found.detail}. {health.why.removeprefix(_NO_PROBLEM)}".strip(), _sentence(found.fix)
+    if weight and canary.is_under_analysis and found.was_protected:
+        return CanaryHealth(HealthState.ACTION_REQUIRED, why, health.since, step, alternative=_roll_back(canary))
+    return dataclasses.replace(
+        health, why=why, next_step=health.next_step if health.command else step or health.next_step
+    )

@@ -1,0 +1,24 @@
+"""Asks the API server what the caller may do."""
+
+from daemon.kubernetes.client import KubernetesClient
+from daemon.model.resources import Resource
+from daemon.ownership import Actor
+
+_REVIEWS = Resource("authorization.k8s.io", "v1", "selfsubjectaccessreviews", "SelfSubjectAccessReview")
+
+
+async def is_allowed(
+    client: KubernetesClient, actor: Actor, verb: str, group: str, resource: str, namespace: str, name: str = ""
+) -> bool:
+    """``resource`` can have a subresource, for example ``deployments/scale``. Raises ExternalError."""
+    resource, _, subresource = resource.partition("/")
+    optional = {"subresource": subresource, "namespace": namespace, "name": name}
+    attributes = {
+        "verb": verb,
+        "group": group,
+        "resource": resource,
+        **{key: one for key, one in optional.items() if one},
+    }
+    body = {"apiVersion": _REVIEWS.api_version, "kind": _REVIEWS.kind, "spec": {"resourceAttributes": attributes}}
+    review = await client.create(actor, _REVIEWS, None, body)
+    return bool((review.get("status") or {}).get("allowed"))

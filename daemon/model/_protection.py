@@ -1,0 +1,145 @@
+"""Whether a failing release of a canary would be rolled back (invariant 14).
+
+The leader stores its evidence in an annotation of the canary. The daemon and all commands derive the state from this
+evidence and from the current object, with ``evaluate``.
+"""
+
+import dataclasses
+import datetime
+import enum
+import functools
+import json
+from typing import Any, NamedTuple
+
+from daemon.model.canary import Canary, Controller
+from daemon.parsing import formats, json_reader
+from daemon.parsing.text import truncate_line
+
+REQUEST = "requested"
+"""A value of the annotation that asks the leader for a check."""
+RENEW_AFTER = datetime.timedelta(minutes=10)
+_EXPIRES_AFTER = datetime.timedelta(minutes=15)
+"""A daemon that may not write any more cannot store that either."""
+_MAX_TEXT_LENGTH = 400
+
+
+class State(enum.StrEnum):
+    PROTECTED = "protected"
+    NOT_PROTECTED = "not protected"
+    UNKNOWN = "unknown"
+
+
+class Link(NamedTuple):
+    """One part of the chain. ``holds`` is None if that is unknown. ``text`` says what was seen."""
+
+    holds: bool | None
+    text: str
+    fix: str = ""
+
+
+@dataclasses.dataclass(frozen=True, slots=True)
+class Evidence:
+    """``requests`` and ``alerts`` are the two signals. ``write``: Pullback may act on them."""
+
+    at: datetime.datetime
+    requests: Link
+    alerts: Link
+    write: Link
+    was_protected: bool = False
+
+    def dump(self) -> str:
+        links = {"requests": self.requests, "alerts": self.alerts, "write": self.write}
+        fields = {name: [one.holds, _limit(one.text), _limit(one.fix)] for name, one in links.items()}
+        return json.dumps({"at": formats.format_time(self.at), **fields, "wasProtected": self.was_protected})
+
+
+@functools.lru_cache(maxsize=4096)
+def read_evidence(value: str) -> Evidence | None:
+    """None unless the value of the annotation is a result."""
+    try:
+        fields = json_reader.loads(value.encode())
+        links = [fields[name] for name in ("requests", "alerts", "write")]
+        requests, alerts, write = (
+            Link(holds if isinstance(holds, bool) else None, _limit(text), _limit(fix)) for holds, text, fix in links
+        )
+        at = formats.parse_time(fields["at"])
+    except (LookupError, RecursionError, TypeError, ValueError):
+        return None
+    return None if at is None else Evidence(at, requests, alerts, write, fields.get("wasProtected") is True)
+
+
+def _limit(text: object) -> str:
+    return truncate_line(str(text), _MAX_TEXT_LENGTH)
+
+
+@dataclasses.dataclass(frozen=True, slots=True)
+class ProtectionState:
+    """``detail`` says what the ``signals`` rest on, or which link is missing."""
+
+    state: State
+    detail: str
+    fix: str = ""
+    signals: tuple[str, ...] = ()
+    was_protected: bool = False
+
+    @property
+    def headline(self) -> str:
+        return f"{self.state} by {' and '.join(self.signals)}" if self.signals else self.state.value
+
+    def __str__(self) -> str:
+        return f"{self.headline}: {self.detail}" + (f"; {self.fix}" if self.fix else "")
+
+    def as_json(self) -> dict[str, Any]:
+        return {
+            "state": self.state.value,
+            "signals": list(self.signals),
+            "detail": self.detail,
+            "fix": self.fix or None,
+        }
+
+
+def is_expected(canary: Canary) -> bool:
+    """Whether a person has asked for its protection, or it had some."""
+    return bool(canary.protection) or canary.detection_acts
+
+
+def protect_command(canary: Canary) -> str:
+    return f"run `pullback protect {canary.ref}`"
+
+
+def evaluate(canary: Canary, now: datetime.datetime, *, is_running: bool = True) -> ProtectionState:
+    """``is_running``: a replica of the daemon is active."""
+    evidence = read_evidence(canary.protection)
+    was_protected = evidence is not None and evidence.was_protected
+
+    def report(missing: Link) -> ProtectionState:
+        state = State.UNKNOWN if missing.holds is None else State.NOT_PROTECTED
+        return ProtectionState(state, missing.text, missing.fix, was_protected=was_protected)
+
+    if problem := _examine_controller(canary):
+        return report(problem)
+    if not is_running:
+        return report(Link(False, "no replica of Pullback is active", "check its pods"))
+    if evidence is None:
+        return report(Link(None, "Pullback has no evidence about it", protect_command(canary)))
+    if now - evidence.at > _EXPIRES_AFTER:
+        age = formats.describe_duration((now - evidence.at).total_seconds())
+        return ProtectionState(State.UNKNOWN, f"the last check was {age} ago", "read the log of Pullback")
+    if not evidence.write.holds:
+        return report(evidence.write)
+    signals = {"requests": evidence.requests, "alerts": evidence.alerts}
+    working = tuple(name for name, one in signals.items() if one.holds)
+    detail = "; ".join(one.text for one in signals.values())
+    if working:
+        return ProtectionState(State.PROTECTED, detail, signals=working, was_protected=True)
+    is_unknown = any(one.holds is None for one in signals.values())
+    return report(Link(None if is_unknown else False, detail, evidence.requests.fix or evidence.alerts.fix))
+
+
+def _examine_controller(canary: Canary) -> Link | None:
+    if canary.skips_analysis and canary.analysis_skipped is None:
+        text = "skipAnalysis is true, so Flagger promotes each revision at once"
+        return Link(False, text, "remove skipAnalysis from the Canary")
+    if canary.controller is Controller.FLAGGER and "rollback" not in canary.webhook_types:
+        return Link(False, "Flagger has no rollback webhook to Pullback", protect_command(canary))
+    return None

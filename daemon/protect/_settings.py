@@ -1,0 +1,44 @@
+"""Derives the settings of the daemon from the configurations of Prometheus and Alertmanager."""
+
+import re
+from collections.abc import Mapping
+from typing import Any
+
+from daemon.kubernetes.status_fields import read_list, read_mapping
+from daemon.model import alert, alert_delivery, alert_routing
+from daemon.model.canary import Canary
+
+ALERT_NAMES = "Canary.+"
+_OF_ONE_SERVER = re.compile(r"replica|shard")
+_OF_RULES = frozenset({"alertname", "severity", "namespace", "canary"})
+"""The value of a rule replaces that of an external label."""
+
+
+def read_external_labels(prometheus: Mapping[str, Any]) -> dict[str, str]:
+    """The labels that all alerts of this Prometheus have, from each of its replicas."""
+    relabelings = read_list(read_mapping(prometheus, "alerting"), "alert_relabel_configs")
+    dropped = [str(one.get("regex")) for one in relabelings if one.get("action") == "labeldrop"]
+    replaced = {one.get("target_label") for one in relabelings} | _OF_RULES
+    return {
+        name: str(value)
+        for name, value in read_mapping(prometheus.get("global"), "external_labels").items()
+        if name not in replaced and not _OF_ONE_SERVER.search(name)
+        and not any(re.fullmatch(one, name) for one in dropped)
+    }  # fmt: skip
+
+
+def build_correlation(external: Mapping[str, str]) -> dict[str, Any]:
+    """The operator's label ``prometheus`` names one server. Others of the same cluster may send webhooks too."""
+    return {"external_labels": {name: value for name, value in external.items() if name != "prometheus"}}
+
+
+def build_polling(url: str, routing: Mapping[str, Any], external: Mapping[str, str], canary: Canary) -> dict[str, Any]:
+    """Polling needs no change of Alertmanager, so it cannot affect other alerts."""
+    labels = {**external, "alertname": "CanaryHighErrorRate", "severity": "critical"}
+    labels |= {"namespace": canary.workload_namespace, "canary": canary.ref.name}
+    own = alert_delivery.find_own_receivers(routing)
+    is_routed = any(one.receiver in own for one in alert_routing.find_routes(routing, labels))
+    names = alert.DRILL_ALERTNAME if is_routed else f"{ALERT_NAMES}|{alert.DRILL_ALERTNAME}"
+    # An Alertmanager can also have the alerts of other clusters.
+    match = [f'alertname=~"{names}"', *(alert_routing.format_matcher(name, "=", one) for name, one in external.items())]
+    return {"alertmanager_urls": [url], "match": match, "interval": "5s"}

@@ -1,0 +1,62 @@
+"""Services behind an API server whose proxy is blocked. The server speaks the port-forward protocol of the kubelet."""
+
+import aiohttp
+import pytest
+import yaml
+from aiohttp import web
+
+from daemon.kubernetes import _port_forward
+from daemon.kubernetes.client import KubernetesClient
+from daemon.kubernetes.transport.connection import ApiConnection
+from daemon.protect import monitoring
+from daemon.protect.changes import MissingError
+from tests.support.servers.handler_server import HandlerServer
+
+SERVICE = {
+    "metadata": {"namespace": "monitoring", "name": "alertmanager"},
+    "spec": {"selector": {"app": "alertmanager"}, "ports": [{"port": 9093, "targetPort": "web"}]},
+}
+POD = {"spec": {"containers": [{"ports": [{"name": "web", "containerPort": 19093}]}]}, "status": {"phase": "Running"}}
+
+
+async def answer(request):
+    if request.path.endswith("/portforward"):
+        tunnel = web.WebSocketResponse(protocols=["v4.channel.k8s.io"])
+        await tunnel.prepare(request)
+        for channel in (b"\0", b"\1"):
+            await tunnel.send_bytes(channel + int(request.query["ports"]).to_bytes(2, "little"))
+        if (await tunnel.receive()).type is aiohttp.WSMsgType.BINARY:
+            body = f'"{request.path.split("/")[-2]}:{request.query["ports"]}"'
+            await tunnel.send_bytes(f"\0HTTP/1.1 200 OK\r\nConnection: close\r\n\r\n{body}".encode())
+        return tunnel
+    if "/proxy" in request.path:
+        return web.Response(status=503)
+    pods = {"metadata": {}, "items": [POD | {"metadata": {"name": name}} for name in ("a", "b")]}
+    return web.json_response(pods if request.path.endswith("/pods") else SERVICE)
+
+
+async def test_each_replica_is_reached_by_a_port_forward(tmp_path):
+    async with HandlerServer(answer) as server:
+        (tmp_path / "config").write_text(yaml.safe_dump({
+            "current-context": "a", "contexts": [{"name": "a", "context": {"cluster": "a"}}],
+            "clusters": [{"name": "a", "cluster": {"server": server.make_url("")}}],
+        }))  # fmt: skip
+        api = await ApiConnection.open(kubeconfig=tmp_path / "config", context=None)
+        async with KubernetesClient(api, timeout=30) as client, _port_forward.open_session(client, api) as session:
+            endpoint = monitoring.Endpoint(monitoring.find_url("alertmanager", [SERVICE]), [SERVICE], api, session)
+            assert await endpoint.call("GET", "/") == "a:19093"
+            assert [await one.call("GET", "/") for one in await endpoint.find_replicas(client)] == [
+                "a:19093",
+                "b:19093",
+            ]
+
+
+def test_the_daemon_gets_no_loopback_address():
+    def find(services):
+        return monitoring.find_endpoint(
+            "alertmanager", "http://localhost:1/x", services, lambda url: monitoring.Endpoint(url, services, None, None)
+        )
+
+    assert str(find([SERVICE])) == "http://alertmanager.monitoring.svc:9093/x"
+    with pytest.raises(MissingError, match="--alertmanager URL as the pods"):
+        find([])

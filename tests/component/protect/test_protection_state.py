@@ -1,0 +1,70 @@
+"""`protect` without Prometheus, and the loss of the protection afterwards."""
+
+import json
+
+import pytest
+import yaml
+
+from daemon.features.protection import _checker
+from tests.support.builders import objects as builders
+from tests.support.cluster.canary_setup import CANARIES
+from tests.support.cluster.cli_runner import pullback
+from tests.support.cluster.daemon_runner import eventually, running
+from tests.support.servers.request_pods import RequestPod, add_pods, served
+
+__all__ = ["pullback"]
+
+
+@pytest.fixture(autouse=True)
+def _check_often(monkeypatch):
+    for name in ("_TICK_SECONDS", "_RELEASE_SECONDS", "_AGAIN_SECONDS", "_PODS_START_SECONDS"):
+        monkeypatch.setattr(_checker, name, 0.2)
+
+
+async def install(setup):
+    config = {"kubernetes": {"namespaces": [setup.namespace]}, "web": {"flagger": {"allow_anonymous": True}}}
+    document = {"metadata": {"name": "own"}, "data": {"pullback.yaml": yaml.safe_dump(config)}}
+    await setup.create("/api/v1/namespaces/{}/configmaps", document)
+    return f"{setup.namespace}/podinfo", "--yes", "--installation", f"{setup.namespace}/own"
+
+
+async def test_readable_pods_protect_until_they_lose_their_metrics(cluster, setup, pullback, tmp_path):
+    canary, stable = RequestPod(25), RequestPod(200)
+    await setup.add_canary()
+    arguments = await install(setup)
+    async with served(canary, stable), running(cluster, tmp_path) as daemon:
+        code, out, _ = await pullback("protect", *arguments, "--url", "http://pullback.invalid")
+        assert (code, "is not protected: no pod of stable is ready" in out) == (1, True), out
+        await add_pods(setup, [canary], [stable])
+        code, out, _ = await pullback("protect", *arguments, "--url", "http://pullback.invalid")
+        assert (code, "Protected by requests: Pullback reads http_requests_total" in out) == (0, True), out
+
+        async def has_state(state):
+            return (
+                f'signals="{"requests" * (state == "protected")}",state="{state}"' in (await daemon.get("/metrics"))[1]
+            )
+
+        async def read_notices():
+            events = (await setup.get("/api/v1/namespaces/{}", "events"))["items"]
+            return [one["message"] for one in events if "protection is lost" in one["message"]]
+
+        await eventually(lambda: has_state("protected"))
+        canary.status = 404
+        assert "cannot read the requests of the canary" in (await eventually(read_notices))[0]
+        await eventually(lambda: has_state("not protected"))
+        shown = json.loads((await daemon.get(f"/api/v1/canaries/{arguments[0]}"))[1])
+        assert (shown["protection"]["state"], shown["health"]["state"]) == ("not protected", "action-required")
+        assert "Not protected" in (await pullback("status", arguments[0]))[1]
+        assert len(await read_notices()) == 1
+
+        assert (await pullback("unprotect", *arguments))[0] == 0
+        assert not (await setup.get(CANARIES, "podinfo"))["metadata"].get("annotations")
+
+
+async def test_the_webhook_of_another_cluster_rolls_nothing_back(cluster, setup, tmp_path):
+    await setup.add_canary(weight=25)
+    async with running(cluster, tmp_path, correlation={"external_labels": {"region": "eu"}}) as daemon:
+        await daemon.alert(builders.webhook(builders.alert(setup.namespace, region="us")))
+        assert await setup.weights() == [75, 25]
+        await daemon.alert(builders.webhook(builders.alert(setup.namespace, region="eu")))
+        assert await setup.weights() == [100, 0]

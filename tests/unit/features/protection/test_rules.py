@@ -1,0 +1,85 @@
+"""Which alert rules protect a canary, and whether their alerts arrive."""
+
+import re
+
+import pytest
+
+from daemon.features.protection.policy import _delivery, _rules
+from daemon.model.alert import LabelNames
+from daemon.protect import _settings
+from daemon.settings import Settings
+from tests.support.builders.samples import canary
+
+STABLE = {"status": "200", "app": "podinfo-primary", "pod": "podinfo-primary-5d8f7c9b64-x2x4z", "namespace": "shop"}
+RATIO = (
+    'sum {0} (rate(http_requests_total{{{1}status=~"5.."}}[1m])) '
+    "/ sum {0} (rate(http_requests_total{{{1}}}[1m])) > 0.05"
+)
+BY_APP = RATIO.format("by (namespace, app)", "")
+
+
+def is_working(query, series=STABLE, samples=4, records=(), **labels):
+    """Prometheus has one series of http_requests_total for the stable pods, and nothing else."""
+    rule = {"name": "CanaryErrors", "type": "alerting", "query": query, "labels": {"severity": "critical", **labels}}
+    rules = _rules.read_rules({"groups": [{"rules": [*records, rule]}]}, Settings().rules)
+    examination = _rules.RuleExamination(canary(), rules, LabelNames(), has_traffic=False)
+    parts = examination.query.split("label_replace(")
+    numbers = [re.search(r'operand", "(\d+)', one)[1] for one in parts if "http_requests_total" in one and series]
+    return bool(examination.find_working([({**series, "pullback_operand": one}, samples) for one in numbers]))
+
+
+def test_a_rule_about_the_failures_of_the_canary_counts():
+    assert is_working(BY_APP)
+    assert is_working(RATIO.format("", 'app="podinfo",'))
+    assert is_working(RATIO.format("", ""), canary="podinfo")
+    assert is_working(RATIO.format("by (pod)", 'pod!~".*primary.*",'))
+    assert is_working(f"{BY_APP} unless maintenance or other")
+    assert is_working("ratio > 0.1", records=[{"type": "recording", "name": "ratio", "query": BY_APP}])
+
+
+@pytest.mark.parametrize(
+    ("query", "changes"),
+    [
+        (BY_APP, {"series": {}}),
+        (BY_APP, {"series": {"code": "200"}}),
+        (BY_APP, {"samples": 1}),
+        (BY_APP, {"namespace": "mail"}),
+        (BY_APP, {"severity": "warning"}),
+        (f"{BY_APP} and on () pullback_canary_active", {}),
+        (RATIO.format("", ""), {}),
+        (RATIO.format("by (app)", 'app="cart",'), {}),
+        (RATIO.format("by (app)", 'app="podinfo-primary",'), {}),
+        (RATIO.format("by (app)", 'version!="",'), {}),
+        ("sum by (app) (rate(http_requests_total[1m])) > 1000", {}),
+        ("flagger_canary_status > 1", {}),
+        ("loop", {"records": [{"type": "recording", "name": "loop", "query": "loop"}]}),
+        ("not PromQL(", {}),
+    ],
+)
+def test_a_rule_that_cannot_fire_for_the_canary_does_not_count(query, changes):
+    assert not is_working(query, **changes)
+
+
+@pytest.mark.parametrize(
+    ("changes", "arrives"),
+    [
+        ({}, True),
+        ({"sends_alerts": None}, True),
+        ({"sends_alerts": False}, False),
+        ({"external_labels": {"region": "us"}}, False),
+        ({"external_labels": {}}, False),
+        ({"routing": None}, False),
+        ({"routing": None, "has_watchdog": True}, True),
+    ],
+)
+def test_the_settings_of_protect_let_only_the_alerts_of_this_cluster_arrive(changes, arrives):
+    external = _settings.read_external_labels({"global": {"external_labels": {"region": "eu", "replica": "a"}}})
+    routing = {"route": {"receiver": "pager"}}
+    settings = Settings(
+        alert_polling=_settings.build_polling("http://alertmanager", routing, external, canary()),
+        correlation=_settings.build_correlation(external),
+    )
+    known = {"sends_alerts": True, "external_labels": {"region": "eu", "replica": "b"}, "routing": routing}
+    known |= {"polling": settings.alert_polling.selection, "policy": settings.rules, "has_watchdog": False}
+    labels = {"alertname": "CanaryHighErrorRate", "severity": "critical"}
+    assert _delivery.examine(_delivery.Delivery(**known | changes), labels, "").holds is arrives
