@@ -12,25 +12,40 @@ _PREFIX = "daemon."
 
 
 class _DividedModule(ModuleType):
-    """Reads and sets each name in the first of its parts that has it."""
+    """Reads each name from the first of its parts that has it, and sets it in all that have it."""
 
     _parts: tuple[ModuleType, ...] = ()
+
+    def __init__(self, name: str) -> None:
+        super().__init__(name)
+        vars(self)["_originals"] = {}
 
     def __getattr__(self, name: str) -> Any:
         if name == "__all__":
             return [one for part in self._parts for one in vars(part) if not one.startswith("_")]
-        if (part := self._find_part(name)) is None:
-            raise AttributeError(f"module {self.__name__!r} has no attribute {name!r}")
-        return getattr(part, name)
+        for part in self._find_parts(name):
+            return getattr(part, name)
+        raise AttributeError(f"module {self.__name__!r} has no attribute {name!r}")
 
     def __setattr__(self, name: str, value: Any) -> None:
-        vars(self._find_part(name) or self)[name] = value
+        if parts := self._find_parts(name):
+            self._originals.setdefault(name, getattr(self, name))
+        for part in parts or [self]:
+            vars(part)[name] = value
+
+    def __delattr__(self, name: str) -> None:
+        """Tools that patch a name undo it in this way, because the name is not in this module itself."""
+        if name in self._originals:
+            setattr(self, name, self._originals[name])
+            del self._originals[name]
+        else:
+            super().__delattr__(name)
 
     def __dir__(self) -> list[str]:
         return sorted({*vars(self), *self.__all__})
 
-    def _find_part(self, name: str) -> ModuleType | None:
-        return None if name.startswith("__") else next((part for part in self._parts if name in vars(part)), None)
+    def _find_parts(self, name: str) -> list[ModuleType]:
+        return [part for part in self._parts if name in vars(part) and not name.startswith("__")]
 
 
 class _OldImports:

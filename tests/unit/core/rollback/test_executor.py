@@ -7,11 +7,12 @@ from typing import Any
 from unittest.mock import AsyncMock
 
 from daemon import errors
+from daemon.concurrency import _rank
 from daemon.core.rollback.executor import Executor
 from daemon.model.canary import ResolvedAlert
 from daemon.model.rollback import Rollback, RollbackPhase, StatusPatch, Timeline
 from daemon.model.rollback_status import EvidenceRecord
-from daemon.model.steps import Plan, RemoveAlertPause, StepResult, UpdateRollback
+from daemon.model.steps import AbortRollout, Plan, RemoveAlertPause, StepResult, UpdateRollback
 from tests.support.builders import samples
 
 PLANNED = samples.record(RollbackPhase.PROVED)
@@ -63,6 +64,27 @@ async def test_evidence_written_by_the_leader_does_not_prevent_an_update() -> No
     evidence = EvidenceRecord("podinfo-evidence", samples.after(80), 1, ())
     versions, step = await execute(samples.record(RollbackPhase.PROVED, resource_version="12", evidence=evidence))
     assert (versions, step.error) == (["12"], None)
+
+
+async def test_each_step_names_the_rank_of_its_write():
+    ranks = {}
+
+    def write(name):
+        return AsyncMock(side_effect=lambda *_, **__: ranks.update({name: _rank.CURRENT.get().name}))
+
+    executor = Executor(
+        store=SimpleNamespace(put_canary=print, put_record=print, record=lambda *_: PLANNED),
+        rollback_client=SimpleNamespace(update_status=write("status")),
+        clock=SimpleNamespace(now=lambda: samples.after(90)),
+        routes=None,
+        canaries=SimpleNamespace(abort=write("abort"), remove_alert_pauses=write("pause")),
+        fallback_client=None,
+    )
+    steps = UpdateRollback(PLANNED, COMPLETED), RemoveAlertPause(samples.REF, ("a1",)), AbortRollout(samples.REF)
+
+    await executor.execute(Plan(steps), lambda _: None)
+
+    assert ranks == {"abort": "TRAFFIC", "pause": "INTENT", "status": "PROGRESS"}
 
 
 async def test_a_canary_client_of_an_earlier_release_still_removes_the_pause_of_a_resolved_alert():
