@@ -1,4 +1,4 @@
-"""A pytest plugin that adds the notifier of CONTRIBUTING.md to the contract tests."""
+"""A pytest plugin that adds the notifier of docs/how-to/extend.md to the contract tests."""
 
 from __future__ import annotations
 

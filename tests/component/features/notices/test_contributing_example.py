@@ -1,4 +1,4 @@
-"""The notification channel in CONTRIBUTING.md works as it is printed."""
+"""The notification channel in docs/how-to/extend.md works as it is printed."""
 
 from __future__ import annotations
 
@@ -19,7 +19,7 @@ from tests.support.servers.notifier_setup import build_notice, build_summary, no
 
 @pytest.fixture(autouse=True)
 def write_example(tmp_path: Path) -> None:
-    source = re.search(r"```python\n(.*?)```", (ROOT / "CONTRIBUTING.md").read_text("utf-8"), re.DOTALL)
+    source = re.search(r"```python\n(.*?)```", (ROOT / "docs/how-to/extend.md").read_text("utf-8"), re.DOTALL)
     assert source is not None
     (tmp_path / "example_chat.py").write_text(source[1], "utf-8")
 
