@@ -26,6 +26,7 @@ from daemon.settings import Settings
 if TYPE_CHECKING:
     import aiohttp
 
+    from daemon.features.cleanup._opt_in_guard import OptInGuard
     from daemon.features.history.revision_recorder import RevisionRecorder
     from daemon.features.stage_driver.tasks import FinishTask, StageDriver
 
@@ -192,5 +193,18 @@ def build_finish_task(
         routes=view.routes,
         workloads=KubernetesWorkloadClient(client),
         clock=dependencies.clock,
+        dry_run=settings.rollback.dry_run,
+    )
+
+
+def _build_opt_in_guard(settings: Settings, view: ClusterView, client: KubernetesClient) -> "OptInGuard":
+    from daemon.core.cluster.record_updater import RevisionUpdater
+    from daemon.features.cleanup._opt_in_guard import OptInGuard
+
+    return OptInGuard(
+        store=view.store,
+        snapshots=view.snapshots,
+        recorder=RevisionUpdater(store=view.store, revisions=KubernetesRevisionClient(client)),
+        routes=view.routes,
         dry_run=settings.rollback.dry_run,
     )

@@ -15,6 +15,7 @@ from daemon.app._protection import build_checker
 from daemon.app.cluster_view import build_cluster_view, build_informers
 from daemon.app.dependencies import Dependencies
 from daemon.app.gates import (
+    _build_opt_in_guard,
     build_check_runner,
     build_finish_task,
     build_gate_service,
@@ -256,6 +257,7 @@ class Daemon:
         release_tasks: tuple[LeaderTask, ...] = (
             build_stage_driver(settings, dependencies, view, client, self._gates, self._revision_recorder),
             build_finish_task(settings, dependencies, view, client, self._gates),
+            _build_opt_in_guard(settings, view, client),
             *build_detection_tasks(settings, dependencies, view, client, self._monitor),
         )
         task_client = client.in_background(_BACKGROUND_CONNECTIONS)

@@ -219,6 +219,8 @@ class CanaryRevision:
     """What a rollback would replace. The replica that replaces it can stop before it has written the ``Rollback``."""
     opt_in_version: str = ""
     """The highest resource version of the routes when ``opt_in_rules`` were read."""
+    closed_rules: tuple[OriginalValue, ...] = ()
+    """The opt-in rules that lead to the stable version until the checks before the first weight pass."""
 
     @property
     def is_ended(self) -> bool:

@@ -38,6 +38,8 @@ class ClusterCache(abc.ABC):
         self._routes = RouteIndex()
         self._records = RecordIndex()
         self._revisions: defaultdict[CanaryRef, dict[str, CanaryRevision]] = defaultdict(dict)
+        self._closed_rules: defaultdict[RouteRef, set[CanaryRef]] = defaultdict(set)
+        """The canaries with a revision that has closed rules of a route object."""
 
     @abc.abstractmethod
     def put_canary(self, canary: Canary) -> None: ...
@@ -139,8 +141,10 @@ class ClusterCache(abc.ABC):
         return controller_of(canary).describe_unread_paths(canary, self.routes(canary) if canary.has_controller else ())
 
     def original_values(self, route: RouteRef) -> list[OriginalValue]:
-        """What rollbacks have replaced in this route object and not restored yet."""
-        return self._records.original_values(route)
+        """What Pullback has replaced in this route object and not restored yet."""
+        records = (one for ref in sorted(self._closed_rules.get(route, ())) for one in self.revisions(ref))
+        closed = (original for one in records for original in one.closed_rules if original.route == route)
+        return [*self._records.original_values(route), *closed]
 
     def is_managed(self, service: Service) -> bool:
         """Whether a canary with a controller uses this Service."""

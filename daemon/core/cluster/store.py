@@ -217,6 +217,7 @@ class Store(ClusterCache):
         if ref in self._canaries:
             self._canaries[ref] = self._add_history(self._canaries[ref])
         with self.updates.change(ref.namespace):
+            self._index_closed_rules(ref, known, record)
             if known is None or known.phase is not record.phase:
                 self.discovery.routes_changed([RouteRef(record.canary_kind.kind, ref.namespace, ref.name)])
             self.notify(ref)
@@ -224,9 +225,23 @@ class Store(ClusterCache):
     def drop_revision(self, namespace: str, name: str) -> None:
         ref = self._revision_canaries.pop((namespace, name), None)
         if ref is not None:
-            del self._revisions[ref][name]
+            self._index_closed_rules(ref, self._revisions[ref].pop(name))
             if not self._revisions[ref]:
                 del self._revisions[ref]
+
+    def _index_closed_rules(self, ref: CanaryRef, *changed: CanaryRevision | None) -> None:
+        """A route object still describes its canary while its rules are closed."""
+        routes = {one.route for record in filter(None, changed) for one in record.closed_rules}
+        if not routes:
+            return
+        closed = {one.route for record in self.revisions(ref) for one in record.closed_rules}
+        for route in routes:
+            if route in closed:
+                self._closed_rules[route].add(ref)
+            else:
+                discard(self._closed_rules, route, ref)
+        with self.updates.change(ref.namespace):
+            self.discovery.routes_changed(routes)
 
     # -- updates after a change
 

@@ -153,6 +153,7 @@ class FieldReleaseTask:
         written = {change.route for record in self._store.records(ref) for change in record.weights}
         finishes = (record.finish for record in self._store.revisions(ref) if record.finish is not None)
         written |= {original.route for finish in finishes for original in finish.originals}
+        written |= {original.route for record in self._store.revisions(ref) for original in record.closed_rules}
         found = {route.ref: route for route in self._store.routes(canary)}
         found |= {route: known for route in written if (known := self._store.route(route)) is not None}
         return [route for route in found.values() if route.has_own_fields and not route.controller_owner]

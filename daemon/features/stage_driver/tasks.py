@@ -172,7 +172,7 @@ class StageDriver:
     def _has_lost_opt_in(self, canary: Canary) -> bool:
         record = self._context.record(canary)
         is_closed = all(status.at_zero for status in self._snapshots.route_statuses(canary))
-        return is_closed and record is not None and bool(record.opt_in_rules)
+        return is_closed and record is not None and bool(record.opt_in_rules) and not record.closed_rules
 
     def _gates_with_checks(self, canary: Canary) -> frozenset[WebhookType]:
         profile = self._context.profile(canary)

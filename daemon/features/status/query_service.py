@@ -165,9 +165,15 @@ class QueryService:
             profile=self._context.profile(canary),
             record=record,
             weight=self._snapshots.weight(canary),
-            rollback=self._context.active_rollback(canary),
+            rollback=self._find_own_rollback(canary),
             succeeded=bool(template_hash) and record is not None and template_hash != record.template_hash,
         )
+
+    def _find_own_rollback(self, canary: Canary) -> str | None:
+        """A rollback that only waits for the pods of this revision does not prevent a request for its weight."""
+        name = self._context.active_rollback(canary)
+        record = self._store.record(canary.ref, name) if name is not None else None
+        return name if record is None or record.revision in {"", canary.revision} else None
 
     def _gate(self, webhook_type: WebhookType, canary: Canary) -> dict[str, Any]:
         """Returns the answer that the gate would give now, and the last answer of any replica."""

@@ -337,6 +337,13 @@ spec:
                     description: One field of a rule.
                     type: object
                     x-kubernetes-preserve-unknown-fields: true
+                closedRules:
+                  description: The rules that Pullback has closed because of a failed check, in the form of status.finish.originals.
+                  type: array
+                  items:
+                    description: One field of a rule.
+                    type: object
+                    x-kubernetes-preserve-unknown-fields: true
                 optInVersion:
                   description: The highest resource version of the routes when optInRules were read.
                   type: string
