@@ -14,7 +14,7 @@ from daemon import errors, protocols
 from daemon.app import _gitops
 from daemon.app.cluster_view import ClusterView
 from daemon.app.dependencies import Dependencies
-from daemon.clients.prometheus import PrometheusCanaryMetrics
+from daemon.clients._described_metrics import DescribedCanaryMetrics
 from daemon.features.actions.button_service import ButtonService
 from daemon.features.actions.clients import KubernetesUserClient
 from daemon.features.gates.checks import promql
@@ -163,15 +163,20 @@ def build_dashboard(
     url = settings.gates.prometheus_url or settings.proof.prometheus_url
     metrics = None
     if url:
-        metrics = PrometheusCanaryMetrics(
+        metrics = DescribedCanaryMetrics(
             session,
             url=url,
             window=settings.web.chart_window,
             timeout=_PROMETHEUS_SECONDS,
             access=settings.prometheus.access,
+            custom=settings.detection.families,
         )
     charts = ChartService(
-        store=view.store, metrics=metrics, criteria=_criteria(settings, gates), clock=dependencies.clock
+        store=view.store,
+        metrics=metrics,
+        criteria=_criteria(settings, gates),
+        clock=dependencies.clock,
+        describe=metrics.describe if metrics else None,
     )
     dashboard = DashboardService(
         store=view.store,
