@@ -116,7 +116,10 @@ class DescribedTrafficMetrics(PrometheusTrafficMetrics):
         rate = None if is_rollout(canary) else await super().read_canary_rate(canary)
         if rate is not None:
             return rate
-        found = await self._describer.describe(canary)
+        try:
+            found = await self._describer.describe(canary)
+        except errors.ExternalError:
+            found = None  # the proof must not depend on this larger query
         if found is not None:
             rate = await self._read_described_rate(canary, found)
         elif not is_rollout(canary) and await super().read_missing_metrics() == await self.read_missing_metrics():
