@@ -35,6 +35,11 @@ class RequestPod:
         self._count()
         self.errors = errors
 
+    def stop(self) -> None:
+        """No more requests arrive."""
+        self._count()
+        self.rate = 0
+
     def restart(self) -> None:
         """The counters of the pod begin at 0 again."""
         self._count()

@@ -44,6 +44,9 @@ async def test_a_canary_that_fails_more_requests_is_set_to_zero(
             assert await setup.records() == []
             for pod in canary:
                 pod.set_errors(0.2)
+            await eventually(setup.records)
+            for pod in canary:
+                pod.stop()
             record = await setup.record("Proved")
             assert await setup.weights() == [100, 0]
             assert record["spec"]["trigger"] == "Detection"
@@ -100,6 +103,8 @@ async def test_slow_unreadable_and_restarted_pods_neither_stop_the_measurement_n
             assert f'unreadable_pods{{canary="podinfo",namespace="{setup.namespace}"}} 2.0' in metrics
             assert await setup.records() == []
             canary[0].set_errors(1.0)
+            await eventually(setup.records)
+            canary[0].stop()
             await setup.record("Proved")
 
 
