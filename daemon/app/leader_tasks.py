@@ -24,6 +24,7 @@ from daemon.features.gitops.clients import GitOpsClient
 from daemon.features.gitops.task import DriftRecorder, GitOpsTask
 from daemon.features.helm.clients import HelmClient
 from daemon.features.helm.task import HelmTask
+from daemon.features.notices._difference_task import DifferenceTask
 from daemon.features.notices._firing_alert_task import FiringAlertTask
 from daemon.features.notices._unprotected_task import UnprotectedReleaseTask
 from daemon.features.notices.missed_alert_task import MissedAlertTask
@@ -251,6 +252,7 @@ def _build_notice_tasks(
                 severity=settings.policy.severity,
             ),
             MissedAlertTask(delivery_queue, view.store, revisions, settings.policy.severity),
+            DifferenceTask(delivery_queue, view.store, revisions, settings.policy.severity),
             UnprotectedReleaseTask(delivery_queue, view.store, revisions, dependencies.clock, settings.policy.severity),
         ]  # fmt: skip
         has_buttons = bool(settings.notices.channels[name].get("buttons"))

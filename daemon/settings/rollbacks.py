@@ -55,7 +55,8 @@ class ProofSettings(Group):
     )
     """The request rate of the canary in PromQL. Variables: ``$namespace``, ``$name`` (the canary), ``$workload``,
     ``$service``, ``$canary_service`` and ``$revision``. For an Argo Rollout, use ``$canary_service`` or ``$revision``,
-    because its canary and stable pods have the same workload."""
+    because its canary and stable pods have the same workload. With the default, Pullback builds the query itself for a
+    Rollout and for a canary without metrics of Istio."""
     prometheus_timeout: Annotated[Seconds, pydantic.Field(gt=0)] = 5.0
     """Time limit of one query."""
 

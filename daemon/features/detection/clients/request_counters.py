@@ -142,7 +142,8 @@ class _Answer:
             if not meaning.is_monitoring and not math.isnan(limit) and (limit in buckets or len(buckets) < _MAX_LIMITS):
                 buckets[limit] = buckets.get(limit, 0.0) + value
         duration = sum(value for one, _, value in self._series(family, _sum_name(family)) if not one.is_monitoring)
-        has_gauge = self._in_progress and family in families.HTTP_FAMILIES
+        # Istio merges the metrics of the application with its own.
+        has_gauge = self._in_progress and (family in families.HTTP_FAMILIES or family is families.ISTIO)
         has_paths = any(meaning.has_path for meaning, _, _ in series) and not self._has_shared_path
         return RequestCounters(
             sum(counts.values()), counts[Outcome.FAILED], tuple(sorted(buckets.items())), family.counter,

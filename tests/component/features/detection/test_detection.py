@@ -8,10 +8,11 @@ from typing import Any
 
 from daemon.doctor import analysis
 from daemon.doctor.examination import FindingSeverity
+from daemon.features.detection import request_monitor
 from daemon.kubernetes.client import KubernetesClient
 from tests.support.builders import objects as builders
 from tests.support.cluster.api import Cluster
-from tests.support.cluster.canary_setup import CanarySetup
+from tests.support.cluster.canary_setup import CANARIES, CanarySetup
 from tests.support.cluster.daemon_runner import Daemon, configuration, eventually, running
 from tests.support.servers.request_pods import RequestPod, add_pods, served
 
@@ -144,4 +145,32 @@ async def test_first_evidence_closes_the_gate_until_it_ends(cluster, setup, tmp_
             assert "detection holds the weight: no pod of canary can be read" in await eventually(lambda: answer(403))
             canary.status = 200
             await eventually(lambda: answer(200), within=30, every=0.2)
+            assert await setup.records() == []
+
+
+async def test_the_annotation_lets_the_detection_act_on_one_canary(cluster, setup, tmp_path):
+    canary, stable = RequestPod(50, errors=1.0), RequestPod(450)
+    async with served(canary, stable):
+        await setup.add_canary()
+        await add_pods(setup, [canary], [stable])
+        await setup.merge(CANARIES, "podinfo", {"metadata": {"annotations": {"pullback.dev/detection": "act"}}})
+        async with running(cluster, tmp_path, detection=_QUICK):
+            (record,) = await eventually(setup.records)
+            assert record["spec"]["trigger"] == "Detection"
+
+
+async def test_a_canary_without_requests_causes_a_notice_and_no_rollback(cluster, setup, tmp_path, monkeypatch):
+    monkeypatch.setattr(request_monitor, "_LASTING_SECONDS", 1.0)
+    canary, stable = RequestPod(0), RequestPod(450)
+    async with served(canary, stable):
+        await setup.add_canary()
+        await add_pods(setup, [canary], [stable])
+        async with running(cluster, tmp_path, detection={**_QUICK, "mode": "act"}):
+
+            async def notices():
+                async with setup.http.get(f"/api/v1/namespaces/{setup.namespace}/events") as response:
+                    events = (await response.json())["items"]
+                return [one for one in events if "nothing holds its weight" in json.dumps(one)]
+
+            assert len(await eventually(notices)) == 1
             assert await setup.records() == []
