@@ -384,7 +384,8 @@ class Daemon:
         )
 
     def _describe_pods(self, canary: Canary) -> tuple[str, ...]:
-        return describe_pods(canary, self._view.store.version(canary), self._view.store.stable_version(canary))
+        store = self._view.store
+        return describe_pods(canary, *map(store.version_label, (store.workload(canary), store.stable_workload(canary))))
 
     def weights(self) -> AsyncIterator[tuple[Canary, float]]:
         return self._queries.weights()
