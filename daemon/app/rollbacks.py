@@ -11,6 +11,7 @@ from daemon.app.dependencies import Dependencies, cpu_time
 from daemon.clients import alertmanager
 from daemon.clients._described_metrics import DescribedTrafficMetrics
 from daemon.clients.prometheus import PrometheusTrafficMetrics
+from daemon.compat import _core, _old_calls
 from daemon.core.alerts.cache_check import CacheCheck
 from daemon.core.alerts.intake import AlertIntake, WatchdogMonitor
 from daemon.core.alerts.poller import AlertPoller, RoutingFilter, StalePauseRemover
@@ -40,6 +41,7 @@ from daemon.settings.analysis import CounterSource, DetectionMode
 # -- alerts
 
 
+@_old_calls.was_optional("cache_check", _core.TrustedCache)
 def build_alert_intake(
     settings: Settings,
     view: ClusterView,
@@ -47,7 +49,7 @@ def build_alert_intake(
     informers: Informers,
     watchdog: WatchdogMonitor,
     observer: protocols.Observer,
-    cache_check: CacheCheck | None = None,
+    cache_check: CacheCheck,
 ) -> AlertIntake:
     return AlertIntake(
         snapshots=view.snapshots,

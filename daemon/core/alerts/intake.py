@@ -6,6 +6,7 @@ import datetime
 import functools
 
 from daemon import errors, protocols
+from daemon.compat import _core, _old_calls
 from daemon.concurrency.time_slices import iterate_in_slices
 from daemon.core.alerts.cache_check import CacheCheck
 from daemon.core.correlation import missed_alerts
@@ -81,6 +82,7 @@ _NEEDS_CURRENT_CANARIES = frozenset({Reason.UNMATCHED, Reason.NO_ACTIVE_CANARY, 
 class AlertIntake:
     """Finds the canary of each alert and puts the alert into the work queue of this canary."""
 
+    @_old_calls.was_optional("cache_check", _core.TrustedCache)
     def __init__(
         self,
         *,
@@ -92,7 +94,7 @@ class AlertIntake:
         cache: protocols.CacheStatus,
         labels: LabelNames,
         response_timeout: float,
-        cache_check: CacheCheck | None = None,
+        cache_check: CacheCheck,
     ) -> None:
         """``response_timeout``: seconds until every webhook is answered. Alertmanager has no timeout of its own, and
         sends nothing else of the group in the meantime.
@@ -139,7 +141,7 @@ class AlertIntake:
         inactive = {
             one.canary: None for one in answers if one.canary and one.decision.reason is Reason.NO_ACTIVE_CANARY
         }
-        if not inactive or self._cache_check is None:
+        if not inactive:
             return answers
         outdated = await self._cache_check.find_outdated(inactive)
         return [

@@ -224,13 +224,16 @@ def build_finish_notice(
     gate = record.gate(WebhookType.CONFIRM_PROMOTION)
     has_passed = canary.staged_weight == (record.revision, FULL_PERCENT) or (gate is not None and gate.opened)
     advice, command = "To finish the release, make it stable.", pullback_command("finish", canary.ref)
-    if not has_passed:
+    title = "has passed all stages" if has_passed else "has all requests"
+    is_skipped = not has_passed and bool(record.gates or canary.staged_weight)
+    if is_skipped:
+        title = "was set to 100% without its stages"
         advice = "Another client has set this weight, and the promotion gate has not opened. If that was a mistake:"
         command = pullback_command("rollback", canary.ref, "--reason skipped-stages")
     summary = _build_summary(
         record, canary, finish_notice_key(record), severity,
-        state=RollbackState.COMPLETED if has_passed else RollbackState.ACTION_REQUIRED,
-        title=f"{canary.ref} " + ("has passed all stages" if has_passed else "was set to 100% without its stages"),
+        state=RollbackState.ACTION_REQUIRED if is_skipped else RollbackState.COMPLETED,
+        title=f"{canary.ref} {title}",
         summary=f"{version} gets all requests since {since:%H:%M:%SZ}. {advice}",
         facts=(Fact("Version", version), Fact("Revision", record.revision), *_stage_facts(record, now)),
         commands=(command, pullback_command("timeline", canary.ref)),

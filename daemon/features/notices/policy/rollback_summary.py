@@ -56,7 +56,7 @@ def build_summary(
         state=state,
         severity=record.severity or options.severity,
         title=_build_title(record, state),
-        description=_build_text(record),
+        description=_build_text(record) + _describe_skipped_analysis(record, canary),
         facts=tuple(Fact(name, value) for name, value in _list_facts(record) if value),
         links=_list_links(record, options),
         commands=commands,
@@ -122,6 +122,12 @@ def _build_text(record: Rollback) -> str:
     revision = versions.describe_revision(record.version, record.revision)
     parts = [f"{revision[0].upper()}{revision[1:]}: {record.reason}.", description, record.message]
     return " ".join(part if part.endswith((".", "!", "?")) else part + "." for part in parts if part)
+
+
+def _describe_skipped_analysis(record: Rollback, canary: Canary | None) -> str:
+    if canary is None or record.is_finished or not canary.skips_analysis or canary.analysis_skipped is not None:
+        return ""
+    return " The Canary has skipAnalysis, so Flagger promotes this revision in spite of the rollback: remove it now."
 
 
 def _alert_annotations(record: Rollback) -> Mapping[str, str]:

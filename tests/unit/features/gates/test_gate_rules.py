@@ -15,7 +15,8 @@ from daemon.features.gates.policy.gate_rules import confirm_rollout, pre_rollout
 from daemon.features.gates.policy.gate_rules import traffic_increase as increase
 from daemon.model.canary import Controller
 from daemon.model.decision import GateAnswer, GateSnapshot, Reason, closed_as_unknown
-from daemon.model.gate import CheckState, GateProfile, PromotionPolicy, Stage
+from daemon.model.gate import CheckState, GateProfile, PromotionPolicy, Stage, WebhookType
+from daemon.model.revision import GateRecord
 from daemon.parsing import formats
 from tests.support.builders import revision_samples, samples
 from tests.support.builders.revision_samples import PROFILE, SOAK_END, gate_snapshot, result
@@ -287,3 +288,13 @@ def test_a_restored_version_is_not_checked_again() -> None:
     snapshot = revision_samples.gate_snapshot(results=(revision_samples.result(CheckState.FAILED),))
     assert not gate_rules.confirm_rollout(snapshot).opened
     assert gate_rules.confirm_rollout(dataclasses.replace(snapshot, is_revert=True)).opened
+
+
+def test_a_reader_without_the_settings_of_the_daemon_gets_its_recorded_answer() -> None:
+    gate = WebhookType.CONFIRM_TRAFFIC_INCREASE
+    recorded = GateRecord(gate, False, Reason.SOAKING, "5% for 9 s of 10 s, 1 s left", samples.after(909))
+    snapshot = gate_snapshot(record=revision_samples.record(gates=(recorded,)))
+    answer = gate_rules.repeat_recorded(snapshot, gate)
+    assert (answer.opened, answer.decision.reason) == (False, Reason.SOAKING)
+    assert answer.decision.detail == "as the daemon recorded it at 07:15:09Z: 5% for 9 s of 10 s, 1 s left"
+    assert gate_rules.repeat_recorded(snapshot, WebhookType.CONFIRM_PROMOTION).decision.reason is Reason.STATE_UNKNOWN

@@ -64,6 +64,15 @@ def test_the_notice_after_a_revert() -> None:
     assert notice.summary.commands == ("pullback timeline podinfo -n shop",)
 
 
+@pytest.mark.parametrize("canary", [samples.canary(), samples.discovered()], ids=["Flagger", "no controller"])
+def test_the_first_promotion_after_a_revert_is_no_revert(canary) -> None:
+    reverted = promoted(name="podinfo-t3", revision="rev3", phase=RevisionPhase.REVERTED, promoted_at=samples.after(9))
+    record = promoted(stable_template="rev1")
+    notice = revision_notices.build_promotion_notice(record, (record, reverted), canary, ChannelStyle.CHAT, Severity.P3)
+    assert notice.summary.title == "shop/podinfo was promoted to v2"
+    assert "replaces" not in notice.summary.description
+
+
 def test_a_promotion_opens_no_incident() -> None:
     assert build_notice(promoted(), style=ChannelStyle.INCIDENT) is None
 

@@ -23,6 +23,20 @@ def summarize(record: Rollback, *commands: str) -> NoticeSummary:
     )
 
 
+@pytest.mark.parametrize(("reason", "offers_revert"), [("PromotionFailed", True), ("StableNotReady", False)])
+def test_no_revert_is_offered_while_stable_has_no_pods(reason: str, offers_revert: bool) -> None:
+    summary = summarize(with_condition(samples.record(), ConditionType.ESCALATED, 62, reason))
+    assert ("pullback revert podinfo -n shop" in summary.commands) is offers_revert
+    assert ("revert" in summary.buttons) is offers_revert
+
+
+@pytest.mark.parametrize("skips", [False, True])
+def test_the_notice_warns_that_skip_analysis_promotes_the_revision(skips: bool) -> None:
+    canary, options = samples.canary(skips_analysis=skips), rollback_summary.SummaryOptions()
+    summary = rollback_summary.build_summary(samples.record(RollbackPhase.PROVED), canary, (), "", options)
+    assert ("skipAnalysis" in summary.description) is skips
+
+
 @pytest.mark.parametrize(
     ("conditions", "state", "title"),
     [

@@ -1,0 +1,37 @@
+"""What an alert does to the release after a promotion, and to pods whose labels Argo Rollouts sets."""
+
+import pytest
+
+from tests.controllers.drivers import DRIVERS
+from tests.controllers.real_release import NAME, now
+
+
+@pytest.mark.parametrize("name", ["argo-istio", "flagger-istio"])
+async def test_alerts_about_the_application_do_not_stop_the_undo_of_a_promotion(start, name):
+    release = await start(DRIVERS[name])
+    await release.deploy("v2")
+    await release.promote("v2")
+    about_application = {"canary": "", "app": NAME, "starts_at": now().isoformat()}
+    assert await release.alert(**about_application) == "alert-after-promotion"
+
+    await release.deploy("v1")
+
+    assert await release.alert(**about_application) == "revert-in-progress"
+    assert await release.alert(**about_application | {"starts_at": now().isoformat()}) == "revert-in-progress"
+    await release.promote("v1")
+
+
+async def test_the_labels_of_canary_metadata_decide_which_pods_an_alert_means(start):
+    release = await start(DRIVERS["argo-istio"])
+    metadata = {
+        "canaryMetadata": {"labels": {"role": "preview"}},
+        "stableMetadata": {"labels": {"role": "active", "tier": "live"}},
+    }
+    await release.patch(f"Rollout/{NAME}", spec={"strategy": {"canary": metadata}})
+    await release.deploy("v2")
+    await release.until(lambda: all(pod["metadata"]["labels"].get("role") == "active" for pod in release.pods("v1")))
+
+    assert await release.alert(canary="", app=NAME, role="active") == "names-stable"
+    assert await release.alert(canary="", app=NAME, tier="live") == "names-stable"
+    assert await release.alert(canary="", app=NAME, role="preview") == "alert-fires"
+    await release.until(lambda: release.percent("v1") == 100)
