@@ -120,7 +120,7 @@ MODULES: dict[str, tuple[str, ...]] = {
     "policy.cleanup": ("features.cleanup.policy",),
     "policy.correction_rate": ("core.rollback.policy.correction_rate",),
     "policy.correlation": ("core.correlation.canary_index",),
-    "policy.detection": ("features.detection.policy.detection",),
+    "policy.detection": ("features.detection.policy.detection", "features.detection.policy._sampling"),
     "policy.discovery": ("core.cluster.policy.discovery",),
     "policy.empty_routes": ("core.cluster.policy.empty_routes",),
     "policy.evaluation": ("core.rollback.policy.evaluation",),

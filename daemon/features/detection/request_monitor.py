@@ -15,8 +15,9 @@ from daemon.core.cluster.store import Store
 from daemon.core.rollback.reconcile_state import ReconcileStates
 from daemon.core.rollback.snapshot import SnapshotBuilder
 from daemon.features.detection.policy import detection
+from daemon.features.detection.policy._sampling import Candidate, CpuBudget, choose_canaries
 from daemon.features.detection.policy.availability import Crashes, compare_crashes
-from daemon.features.detection.policy.detection import Candidate, Comparison, CpuBudget, NoDifference
+from daemon.features.detection.policy.detection import Comparison, NoDifference
 from daemon.features.detection.request_readers import GatewayReader, Measurement, PodReader, has_foreign_routes
 from daemon.model import _suspicion
 from daemon.model.canary import Canary, CanaryRef
@@ -280,7 +281,7 @@ class RequestMonitor:
             if now >= one.idle_until and one.task is None
             and (waited := (now - one.measured_at) / self._interval(one)) >= 1
         )  # fmt: skip
-        chosen, self._budget = detection.choose_canaries(candidates, self._budget)
+        chosen, self._budget = choose_canaries(candidates, self._budget)
         for ref in chosen:
             measured = self._measured[ref]
             measured.measured_at = now

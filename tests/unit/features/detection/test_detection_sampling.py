@@ -1,7 +1,6 @@
 """Measurements stay within their share of the CPU."""
 
-from daemon.features.detection.policy import detection
-from daemon.features.detection.policy.detection import Candidate, CpuBudget
+from daemon.features.detection.policy._sampling import Candidate, CpuBudget, choose_canaries
 
 
 def _simulate(canaries: int, pods: int, cost: float, seconds: float) -> tuple[float, float]:
@@ -13,7 +12,7 @@ def _simulate(canaries: int, pods: int, cost: float, seconds: float) -> tuple[fl
         budget = budget.after(tick, reads * cost, reads)
         most = 2 * min(pods, budget.max_pods(canaries))
         due = (Candidate(key, (now - at) / 0.5, most, is_suspicious=False) for key, at in measured.items())
-        chosen, budget = detection.choose_canaries(due, budget)
+        chosen, budget = choose_canaries(due, budget)
         reads = most * len(chosen)
         for key in chosen:
             longest, measured[key] = max(longest, now - measured[key]), now
@@ -36,11 +35,11 @@ def test_500_canaries_use_no_more_than_their_share() -> None:
 def test_suspicious_canaries_come_first_but_leave_half_to_others() -> None:
     suspicious = [Candidate(f"bad-{number}", 1.0, 2, is_suspicious=True) for number in range(20)]
     others = [Candidate(f"good-{number}", 5.0, 2, is_suspicious=False) for number in range(20)]
-    chosen, left = detection.choose_canaries([*others, *suspicious], CpuBudget(0.1, reads=20.0))
+    chosen, left = choose_canaries([*others, *suspicious], CpuBudget(0.1, reads=20.0))
     assert chosen[0] == "bad-0"
     assert sum(key.startswith("good") for key in chosen) == 5
     assert left.reads == 0
 
 
 def test_who_is_not_due_is_not_measured() -> None:
-    assert detection.choose_canaries([Candidate("a", 0.9, 2, is_suspicious=True)], CpuBudget(0.1, reads=20.0))[0] == []
+    assert choose_canaries([Candidate("a", 0.9, 2, is_suspicious=True)], CpuBudget(0.1, reads=20.0))[0] == []
