@@ -25,6 +25,7 @@ from daemon.features.gitops.task import DriftRecorder, GitOpsTask
 from daemon.features.helm.clients import HelmClient
 from daemon.features.helm.task import HelmTask
 from daemon.features.notices._difference_task import DifferenceTask
+from daemon.features.notices._empty_route_task import EmptyRouteTask
 from daemon.features.notices._firing_alert_task import FiringAlertTask
 from daemon.features.notices._unprotected_task import UnprotectedReleaseTask
 from daemon.features.notices.missed_alert_task import MissedAlertTask
@@ -255,6 +256,9 @@ def _build_notice_tasks(
             DifferenceTask(delivery_queue, view.store, revisions, settings.policy.severity),
             UnprotectedReleaseTask(delivery_queue, view.store, revisions, dependencies.clock, settings.policy.severity),
         ]  # fmt: skip
+        tasks.append(
+            EmptyRouteTask(delivery_queue, view.store, revisions, settings.policy.severity, dependencies.clock)
+        )
         has_buttons = bool(settings.notices.channels[name].get("buttons"))
         if has_buttons:
             tasks.append(

@@ -6,6 +6,7 @@ import json
 import pytest
 
 from daemon.cli import route_check
+from daemon.features.notices import _empty_route_task
 from daemon.features.stage_driver import policy as stage_plan
 from tests.support.builders import objects as builders
 from tests.support.cluster import discovered_canary, documented_release
@@ -14,6 +15,7 @@ from tests.support.cluster.daemon_runner import eventually, running
 from tests.support.cluster.discovered_canary import NAME, RULES
 from tests.support.cluster.documented_release import COLLECTIONS
 from tests.support.cluster.finish_setup import CANARY, STABLE, image, kubelet, phases
+from tests.support.servers.notice_setup import notice_servers
 
 SCALED_OBJECTS = "/apis/keda.sh/v1alpha1/namespaces/{}/scaledobjects"
 
@@ -183,3 +185,22 @@ async def test_status_reports_a_subset_whose_label_only_unready_pods_have(cluste
     health = json.loads(out)["canaries"][0]["health"]
     assert f"{NAME}/stable, which has no ready pod" in health["why"]
     assert health["nextStep"].startswith("These requests fail")
+
+
+async def test_a_subset_without_pods_is_announced(cluster, setup, tmp_path, monkeypatch):
+    monkeypatch.setattr(_empty_route_task, "_PATIENCE_SECONDS", 0.2)
+    await discovered_canary.create_release(setup, weight=5)
+    async with (
+        kubelet(cluster, setup),
+        notice_servers(tmp_path) as servers,
+        running(cluster, tmp_path, notices=servers.notices),
+    ):
+        await wait_for_phase(setup, "Analysing")
+        assert servers.event_keys() == []
+        await set_subsets(setup, stable="v9", canary="v4")
+
+        async def is_announced():
+            return servers.event_keys() == ["empty-route-1"]
+
+        await eventually(is_announced, within=20)
+        assert f"{NAME}/stable, which has no ready pod" in json.dumps(list(servers.webhook.accepted.values()))
