@@ -142,16 +142,22 @@ class Protection:
             raise MissingError(self.missing)
         if problem := await definitions.describe_outdated(installation.client):
             raise MissingError(f"{problem}; run `{definitions.UPDATE_COMMAND}`")
+        lost_probe = ""
         if self._alertmanager is not None and self._probe_labels:
             report("Waiting until a test alert reaches the daemon")
-            await Probe(installation, self._alertmanager, self._canary.ref, clock, timeout).run(
-                self._probe_labels, is_silenced=self._is_silenced
-            )
+            try:
+                await Probe(installation, self._alertmanager, self._canary.ref, clock, timeout).run(
+                    self._probe_labels, is_silenced=self._is_silenced
+                )
+            except (MissingError, errors.ExternalError) as error:
+                lost_probe = self.no_alerts = str(error)
         report("Waiting until the daemon has checked the protection")
         found = await self._wait_for_state(timeout)
-        if not found.signals:
-            raise MissingError("; ".join(filter(None, (found.detail, found.fix))))
-        return f"Protected by {' and '.join(found.signals)}: {found.detail}."
+        signals = [one for one in found.signals if one != "alerts" or not lost_probe]
+        if not signals:
+            raise MissingError("; ".join(filter(None, (found.detail, found.fix, lost_probe))))
+        detail = f"alerts do not work, because {lost_probe}" if lost_probe else found.detail
+        return f"Protected by {' and '.join(signals)}: {detail}."
 
     async def _wait_for_state(self, timeout: float) -> ProtectionState:
         """Asks again while Prometheus can still load the new rules."""

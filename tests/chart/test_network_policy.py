@@ -2,12 +2,15 @@
 
 from __future__ import annotations
 
+import subprocess
 from typing import Any
 
 import pytest
+import yaml
 
 from daemon.features.gates import checks
-from tests.chart.rendering import MINIMAL, of, render, the
+from tests.chart.rendering import CHART, MINIMAL, of, render, the
+from tests.support.cluster.real_programs import real_program
 
 Rules = list[dict[str, Any]]
 
@@ -109,3 +112,13 @@ def test_a_destination_without_peers_is_closed() -> None:
 def test_detection_reaches_the_pods_of_canaries(mode: str) -> None:
     assert opened_namespaces(policy({"detection": {"mode": mode}})["egress"][3:]) == ["checkout", "shop"]
     assert len(policy({"detection": {"mode": False}})["egress"]) == 3
+
+
+@pytest.mark.real
+def test_with_cilium_the_api_server_is_reachable_on_nodes():
+    command = [real_program("helm"), "template", CHART, "--set=rbac.clusterWide=true"]
+    command += ["--api-versions=cilium.io/v2/CiliumNetworkPolicy"]
+    objects = yaml.safe_load_all(subprocess.run(command, capture_output=True, check=True).stdout)
+    assert the(list(filter(None, objects)), "CiliumNetworkPolicy")["spec"]["egress"] == [
+        {"toEntities": ["kube-apiserver"]}
+    ]

@@ -177,11 +177,12 @@ class ChartService:
             every, failed = await self._metrics.read_counters(pair.canary, span)
         except errors.ExternalError:
             return None, None
-        first = _first_rise(failed, span)
+        rises = [[_time(span, one) for one in last_requests.find_rises(counter)] for counter in (failed, every)]
+        first, last = min(rises[0], default=None), max(rises[1], default=None)
         if first is not None and record.trigger is not Trigger.MANUAL:
             # The failures have caused the rollback. Prometheus can read them after that.
             first = min(first, record.started_at)
-        return first, _last_rise(every, span)
+        return first, last
 
     async def stop(self) -> None:
         for query in self._queries.values():
@@ -254,27 +255,6 @@ def _pair(readings: Readings, pair: ComparedVersions) -> dict[str, Points | None
 
 def _rounded(points: Points | None) -> Points | None:
     return None if points is None else [None if one is None else float(f"{one:.4g}") for one in points]
-
-
-def _first_rise(counter: Points, span: ChartRange) -> datetime.datetime | None:
-    """When a counter first exceeded its first value. A series that begins with a failure counts from there."""
-    before = None
-    for position, value in enumerate(counter):
-        if value is not None:
-            if before is not None and value > before:
-                return _time(span, position)
-            before = value
-    return None
-
-
-def _last_rise(counter: Points, span: ChartRange) -> datetime.datetime | None:
-    before, last = None, None
-    for position, value in enumerate(counter):
-        if value is not None:
-            if before is not None and value > before:
-                last = _time(span, position)
-            before = value
-    return last
 
 
 def _time(span: ChartRange, position: int) -> datetime.datetime:

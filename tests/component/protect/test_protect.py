@@ -1,5 +1,7 @@
 """The parts of `pullback protect` and `unprotect`. test_adoption.py runs them with real programs."""
 
+import contextlib
+import ssl
 import types
 
 import aiohttp
@@ -8,16 +10,18 @@ import yaml
 from aiohttp import web
 from aiohttp.test_utils import RawTestServer
 
+from daemon.app.rollbacks import build_alert_query
 from daemon.clients.alertmanager import AlertmanagerAlerts
 from daemon.kubernetes import flagger
 from daemon.protect import monitoring, webhooks
 from daemon.protect.changes import MissingError
-from daemon.settings import parse
+from daemon.settings import Settings, parse
 from tests.support.builders import objects as builders
 from tests.support.cluster.canary_setup import CANARIES
 from tests.support.cluster.cli_runner import pullback
+from tests.support.servers.certificates import certificate
 
-__all__ = ["pullback"]
+__all__ = ["certificate", "pullback"]
 
 CONFIG_MAPS = "/api/v1/namespaces/{}/configmaps"
 FOREIGN = {"name": "manual", "type": "rollback", "url": "http://flagger-loadtester.test/rollback"}
@@ -120,3 +124,43 @@ async def test_without_gates_a_pause_is_refused_and_nothing_soaks(setup, pullbac
     code, _, err = await pullback("pause", name)
     assert (code, "--gates" in err) == (1, True)
     assert "No problem is known" in (await pullback("status", name))[1]
+
+
+async def test_polling_uses_the_authority_and_the_headers(certificate, tmp_path):
+    tls = ssl.create_default_context(ssl.Purpose.CLIENT_AUTH)
+    tls.load_cert_chain(certificate, tmp_path / "key.pem")
+
+    async def answer(request):
+        return web.json_response(
+            [{"labels": {"alertname": request.headers["X-Scope-OrgID"]}, "startsAt": builders.ago(minutes=1)}]
+        )
+
+    server = RawTestServer(answer)
+    await server.start_server(ssl=tls)
+    async with contextlib.aclosing(types.SimpleNamespace(aclose=server.close)), aiohttp.ClientSession() as session:
+        polling = {
+            "alertmanager_urls": [str(server.make_url(""))],
+            "ca_file": certificate,
+            "headers": {"X-Scope-OrgID": "shop"},
+        }
+        query = build_alert_query(Settings(alert_polling=polling), session, bool)
+        assert [one.name for one in (await query.read_firing_alerts()).alerts] == ["shop"]
+
+
+async def test_a_webhook_that_self_heal_would_remove_protects_nothing(setup, pullback):
+    name = await set_webhooks(setup, [FOREIGN])
+    applications = "/apis/argoproj.io/v1alpha1/namespaces/{}/applications"
+    await setup.create(applications, {
+        "apiVersion": "argoproj.io/v1alpha1", "kind": "Application", "metadata": {"name": "app"},
+        "spec": {"project": "default", "destination": {}, "syncPolicy": {"automated": {"selfHeal": True}}},
+    })  # fmt: skip
+    resources = [{"group": "flagger.app", "kind": "Canary", "namespace": setup.namespace, "name": "podinfo"}]
+    await setup.merge(applications, "app", {"status": {"resources": resources}})
+    tracking = {"argocd.argoproj.io/tracking-id": f"{setup.namespace}_app:flagger.app/Canary:{name}"}
+    changed = {"metadata": {"annotations": tracking}, "spec": {"analysis": {"webhooks": [FOREIGN | {"name": "git"}]}}}
+    await setup.merge(CANARIES, "podinfo", changed, manager="argocd-controller")
+    config = "web: {flagger: {allow_anonymous: true}}"
+    await setup.create(CONFIG_MAPS, {"metadata": {"name": "own"}, "data": {"pullback.yaml": config}})
+    own = ("--installation", f"{setup.namespace}/own", "--url", "http://pullback.invalid", "--timeout", "5s")
+    code, out, _ = await pullback("protect", name, "--yes", *own)
+    assert (code, "will undo the webhook" in out.splitlines()[-1]) == (1, True), out

@@ -229,3 +229,7 @@ def test_a_canary_in_two_documents() -> None:
     found = examine(first, second)
     assert "given.yaml:7" in find_one(found, "hooks/load-test-blocks").where
     assert "the interval is 1m" in find_one(found, "hooks/rollout-over-interval").observed
+
+
+def test_a_canary_without_gates_gets_no_warning_about_them():
+    assert problem_ids(examine(canary([one for one in ALL if one["type"] == "rollback"], stepWeight=10))) == []

@@ -17,19 +17,19 @@ class Period:
     last: int
 
     def count(self, counter: Points) -> float:
-        return sum(rise for position, rise in _find_rises(counter).items() if self.first < position <= self.last)
+        return sum(rise for position, rise in find_rises(counter).items() if self.first < position <= self.last)
 
 
 def find_period(requests: Points, failures: Points) -> Period | None:
     """None without requests."""
-    readings = _find_rises(requests)
+    readings = find_rises(requests)
     if not readings:
         return None
-    failed = min(_find_rises(failures), default=0)
+    failed = min(find_rises(failures), default=0)
     return Period(max((one for one in readings if one < failed), default=0), max(readings))
 
 
-def _find_rises(counter: Points) -> dict[int, float]:
+def find_rises(counter: Points) -> dict[int, float]:
     """A sum of counters falls when a pod ends. A series that appears has counted its first value since the start of its
     pod."""
     known = [(position, value) for position, value in enumerate(counter) if value is not None]

@@ -72,3 +72,15 @@ async def test_the_failures_that_caused_a_rollback_are_not_after_it() -> None:
     detected = samples.record(phase=RollbackPhase.COMPLETED, trigger=Trigger.DETECTION, alert=None)
     first, last = await charts.first_failure_and_last_request(detected)
     assert (first, last) == (detected.started_at, None)
+
+
+async def test_the_first_scrape_of_a_pod_counts():
+    class NewPod(Prometheus):
+        async def read_counters(self, source, span):
+            scrapes = [(time - started + 20) // 15 for time in range(span.start, span.end + 1, span.step)]
+            return [[None if one < 0 else values[one > 0] for one in scrapes] for values in ((40, 190), (8, 38))]
+
+    record = samples.record(phase=RollbackPhase.COMPLETED, trigger=Trigger.DETECTION, alert=None)
+    started = record.started_at.timestamp()
+    first, _ = await service(NewPod(), samples.after(600)).first_failure_and_last_request(record)
+    assert first.timestamp() == started - 20
