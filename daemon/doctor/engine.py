@@ -214,12 +214,11 @@ def describe_report(report: Report) -> dict[str, Any]:
 def _format_text(report: Report) -> str:
     """Problems first, then one line for each successful check, the time budget and a summary."""
     found = examination.sort_by_severity(report.findings)
-    is_over_budget = any(one.id == "budget/over" and one.severity is FindingSeverity.FAIL for one in found)
     short = {FindingSeverity.OK, FindingSeverity.NOT_CHECKED} if report.is_brief else {FindingSeverity.OK}
     parts = [_format_finding(one) for one in found if one.severity not in short]
     others = [one for one in found if one.severity in short]
     parts += ["\n".join(_summarize(others) if report.is_brief else map(_format_line, others))] if others else []
-    parts += [_format_time_path(path) for path in report.time_paths if is_over_budget or not report.is_brief]
+    parts += [_format_time_path(path) for path in report.time_paths[: 1 if report.is_brief else None]]
     counts = _count(found)
     parts.append(f"{counts[FindingSeverity.FAIL]} failed, {counts[FindingSeverity.WARN]} warnings, "
                  f"{counts[FindingSeverity.NOT_CHECKED]} not checked, {counts[FindingSeverity.OK]} ok")  # fmt: skip
