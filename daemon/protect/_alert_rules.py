@@ -76,7 +76,7 @@ class RulePlanner:
             return _request_discovery.describe_series(canary, series, probe_paths=paths, custom=custom), []
         except errors.Rejected as error:
             problem = MissingError(str(error))
-        for url in map(yarl.URL, pods[0].endpoints if pods and not _has_requests(series) else ()):
+        for url in map(yarl.URL, pods[0].endpoints or pods[0].guesses if pods and not _has_requests(series) else ()):
             try:
                 text = await self.prometheus.of_pod(pods[0].namespace, pods[0].name, url).read_text()
                 found = _request_discovery.describe_pod_metrics(
