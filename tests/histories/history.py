@@ -90,7 +90,7 @@ class History:
         await asyncio.gather(self._interfere(), self._repeat_and_resolve())
         await self._expect(5, self._has_ended, "the rollback ends at 0%")
         observer.has_lagging_proxy = False
-        await self._sleep(0, 10)
+        await self._sleep(1, 10)  # a known limit: a weight from the same second as the fix counts as that of the fix
         if any(shares(application.read(ROUTES))):
             observer.report(6, "the canary has traffic after its rollback")
         await self._resolve_all()

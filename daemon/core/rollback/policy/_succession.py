@@ -19,7 +19,7 @@ from daemon.rollouts.controllers import controller_of
 AnyRollback = Rollback | RollbackRequest
 
 _SAME_DEPLOYMENT = datetime.timedelta(seconds=2)
-"""The weight of a deployment can arrive this much earlier than its pod template."""
+"""A replica can observe the weight of a deployment this much earlier than its pod template."""
 
 
 def is_outdated(revision: str, received_at: datetime.datetime, canary: Canary | None, clock_tolerance: float) -> bool:
@@ -114,13 +114,20 @@ def plan_weight_request(snapshot: CanarySnapshot) -> tuple[_RequestWeight, ...]:
     canary = snapshot.canary
     if canary is None or canary.stage_driven or not awaits_pods(snapshot):
         return ()
-    is_recent = snapshot.drift.last_at is not None and snapshot.now - snapshot.drift.last_at < _SAME_DEPLOYMENT
-    raised = _find_raised(canary, snapshot.routes) or _find_raised(canary, snapshot.drift.undone if is_recent else ())
+    raised = _find_raised(canary, snapshot.routes) or _find_raised(canary, _find_undone(snapshot))
     weight, known = percent(raised), canary.advance_request
     has_arrived = snapshot.record is not None and snapshot.record.timeline.zeroed_at is not None
     if not (raised and has_arrived) or (known and (known.weight, known.revision) == (weight, canary.revision)):
         return ()
     return (_RequestWeight(canary.ref, canary.revision, weight, next(iter(raised[0].writers), "a deployment")),)
+
+
+def _find_undone(snapshot: CanarySnapshot) -> tuple[RouteStatus, ...]:
+    """The routes before the last correction, if the pod template was written by then. An earlier weight was for the
+    revision that is rolled back."""
+    undone_at, changed_at = snapshot.drift.last_at, snapshot.workload and snapshot.workload.template_changed_at
+    is_same = undone_at and changed_at and changed_at <= undone_at and snapshot.now - undone_at < _SAME_DEPLOYMENT
+    return snapshot.drift.undone if is_same else ()
 
 
 def _find_raised(canary: Canary, routes: Iterable[RouteStatus]) -> list[RouteStatus]:

@@ -111,3 +111,16 @@ def test_a_new_revision_without_replicas_and_weight_ends_the_rollback(tmp_path):
             await release.wait_for(lambda: release.rollbacks == ["Completed"], within=20)
 
     simulated_release.run_staged(scenario, tmp_path, seed=0)
+
+
+def test_a_weight_for_the_rolled_back_revision_does_not_go_to_the_fix(tmp_path):
+    async def scenario(release):
+        async with release.daemon():
+            await roll_back_a_pipeline(release, 1)
+            release.set_weight(25)
+            await asyncio.sleep(1.5)
+            release.deploy("fix")
+            await stays_at_zero(release, 30)
+            assert release.rollbacks == ["Completed"]
+
+    simulated_release.run_staged(scenario, tmp_path, seed=0)
