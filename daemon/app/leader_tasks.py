@@ -227,6 +227,7 @@ def _build_notice_tasks(
 ) -> list[LeaderTask]:
     """The tasks of one channel share its delivery queue."""
     tasks: list[LeaderTask] = []
+    severity = settings.policy.severity
     revisions = RevisionUpdater(store=view.store, revisions=KubernetesRevisionClient(client))
     for name, channel in channels.items():
         delivery_queue = DeliveryQueue(name, channel, observer=observer, clock=dependencies.clock)
@@ -237,34 +238,30 @@ def _build_notice_tasks(
                 snapshots=view.snapshots,
                 recorder=recorder,
                 clock=dependencies.clock,
-                style=SummaryOptions(severity=settings.policy.severity, dashboard=settings.notices.dashboard_url),
+                style=SummaryOptions(severity=severity, dashboard=settings.notices.dashboard_url),
                 drills=settings.notices.drills,
                 manual_incidents=settings.notices.manual_incidents,
             )
         )
-        tasks.append(
-            FiringAlertTask(delivery_queue, view.store, revisions, dependencies.clock, settings.policy.severity)
-        )
+        tasks.append(FiringAlertTask(delivery_queue, view.store, revisions, dependencies.clock, severity))
         if channel.style is ChannelStyle.INCIDENT:
             continue
         tasks += [
             PromotionNoticeTask(
                 delivery_queue=delivery_queue, store=view.store, recorder=revisions, clock=dependencies.clock,
-                severity=settings.policy.severity,
+                severity=severity,
             ),
-            MissedAlertTask(delivery_queue, view.store, revisions, settings.policy.severity),
-            DifferenceTask(delivery_queue, view.store, revisions, settings.policy.severity),
-            UnprotectedReleaseTask(delivery_queue, view.store, revisions, dependencies.clock, settings.policy.severity),
+            MissedAlertTask(delivery_queue, view.store, revisions, severity),
+            DifferenceTask(delivery_queue, view.store, revisions, severity),
+            UnprotectedReleaseTask(delivery_queue, view.store, revisions, dependencies.clock, severity),
+            EmptyRouteTask(delivery_queue, view.store, revisions, severity, dependencies.clock),
         ]  # fmt: skip
-        tasks.append(
-            EmptyRouteTask(delivery_queue, view.store, revisions, settings.policy.severity, dependencies.clock)
-        )
         has_buttons = bool(settings.notices.channels[name].get("buttons"))
         if has_buttons:
             tasks.append(
                 ApprovalRequestTask(
                     delivery_queue=delivery_queue, store=view.store, recorder=revisions, clock=dependencies.clock,
-                    severity=settings.policy.severity,
+                    severity=severity,
                 )
             )  # fmt: skip
         tasks.append(
@@ -273,7 +270,7 @@ def _build_notice_tasks(
                 store=view.store,
                 recorder=revisions,
                 clock=dependencies.clock,
-                severity=settings.policy.severity,
+                severity=severity,
                 closed_notice_after=settings.gates.closed_notice_after,
                 requests_approvals=has_buttons,
             )

@@ -11,6 +11,7 @@ from daemon.app.dependencies import Dependencies, cpu_time
 from daemon.clients import alertmanager
 from daemon.clients._described_metrics import DescribedTrafficMetrics
 from daemon.clients.prometheus import PrometheusTrafficMetrics
+from daemon.clients.prometheus_api import PrometheusApi
 from daemon.compat import _core, _old_calls
 from daemon.core.alerts.cache_check import CacheCheck
 from daemon.core.alerts.intake import AlertIntake, WatchdogMonitor
@@ -22,6 +23,7 @@ from daemon.core.rollback.reconciler import Reconciler, ReconcileTiming
 from daemon.core.rollback.workqueue import WorkQueues
 from daemon.core.rollback.zero_proof import ProofTiming, ZeroProver
 from daemon.features.detection._quiet_pods import QuietPods
+from daemon.features.detection.clients._scraped_ports import ScrapedPorts
 from daemon.features.detection.clients.pod_client import KubernetesPodClient, find_gateways
 from daemon.features.detection.clients.pod_metrics import PodMetricsClient
 from daemon.features.detection.request_monitor import MonitorTiming, RequestMonitor
@@ -139,7 +141,9 @@ def build_sources(
     """What reads the pods of canaries, and the gateways. None for a source that is not used."""
     configured = settings.detection
     metrics = PodMetricsClient(session, timeout=configured.timeout, families=configured.families, cpu_time=cpu_time)
-    pods = KubernetesPodClient(client, port=configured.port, path=configured.path)
+    url = settings.proof.prometheus_url or settings.gates.prometheus_url
+    scraped = ScrapedPorts(PrometheusApi(session, url, settings.prometheus.access, configured.timeout)) if url else None
+    pods = KubernetesPodClient(client, port=configured.port, path=configured.path, scraped=scraped)
     gateways = configured.used_gateways
     reader = GatewayReader(lambda: find_gateways(client, gateways), metrics.read_gateway) if gateways else None
     return None if configured.source is CounterSource.GATEWAYS else pods, metrics, reader

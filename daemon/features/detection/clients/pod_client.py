@@ -12,6 +12,7 @@ from typing import Any
 
 import yarl
 
+from daemon.features.detection.clients._scraped_ports import ScrapedPorts
 from daemon.kubernetes.client import KubernetesClient
 from daemon.kubernetes.object_parser import object_parser, parse_readable
 from daemon.model.canary import Canary, Workload
@@ -41,9 +42,10 @@ _FRAMEWORK_PATHS = ("/actuator/prometheus", "/q/metrics")
 class KubernetesPodClient:
     """Implements ``protocols.PodClient``."""
 
-    def __init__(self, client: KubernetesClient, *, port: int, path: str) -> None:
+    def __init__(self, client: KubernetesClient, *, port: int, path: str, scraped: ScrapedPorts | None = None) -> None:
         """``port`` replaces the automatic choice; 0: none. ``path`` is that of pods without an annotation."""
         self._client = client
+        self._scraped = scraped
         self._port = port
         self._path = path
 
@@ -52,7 +54,10 @@ class KubernetesPodClient:
         if not selector:
             return ()
         found, _ = await self._client.list(PODS, canary.workload_namespace, labels=selector, limit=_MAX_PODS)
-        pods = parse_readable(lambda pod: read_pod(pod, self._port, self._path), found)
+        pods = list(parse_readable(lambda pod: read_pod(pod, self._port, self._path), found))
+        if self._scraped is not None and any(pod is not None and not pod.endpoints for pod in pods):
+            ports = await self._scraped.find(canary.workload_namespace)
+            pods = list(parse_readable(lambda pod: read_pod(pod, self._port, self._path, ports), found))
         return tuple(sorted((pod for pod in pods if pod is not None), key=lambda pod: pod.name))
 
 
@@ -87,10 +92,16 @@ def _read_gateway(document: Mapping[str, Any], gateway: GatewayPods) -> Measured
 
 
 @object_parser("Pod")
-def read_pod(document: Mapping[str, Any], port: int = 0, path: str = "/metrics") -> MeasuredPod | None:
+def read_pod(
+    document: Mapping[str, Any],
+    port: int = 0,
+    path: str = "/metrics",
+    scraped: Mapping[str, Sequence[int]] | None = None,
+) -> MeasuredPod | None:
     """A pod from its JSON. None if it does not run, or if it has the address of its node.
 
-    A user who can annotate a pod chooses its port. This must not be a port of the node.
+    A user who can annotate a pod chooses its port. This must not be a port of the node. ``scraped`` are the ports that
+    Prometheus scrapes, by pod.
     """
     metadata, spec = (document.get(part) or {} for part in ("metadata", "spec"))
     address = _find_address(document)
@@ -113,7 +124,8 @@ def read_pod(document: Mapping[str, Any], port: int = 0, path: str = "/metrics")
             endpoints.append(_url(address, int(annotated), str(annotations.get(_PATH) or path)))
         elif not sidecar and annotations.get(_SCRAPE) != "false":
             tried = (str(annotations[_PATH]),) if annotations.get(_PATH) else (path, *_FRAMEWORK_PATHS)
-            guesses = [_url(address, number, one) for number in _guess_ports(containers) for one in tried]
+            numbers = _guess_ports(containers, (scraped or {}).get(str(metadata.get("name")), ()))
+            guesses = [_url(address, number, one) for number in numbers for one in tried]
     name, namespace = (str(metadata.get(field) or "") for field in ("name", "namespace"))
     status = document["status"]
     states, conditions = (status.get(field) or () for field in ("containerStatuses", "conditions"))
@@ -127,7 +139,7 @@ def read_pod(document: Mapping[str, Any], port: int = 0, path: str = "/metrics")
     )  # fmt: skip
 
 
-def _guess_ports(containers: Sequence[Mapping[str, Any]]) -> list[int]:
+def _guess_ports(containers: Sequence[Mapping[str, Any]], scraped: Sequence[int]) -> list[int]:
     """The ports that can have metrics, the most likely first."""
     declared = [port for container in containers for port in (container.get("ports") or ())[:_MAX_CONTAINERS]]
     named = [
@@ -136,7 +148,7 @@ def _guess_ports(containers: Sequence[Mapping[str, Any]]) -> list[int]:
         if one.get("protocol", "TCP") == "TCP"
     ]
     found = [number for fits in (_METRICS_PORT.search, _HTTP_PORT.fullmatch) for name, number in named if fits(name)]
-    return list(dict.fromkeys(found))[:_MAX_GUESSED_PORTS]
+    return list(dict.fromkeys((*sorted(scraped), *found)))[:_MAX_GUESSED_PORTS]
 
 
 def _is_down(container: Mapping[str, Any]) -> bool:

@@ -6,6 +6,8 @@ import json
 from pathlib import Path
 from typing import Any
 
+from aiohttp import web
+
 from daemon.doctor import analysis
 from daemon.doctor.examination import FindingSeverity
 from daemon.features.detection import request_monitor
@@ -14,7 +16,8 @@ from tests.support.builders import objects as builders
 from tests.support.cluster.api import Cluster
 from tests.support.cluster.canary_setup import CANARIES, CanarySetup
 from tests.support.cluster.daemon_runner import Daemon, configuration, eventually, running
-from tests.support.servers.request_pods import RequestPod, add_pods, served
+from tests.support.servers.handler_server import HandlerServer
+from tests.support.servers.request_pods import PODS, RequestPod, add_pods, served
 
 _QUICK = {"warm_up": 0.1, "interval": 0.2}
 
@@ -174,3 +177,21 @@ async def test_a_canary_without_requests_causes_a_notice_and_no_rollback(cluster
 
             assert len(await eventually(notices)) == 1
             assert await setup.records() == []
+
+
+async def test_a_pod_without_annotations_is_read_on_the_port_that_prometheus_scrapes(cluster, setup, tmp_path):
+    canary, stable = RequestPod(50), RequestPod(450)
+
+    async def prometheus(_):
+        pods = {"podinfo-0": canary, "podinfo-primary-0": stable}
+        result = [{"metric": {"pod": name, "instance": f"127.0.0.1:{pod.port}"}} for name, pod in pods.items()]
+        return web.json_response({"status": "success", "data": {"result": result}})
+
+    async with served(canary, stable), HandlerServer(prometheus) as server:
+        await setup.add_canary()
+        await add_pods(setup, [canary], [stable])
+        for name in ("podinfo-0", "podinfo-primary-0"):
+            await setup.merge(PODS, name, {"metadata": {"annotations": None}})
+        gates = {"prometheus_url": str(server.make_url(""))}
+        async with running(cluster, tmp_path, detection=_QUICK, gates=gates) as daemon:
+            assert "no finding" in await _until_measured(daemon, setup)

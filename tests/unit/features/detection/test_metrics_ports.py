@@ -6,16 +6,17 @@ from aiohttp import web
 from aiohttp.test_utils import TestServer
 
 from daemon import errors
+from daemon.features.detection.clients._scraped_ports import ScrapedPorts
 from daemon.features.detection.clients.pod_client import read_pod
 from daemon.features.detection.clients.pod_metrics import PodMetricsClient
 
 
-def pod(*ports, annotations=None):
+def pod(*ports, annotations=None, scraped=None):
     return read_pod({
         "metadata": {"name": "web", "annotations": annotations},
         "spec": {"containers": [{"ports": [{"name": name, "containerPort": number} for name, number in ports]}]},
         "status": {"phase": "Running", "podIP": "127.0.0.1"},
-    })  # fmt: skip
+    }, scraped=scraped)  # fmt: skip
 
 
 def test_only_ports_of_metrics_and_http_are_tried():
@@ -26,6 +27,16 @@ def test_only_ports_of_metrics_and_http_are_tried():
     ]
     assert len(pod(*ports).guesses) == 6
     assert pod(*ports, annotations={"prometheus.io/scrape": "false"}).guesses == ()
+
+
+@pytest.mark.parametrize(("instance", "port"), [("10.0.0.7:9464", 9464), ("web", 8080), (None, 8080)])
+async def test_the_port_that_prometheus_scrapes_comes_first(instance, port):
+    class Prometheus:
+        async def read(self, *_):
+            return {"result": [{"metric": {"pod": "web", "instance": instance}}]}
+
+    scraped = await ScrapedPorts(Prometheus()).find("shop")
+    assert pod(("http", 8080), scraped=scraped).guesses[0] == f"http://127.0.0.1:{port}/metrics"
 
 
 @pytest.mark.parametrize("path", ["/actuator/prometheus", "/elsewhere"])
