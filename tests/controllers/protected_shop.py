@@ -37,6 +37,7 @@ GATEWAY = (
     'destination_service_name="{service}",response_code="{code}"}}'
 )
 _TICK_SECONDS = 0.05
+_WATCH = {"watch": "true", "resourceVersion": "0"}
 
 
 @dataclasses.dataclass
@@ -191,12 +192,12 @@ class Shop:
 
     async def _is_served(self, kind):
         """The API server refuses watches of a new kind until it has filled its cache."""
-        async with self.setup.http.get(collection(kind).format("shop"), params={"watch": "true"}) as response:
+        async with self.setup.http.get(collection(kind).format("shop"), params=_WATCH) as response:
             return response.status == 200
 
     async def _watch(self, kind):
         await eventually(lambda: self._is_served(kind), every=0.3)
-        async with self.setup.http.get(collection(kind).format("shop"), params={"watch": "true"}) as response:
+        async with self.setup.http.get(collection(kind).format("shop"), params=_WATCH) as response:
             async for line in response.content:
                 event = json.loads(line)
                 apply_event(self.objects, event["type"], event["object"])

@@ -44,6 +44,8 @@ class _Checks:
     doubts: bool = False
     """It has found a loss, which the next check must confirm."""
     traffic_since: tuple[str, float] | None = None
+    has_read_stable: bool = False
+    """Before the traffic of the revision."""
 
 
 class ProtectionChecker:
@@ -146,12 +148,13 @@ class ProtectionChecker:
                 return Link(None, str(error), "check the connection")
 
         examiners = self._examiners
-        return Evidence(
-            self._clock.now(),
-            await examine(examiners.requests, _PODS_START_SECONDS),
-            await examine(examiners.alerts, _SERIES_START_SECONDS),
-            await examine(examiners.write, 0.0),
-        )
+        requests = await examine(examiners.requests, _PODS_START_SECONDS)
+        if seconds < _PODS_START_SECONDS:
+            last.has_read_stable = bool(requests.holds)
+        # If only the new pods show no requests, the series of stable say nothing about theirs.
+        is_blind = last.has_read_stable and not requests.holds
+        alerts = await examine(examiners.alerts, _PODS_START_SECONDS if is_blind else _SERIES_START_SECONDS)
+        return Evidence(self._clock.now(), requests, alerts, await examine(examiners.write, 0.0))
 
 
 def _find_interval(canary: Canary, last: _Checks) -> float:
