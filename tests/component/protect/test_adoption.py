@@ -110,6 +110,7 @@ async def test_protect_roll_back_upgrade_and_remove(control_plane, http, shell, 
         assert len((report := await run("doctor")).splitlines()) <= 40, report
         assert "0 failed" in report, report
         await run("drill", "-n", "shop")
+        await shell("kubectl -n shop delete rollbacks.pullback.dev --all")
         assert monitoring.pages == []
 
         await deploy("v2")
