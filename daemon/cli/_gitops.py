@@ -35,7 +35,9 @@ async def find_weight_commits(
     found = []
     for route, owner in await owners.of_weights(canary, view.store.own_routes(canary)):
         patch = routes.plan_weight(route, canary.backends, weight)
-        if owner.undo is not Undo.NEVER:
+        if owner.undo is not Undo.NEVER and canary.stage_driven:
+            found.append((owner, "add the ignore rule that pullback doctor prints"))
+        elif owner.undo is not Undo.NEVER:
             kept = f"commit the weight {weight:g} of the canary to {route.ref}"
             found.append(
                 (owner, _git_changes.describe_commit(route.ref, route.labels, patch.operations) if patch else kept)

@@ -27,7 +27,9 @@ async def examine_cluster(store: DocumentStore, owners: FieldOwners) -> list[Fin
         async with slots:
             weights = await owners.of_weights(canary, store.store.own_routes(canary))
             replicas, pause = await owners.of_replicas(canary), await owners.of_pause(canary)
+            selectors = await owners.of_selectors(canary)
         found = [_examine_weight(canary, route, owner) for route, owner in weights]
+        found += (_examine_selector(canary, one) for one in selectors)
         return list(filter(None, (*found, _examine_replicas(canary, replicas), _examine_pause(pause))))
 
     return [one for found in await asyncio.gather(*map(examine, store.store.canaries())) for one in found]
@@ -76,12 +78,12 @@ def _examine_weight(canary: Canary, route: Route, owner: FieldOwner) -> Finding 
             return _report_ignored_weight(where, str(owner.owner), route)
         return examination.ok("gitops/weight", where, f"{owner.owner} deploys the weights in Git")
     writer = canary.controller if canary.has_controller else "the stage driver"
-    if owner.undo is Undo.NEVER:
+    if owner.is_left_alone:
         return examination.ok("gitops/weight", where, f"{owner.owner} leaves the weights to {writer}")
     return examination.warn(
         "gitops/undone-weight", where, owner.describe(f"each weight that {writer} sets"),
         f"only {writer} sets the weights",
-        _describe_rule(owner, route.api_version.rpartition("/")[0], find_weight_fields(route, canary)),
+        _describe_rule(canary, owner, route.api_version.rpartition("/")[0], find_weight_fields(route, canary)),
     )  # fmt: skip
 
 
@@ -93,7 +95,17 @@ def _examine_replicas(canary: Canary, owner: FieldOwner | None) -> Finding | Non
     return examination.warn(
         "gitops/undone-replicas", f"cluster {owner.target} spec.replicas",
         owner.describe(f"each scale-down of the canary by {writer}"), "a failed version has no pods",
-        _describe_rule(owner, "apps", (owner.pointer,)),
+        _describe_rule(canary, owner, "apps", (owner.pointer,)),
+    )  # fmt: skip
+
+
+def _examine_selector(canary: Canary, owner: FieldOwner) -> Finding | None:
+    if not owner.undoes:
+        return None
+    return examination.warn(
+        "gitops/undone-selector", f"cluster {owner.target} spec.selector",
+        owner.describe("the selector that Argo Rollouts sets"), "the Service selects the pods of one version",
+        _describe_rule(canary, owner, "", (owner.pointer,)),
     )  # fmt: skip
 
 
@@ -107,11 +119,14 @@ def _examine_pause(owner: FieldOwner | None) -> Finding | None:
     )  # fmt: skip
 
 
-def _describe_rule(owner: FieldOwner, group: str, fields: tuple[str, ...]) -> str:
+def _describe_rule(canary: Canary, owner: FieldOwner, group: str, fields: tuple[str, ...]) -> str:
     """A rule that is only added in the cluster does not last if another object defines the owner."""
     place = f"{owner.owner}"
     if owner.defined_by.startswith("ApplicationSet"):
         place = f"spec.template of {owner.defined_by}"
     elif owner.defined_by:
         place = f"the manifest of {owner.owner} that {owner.defined_by} deploys"
-    return f"in {place}, {drift.describe_ignore_rule(owner.owner, owner.target, group, fields)}"
+    has_rollout = canary.controller is Controller.ARGO
+    return (
+        f"in {place}, {drift.describe_ignore_rule(owner.owner, owner.target, group, fields, has_rollout=has_rollout)}"
+    )

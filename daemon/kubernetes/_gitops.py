@@ -54,9 +54,14 @@ async def find_field_owner(
             return FieldOwner(owner, target, pointer, Undo.UNKNOWN, _describe_failed_read(error))
         state = read_state(owner, found, target)
         if state.lists_route:
-            undo = _judge(state, kind.mapping(found.get("spec")), document, pointer)
+            spec = kind.mapping(found.get("spec"))
+            undo = _judge(state, spec, document, pointer)
+            is_left_alone = undo is Undo.NEVER or (
+                _ignore_rules.skips_unchanged_objects(owner.kind, spec)
+                and _ignore_rules.is_ignored(owner.kind, spec, document, pointer)
+            )
             parent = state.parent and f"Application {state.parent:.253}"
-            return FieldOwner(owner, target, pointer, undo, defined_by=state.managed_by or parent)
+            return FieldOwner(owner, target, pointer, undo, "", state.managed_by or parent, is_left_alone)
     return None
 
 
@@ -80,11 +85,13 @@ def _has_deployed(owner: GitOpsOwner, document: Mapping[str, Any]) -> bool:
 
 
 def _is_in_git(owner: GitOpsOwner, document: Mapping[str, Any], pointer: str) -> bool:
+    entries, path = _list_entries(owner, document), _field_owner.split_pointer(pointer)
+    is_server_side = any(one.get("operation") == "Apply" for one in entries)
+    if pointer == "/spec/selector":
+        return is_server_side  # it replaces the selector of a Service, while a client-side apply keeps added labels
     if not pointer.startswith(_OPTIONAL_FIELDS):
         return True
-    entries, path = _list_entries(owner, document), _field_owner.split_pointer(pointer)
     annotations = kind.string_map(kind.mapping(document.get("metadata")).get("annotations"))
-    is_server_side = any(one.get("operation") == "Apply" for one in entries)
     if owner.kind is FollowUpKind.APPLICATION and not is_server_side and _LAST_APPLIED in annotations:
         # After a client-side apply, the field manager also owns the defaults of the API server.
         return _contains(_decode(annotations[_LAST_APPLIED]), path)

@@ -12,7 +12,7 @@ from daemon.kubernetes.client import KubernetesClient
 from daemon.model import _field_owner
 from daemon.model._field_owner import FieldOwner
 from daemon.model.canary import Canary, Controller
-from daemon.model.resources import DEPLOYMENTS, ROLLOUTS, Resource
+from daemon.model.resources import DEPLOYMENTS, ROLLOUTS, SERVICES, Resource
 from daemon.model.route import Route
 from daemon.ownership import USER
 from daemon.routing import routes
@@ -62,6 +62,13 @@ class FieldOwners:
         if canary.controller is not Controller.ARGO:
             return None
         return await self.of_field(ROLLOUTS, canary.ref.namespace, canary.ref.name, "/spec/paused")
+
+    async def of_selectors(self, canary: Canary) -> list[FieldOwner]:
+        """Argo Rollouts adds the revision to the selectors of its Services."""
+        if canary.controller is not Controller.ARGO:
+            return []
+        services = sorted(one.key for one in canary.backends.canary | canary.backends.stable if not one.subset)
+        return list(filter(None, [await self.of_field(SERVICES, *one, "/spec/selector") for one in services]))
 
     async def of_field(self, resource: Resource, namespace: str, name: str, pointer: str) -> FieldOwner | None:
         with contextlib.suppress(errors.ExternalError):

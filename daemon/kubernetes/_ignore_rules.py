@@ -38,6 +38,12 @@ def keeps_ignored_fields(kind: FollowUpKind, spec: Json) -> bool:
     return kind is FollowUpKind.KUSTOMIZATION
 
 
+def skips_unchanged_objects(kind: FollowUpKind, spec: Json) -> bool:
+    """Whether the controller does not write an object that differs only in ignored fields."""
+    options = sequence(mapping(spec.get("syncPolicy")).get("syncOptions"))
+    return kind is FollowUpKind.HELM_RELEASE or "ApplyOutOfSyncOnly=true" in options
+
+
 def _read_identity(document: Json) -> dict[str, str]:
     metadata = mapping(document.get("metadata"))
     return {

@@ -59,6 +59,8 @@ class FieldOwner:
     undo: Undo
     problem: str = ""
     defined_by: str = ""
+    is_left_alone: bool = False
+    """The owner ignores the field. At most a commit that changes ``target`` itself writes it."""
 
     @property
     def undoes(self) -> bool:

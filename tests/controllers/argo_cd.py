@@ -197,7 +197,7 @@ class GitRelease(RealRelease):
 
         refresh = {"metadata": {"annotations": {"argocd.argoproj.io/refresh": "normal"}}}  # as a webhook of Git does
         headers = {"Content-Type": "application/merge-patch+json"}
-        async with self._setup.http.patch(_path(name), json=refresh, headers=headers) as response:
+        async with self.setup.http.patch(_path(name), json=refresh, headers=headers) as response:
             assert response.status == 200, await response.text()
         await self.until_application(has_deployed, name)
 
@@ -206,7 +206,7 @@ class GitRelease(RealRelease):
         with contextlib.suppress(TimeoutError):
             async with asyncio.timeout(60):
                 while True:
-                    async with self._setup.http.get(_path(name or self.namespace)) as response:
+                    async with self.setup.http.get(_path(name or self.namespace)) as response:
                         found = await response.json()
                     if response.status == 200 and condition(found):
                         return found
@@ -248,9 +248,13 @@ class GitRelease(RealRelease):
         return str(path)
 
     async def examine(self):
-        """The findings of doctor about GitOps, by id."""
+        """The findings of doctor about GitOps, by id. The fixes of one id are joined."""
         _, out, _ = await self._pullback("doctor", "--config", self.write_settings(), "-o", "json")
-        return {one["id"]: one for one in json.loads(out)["findings"] if one["id"].startswith("gitops/")}
+        found = [one for one in json.loads(out)["findings"] if one["id"].startswith("gitops/")]
+        return {
+            one["id"]: one | {"fix": "\n".join(other["fix"] for other in found if other["id"] == one["id"])}
+            for one in found
+        }
 
     async def until_status(self, text):
         await _until_text(text, lambda: self.run("status"))

@@ -37,8 +37,9 @@ def argo_cd(assets, control_plane, tmp_path_factory):
 async def start(argo_cd, assets, cluster, setup, pullback, tmp_path):
     async with contextlib.AsyncExitStack() as stack:
 
-        async def start_release(driver, layout="plain", **settings):
+        async def start_release(driver, layout="plain", options=(), **settings):
             release = GitRelease(argo_cd, layout, driver, cluster, setup, pullback, tmp_path, settings)
+            release.spec["syncPolicy"]["syncOptions"] += options
             stack.callback(release.remove)
             await release.start(stack, assets)
             return release
@@ -58,9 +59,11 @@ def apply_commit(release, advice):
 
 
 def apply_rule(spec, advice):
-    rule, options = re.search(r"ignoreDifferences: (\[.*\]), syncPolicy.syncOptions: (\[.*?\])", advice).groups()
-    spec.setdefault("ignoreDifferences", []).extend(yaml.safe_load(rule))
-    spec["syncPolicy"]["syncOptions"] += yaml.safe_load(options)
+    found = re.findall(r"ignoreDifferences: (\[.*\]), syncPolicy.syncOptions: (\[.*?\])", advice)
+    assert found, advice
+    for rule, options in found:
+        spec.setdefault("ignoreDifferences", []).extend(yaml.safe_load(rule))
+        spec["syncPolicy"]["syncOptions"] = sorted({*spec["syncPolicy"]["syncOptions"], *yaml.safe_load(options)})
 
 
 def self_heals(application):
@@ -154,10 +157,11 @@ async def test_with_the_advice_of_doctor_a_rollout_keeps_its_weight_and_its_paus
     await release.until_status("Another client has ended the pause")
     code, output = await release.run("pause")
     assert (code, f"{release.owner} will undo the pause" in output) == (1, True), output
-    await release.command("resume", "--alerts")
+    await release.until(lambda: release.objects[ROLLOUT]["spec"].get("paused") is False)
     assert findings["gitops/undone-pause"]["fix"].startswith("remove spec.paused")
     del release.manifests[ROLLOUT]["spec"]["paused"]
     await release.until_synced()
+    await release.command("resume", "--alerts")
 
     await release.command("pause")
     await release.until_synced()
@@ -284,3 +288,35 @@ async def test_the_example_installs_the_chart_and_stays_synced(
     finally:
         release.remove()
     assert "pullback" in argo_cd.kubectl("get", "deployments", "-n", setup.namespace)
+
+
+async def test_with_the_advice_of_doctor_a_server_side_apply_leaves_the_selectors(start):
+    release = await start(Argo(), options=["ServerSideApply=true"])
+    findings = await release.examine()
+    for name in ("gitops/undone-weight", "gitops/undone-selector"):
+        apply_rule(release.spec, findings[name]["fix"])
+    await release.until_synced()
+    await release.deploy("v2")
+    await release.until_synced()
+    assert (release.percent("v2"), list(await release.examine())) == (25, ["gitops/weight"])
+
+
+async def test_with_the_advice_of_doctor_the_stage_driver_keeps_its_weight(start):
+    stages = [{"weight": 0, "soak": "1s"}, {"weight": 25, "soak": "1h"}]
+    release = await start(NoController(), policy={"stages": stages}, gates={"stage_driver_interval": 1})
+    release.manifests[ROUTE]["metadata"]["annotations"] = {"pullback.dev/stage-driver": "true"}
+    await release.patch(f"Deployment/{CANARY}", spec={"template": template("v2", CANARY)})
+    await release.until(lambda: f"25% is not set: {release.owner}" in str(release.revision("v2")))
+    findings = await release.examine()
+    for name in ("gitops/undone-weight", "gitops/undone-replicas"):
+        apply_rule(release.spec, findings[name]["fix"])
+    await release.until_synced()
+    await release.until(lambda: release.percent("v2") == 25)
+
+    assert await release.alert() == "alert-fires"
+    await release.until(lambda: not release.pods("v2"))
+    await release.until_synced()
+    assert (release.percent("v1"), release.pods("v2"), release.follow_up()) == (100, [], {})
+    await release.alert(status="resolved")
+    await release.patch(f"Deployment/{CANARY}", spec={"template": template("v3", CANARY)})
+    await release.until(lambda: release.percent("v3") == 25 and release.ready("v3"))

@@ -49,13 +49,17 @@ def changed_fields(patch: RoutePatch) -> tuple[str, ...]:
     return tuple(dict.fromkeys("/".join(path.split("/")[:3]) for path in fields))
 
 
-def describe_ignore_rule(owner: GitOpsOwner, route: RouteRef, group: str, fields: tuple[str, ...]) -> str:
+def describe_ignore_rule(
+    owner: GitOpsOwner, route: RouteRef, group: str, fields: tuple[str, ...], *, has_rollout: bool = False
+) -> str:
     """What to add to the GitOps object, so that its controller ignores only these fields.
 
-    ``group`` is the API group of the route object.
+    ``group`` is the API group of the route object. ``has_rollout``: the owner also deploys a ``Rollout``. With
+    ``RespectIgnoreDifferences``, Argo CD keeps its old containers unless they have the form that Argo CD normalizes to.
     """
     if owner.kind is FollowUpKind.APPLICATION:
-        return _describe_argocd_rule(route, group, fields)
+        option = "ApplyOutOfSyncOnly" if has_rollout else "RespectIgnoreDifferences"
+        return f"{_describe_argocd_rule(route, group, fields)}, syncPolicy.syncOptions: [{option}=true]"
     target = f"{{kind: {route.kind}, namespace: {route.namespace}, name: {route.name}}}"
     rule = f"[{{paths: {json.dumps(fields)}, target: {target}}}]"
     if owner.kind is FollowUpKind.HELM_RELEASE:
@@ -72,11 +76,10 @@ def _describe_argocd_rule(route: RouteRef, group: str, fields: tuple[str, ...]) 
     has_indexes = any(part.isdigit() for pointer in fields for part in pointer.split("/"))
     expressions = tuple(dict.fromkeys(map(_to_jq_path, fields)))
     selector = f"jqPathExpressions: {json.dumps(expressions)}" if has_indexes else f"jsonPointers: {json.dumps(fields)}"
-    target = f"group: {group}, kind: {route.kind}, namespace: {route.namespace}, name: {route.name}"
-    return (
-        f"add to its spec: ignoreDifferences: [{{{target}, {selector}}}], "
-        "syncPolicy.syncOptions: [RespectIgnoreDifferences=true]"
+    target = (
+        f"group: {group or json.dumps(group)}, kind: {route.kind}, namespace: {route.namespace}, name: {route.name}"
     )
+    return f"add to its spec: ignoreDifferences: [{{{target}, {selector}}}]"
 
 
 def _to_jq_path(pointer: str) -> str:

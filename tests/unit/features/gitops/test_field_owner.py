@@ -1,0 +1,150 @@
+"""Who undoes the change of a field. The objects of Argo CD are recordings of `tests/controllers/test_argo_cd.py`."""
+
+import json
+
+import pytest
+import yaml
+
+from daemon import errors
+from daemon.doctor import engine, examination
+from daemon.kubernetes._gitops import find_field_owner
+from daemon.model._field_owner import Undo
+from daemon.settings import Settings
+from tests.support.cluster import discovered_canary
+from tests.support.cluster.api import ROOT
+from tests.support.cluster.gitops_setup import APPLICATION, HELM_RELEASE, KUSTOMIZATION
+
+WEIGHT = "/spec/http/0/route/1/weight"
+ROUTES = {"group": "networking.istio.io", "kind": "VirtualService"}
+
+
+class Client:
+    def __init__(self, answer):
+        self._answer, self.reads = answer, 0
+
+    async def get(self, *_):
+        self.reads += 1
+        if isinstance(self._answer, Exception):
+            raise self._answer
+        return self._answer
+
+
+def recorded(name):
+    found = json.loads((ROOT / "tests/data/argo-cd" / f"{name}.json").read_text())
+    return found["application"], found["object"]
+
+
+async def undo(owner, document, pointer=WEIGHT):
+    found = await find_field_owner(Client(owner), document, pointer)
+    return found and found.undo
+
+
+@pytest.mark.parametrize(
+    ("name", "pointer", "expected", "defined_by"),
+    [
+        ("rolled-back", WEIGHT, Undo.BY_ITSELF, ""),
+        ("ignored-weight", WEIGHT, Undo.NEVER, ""),
+        ("ignored-weight", "/spec/hosts", Undo.BY_ITSELF, ""),
+        ("paused-in-git-set", "/spec/paused", Undo.BY_ITSELF, "ApplicationSet shop"),
+        ("paused-in-git-parent", "/spec/template", Undo.BY_ITSELF, "Application shop-parent"),
+    ],
+)
+async def test_the_owner_in_recordings(name, pointer, expected, defined_by):
+    application, document = recorded(name)
+    found = await find_field_owner(Client(application), document, pointer)
+    assert (str(found.owner), found.undo, found.defined_by) == ("Application argocd/shop", expected, defined_by)
+
+
+async def test_a_field_that_git_does_not_state_has_no_owner():
+    assert await undo(*recorded("paused-by-pullback"), "/spec/paused") is None
+
+
+@pytest.mark.parametrize(
+    ("rule", "expected"),
+    [
+        ({**ROUTES, "jsonPointers": ["/spec/http/0"]}, Undo.NEVER),
+        ({"group": "*", "kind": "*", "jsonPointers": ["/spec"]}, Undo.NEVER),
+        ({**ROUTES, "jqPathExpressions": ['.spec.http[] | select(.name == "main") | .route[].weight']}, Undo.NEVER),
+        ({**ROUTES, "jsonPointers": ["/spec/http/1"]}, Undo.BY_ITSELF),
+        ({**ROUTES, "name": "other", "jsonPointers": ["/spec"]}, Undo.BY_ITSELF),
+        ({"kind": "VirtualService", "jsonPointers": ["/spec"]}, Undo.BY_ITSELF),
+        ({**ROUTES, "jsonPointers": [1, ""], "jqPathExpressions": "x"}, Undo.BY_ITSELF),
+    ],
+)
+async def test_rules_of_argo_cd(rule, expected):
+    application, route = recorded("ignored-weight")
+    application["spec"]["ignoreDifferences"] = [rule]
+    assert await undo(application, route) is expected
+
+
+@pytest.mark.parametrize(("name", "field"), [("ignored-weight", "syncOptions"), ("rolled-back", "automated")])
+async def test_the_next_sync_writes_a_field_that_self_heal_leaves(name, field):
+    application, route = recorded(name)
+    del application["spec"]["syncPolicy"][field]
+    assert await undo(application, route) is Undo.AT_NEXT_SYNC
+
+
+@pytest.mark.parametrize(("options", "expected"), [([], False), (["ApplyOutOfSyncOnly=true"], True)])
+async def test_an_ignored_field_is_left_alone_if_a_sync_skips_unchanged_objects(options, expected):
+    application, route = recorded("ignored-weight")
+    application["spec"]["syncPolicy"]["syncOptions"] = options
+    assert (await find_field_owner(Client(application), route, WEIGHT)).is_left_alone is expected
+
+
+@pytest.mark.parametrize("error", [errors.Rejected("HTTP 403"), errors.NotFound("x"), errors.Unavailable("x")])
+async def test_an_owner_that_cannot_be_read_can_undo_the_change(error):
+    assert await undo(error, recorded("rolled-back")[1]) is Undo.UNKNOWN
+
+
+async def test_an_application_that_does_not_list_the_object_is_not_its_owner():
+    application, route = recorded("rolled-back")
+    assert await undo(application | {"status": {}}, route) is None
+
+
+async def test_the_instance_label_of_a_helm_chart_causes_no_request():
+    route, client = discovered_canary.routes("shop", 25), Client({})
+    route["metadata"]["labels"] = {"app.kubernetes.io/instance": "web"}
+    assert (await find_field_owner(client, route, WEIGHT), client.reads) == (None, 0)
+
+
+IGNORE = {"ignore": [{"paths": ["/spec/http"], "target": {"kind": "(VirtualService|HTTPRoute)", "name": "summit-.*"}}]}
+
+
+@pytest.mark.parametrize(
+    ("tool", "spec", "annotations", "expected"),
+    [
+        (KUSTOMIZATION, {}, {}, Undo.BY_ITSELF),
+        (KUSTOMIZATION, {"suspend": True}, {}, Undo.AT_NEXT_SYNC),
+        (KUSTOMIZATION, IGNORE, {}, Undo.NEVER),
+        (KUSTOMIZATION, {"ignore": [{"paths": ["/spec"], "target": {"labelSelector": "a=b"}}]}, {}, Undo.BY_ITSELF),
+        (KUSTOMIZATION, {}, {"kustomize.toolkit.fluxcd.io/reconcile": "disabled"}, Undo.NEVER),
+        (KUSTOMIZATION, {}, {"kustomize.toolkit.fluxcd.io/ssa": "IfNotPresent"}, Undo.NEVER),
+        (HELM_RELEASE, {}, {}, Undo.BY_ITSELF),
+        (HELM_RELEASE, {"driftDetection": {"mode": "warn"}}, {}, Undo.AT_NEXT_SYNC),
+        (HELM_RELEASE, {"driftDetection": {"mode": "enabled", **IGNORE}}, {}, Undo.AT_NEXT_SYNC),
+        (HELM_RELEASE, {}, {"helm.toolkit.fluxcd.io/driftDetection": "disabled"}, Undo.AT_NEXT_SYNC),
+    ],
+)
+async def test_rules_of_flux(tool, spec, annotations, expected):
+    owner, route = tool.owner("shop"), discovered_canary.routes("shop", 25, annotations=annotations)
+    owner["spec"] |= spec
+    route["metadata"] |= tool.metadata("shop")
+    assert await undo(owner, route) is expected
+
+
+@pytest.mark.parametrize("kind", ["Application", "ApplicationSet"])
+@pytest.mark.parametrize(("annotations", "count"), [({}, 1), ({"pullback.dev/stage-driver": "true"}, 0)])
+def test_doctor_finds_an_ignored_weight_in_files(tmp_path, kind, annotations, count):
+    spec = recorded("ignored-weight")[0]["spec"]
+    owner = APPLICATION.owner("shop") | {
+        "kind": kind,
+        "spec": spec if kind == "Application" else {"template": {"spec": spec}},
+    }
+    documents = [
+        owner,
+        discovered_canary.destination_rule("shop"),
+        discovered_canary.routes("shop", 25, annotations=annotations),
+    ]
+    (tmp_path / "all.yaml").write_text(yaml.safe_dump_all(documents))
+    report = engine.examine_files([tmp_path], examination.build_context(Settings()))
+    assert [one.id for one in report.findings].count("gitops/ignored-weight") == count
