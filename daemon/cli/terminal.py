@@ -18,7 +18,7 @@ from types import TracebackType
 from typing import Any, Self, TextIO
 
 from daemon.compat import names
-from daemon.parsing import _yaml_writer, text
+from daemon.parsing import text
 
 _captured: ContextVar[list[str] | None] = ContextVar("captured", default=None)
 _error_prefix = ""
@@ -68,6 +68,8 @@ def print_document(document: Any, output: str, *, table: str) -> None:
     elif output == "json":
         sys.stdout.write(json.dumps(names.OUTPUT.add_old_keys(document), indent=2) + "\n")
     elif output == "yaml":
+        from daemon.parsing import _yaml_writer  # noqa: PLC0415 - most calls do not need it
+
         sys.stdout.write(_yaml_writer.dump(names.OUTPUT.add_old_keys(document), sort_keys=False))
     else:
         print_text(table)

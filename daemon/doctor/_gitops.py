@@ -11,9 +11,11 @@ from daemon.doctor.examination import Finding
 from daemon.kubernetes import _gitops, _ignore_rules
 from daemon.kubernetes._gitops_fields import FieldOwners, find_weight_fields
 from daemon.model._field_owner import FieldOwner, Undo
-from daemon.model.canary import Canary, Controller
+from daemon.model.canary import Canary
+from daemon.model.resources import ROLLOUTS
 from daemon.model.rollback_status import FollowUpKind
 from daemon.model.route import Route
+from daemon.rollouts.controllers import controller_of
 from daemon.routing.kind import mapping
 
 _AT_ONCE = 8
@@ -91,7 +93,7 @@ def _examine_replicas(canary: Canary, owner: FieldOwner | None) -> Finding | Non
     """If the weight is in Git, the replicas belong there too."""
     if owner is None or not owner.undoes or _has_weight_in_git(canary):
         return None
-    writer = "Flagger" if canary.controller is Controller.FLAGGER else "Pullback"
+    writer = canary.controller if canary.has_controller else "Pullback"
     return examination.warn(
         "gitops/undone-replicas", f"cluster {owner.target} spec.replicas",
         owner.describe(f"each scale-down of the canary by {writer}"), "a failed version has no pods",
@@ -126,7 +128,7 @@ def _describe_rule(canary: Canary, owner: FieldOwner, group: str, fields: tuple[
         place = f"spec.template of {owner.defined_by}"
     elif owner.defined_by:
         place = f"the manifest of {owner.owner} that {owner.defined_by} deploys"
-    has_rollout = canary.controller is Controller.ARGO
+    has_rollout = controller_of(canary).traits.resource == ROLLOUTS
     return (
         f"in {place}, {drift.describe_ignore_rule(owner.owner, owner.target, group, fields, has_rollout=has_rollout)}"
     )

@@ -11,10 +11,11 @@ from daemon.kubernetes.adapters import ADAPTERS
 from daemon.kubernetes.client import KubernetesClient
 from daemon.model import _field_owner
 from daemon.model._field_owner import FieldOwner
-from daemon.model.canary import Canary, Controller
+from daemon.model.canary import Canary
 from daemon.model.resources import DEPLOYMENTS, ROLLOUTS, SERVICES, Resource
 from daemon.model.route import Route
 from daemon.ownership import USER
+from daemon.rollouts.controllers import controller_of
 from daemon.routing import routes
 from daemon.routing.kinds import ROUTE_KINDS
 
@@ -53,19 +54,19 @@ class FieldOwners:
 
     async def of_replicas(self, canary: Canary) -> FieldOwner | None:
         """Argo Rollouts scales its own ReplicaSets."""
-        if canary.controller is Controller.ARGO or not canary.workload:
+        if controller_of(canary).traits.revision_label or not canary.workload:
             return None
         return await self.of_field(DEPLOYMENTS, canary.workload_namespace, canary.workload, "/spec/replicas")
 
     async def of_pause(self, canary: Canary) -> FieldOwner | None:
         """The pause of all other canaries is an annotation, which Git does not state."""
-        if canary.controller is not Controller.ARGO:
+        if controller_of(canary).traits.resource != ROLLOUTS:
             return None
         return await self.of_field(ROLLOUTS, canary.ref.namespace, canary.ref.name, "/spec/paused")
 
     async def of_selectors(self, canary: Canary) -> list[FieldOwner]:
         """Argo Rollouts adds the revision to the selectors of its Services."""
-        if canary.controller is not Controller.ARGO:
+        if not controller_of(canary).traits.revision_label:
             return []
         services = sorted(one.key for one in canary.backends.canary | canary.backends.stable if not one.subset)
         return list(filter(None, [await self.of_field(SERVICES, *one, "/spec/selector") for one in services]))

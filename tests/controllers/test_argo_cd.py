@@ -295,9 +295,10 @@ async def test_with_the_advice_of_doctor_a_server_side_apply_leaves_the_selector
     findings = await release.examine()
     for name in ("gitops/undone-weight", "gitops/undone-selector"):
         apply_rule(release.spec, findings[name]["fix"])
-    await release.until_synced()
     await release.deploy("v2")
-    await release.until_synced()
+    await release.commit()
+    resources = (await release.until_application(bool))["status"]["resources"]
+    assert {one["status"] for one in resources if one["kind"] in {"Service", "VirtualService"}} == {"Synced"}
     assert (release.percent("v2"), list(await release.examine())) == (25, ["gitops/weight"])
 
 
