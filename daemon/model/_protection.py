@@ -11,7 +11,8 @@ import functools
 import json
 from typing import Any, NamedTuple
 
-from daemon.model.canary import Canary, Controller
+from daemon.model.canary import Canary
+from daemon.model.resources import FLAGGER_CANARY
 from daemon.parsing import formats, json_reader
 from daemon.parsing.text import truncate_line
 
@@ -140,6 +141,6 @@ def _examine_controller(canary: Canary) -> Link | None:
     if canary.skips_analysis and canary.analysis_skipped is None:
         text = "skipAnalysis is true, so Flagger promotes each revision at once"
         return Link(False, text, "remove skipAnalysis from the Canary")
-    if canary.controller is Controller.FLAGGER and "rollback" not in canary.webhook_types:
+    if canary.object_kind == FLAGGER_CANARY and "rollback" not in canary.webhook_types:
         return Link(False, "Flagger has no rollback webhook to Pullback", protect_command(canary))
     return None

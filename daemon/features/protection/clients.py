@@ -17,7 +17,7 @@ from daemon.kubernetes.status_fields import read_list, read_mapping, read_text
 from daemon.model._protection import Link, protect_command
 from daemon.model.alert import LabelNames, PolicyRule
 from daemon.model.alert_delivery import PollSelection
-from daemon.model.canary import Canary, Controller
+from daemon.model.canary import Canary
 from daemon.model.measurements import SOURCE_SEPARATOR
 from daemon.model.resources import ROLLBACKS, ROLLOUTS
 from daemon.ownership import DAEMON
@@ -201,7 +201,7 @@ class _WritePermission:
             return Link(False, "this is a dry run", "remove config.rollback.dry_run from the values of the chart")
         namespace = canary.ref.namespace
         needed = {("create", ROLLBACKS.group, ROLLBACKS.plural, namespace)}
-        if canary.controller is Controller.ARGO:
+        if canary.object_kind.kind == ROLLOUTS.kind:
             needed.add(("patch", ROLLOUTS.group, f"{ROLLOUTS.plural}/status", namespace))
         for route in self.store.own_routes(canary):
             resource = ROUTE_KINDS[route.ref.kind].resources[0]

@@ -7,12 +7,13 @@ providers accept each one once.
 import asyncio
 import base64
 import contextlib
+import datetime
+import email.utils
 import json
 import os
 import pathlib
 import ssl
 import tempfile
-import time
 from collections.abc import Iterator, Mapping
 from typing import Any
 
@@ -22,23 +23,25 @@ import yaml
 from daemon import errors
 from daemon.clients import http_responses
 from daemon.kubernetes.transport.kubeconfig import Context
+from daemon.parsing import _yaml_writer
 
 _EARLY_SECONDS = 10
 _TIMEOUT = aiohttp.ClientTimeout(total=30)
 
 
 class OidcToken:
-    """Renews the ID token when it expires, and stores both new tokens in the kubeconfig."""
+    """Renews the ID token when the clock of the API server passes its expiry, and stores the new tokens."""
 
     def __init__(self, context: Context) -> None:
         self._file = pathlib.Path(context.user_file)
         self._user = context.user_name
         self._token = str((context.user["auth-provider"].get("config") or {}).get("id-token") or "")
+        self._is_expired = not self._token
         self._renewal: asyncio.Task[None] | None = None
 
     async def read_token(self) -> str:
         """Raises Unavailable."""
-        if not _is_valid(self._token):
+        if self._is_expired:
             if self._renewal is None or self._renewal.done():
                 self._renewal = asyncio.create_task(self._renew())
             await asyncio.shield(self._renewal)  # a cancelled request must not lose the new refresh token
@@ -46,6 +49,11 @@ class OidcToken:
 
     def observe(self, response: aiohttp.ClientResponse) -> None:
         """Like kubectl, it does not renew a token that the API server refuses before its expiry."""
+        try:
+            now = email.utils.parsedate_to_datetime(response.headers.get("Date", ""))
+            self._is_expired = not _is_valid(self._token, now)
+        except ValueError:
+            self._is_expired = response.status == 401
 
     async def _renew(self) -> None:
         try:
@@ -53,10 +61,10 @@ class OidcToken:
                 document = yaml.safe_load(self._file.read_bytes())
                 user = next(one["user"] for one in document["users"] if one["name"] == self._user)
                 config = user["auth-provider"]["config"]
-                if not _is_valid(str(config.get("id-token") or "")):  # else another program has renewed it
+                if str(config.get("id-token") or "") == self._token:  # else another program has renewed it
                     config |= await _request_tokens(config, self._file.parent)
-                    _replace(self._file.resolve(), yaml.safe_dump(document, sort_keys=False))
-                self._token = config["id-token"]
+                    _replace(self._file.resolve(), _yaml_writer.dump(document, sort_keys=False))
+                self._token, self._is_expired = config["id-token"], False
         except (aiohttp.ClientError, OSError, ValueError) as error:
             raise errors.Unavailable(f"auth-provider oidc: cannot renew the token: {_describe(error)}") from error
         except (LookupError, StopIteration, TypeError, yaml.YAMLError):
@@ -70,10 +78,10 @@ def _describe(error: Exception) -> str:
     return http_responses.describe(error) if isinstance(error, aiohttp.ClientError) else str(error) or "timeout"
 
 
-def _is_valid(token: str) -> bool:
+def _is_valid(token: str, now: datetime.datetime) -> bool:
     try:
         claims = json.loads(base64.urlsafe_b64decode(token.split(".")[1] + "=="))
-        return float(claims["exp"]) > time.time() + _EARLY_SECONDS
+        return float(claims["exp"]) > now.timestamp() + _EARLY_SECONDS
     except (LookupError, TypeError, ValueError):
         return False
 

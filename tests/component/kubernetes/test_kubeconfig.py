@@ -44,6 +44,8 @@ async def server(certificate, tmp_path, monkeypatch):
     async def echo(request):
         if request.path.startswith("/idp/"):
             return await provide(request)
+        if request.headers.get("Authorization") == f"Bearer {jwt(1)}":
+            return web.Response(status=401)
         seen = {name.lower(): request.headers.getall(name) for name in request.headers}
         seen |= {"path": request.path, "certificate": bool(request.transport.get_extra_info("peercert"))}
         return web.json_response(seen, status=statuses.pop(0) if statuses else 200, headers={"Retry-After": "1"})
@@ -167,7 +169,7 @@ async def test_the_refresh_token_stays_here_without_trust_or_a_way_to_store_the_
     server.write("a", oidc(server, **({"idp-certificate-authority": "cert.pem"} if is_locked else {})))
     if is_locked:
         (tmp_path / "a.lock").touch()
-    with pytest.raises(errors.ConfigurationError, match=r"oidc.*a\.lock" if is_locked else "oidc.*(?i:certificate)"):
+    with pytest.raises(errors.Unavailable, match=r"oidc.*a\.lock" if is_locked else "oidc.*(?i:certificate)"):
         await ask_with_pullback()
     assert (server.refreshed, (tmp_path / "a.lock").exists()) == ([], is_locked)
 
