@@ -22,7 +22,12 @@ async def release_twice(shop, name, signals):
     assert f"Protected by {signals}" in (await shop.protect(name))[1]
     await shop.deploy(name, "v2", errors=0.2)
     await shop.until(lambda: shop.applications[name].at_zero and shop.phase(name) in {"Failed", "Degraded"})
-    if not shop.applications[name].is_rollout:
+    if shop.applications[name].is_rollout:
+        # The abort of an active rollback can still hit a revision that follows within a second.
+        records = (key for key in shop.objects if key.startswith(f"Rollback/{name}-"))
+        record = next(records)
+        await shop.until(lambda: shop.objects[record].get("status", {}).get("phase") == "Completed")
+    else:
         await shop.setup.merge(collection("Canary"), name, {"spec": {"analysis": {"stepWeights": [50, 60]}}})
     await shop.deploy(name, "v3")
     await shop.until(lambda: {version_of(one) for one in shop.find_pods(name, stable=True)} == {"v3"})
