@@ -162,12 +162,8 @@ class GitRelease(RealRelease):
         revision = await asyncio.to_thread(self._push)
         if self._layout == "parent":
             await self._sync(f"{self.namespace}-parent", revision)
-        await self.until_application(lambda one: one["spec"].get("ignoreDifferences") == self._rules)
+        await self.until_application(lambda one: _count_rules(one["spec"]) == _count_rules(self.spec))
         await self._sync(self.namespace, revision)
-
-    @property
-    def _rules(self):
-        return self.spec.get("ignoreDifferences")
 
     def _push(self):
         application = _own(ARGO_API, "Application", self.namespace, spec=self.spec)
@@ -278,6 +274,11 @@ async def _until_text(text, read):
             return
         await asyncio.sleep(1)
     raise AssertionError(found)
+
+
+def _count_rules(spec):
+    """The rules themselves differ, because Argo CD removes their empty fields."""
+    return len(spec.get("ignoreDifferences", ()))
 
 
 def _path(name):
