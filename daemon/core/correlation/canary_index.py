@@ -206,7 +206,9 @@ class CanaryIndex:
             description += f" in namespace {best[0].namespace}"
         exact = {hit.reference.kind for hit in hits if hit.sides.get(identity.ref) is Side.CANARY}
         has_own_label = any(
-            (label, subject.own_labels.get(label)) in identity.pod_labels for label, _ in identity.stable_labels
+            (label, subject.own_labels.get(label)) in identity.pod_labels
+            for label, _ in identity.stable_labels
+            if self.reader.kind(label) is None  # under Flagger, `app` names both the canary pods and the application
         )
         return (
             self._check_side(identity, subject, hits)

@@ -50,7 +50,7 @@ def test_only_evidence_about_its_own_pods_stops_the_undo_of_a_promotion(tmp_path
             assert await fire(release, canary=release.name) == "IGNORE revert-in-progress", "it has no traffic yet"
             await release.wait_for(lambda: release.weight == 25, within=300, every=1)
             assert await fire(release, since=since) == "IGNORE revert-in-progress"
-            assert await fire(release, service=release.name) == "IGNORE revert-in-progress"
+            assert await fire(release) == "IGNORE revert-in-progress"
             await release.wait_for(lambda: release.phase == "Succeeded", within=600, every=1)
 
     simulated_release.run(scenario, tmp_path, seed=0)
