@@ -235,7 +235,7 @@ GAUGES: Mapping[str, tuple[Sequence[str], str]] = {
     ),
     "pullback_canary_protection": (
         (*_CANARY, "state", "signals"),
-        "1 for the state of a canary that is or should be protected: protected, not protected or unknown.",
+        "1 for the state of the protection of a canary that is or should be protected.",
     ),
     "pullback_watch_age_seconds": (["kind"], "Seconds since a watch last received data."),
     "pullback_rollbacks_in_progress": ([], "Active rollbacks."),

@@ -65,6 +65,7 @@ FULL = dataclasses.replace(
     dropped_entries=3,
     opt_in_rules=(OriginalValue(samples.ROUTE, "http", 1, "", "backend", 0, {"c": 1}, {"d": 2}),),
     opt_in_version="17",
+    closed_rules=(OriginalValue(samples.ROUTE, "http", 0, "", "backend", 0, {"c": 3}, {"d": 4}),),
     finish=Finish(
         samples.after(8), (OriginalValue(samples.ROUTE, "http", 0, "", "backend", 0, {"a": 1}, {"b": 2}),), 3
     ),
