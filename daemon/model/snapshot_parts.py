@@ -50,6 +50,8 @@ class AbortFacts:
     """Why the API server refuses the abort. Empty if it does not."""
     ended_pause: bool = False
     """The abort has ended a pause of the controller."""
+    template: str = ""
+    """The pod template that the workload had when this replica first observed the abort."""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)

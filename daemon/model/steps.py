@@ -33,6 +33,8 @@ class AbortRollout:
     """Request that the canary's controller aborts the revision."""
 
     canary: CanaryRef
+    revision: str = dataclasses.field(default="", compare=False)
+    """The step is dropped if the canary has another revision by then."""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)

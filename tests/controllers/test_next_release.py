@@ -1,9 +1,11 @@
 """What an alert does to the release after a promotion, and to pods whose labels Argo Rollouts sets."""
 
+import json
+
 import pytest
 
 from tests.controllers.drivers import DRIVERS
-from tests.controllers.real_release import NAME, now
+from tests.controllers.real_release import NAME, collection, now
 
 
 @pytest.mark.parametrize("name", ["argo-istio", "flagger-istio"])
@@ -35,3 +37,17 @@ async def test_the_labels_of_canary_metadata_decide_which_pods_an_alert_means(st
     assert await release.alert(canary="", app=NAME, tier="live") == "names-stable"
     assert await release.alert(canary="", app=NAME, role="preview") == "alert-fires"
     await release.until(lambda: release.percent("v1") == 100)
+
+
+async def test_a_fix_directly_after_the_abort_is_not_aborted(start):
+    release = await start(DRIVERS["argo-istio"])
+    await release.deploy("v2")
+    assert await release.alert() == "alert-fires"
+    await release.until(lambda: release.status(f"Rollout/{NAME}").get("phase") == "Degraded")
+
+    template = release.objects[f"Rollout/{NAME}"]["spec"]["template"]
+    fix = json.loads(json.dumps(template).replace("v2", "v3"))
+    await release._setup.merge(collection("Rollout"), NAME, {"spec": {"template": fix}}, manager="pipeline")
+
+    await release.until(lambda: release.percent("v3") == release.driver.weight and release.condition("Completed"))
+    assert not release.status(f"Rollout/{NAME}").get("abort")

@@ -126,7 +126,9 @@ class Executor:
         match step:
             case SetRouteToZero(patch, backends) | RestoreRoute(patch, backends):
                 self._store.put_route(await self._routes.write(patch, backends))
-            case AbortRollout(canary):
+            case AbortRollout(canary, revision):
+                if revision and (known := self._store.canary(canary)) and known.revision != revision:
+                    raise errors.Conflict(f"{canary} has revision {known.revision} now")
                 self._store.put_canary(await self._canaries.abort(canary))
             case RedirectService(canary, namespace, service, stable):
                 await self._fallback_client.redirect_service(canary, namespace, service, stable)

@@ -187,6 +187,8 @@ def _observe(rollback: ActiveRollback, cluster: CanarySnapshot, record: Rollback
     missing_since = (rollback.canary_missing_since or cluster.now) if cluster.canary is None else None
     if missing_since != rollback.canary_missing_since:
         rollback = replace(rollback, canary_missing_since=missing_since)
+    if cluster.canary and cluster.canary.abort_requested and cluster.workload and not rollback.abort.template:
+        rollback = replace(rollback, abort=replace(rollback.abort, template=cluster.workload.template_hash))
     if not rollback.request.revision:
         rollback = _add_revision(rollback, cluster)
     if record is not None and record.is_accepted and not record.is_finished:
@@ -258,7 +260,9 @@ def _add_abort(abort: AbortFacts, result: StepResult, snapshot: CanarySnapshot) 
     if result.error is not None:
         return _add_failed_abort(abort, result.error, snapshot.now, result.at)
     was_paused = snapshot.canary is not None and snapshot.canary.paused_in_controller
-    return AbortFacts(sent_at=result.at, ended_pause=abort.ended_pause or was_paused)
+    return replace(
+        abort, sent_at=result.at, failing_since=None, refused="", ended_pause=abort.ended_pause or was_paused
+    )
 
 
 def _add_failed_abort(

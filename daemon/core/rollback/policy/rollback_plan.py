@@ -104,9 +104,18 @@ def _abort_delay(snapshot: CanarySnapshot, canary: Canary) -> float | None:
     request, has_failed = snapshot.request, controller_of(canary).has_failed(canary)
     if request is None or not canary.abort_requested or (has_failed and snapshot.receives_no_traffic):
         return None
+    if _has_next_template(snapshot):
+        return None
     last = snapshot.abort.sent_at or request.decided_at
     pause = min(max((last - request.decided_at).total_seconds(), _MIN_ABORT_PAUSE), _MAX_ABORT_PAUSE)
     return max(0.0, pause - (snapshot.now - last).total_seconds())
+
+
+def _has_next_template(snapshot: CanarySnapshot) -> bool:
+    """Whether a fix is deployed that the controller's status does not name yet. Another abort would stop the fix."""
+    aborted, workload = snapshot.abort.template, snapshot.workload
+    is_changed = bool(aborted) and workload is not None and workload.template_hash != aborted
+    return is_changed and all(route.at_zero for route in snapshot.routes)
 
 
 def _plan_zero(snapshot: CanarySnapshot, canary: Canary, *, is_stable_ready: bool) -> list[Step]:
@@ -115,7 +124,7 @@ def _plan_zero(snapshot: CanarySnapshot, canary: Canary, *, is_stable_ready: boo
         return []
     controller = controller_of(canary)
     is_due = controller.needs_abort(canary, is_stable_ready=is_stable_ready) or _abort_delay(snapshot, canary) == 0
-    aborts = [AbortRollout(canary.ref)] if is_due else []
+    aborts = [AbortRollout(canary.ref, canary.revision)] if is_due and not _has_next_template(snapshot) else []
     routes = snapshot.routes if is_stable_ready and controller.wait_before_zero(snapshot, canary) is None else ()
     return [*aborts, *(SetRouteToZero(route.zero, canary.backends) for route in routes if route.zero is not None)]
 
