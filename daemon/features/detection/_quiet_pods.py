@@ -11,6 +11,8 @@ from daemon.model.measurements import MeasuredPod
 
 _MAX_PODS = 20
 """A proxy that still has the old routes sends requests to all pods, so some of them are enough."""
+_MIN_LIST_SECONDS = 1.0
+"""A list of pods that hangs delays the proof by no more than this, or than the count itself would."""
 
 
 class QuietPods:
@@ -24,8 +26,9 @@ class QuietPods:
     async def count_requests(self, canary: Canary, seconds: float) -> float | None:
         """The requests in the next ``seconds``. ``None`` if none is counted, but a pod cannot be read (invariant 8)."""
         try:
-            found = await self._pods.find_pods(canary, self._store.workload(canary), stable=False)
-        except errors.ExternalError:
+            async with asyncio.timeout(max(seconds, _MIN_LIST_SECONDS)):
+                found = await self._pods.find_pods(canary, self._store.workload(canary), stable=False)
+        except (errors.ExternalError, TimeoutError):
             return None
         pods: Sequence[MeasuredPod] = [pod for pod in found if pod.is_ready][:_MAX_PODS]
         counts = await asyncio.gather(*(self._count(pod, seconds) for pod in pods))
