@@ -234,7 +234,8 @@ async def test_a_new_leader_stores_the_evidence_before_it_scales_the_canary_down
     pod = {"metadata": {"name": "canary-1", "labels": template["metadata"]["labels"]}, "spec": template["spec"]}
     await setup.create(PODS, pod)
     api.faults.hang(resource="pods", verb="list", times=None)
-    async with running(cluster, tmp_path, evidence={"timeout": 30}) as daemon:
+    # The proof also lists the pods, and gives up first. The read for the evidence must still hang then.
+    async with running(cluster, tmp_path, evidence={"timeout": 30}, kubernetes={"timeout": 30}) as daemon:
         await daemon.alert(builders.webhook(builders.alert(setup.namespace, discovered_canary.NAME)))
         await setup.record("Proved")
     api.faults.clear()
