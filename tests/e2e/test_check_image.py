@@ -18,8 +18,9 @@ from aiohttp import web
 
 from daemon.model.gate import CheckState, ImageDigest
 from tests.support.servers.check_setup import build_target, run, run_failing, run_undecided, serving
-from tests.support.servers.real_registries import HTPASSWD, PASSWORD, USER, Started, docker_config
+from tests.support.servers.real_registries import HTPASSWD, PASSWORD, USER, Started, docker_config, program, registries
 
+__all__ = ["program", "registries"]
 pytestmark = pytest.mark.e2e
 
 

@@ -253,6 +253,23 @@ tests:
               description: "The gate confirm-promotion of podinfo has been closed for 4h 0m 15s, not counting soak times. `pullback status` shows the reason."
               runbook: "docs/runbook.md#pullbackgateclosed"
 
+  - name: a canary without protection is told once after ten minutes; a protected one is not
+    interval: 15s
+    input_series:
+      - {series: 'pullback_canary_protection{job="pullback", instance="a", namespace="shop", canary="podinfo", state="unprotected"}', values: "1x60"}
+      - {series: 'pullback_canary_protection{job="pullback", instance="b", namespace="shop", canary="podinfo", state="unprotected"}', values: "1x60"}
+      - {series: 'pullback_canary_protection{job="pullback", instance="a", namespace="shop", canary="cart", state="protected"}', values: "1x60"}
+    alert_rule_test:
+      - {eval_time: 9m45s, alertname: PullbackCanaryUnprotected, exp_alerts: []}
+      - eval_time: 10m
+        alertname: PullbackCanaryUnprotected
+        exp_alerts:
+          - exp_labels: {severity: ticket, job: pullback, namespace: shop, canary: podinfo}
+            exp_annotations:
+              summary: "Canary podinfo in shop is not protected"
+              description: "Pullback has had no evidence for ten minutes that it would roll back a failing release of podinfo. `pullback status` names the missing link."
+              runbook: "docs/runbook.md#pullbackcanaryunprotected"
+
   # The moments are seconds since the epoch, which is when these tests begin: 345600 s before it is four days ago at 0.
   - name: a drill that passed four days ago is told, once, whichever replica has read its record; a younger one is not
     interval: 15s
