@@ -256,8 +256,8 @@ tests:
   - name: a canary without protection is told once after ten minutes; a protected one is not
     interval: 15s
     input_series:
-      - {series: 'pullback_canary_protection{job="pullback", instance="a", namespace="shop", canary="podinfo", state="unprotected"}', values: "1x60"}
-      - {series: 'pullback_canary_protection{job="pullback", instance="b", namespace="shop", canary="podinfo", state="unprotected"}', values: "1x60"}
+      - {series: 'pullback_canary_protection{job="pullback", instance="a", namespace="shop", canary="podinfo", state="not protected"}', values: "1x60"}
+      - {series: 'pullback_canary_protection{job="pullback", instance="b", namespace="shop", canary="podinfo", state="not protected"}', values: "1x60"}
       - {series: 'pullback_canary_protection{job="pullback", instance="a", namespace="shop", canary="cart", state="protected"}', values: "1x60"}
     alert_rule_test:
       - {eval_time: 9m45s, alertname: PullbackCanaryUnprotected, exp_alerts: []}
