@@ -36,7 +36,7 @@ coverage: $(VENV)/installed  ## which lines the unit and component tests run
 	$(MAKE) test-quick ARGS='--cov --cov-report=term --cov-report=xml'
 
 test-slow: $(VENV)/installed   ## tests that take 30 seconds or more
-	PULLBACK_KILLS=200 $(PYTEST) -m 'slow and not real' $(ARGS)
+	PULLBACK_KILLS=200 $(PYTEST) -m 'slow and not real' -n 2 --dist worksteal $(ARGS)
 
 WITH_API_SERVER := assets=$$($(BIN)/python -m tests.support.cluster.real_programs) && KUBEBUILDER_ASSETS=$$assets
 
