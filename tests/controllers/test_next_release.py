@@ -47,7 +47,7 @@ async def test_a_fix_directly_after_the_abort_is_not_aborted(start):
 
     template = release.objects[f"Rollout/{NAME}"]["spec"]["template"]
     fix = json.loads(json.dumps(template).replace("v2", "v3"))
-    await release._setup.merge(collection("Rollout"), NAME, {"spec": {"template": fix}}, manager="pipeline")
+    await release.setup.merge(collection("Rollout"), NAME, {"spec": {"template": fix}}, manager="pipeline")
 
     await release.until(lambda: release.percent("v3") == release.driver.weight and release.condition("Completed"))
     assert not release.status(f"Rollout/{NAME}").get("abort")
