@@ -7,6 +7,7 @@ from weakref import WeakValueDictionary
 
 from daemon import errors, protocols
 from daemon.concurrency import _conflicts
+from daemon.core.cluster import _answers
 from daemon.core.cluster.store import Store
 from daemon.model.canary import CanaryRef
 from daemon.model.revision import CanaryRevision
@@ -47,7 +48,7 @@ class RecordUpdater:
             written = await self._rollback_client.update_status(
                 ref.namespace, name, patch, resource_version=record.resource_version
             )
-            self._store.put_record(written)
+            _answers.put_unless_deleted(self._store, written)
             return written
 
         async with self._locks.get(ref, name):
@@ -56,7 +57,7 @@ class RecordUpdater:
                 read_store=lambda: self._store.record(ref, name),
                 write=write,
                 read=lambda: self._rollback_client.read(ref.namespace, name),
-                put=self._store.put_record,
+                put=lambda record: _answers.put_unless_deleted(self._store, record),
             )
 
 

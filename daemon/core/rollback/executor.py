@@ -11,6 +11,7 @@ from daemon import errors, protocols
 from daemon.compat import _core, _old_calls
 from daemon.concurrency import _conflicts
 from daemon.concurrency._rank import Rank, ranked
+from daemon.core.cluster import _answers
 from daemon.core.cluster.store import Store
 from daemon.model.rollback import Rollback, StatusPatch
 from daemon.model.route import RouteRef
@@ -137,7 +138,7 @@ class Executor:
             case CreateRollback(record):
                 self._store.put_record(await self._rollback_client.create(record))
             case UpdateRollback(record, status_patch):
-                self._store.put_record(await self._update_record(record, status_patch))
+                _answers.put_unless_deleted(self._store, await self._update_record(record, status_patch))
             case AddAlertPause(canary, pause):
                 self._store.put_canary(await self._canaries.add_alert_pause(canary, pause))
             case RemoveAlertPause(canary, fingerprints, resolved):
@@ -186,7 +187,7 @@ class Executor:
             elif isinstance(step, UpdateRollback):
                 record = await self._rollback_client.read(step.rollback.namespace, step.rollback.name)
                 if record is not None:
-                    self._store.put_record(record)
+                    _answers.put_unless_deleted(self._store, record)
         except errors.ExternalError:
             return  # the informer delivers the new version, too
 

@@ -12,6 +12,7 @@ from collections.abc import AsyncIterator, Callable, Mapping
 from typing import Protocol
 
 from daemon import errors, protocols
+from daemon.core.cluster import _answers
 from daemon.core.cluster.record_updater import RevisionUpdater
 from daemon.core.cluster.store import Store
 from daemon.core.leader.election import Leadership
@@ -246,7 +247,7 @@ class ButtonService:
             _require_active(latest)
             return await self._connect(user).request_release(latest, reason)
 
-        self._store.put_record(await user_actions.retry_conflicts(attempt, "Rollback"))
+        _answers.put_unless_deleted(self._store, await user_actions.retry_conflicts(attempt, "Rollback"))
 
     async def _approve(self, record: CanaryRevision, user: str, reason: str) -> str:
         """Returns the answer that the gate gives now."""

@@ -13,6 +13,7 @@ import aiohttp
 import pytest
 
 from daemon.core.rollback.policy import correction_rate
+from daemon.kubernetes.rollback_client import KubernetesRollbackClient
 from daemon.sandbox.kubernetes_api import KubernetesApi
 from tests.support.builders import objects as builders
 from tests.support.cluster.api import CRDS, Cluster
@@ -178,6 +179,31 @@ async def test_deletion_of_the_record_ends_the_hold(cluster: Cluster, setup: Can
         await asyncio.sleep(0.7)
 
         assert await setup.weights() == [70, 30]
+
+
+async def test_the_late_answer_to_an_update_does_not_bring_a_deleted_record_back(cluster, setup, tmp_path, monkeypatch):
+    update_status, deleted = KubernetesRollbackClient.update_status, asyncio.Event()
+
+    async def answer_after_the_deletion(*arguments, **options):
+        record = await update_status(*arguments, **options)
+        if record.phase == "Proved":
+            await deleted.wait()
+        return record
+
+    monkeypatch.setattr(KubernetesRollbackClient, "update_status", answer_after_the_deletion)
+    await setup.add_canary(weight=25)
+    async with running(cluster, tmp_path) as daemon:
+        record = await roll_back(daemon, setup)
+        await setup.delete(ROLLBACKS, record["metadata"]["name"])
+
+        async def is_gate_open() -> bool:
+            return (await daemon.hook("pre-rollout", builders.hook(setup.namespace)))[0] == 200
+
+        await asyncio.sleep(0.3)  # the watch reports the deletion first
+        deleted.set()
+        await asyncio.sleep(0.3)
+
+        await eventually(is_gate_open, within=10)
 
 
 async def test_a_restarted_daemon_continues_the_hold(cluster: Cluster, setup: CanarySetup, tmp_path: Path) -> None:
