@@ -70,7 +70,7 @@ async def test_each_step_names_the_rank_of_its_write():
     ranks = {}
 
     def write(name):
-        return AsyncMock(side_effect=lambda *_, **__: ranks.update({name: _rank.CURRENT.get().name}))
+        return AsyncMock(side_effect=lambda *_, **__: ranks.update({name: _rank.CURRENT.get().name}) or PLANNED)
 
     executor = Executor(
         store=SimpleNamespace(put_canary=print, put_record=print, record=lambda *_: PLANNED),
