@@ -5,12 +5,13 @@ The daemon reads these annotations. RBAC decides who may write them.
 
 import argparse
 import asyncio
+import datetime
 from typing import Any
 
 from daemon import errors
 from daemon.cli import _gitops, arguments, cluster, terminal
 from daemon.cli.cluster import AnnotationChange, CanaryReading
-from daemon.core.rollback.policy import messages
+from daemon.core.rollback.policy import _lasting_pause, messages
 from daemon.features.actions import user_actions
 from daemon.features.gates.policy import stages
 from daemon.features.helm import policy as helm_follow_up
@@ -90,10 +91,10 @@ async def _resume(settings: Settings, ref: CanaryRef, *, end_alert_pauses: bool,
 
         async def plan() -> AnnotationChange:
             canary = await cluster.read_canary(settings, client, ref)
-            ended = [*_PAUSE] if canary.paused else []
+            changes: dict[str, str | None] = dict.fromkeys(_PAUSE if canary.paused else ())
             if end_alert_pauses:
-                ended += [annotations.ALERT_PAUSE_PREFIX + one.fingerprint for one in canary.alert_pauses]
-            return AnnotationChange(canary, _with_reason(dict.fromkeys(ended), reason))
+                changes |= _lasting_pause.end_by_hand(canary, datetime.datetime.now(datetime.UTC))
+            return AnnotationChange(canary, _with_reason(changes, reason))
 
         change, canary = await cluster.change_annotations(client, plan)
     return {

@@ -37,6 +37,8 @@ class Rollout:
     replicas: int
     has_deployment: bool
     """A Deployment holds the pod template."""
+    rollback_window: int = 0
+    """``spec.rollbackWindow.revisions``."""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
@@ -55,6 +57,7 @@ class ControlFields(TypedDict):
     abort_requested: bool
     paused_in_controller: bool
     paused_by_other_client: bool
+    is_own_abort: bool
 
 
 @object_parser("Rollout")
@@ -103,7 +106,8 @@ def parse_rollout(document: Json) -> Rollout | None:
         **annotations.read(mapping(metadata.get("annotations"))),
     )
     replicas = read_count(spec.get("replicas", 1))
-    return Rollout(canary, strategy if is_canary else None, status, replicas, bool(deployment))
+    window = read_count(mapping(spec.get("rollbackWindow")).get("revisions"))
+    return Rollout(canary, strategy if is_canary else None, status, replicas, bool(deployment), window)
 
 
 def build_canary(rollout: Rollout, find_subsets: SubsetLookup, replica_sets: Mapping[str, ReplicaSet]) -> Canary:
@@ -124,6 +128,8 @@ def build_canary(rollout: Rollout, find_subsets: SubsetLookup, replica_sets: Map
         traffic = argo_traffic.read_canary_traffic(canary.ref.namespace, strategy, status, share)
         blocking = argo_traffic.find_blocking_fields(strategy, rollout.replicas)
         traffic = dataclasses.replace(traffic, blocking_fields=blocking)
+    if _is_in_rollback_window(rollout, replica_sets):
+        traffic = dataclasses.replace(traffic, is_in_rollback_window=True)
     return dataclasses.replace(
         canary,
         analysis_started_at=started_at,
@@ -175,17 +181,21 @@ def read_replica_set(document: Json) -> ReplicaSet | None:
 
 
 def read_control_fields(document: Json) -> ControlFields:
-    """``managedFields`` shows whose pause it is: the client that changes ``spec.paused`` owns the field."""
+    """``managedFields`` shows whose pause or abort it is: the client that changes a field owns it."""
     is_paused = bool(mapping(document.get("spec")).get("paused"))
-    entries = map(mapping, sequence(document["metadata"].get("managedFields")))
-    owners = (
-        one.get("manager") for one in entries if "f:paused" in mapping(mapping(one.get("fieldsV1")).get("f:spec"))
-    )
+    is_aborted = bool(mapping(document.get("status")).get("abort"))
     return {
-        "abort_requested": bool(mapping(document.get("status")).get("abort")),
+        "abort_requested": is_aborted,
         "paused_in_controller": is_paused,
-        "paused_by_other_client": is_paused and any(owner != FIELD_MANAGER for owner in owners),
+        "paused_by_other_client": is_paused and bool(_find_owners(document, "spec", "paused") - {FIELD_MANAGER}),
+        "is_own_abort": is_aborted and FIELD_MANAGER in _find_owners(document, "status", "abort"),
     }
+
+
+def _find_owners(document: Json, part: str, field: str) -> set[str]:
+    entries = map(mapping, sequence(document["metadata"].get("managedFields")))
+    owning = (one for one in entries if f"f:{field}" in mapping(mapping(one.get("fieldsV1")).get(f"f:{part}")))
+    return {text(one.get("manager")) for one in owning}
 
 
 def find_destination_rule(document: Json) -> tuple[str, str] | None:
@@ -193,6 +203,17 @@ def find_destination_rule(document: Json) -> tuple[str, str] | None:
     strategy = mapping(mapping(mapping(document.get("spec")).get("strategy")).get("canary"))
     name = text(argo_traffic.read_destination_rule(strategy).get("name"))
     return (document["metadata"].get("namespace", ""), name) if name else None
+
+
+def _is_in_rollback_window(rollout: Rollout, replica_sets: Mapping[str, ReplicaSet]) -> bool:
+    """Whether the revision is one of those just before the stable one. Only the age of the ReplicaSets counts."""
+    if not rollout.rollback_window:
+        return False
+    created = {revision: one.created_at for revision, one in replica_sets.items() if one.created_at}
+    current, stable = created.get(rollout.canary.revision), created.get(rollout.canary.promoted_revision)
+    if current is None or stable is None or current >= stable:
+        return False
+    return sum(current < one < stable for one in created.values()) < rollout.rollback_window
 
 
 def _read_added_labels(strategy: Json) -> tuple[tuple[str, str], ...]:

@@ -15,6 +15,7 @@ from daemon.kubernetes.adapters import ADAPTERS
 from daemon.kubernetes.client import KubernetesClient
 from daemon.kubernetes.flagger import ABSENT, SAVED_DEADLINE, read_canary
 from daemon.model import annotations as model_annotations
+from daemon.model.annotations import _write_resolved
 from daemon.model.canary import AlertPause, Approval, Canary, CanaryRef, ResolvedAlert
 from daemon.model.resources import CANARIES
 from daemon.ownership import Actor
@@ -49,9 +50,9 @@ class KubernetesCanaryClient:
         return await self._annotate(canary, {_pause_annotation(fingerprint): None for fingerprint in fingerprints})
 
     async def resolve_alert(self, canary: CanaryRef, resolved: ResolvedAlert, pauses: Sequence[str]) -> Canary:
-        value = f"{formats.format_time(resolved.starts_at)} {formats.format_time(resolved.resolved_at)}"
-        key = _pause_annotation(resolved.fingerprint, model_annotations.RESOLVED_ALERT_PREFIX)
-        return await self._annotate(canary, {key: value, **dict.fromkeys(map(_pause_annotation, pauses))})
+        _check_fingerprint(resolved.fingerprint)
+        ended = dict.fromkeys(map(_pause_annotation, pauses))
+        return await self._annotate(canary, {**_write_resolved(resolved), **ended})
 
     async def forget_resolved_alerts(self, canary: CanaryRef, fingerprints: Sequence[str]) -> Canary:
         keys = (model_annotations.RESOLVED_ALERT_PREFIX + fingerprint for fingerprint in fingerprints)
@@ -141,8 +142,12 @@ class KubernetesCanaryClient:
         return self._adapter(known).read_response(document, current)
 
 
-def _pause_annotation(fingerprint: str, prefix: str = model_annotations.ALERT_PAUSE_PREFIX) -> str:
+def _pause_annotation(fingerprint: str) -> str:
+    _check_fingerprint(fingerprint)
+    return model_annotations.ALERT_PAUSE_PREFIX + fingerprint
+
+
+def _check_fingerprint(fingerprint: str) -> None:
     # Fingerprints of Alertmanager are valid. The webhook parser replaces those of other senders.
     if not _FINGERPRINT.fullmatch(fingerprint):
         raise ValueError(f"{fingerprint!r} is not allowed in the name of an annotation")
-    return prefix + fingerprint

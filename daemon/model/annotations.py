@@ -188,6 +188,11 @@ def _read_resolved_alerts(annotations: Mapping[str, str]) -> Iterator[ResolvedAl
                 yield ResolvedAlert(key.removeprefix(RESOLVED_ALERT_PREFIX), starts_at, resolved_at)
 
 
+def _write_resolved(alert: ResolvedAlert) -> dict[str, str]:
+    value = f"{formats.format_time(alert.starts_at)} {formats.format_time(alert.resolved_at)}"
+    return {RESOLVED_ALERT_PREFIX + alert.fingerprint: value}
+
+
 def _read_staged_weight(annotations: Mapping[str, str]) -> tuple[str, float] | None:
     revision, _, value = str(annotations.get(STAGED_WEIGHT) or "").partition(" ")
     weight = _parse_percent(value) if revision else None

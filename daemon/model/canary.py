@@ -243,6 +243,8 @@ class ReportedTraffic:
     """Experiments that get requests. Each has at least one pod of its own, which can run the revision."""
     blocking_fields: tuple[str, ...] = ()
     """Fields of the strategy with which an abort stops at the weight of an earlier step."""
+    is_in_rollback_window: bool = False
+    """The controller skips the steps of this revision, and undoes each abort."""
 
 
 @dataclasses.dataclass(frozen=True)
@@ -359,6 +361,8 @@ class Canary:
     """``<hash of the tracked ConfigMaps>/<hash of the tracked Secrets>``. Empty if nothing is tracked."""
     stable_config_digests: str = ""
     """The same for the stable version. Empty if it is unknown."""
+    is_own_abort: bool = False
+    """Pullback has requested the abort, and not the controller or a person."""
 
     @property
     def has_controller(self) -> bool:

@@ -52,6 +52,7 @@ class AbortFacts:
     """The abort has ended a pause of the controller."""
     template: str = ""
     """The pod template that the workload had when this replica first observed the abort."""
+    ends_rollback_window: bool = False
 
 
 @dataclasses.dataclass(frozen=True, slots=True)

@@ -89,9 +89,14 @@ def _is_patched_by_helm(managed: object) -> bool:
 def _writers(managed: object, field: str) -> tuple[str, ...]:
     """The managers of ``field``, latest first. One manager can have several entries."""
     entries = [one for one in map(mapping, sequence(managed)) if _owns(mapping(one.get("fieldsV1")), field)]
-    entries.sort(key=lambda entry: text(entry.get("time")), reverse=True)
+    # The times are whole seconds. Within one, the client that has created the object is the earliest.
+    entries.sort(key=lambda entry: (text(entry.get("time")), not _has_created(entry)), reverse=True)
     names = (text(entry.get("manager")) for entry in entries)
     return tuple(dict.fromkeys(name for name in names if name))
+
+
+def _has_created(entry: Mapping[str, Any]) -> bool:
+    return "." in mapping(mapping(entry.get("fieldsV1")).get("f:spec"))
 
 
 def _owns(fields: Mapping[str, Any], path: str) -> bool:

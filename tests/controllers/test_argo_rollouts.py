@@ -232,18 +232,24 @@ async def test_zero_is_not_proved_while_an_experiment_has_a_weight(start):
     assert {percent for percent, written in release.history("v2") if written.get("status", {}).get("zeroedAt")} == {0}
 
 
-async def test_a_rollback_window_does_not_bring_a_rolled_back_version_back_unnoticed(start):
-    """Argo Rollouts promotes a ReplicaSet in the window as soon as its pods are ready, also after an abort."""
+async def test_a_rollback_window_does_not_bring_a_rolled_back_version_back(start):
+    """Argo Rollouts undoes the abort of a ReplicaSet in the window, and promotes it as soon as its pods are ready."""
     release = await start(Argo(spec={"rollbackWindow": {"revisions": 3}}))
     await release.deploy("v2")
     await release.command("rollback", "--reason", "errors")
     await release.deploy("v3")
     await release.promote("v3")
+    await release.until(lambda: not release.pods("v2"))
+    release.starts_pods, earlier = False, len(list(release.history("v2")))
 
     await release.driver.deploy(release, "v2")
 
     await release.until(lambda: len(release.of_kind("Rollback")) == 2 and release.condition("Completed"))
-    assert release.percent("v3") == 100 or release.of_kind("Rollback")[-1]["status"]["phase"] == "Failed"
+    release.starts_pods = True
+    await release.until(lambda: not release.pods("v2"))
+    assert {percent for percent, _ in list(release.history("v2"))[earlier:]} == {0}
+    assert (release.of_kind("Rollback")[-1]["status"]["phase"], release.percent("v3")) == ("Completed", 100)
+    assert "removes rollbackWindow" in release.condition("Zeroed")
 
 
 async def test_pods_that_stay_after_an_abort_get_no_requests_by_a_header_or_a_mirror(start):

@@ -7,11 +7,11 @@ import functools
 from collections.abc import Callable, Sequence
 
 from daemon import errors, protocols
-from daemon.core.rollback.policy import evaluation, preconditions, resolved_alerts, rollback_plan
+from daemon.core.rollback.policy import _lasting_pause, evaluation, preconditions, resolved_alerts, rollback_plan
 from daemon.core.rollback.policy.active_rollback import ActiveRollback, State
 from daemon.core.rollback.reconcile_state import ReconcileState
 from daemon.core.rollback.snapshot import SnapshotBuilder
-from daemon.model.alert import Alert, AlertSource, LabelNames, PolicyRule
+from daemon.model.alert import Alert, AlertAction, AlertSource, LabelNames, PolicyRule
 from daemon.model.annotations import MAX_ALERT_PAUSES
 from daemon.model.canary import CanaryRef
 from daemon.model.decision import CanarySnapshot, Decision, Reason, RollbackRequest, Verdict
@@ -207,11 +207,13 @@ def _gate_step(snapshot: CanarySnapshot, pending: PendingAlert, decision: Decisi
     canary, alert = snapshot.canary, pending.alert
     if not alert.firing:
         return resolved_alerts.plan_resolution(snapshot, alert, pending.rule, decision)
-    if canary is None or decision.verdict is Verdict.IGNORE:
-        return None
-    if len(canary.alert_pauses) >= MAX_ALERT_PAUSES:
-        return None  # the gate is closed already
-    pause = evaluation.build_pause(canary, alert, decision)
-    if pause in canary.active_alert_pauses:
+    if canary is None or len(canary.alert_pauses) >= MAX_ALERT_PAUSES:
+        return None  # with so many pauses, the gate is closed already
+    pause = None
+    if decision.verdict is not Verdict.IGNORE:
+        pause = evaluation.build_pause(canary, alert, decision)
+    elif decision.reason is Reason.NO_ACTIVE_CANARY and pending.rule.action is AlertAction.ROLLBACK:
+        pause = _lasting_pause.find_after_failure(snapshot, alert)
+    if pause is None or pause in canary.active_alert_pauses:
         return None
     return AddAlertPause(canary.ref, pause)

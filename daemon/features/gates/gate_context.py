@@ -8,12 +8,12 @@ from daemon import protocols
 from daemon.core.cluster.policy import revisions
 from daemon.core.cluster.store import Store
 from daemon.core.rollback.policy import preconditions
-from daemon.core.rollback.reconcile_state import ReconcileStates
+from daemon.core.rollback.reconcile_state import ReconcileState, ReconcileStates
 from daemon.core.rollback.snapshot import SnapshotBuilder
 from daemon.features.gates.check_runner import CheckRunner
 from daemon.features.gates.policy import gate_rules, stages
 from daemon.model.canary import Canary, Workload
-from daemon.model.decision import Decision, GateSnapshot
+from daemon.model.decision import CanarySnapshot, Decision, GateSnapshot
 from daemon.model.gate import CheckResult, CheckState, CheckStatus, CheckTarget, GateProfile, WebhookType
 from daemon.model.revision import CanaryRevision
 from daemon.rollouts.controllers import controller_of
@@ -97,6 +97,10 @@ class GateContext:
     def is_current(self, canary: Canary) -> bool:
         """Whether the cached objects of the canary are up to date."""
         return self._cache is None or self._cache.are_all_kinds_current(canary.ref.namespace, canary.workload_namespace)
+
+    def snapshot_of_rollback(self, state: ReconcileState) -> CanarySnapshot:
+        """It has the present routes. ``state`` lacks them while a pass waits for a slow record."""
+        return self._snapshots.build(state.ref, state)
 
     def _is_unreached(self, canary: Canary) -> bool:
         statuses = self._snapshots.route_statuses(canary)

@@ -271,7 +271,7 @@ class GateService:
             return closed_gate(refusal.verdict, refusal.reason, refusal.detail)
         state = self._states.get_or_create(canary.ref)
         request = state.request
-        if delay := _propagation.find_delay(canary, state.rollback, self._clock.now(), self._limits.propagation):
+        if delay := _propagation.find_delay(self.context.snapshot_of_rollback(state), self._limits.propagation):
             detail = f"the routes are at 0, and the pods stay for {delay:.0f} s more, until all proxies have the routes"
             return closed_gate(Verdict.ROLL_BACK, Reason.ROLLBACK_ACTIVE, detail)
         return GateAnswer(

@@ -17,7 +17,12 @@ from daemon.model.resources import DEPLOYMENT, DEPLOYMENTS, ROLLOUT_REPLICA_SETS
 from daemon.model.revision import PodTemplate, RevertState
 from daemon.ownership import Actor
 from daemon.parsing.lenient import mapping
-from daemon.rollouts.controllers.argo_rollouts import must_switch_service, select_stable
+from daemon.rollouts.controllers.argo_rollouts import (
+    _END_ROLLBACK_WINDOW,
+    _undoes_abort,
+    must_switch_service,
+    select_stable,
+)
 
 REQUEST_REPEATED = "pullback.dev/request-repeated"
 """Makes Argo Rollouts read the Rollout again. After each pass it overwrites its cache with its own last write, and so
@@ -111,10 +116,20 @@ class ArgoRolloutsAdapter:
     async def abort(self, canary: Canary) -> Json:
         if must_switch_service(canary):
             await self._switch_service(canary)
+        if _undoes_abort(canary):
+            await self._end_rollback_window(canary)
         if canary.abort_requested and not canary.paused_in_controller:
             return await self._repeat(canary, canary.resource_version)
         # Argo Rollouts removes an abort while promoteFull is set.
         return await self._instruct(canary, {"abort": True, "promoteFull": None})
+
+    async def _end_rollback_window(self, canary: Canary) -> None:
+        try:
+            await self._merge(canary, _END_ROLLBACK_WINDOW)
+        except errors.Rejected as error:
+            raise errors.Rejected(
+                f"Argo Rollouts undoes each abort until rollbackWindow is removed: {error}"
+            ) from error
 
     async def _switch_service(self, canary: Canary) -> None:
         namespace, name = canary.ref.namespace, canary.switched_service

@@ -9,8 +9,12 @@ import datetime
 from collections.abc import Iterable
 
 from daemon.core.correlation import versions
+from daemon.core.rollback.policy._own_pods import _LATE_ALERT
 from daemon.core.rollback.policy.resolved_alerts import _KEEP_SECONDS
-from daemon.model.canary import ANY_REVISION, AlertPause, Canary, CanaryPhase
+from daemon.model.alert import Alert
+from daemon.model.annotations import ALERT_PAUSE_PREFIX, _write_resolved
+from daemon.model.canary import ANY_REVISION, AlertPause, Canary, CanaryPhase, ResolvedAlert
+from daemon.model.decision import CanarySnapshot
 from daemon.model.rollback import Rollback
 from daemon.rollouts.controllers import controller_of
 
@@ -31,18 +35,46 @@ def recover(canary: Canary, record: Rollback, now: datetime.datetime) -> AlertPa
     return AlertPause(alert.fingerprint, alert.starts_at, ANY_REVISION, alert.labels.get("alertname", ""))
 
 
+def find_after_failure(snapshot: CanarySnapshot, alert: Alert) -> AlertPause | None:
+    """The pause of a critical alert that arrives when the controller has failed the revision already."""
+    canary, failed_at = snapshot.canary, snapshot.traffic.ended_at
+    if canary is None or canary.phase is not CanaryPhase.FAILED or failed_at is None:
+        return None
+    if snapshot.dry_run or alert.is_drill or alert.is_dry_run or versions.names_version(alert):
+        return None
+    pause = AlertPause(alert.fingerprint, alert.starts_at, ANY_REVISION, alert.name)
+    has_ended = alert.key in snapshot.alerts.resolved or canary.has_resolved(pause)
+    return None if has_ended or alert.starts_at > failed_at + _LATE_ALERT else pause
+
+
+def end_by_hand(canary: Canary, now: datetime.datetime) -> dict[str, str | None]:
+    """The annotations that end all pauses by alerts. The stored end keeps ``recover`` from writing one again."""
+    changes: dict[str, str | None] = {}
+    for pause in canary.alert_pauses:
+        changes[ALERT_PAUSE_PREFIX + pause.fingerprint] = None
+        if pause.revision == ANY_REVISION or not controller_of(canary).traits.uses_gates:
+            changes |= _write_resolved(ResolvedAlert(pause.fingerprint, pause.starts_at, now))
+    return changes
+
+
 def find_changes(canary: Canary, records: Iterable[Rollback]) -> tuple[AlertPause, ...]:
     """The pauses that need another revision, with that revision."""
     is_released = canary.phase is CanaryPhase.PROGRESSING and not (canary.abort_requested or canary.is_way_back)
     if not (canary.alert_pauses and is_released) or controller_of(canary).traits.uses_gates:
         return ()
     firing = [one for one in canary.alert_pauses if one.revision != canary.revision and not canary.has_resolved(one)]
-    causes = (one.alert for one in records if one.alert and not one.dry_run)
-    lasting = {one.fingerprint for one in causes if not versions.names_version(one)}
+    real = [one for one in records if not one.dry_run]
     changes = []
     for pause in firing:
         if pause.revision == ANY_REVISION and canary.pod_count:
             changes.append(dataclasses.replace(pause, revision=canary.revision))
-        elif pause.revision != ANY_REVISION and pause.fingerprint in lasting:
+        elif pause.revision != ANY_REVISION and any(_is_left_by(one, pause) for one in real):
             changes.append(dataclasses.replace(pause, revision=ANY_REVISION))
     return tuple(changes)
+
+
+def _is_left_by(record: Rollback, pause: AlertPause) -> bool:
+    """A warning from before a revision does not pause it. So an alert that is this old is a critical one."""
+    if record.alert is not None and record.alert.fingerprint == pause.fingerprint:
+        return not versions.names_version(record.alert)
+    return record.revision not in {"", pause.revision} and pause.starts_at <= record.started_at

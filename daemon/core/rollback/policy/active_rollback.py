@@ -189,6 +189,8 @@ def _observe(rollback: ActiveRollback, cluster: CanarySnapshot, record: Rollback
         rollback = replace(rollback, canary_missing_since=missing_since)
     if cluster.canary and cluster.canary.abort_requested and cluster.workload and not rollback.abort.template:
         rollback = replace(rollback, abort=replace(rollback.abort, template=cluster.workload.template_hash))
+    if cluster.canary and cluster.canary.traffic and cluster.canary.traffic.is_in_rollback_window:
+        rollback = replace(rollback, abort=replace(rollback.abort, ends_rollback_window=True))
     if not rollback.request.revision:
         rollback = _add_revision(rollback, cluster)
     if record is not None and record.is_accepted and not record.is_finished:

@@ -148,10 +148,11 @@ def is_zero_without_record(snapshot: CanarySnapshot, alert: Alert) -> bool:
     canary = snapshot.canary
     if canary is None or canary.is_removed or snapshot.promotion.is_finishing:
         return False
-    if canary.has_controller and not (controller_of(canary).has_failed(canary) and is_last_writer(snapshot.routes)):
+    is_own = canary.is_own_abort or is_last_writer(snapshot.routes)
+    if canary.has_controller and not (controller_of(canary).has_failed(canary) and is_own):
         return False
     # The record of the revision can lack the weights, too. Pullback owns the fields that it has just written.
-    ended_at = snapshot.traffic.ended_at or (snapshot.now if is_last_writer(snapshot.routes) else None)
+    ended_at = snapshot.traffic.ended_at or (snapshot.now if is_own else None)
     if ended_at is None:
         return False
     has_record = any(one.revision == canary.revision and not one.dry_run for one in snapshot.records)

@@ -2,9 +2,11 @@
 
 from __future__ import annotations
 
+import asyncio
 from pathlib import Path
 from typing import Any
 
+from daemon.core.rollback import failure_task
 from tests.support.builders.tenant_objects import to, virtual_service
 from tests.support.cluster.api import Cluster
 from tests.support.cluster.canary_setup import ROUTES, CanarySetup
@@ -81,3 +83,22 @@ async def test_a_canary_that_fails_after_a_rollback_by_an_alert_has_one_record(
         assert record["spec"]["trigger"] == "Alert"
         await system.restart()
         assert [one["metadata"]["uid"] for one in await setup.records()] == [record["metadata"]["uid"]]
+
+
+async def test_a_zero_of_another_replica_is_not_recorded_as_a_failure_by_the_criteria_of_flagger(
+    cluster, setup, tmp_path, monkeypatch
+):
+    """The other replica has written the routes, and its record is slow or lost."""
+    monkeypatch.setattr(failure_task, "_SLOW_RECORD_SECONDS", 3.0)
+    async with run_with_flagger(cluster, setup, tmp_path, hooks=("event",)) as system:
+        spec = (await system.simulator.routes())["spec"]
+        for backend, weight in zip(spec["http"][-1]["route"], (100, 0), strict=True):
+            backend["weight"] = weight
+        await asyncio.sleep(1)  # managedFields orders writers by whole seconds
+        await setup.merge(ROUTES, "podinfo", {"spec": spec}, manager="pullback")
+        system.simulator.stub.answers["rollback"] = 200
+        await system.tick_until("Failed")
+
+        record = await setup.record("Completed")
+
+        assert "no record says why Pullback had set it to 0%" in record["spec"]["reason"]

@@ -6,6 +6,7 @@ import json
 import pytest
 
 from daemon.core.rollback.policy import correction_rate
+from daemon.kubernetes import argo_rollouts
 from daemon.kubernetes.adapters import ADAPTERS
 from daemon.rollouts.controllers import CONTROLLERS
 from tests.example_controller.adapter import ExampleAdapter
@@ -101,6 +102,37 @@ async def test_blue_green_is_not_aborted_while_its_service_would_stay_at_the_new
         await eventually(is_aborted)
     stable = (await setup.get(ROLLOUTS, "cart"))["status"]["stableRS"]
     assert (await setup.get(services, "cart"))["spec"]["selector"] == {"rollouts-pod-template-hash": stable}
+
+
+@pytest.mark.parametrize(("revisions", "is_removed"), [(2, True), (1, False)])
+async def test_a_rollback_window_is_removed_only_if_it_would_undo_the_abort(
+    revisions, is_removed, cluster, setup, tmp_path, monkeypatch
+):
+    """One other ReplicaSet is newer than that of the canary, and older than the stable one."""
+    read, status = (
+        argo_rollouts.read_replica_set,
+        objects_at("rollback-argo-istio", "released")["Rollout/cart"]["status"],
+    )
+    days = {status["currentPodHash"]: 1, "between": 2, status["stableRS"]: 3}
+
+    def read_with_age(document):
+        created_at = f"2020-01-0{days[document['metadata']['labels'][argo_rollouts.POD_HASH]]}T00:00:00Z"
+        return read(document | {"metadata": document["metadata"] | {"creationTimestamp": created_at}})
+
+    monkeypatch.setattr(argo_rollouts, "read_replica_set", read_with_age)
+    await load(setup, "rollback-argo-istio")
+    await setup.merge(ROLLOUTS, "cart", {"spec": {"rollbackWindow": {"revisions": revisions}}})
+    stable = await setup.get(COLLECTIONS["ReplicaSet"], f"cart-{status['stableRS']}")
+    metadata = {"name": "cart-between", "labels": {argo_rollouts.POD_HASH: "between"}}
+    metadata["ownerReferences"] = stable["metadata"]["ownerReferences"]
+    await setup.create(COLLECTIONS["ReplicaSet"], stable | {"metadata": metadata})
+    async with running(cluster, tmp_path) as daemon:
+        await fire(daemon, setup)
+        zeroed = (await setup.record("Proved"))["status"]["conditions"][0]["message"]
+
+    rollout = await setup.get(ROLLOUTS, "cart")
+    assert rollout["status"]["abort"]
+    assert ("rollbackWindow" not in rollout["spec"], "removes rollbackWindow" in zeroed) == (is_removed, is_removed)
 
 
 async def test_a_refused_abort_escalates_at_once(cluster, setup, tmp_path):

@@ -10,6 +10,7 @@ from daemon.model.alert import LabelNames
 from daemon.model.canary import ANY_REVISION, CanaryPhase, Controller, ResolvedAlert
 from daemon.model.revision import EntryKind, RevisionPhase, TimelineEntry
 from daemon.model.rollback import RollbackPhase, Timeline, Trigger
+from daemon.model.snapshot_parts import TrafficFacts
 from daemon.model.steps import AddAlertPause, RemoveAlertPause
 from daemon.rollouts.controllers import controller_of
 from tests.support.builders import revision_samples, samples
@@ -170,3 +171,21 @@ def test_the_end_of_an_alert_is_stored_although_the_record_of_its_rollback_has_n
     decision = evaluation.evaluate_alert(snapshot, alert, samples.ROLLBACK, LabelNames())
     step = resolved_alerts.plan_resolution(snapshot, alert, samples.ROLLBACK, decision)
     assert step == RemoveAlertPause(samples.REF, (), ResolvedAlert(FINGERPRINT, alert.starts_at, snapshot.now))
+
+
+@pytest.mark.parametrize(
+    ("failed_at", "alert", "is_held"),
+    [(30, {}, True), (-400, {}, False), (None, {}, False), (30, {"labels": {"version": "v2"}}, False)],
+)
+def test_an_alert_about_a_release_that_has_failed_already_holds_the_fix(failed_at, alert, is_held):
+    traffic = TrafficFacts(ended_at=None if failed_at is None else samples.after(failed_at))
+    snapshot = samples.snapshot(canary=samples.canary(CanaryPhase.FAILED), traffic=traffic)
+    found = _lasting_pause.find_after_failure(snapshot, dataclasses.replace(samples.alert(), **alert))
+    assert (found is not None and found.revision == ANY_REVISION) is is_held
+
+
+@pytest.mark.parametrize(("failed_at", "is_kept"), [(100, True), (30, False)])
+def test_only_an_alert_from_before_a_failure_without_an_alert_outlasts_the_first_fix(failed_at, is_kept):
+    record = rolled_back("", alert=None, timeline=Timeline(started_at=samples.after(failed_at)))
+    canary = samples.canary(controller=Controller.ARGO, revision="rev4", pod_count=1, alert_pauses=(pause("rev3"),))
+    assert _lasting_pause.find_changes(canary, [record]) == ((pause(ANY_REVISION),) if is_kept else ())
