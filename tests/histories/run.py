@@ -28,6 +28,7 @@ from tests.support.simulation import network as simulation
 
 HISTORIES = 40
 FAULT_SECONDS = 80
+REVISIONS = "canaryrevisions.pullback.dev"
 
 
 @dataclasses.dataclass(frozen=True)
@@ -97,6 +98,7 @@ class Run:
         for resource in (ROUTES, ROLLBACKS, DEPLOYMENTS, CANARIES, ROLLOUTS, REPLICA_SETS):
             self.collections[resource] = api._storage.collection(api._resource(resource).key)
             self.collections[resource].listeners.add(functools.partial(self._handle_write, resource))
+        api._storage.collection(api._resource(REVISIONS).key).listeners.add(self._trace_revision)
 
     async def play(self, namespaces):
         for number, namespace in enumerate(namespaces):
@@ -114,7 +116,7 @@ class Run:
         await playing
         await self.replicas.close()
         failures = [
-            Failure(str(one), one.observer.violations, [_describe(*write) for write in one.observer.writes])
+            Failure(str(one), one.observer.violations, _trace(one.observer.writes))
             for one in self._histories.values()
             if one.observer.violations
         ]
@@ -143,6 +145,9 @@ class Run:
             change.previous and change.previous.value["metadata"]["generation"]
         ):
             self.start_pods_later(change.key)
+
+    def _trace_revision(self, change):
+        self._histories[change.key[0]].observer.check_write(REVISIONS, change)
 
     def start_pods_later(self, key):
         self.loop.call_later(self.loop.random.uniform(1, 6), self._start_pods, key, context=self._outside)
@@ -188,20 +193,33 @@ class Run:
         assert await self.poll(condition, within), f"not within {within} s: {what}"
 
 
-def _describe(at, writer, resource, change):
-    if isinstance(change, str):
-        return f"{at:7.2f} {resource} {change}"
-    value = change.stored.value
+def _trace(writes):
+    """Leaves out a write that changes none of the shown facts of its object."""
+    lines, shown = [], {}
+    for at, writer, resource, change in writes:
+        if isinstance(change, str):
+            lines.append(f"{at:7.2f} {resource} {change}")
+            continue
+        name, facts = f"{resource.partition('.')[0]}/{change.key[1]}", _describe(resource, change.stored.value)
+        if resource == ROUTES or shown.get(name) != facts:
+            lines.append(f"{at:7.2f} {writer or 'another client':14} {name} {facts}")
+        shown[name] = facts
+    return lines
+
+
+def _describe(resource, value):
     status, annotations = value.get("status", {}), value["metadata"].get("annotations", {})
     facts = {
         "shares": shares(value) if resource == ROUTES else None,
         "image": value.get("spec", {}).get("template", {}).get("spec", {}).get("containers", [{}])[0].get("image"),
-        **{name: value["spec"].get(name) for name in ("replicas", "paused")},
-        **{name: status.get(name) for name in ("phase", "abort", "readyReplicas")},
+        **{name: value["spec"].get(name) for name in ("replicas", "paused", "trigger")},
+        **{
+            name: status.get(name)
+            for name in ("phase", "abort", "readyReplicas", "configDigests", "stableConfigDigests")
+        },
         "pauses": [name[-4:] for name in annotations if name.startswith("paused-by.")] or None,
         "reason": status["conditions"][-1].get("reason")
         if resource == ROLLBACKS and status.get("conditions")
         else None,
     }
-    shown = json.dumps({name: one for name, one in facts.items() if one is not None})
-    return f"{at:7.2f} {writer or 'another client':14} {resource.partition('.')[0]}/{change.key[1]} {shown}"
+    return json.dumps({name: one for name, one in facts.items() if one is not None})

@@ -15,14 +15,20 @@ def mark(canary: Canary, revisions: Sequence[CanaryRevision], rollbacks: Collect
     """The canary with the current value of ``is_way_back``, and with what the records know of the stable version."""
     stable = canary.stable_config_digests or _find_stable_configs(canary, revisions)
     is_way_back = _was_replaced_last(canary, revisions, rollbacks) and not any(
-        one.revision == canary.revision
-        and one.checksum in {"", canary.checksum}
-        and not (one.dry_run or one.is_drill or one.released_by)
-        for one in rollbacks
+        _is_about(one, canary) and not (one.dry_run or one.is_drill or one.released_by) for one in rollbacks
     )
     if (is_way_back, stable) == (canary.is_way_back, canary.stable_config_digests):
         return canary
     return dataclasses.replace(canary, is_way_back=is_way_back, stable_config_digests=stable)
+
+
+def _is_about(record: Rollback, canary: Canary) -> bool:
+    """A record gets its checksum with its first status. Without one, an earlier record can be about other ConfigMaps."""
+    if record.revision != canary.revision or record.checksum not in {"", canary.checksum}:
+        return False
+    if record.checksum or record.timeline.zeroed_at or not canary.config_digests:
+        return True
+    return record.started_at >= (canary.analysis_started_at or record.started_at)
 
 
 def _find_stable_configs(canary: Canary, revisions: Sequence[CanaryRevision]) -> str:

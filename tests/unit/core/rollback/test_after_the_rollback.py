@@ -189,3 +189,13 @@ def test_only_an_alert_from_before_a_failure_without_an_alert_outlasts_the_first
     record = rolled_back("", alert=None, timeline=Timeline(started_at=samples.after(failed_at)))
     canary = samples.canary(controller=Controller.ARGO, revision="rev4", pod_count=1, alert_pauses=(pause("rev3"),))
     assert _lasting_pause.find_changes(canary, [record]) == ((pause(ANY_REVISION),) if is_kept else ())
+
+
+@pytest.mark.parametrize(("started_at", "is_way_back"), [(800, True), (950, False)])
+def test_an_earlier_record_without_a_checksum_does_not_block_the_undo_of_a_config_map(started_at, is_way_back):
+    canary, promoted = (
+        analysing("m1/s1", promoted_revision="rev2"),
+        config_release(PROMOTED, "m2/s1", "m1/s1", ["run 1"]),
+    )
+    paged = rolled_back("", timeline=Timeline(started_at=samples.after(started_at)))
+    assert _way_back.mark(canary, [promoted], [paged]).is_way_back is is_way_back
