@@ -35,7 +35,7 @@ test-quick: $(VENV)/installed  ## unit and component tests
 coverage: $(VENV)/installed  ## which lines the unit and component tests run
 	$(MAKE) test-quick ARGS='--cov --cov-report=term --cov-report=xml'
 
-test-slow: $(VENV)/installed   ## tests that take 30 seconds or more
+test-slow: $(VENV)/installed   ## long simulations, the CPU time of parsers, and tests that take 30 seconds or more
 	PULLBACK_KILLS=200 $(PYTEST) -m 'slow and not real' -n 2 --dist worksteal $(ARGS)
 
 WITH_API_SERVER := assets=$$($(BIN)/python -m tests.support.cluster.real_programs) && KUBEBUILDER_ASSETS=$$assets

@@ -5,10 +5,10 @@ The daemon reads these annotations. RBAC decides who may write them.
 
 import argparse
 import asyncio
-import datetime
 from typing import Any
 
 from daemon import errors
+from daemon.app.dependencies import Dependencies
 from daemon.cli import _gitops, arguments, cluster, terminal
 from daemon.cli.cluster import AnnotationChange, CanaryReading
 from daemon.core.rollback.policy import _lasting_pause, messages
@@ -93,7 +93,7 @@ async def _resume(settings: Settings, ref: CanaryRef, *, end_alert_pauses: bool,
             canary = await cluster.read_canary(settings, client, ref)
             changes: dict[str, str | None] = dict.fromkeys(_PAUSE if canary.paused else ())
             if end_alert_pauses:
-                changes |= _lasting_pause.end_by_hand(canary, datetime.datetime.now(datetime.UTC))
+                changes |= _lasting_pause.end_by_hand(canary, Dependencies().clock.now())
             return AnnotationChange(canary, _with_reason(changes, reason))
 
         change, canary = await cluster.change_annotations(client, plan)

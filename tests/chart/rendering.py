@@ -157,7 +157,7 @@ def _parsed(found: Mapping[str, str]) -> list[Manifest]:
     manifests = []
     for file, text in sorted(found.items()):
         if file.endswith(".yaml"):
-            manifests += [document for document in yaml.safe_load_all(text) if document is not None]
+            manifests += [document for document in yaml.load_all(text, yaml.CSafeLoader) if document is not None]
     return manifests
 
 

@@ -51,9 +51,8 @@ def worst_cases(sample: Any) -> Iterator[tuple[Path, int, str]]:
 
 
 # The parser of the settings is slow, and administrators control its input.
-@pytest.mark.parametrize(
-    "name", [*sorted(TARGETS.keys() - {"settings", "yaml"}), pytest.param("yaml", marks=pytest.mark.slow)]
-)
+@pytest.mark.slow
+@pytest.mark.parametrize("name", sorted(TARGETS.keys() - {"settings"}))
 def test_cpu_time_grows_linearly(name: str) -> None:
     target = TARGETS[name]
     slow = {

@@ -9,7 +9,8 @@ import pytest
 from tests.support.cluster.api import ROOT
 
 
-@pytest.mark.parametrize("seed", [0, *(pytest.param(seed, marks=pytest.mark.slow) for seed in range(1, 6))])
+@pytest.mark.slow
+@pytest.mark.parametrize("seed", range(6))
 def test_no_history_breaks_an_invariant(seed):
     command = [sys.executable, "-m", "tests.histories", "--seeds", str(seed)]
     environment = os.environ | {"PYTHONHASHSEED": "0"}

@@ -23,7 +23,7 @@ def mark(canary: Canary, revisions: Sequence[CanaryRevision], rollbacks: Collect
 
 
 def _is_about(record: Rollback, canary: Canary) -> bool:
-    """A record gets its checksum with its first status. Without one, an earlier record can be about other ConfigMaps."""
+    """A record gets its checksum with its first status. An earlier one without it can be about other ConfigMaps."""
     if record.revision != canary.revision or record.checksum not in {"", canary.checksum}:
         return False
     if record.checksum or record.timeline.zeroed_at or not canary.config_digests:

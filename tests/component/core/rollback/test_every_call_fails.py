@@ -37,7 +37,7 @@ FAULTS: dict[str, dict[str, Any]] = {
     "response lost": {"action": "lose"},
 }
 
-FAST_FAULTS = {"500", "409", "hangs", "response lost"}
+FAST_FAULTS = {"500", "response lost"}
 
 
 @pytest.fixture

@@ -11,6 +11,8 @@ import pytest
 from tests.support.simulation import simulated_release
 from tests.support.simulation.simulated_release import Release
 
+pytestmark = pytest.mark.slow
+
 SEEDS = range(2)
 MANY_SEEDS = range(100, 120)
 
@@ -267,19 +269,16 @@ def test_the_end_of_an_alert_outlives_the_replica_that_has_received_it(tmp_path:
     simulated_release.run(scenario, tmp_path, seed=0)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("seed", MANY_SEEDS)
 def test_a_failing_canary_is_set_to_zero_in_any_order_of_events(seed: int, tmp_path: Path) -> None:
     simulated_release.run(fail, tmp_path, seed)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("seed", MANY_SEEDS)
 def test_a_failing_canary_is_set_to_zero_despite_any_faults(seed: int, tmp_path: Path) -> None:
     simulated_release.run(fail_with_faults, tmp_path, seed)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("seed", MANY_SEEDS)
 def test_the_stage_driver_and_rollbacks_work_despite_any_faults(seed: int, tmp_path: Path) -> None:
     simulated_release.run_staged(promote_by_stages, tmp_path, seed)

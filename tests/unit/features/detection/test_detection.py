@@ -39,6 +39,7 @@ def test_at_most_one_of_1_000_healthy_releases_of_30_minutes_is_found_worse() ->
     ("canary_rate", "fault", "median", "p90"),
     [(50, 0.05, 5.0, 9.0), (50, 1.0, 2.0, 2.0), (10, 0.05, 21.0, 38.0), (10, 0.2, 5.5, 8.5), (1, 1.0, 10.0, 14.0)],
 )
+@pytest.mark.slow
 def test_power(canary_rate: float, fault: float, median: float, p90: float) -> None:
     """Seconds from the beginning of a fault that begins one minute after the canary's first request."""
     took = []
@@ -51,6 +52,7 @@ def test_power(canary_rate: float, fault: float, median: float, p90: float) -> N
 
 
 @pytest.mark.parametrize(("canary_rate", "share"), [(200, 0.1), (50, 0.2), (10, 0.1), (10, 0.2)])
+@pytest.mark.slow
 def test_the_estimated_time_is_that_of_simulated_releases(canary_rate: float, share: float) -> None:
     stable_rate = canary_rate * (1 - share) / share
     took = []

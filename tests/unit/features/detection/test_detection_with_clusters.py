@@ -11,9 +11,9 @@ from tests.support.traffic.traffic_models import FAULTS, LIMITS, MODELS, Traffic
 
 
 @pytest.mark.parametrize("model", MODELS)
-@pytest.mark.parametrize("seeds", [range(3), pytest.param(range(3, 70), marks=pytest.mark.slow)], ids=["few", "many"])
+@pytest.mark.parametrize("seeds", [range(1), pytest.param(range(1, 70), marks=pytest.mark.slow)], ids=["few", "many"])
 def test_healthy_releases_are_not_found_worse(model, seeds):
-    seeds = seeds[:15] if model in {"cold_cache", "rate_limit", "sticky_clients"} else seeds  # they need no rare seed
+    seeds = seeds[:17] if model in {"cold_cache", "rate_limit", "sticky_clients"} else seeds  # they need no rare seed
     assert [text for seed in seeds if (text := false_rollback(model, seed))] == []
 
 
