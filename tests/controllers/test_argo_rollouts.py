@@ -232,9 +232,10 @@ async def test_zero_is_not_proved_while_an_experiment_has_a_weight(start):
     assert {percent for percent, written in release.history("v2") if written.get("status", {}).get("zeroedAt")} == {0}
 
 
-async def test_a_rollback_window_does_not_bring_a_rolled_back_version_back(start):
+@pytest.mark.parametrize("router", ["istio", "blue-green"])
+async def test_a_rollback_window_does_not_bring_a_rolled_back_version_back(start, router):
     """Argo Rollouts undoes the abort of a ReplicaSet in the window, and promotes it as soon as its pods are ready."""
-    release = await start(Argo(spec={"rollbackWindow": {"revisions": 3}}))
+    release = await start(Argo(router, spec={"rollbackWindow": {"revisions": 3}}))
     await release.deploy("v2")
     await release.command("rollback", "--reason", "errors")
     await release.deploy("v3")
@@ -266,3 +267,46 @@ async def test_pods_that_stay_after_an_abort_get_no_requests_by_a_header_or_a_mi
     await release.until(lambda: release.condition("Completed"))
     assert (release.percent("v2"), release.condition("Escalated"), len(release.pods("v2"))) == (0, "", 1)
     assert "mirror" not in str(release.objects[ROUTE]["spec"])
+
+
+async def test_more_replicas_after_an_abort_give_the_rolled_back_version_no_requests(start):
+    """With ``dynamicStableScale``, Argo Rollouts starts pods of the aborted revision until stable has enough."""
+    release = await start(Argo(dynamicStableScale=True))
+    await release.deploy("v2")
+    await release.alert()
+    await release.until(lambda: release.condition("Completed") and not release.pods("v2"))
+    release.starts_pods, earlier = False, len(list(release.history("v2")))
+
+    await release.patch(ROLLOUT, spec={"replicas": 8})
+
+    await release.until(lambda: len(release.pods("v1")) == 8)
+    release.starts_pods = True
+    await release.until(lambda: release.ready("v1") == 8 and not release.pods("v2"))
+    assert {percent for percent, _ in list(release.history("v2"))[earlier:]} == {0}
+
+
+async def test_an_abort_after_two_steps_that_scale_the_canary_leaves_no_pod(start):
+    steps = [{"setCanaryScale": {"replicas": 1}}, {"setWeight": 10}, {"setCanaryScale": {"replicas": 3}}]
+    release = await start(Argo(steps=[*steps, {"setWeight": 25}, {"pause": {}}]))
+    await release.deploy("v2")
+
+    await release.alert()
+
+    await release.until(lambda: release.condition("Completed") and not release.pods("v2"))
+    assert (release.percent("v1"), release.condition("Escalated")) == (100, "")
+
+
+async def test_an_alert_after_the_abort_of_a_person_pauses_each_fix_until_it_ends(start):
+    release = await start(Argo())
+    await release.deploy("v2")
+    alert = {"starts_at": now().isoformat()}
+    await release.patch(ROLLOUT, status={"abort": True})
+    await release.until(lambda: release.condition("Completed"))
+    assert await release.alert(**alert) == "no-active-canary"
+
+    for fix in ("v3", "v4"):
+        await release.driver.deploy(release, fix)
+        await release.until(lambda fix=fix: release.pods(fix) and is_paused(release))
+
+    assert await release.alert(status="resolved", **alert) == "alert-resolved"
+    await release.until(lambda: not is_paused(release) and release.percent("v4") == 25)
