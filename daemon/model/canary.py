@@ -370,6 +370,10 @@ class Canary:
         return self.controller is not Controller.NONE
 
     @property
+    def is_in_rollback_window(self) -> bool:
+        return self.traffic is not None and self.traffic.is_in_rollback_window
+
+    @property
     def switched_service(self) -> str:
         return "" if self.traffic is None else self.traffic.switched_service
 

@@ -246,6 +246,8 @@ async def test_a_rollback_window_does_not_bring_a_rolled_back_version_back(start
     await release.driver.deploy(release, "v2")
 
     await release.until(lambda: len(release.of_kind("Rollback")) == 2 and release.condition("Completed"))
+    await release.patch(ROLLOUT, spec={"rollbackWindow": {"revisions": 3}})  # as self-healing does
+    await release.until(lambda: len(release.of_kind("Rollback")) == 3 and release.condition("Completed"))
     release.starts_pods = True
     await release.until(lambda: not release.pods("v2"))
     assert {percent for percent, _ in list(release.history("v2"))[earlier:]} == {0}

@@ -17,12 +17,7 @@ from daemon.model.resources import DEPLOYMENT, DEPLOYMENTS, ROLLOUT_REPLICA_SETS
 from daemon.model.revision import PodTemplate, RevertState
 from daemon.ownership import Actor
 from daemon.parsing.lenient import mapping
-from daemon.rollouts.controllers.argo_rollouts import (
-    _END_ROLLBACK_WINDOW,
-    _undoes_abort,
-    must_switch_service,
-    select_stable,
-)
+from daemon.rollouts.controllers.argo_rollouts import _END_ROLLBACK_WINDOW, must_switch_service, select_stable
 
 REQUEST_REPEATED = "pullback.dev/request-repeated"
 """Makes Argo Rollouts read the Rollout again. After each pass it overwrites its cache with its own last write, and so
@@ -116,7 +111,7 @@ class ArgoRolloutsAdapter:
     async def abort(self, canary: Canary) -> Json:
         if must_switch_service(canary):
             await self._switch_service(canary)
-        if _undoes_abort(canary):
+        if canary.is_in_rollback_window:
             await self._end_rollback_window(canary)
         if canary.abort_requested and not canary.paused_in_controller:
             return await self._repeat(canary, canary.resource_version)

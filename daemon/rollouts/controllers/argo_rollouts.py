@@ -61,7 +61,7 @@ class ArgoRollouts:
         if (blocking := _blocking_fields(canary)) and (stop or canary.abort_requested) and self.reported_weight(canary):
             patch = {"spec": {"strategy": {"canary": dict.fromkeys(blocking)}}}
             stop.append(_merge_command("rollouts.argoproj.io", canary.ref.name, canary, patch))
-        if _undoes_abort(canary) and (stop or canary.abort_requested):
+        if canary.is_in_rollback_window and (stop or canary.abort_requested):
             stop.insert(0, _merge_command("rollouts.argoproj.io", canary.ref.name, canary, _END_ROLLBACK_WINDOW))
         if must_switch_service(canary):
             stop.insert(0, _merge_command("services", canary.switched_service, canary, select_stable(canary)))
@@ -204,10 +204,6 @@ def must_switch_service(canary: Canary) -> bool:
 def select_stable(canary: Canary) -> dict[str, object]:
     """The merge patch that points a Service at the stable pods."""
     return {"spec": {"selector": {ROLLOUT_REVISION_LABEL: canary.promoted_revision}}}
-
-
-def _undoes_abort(canary: Canary) -> bool:
-    return canary.traffic is not None and canary.traffic.is_in_rollback_window
 
 
 def _blocking_fields(canary: Canary) -> tuple[str, ...]:

@@ -189,7 +189,7 @@ def _observe(rollback: ActiveRollback, cluster: CanarySnapshot, record: Rollback
         rollback = replace(rollback, canary_missing_since=missing_since)
     if cluster.canary and cluster.canary.abort_requested and cluster.workload and not rollback.abort.template:
         rollback = replace(rollback, abort=replace(rollback.abort, template=cluster.workload.template_hash))
-    if cluster.canary and cluster.canary.traffic and cluster.canary.traffic.is_in_rollback_window:
+    if cluster.canary and cluster.canary.is_in_rollback_window:
         rollback = replace(rollback, abort=replace(rollback.abort, ends_rollback_window=True))
     if not rollback.request.revision:
         rollback = _add_revision(rollback, cluster)

@@ -28,7 +28,8 @@ def has_returned(
 ) -> bool:
     """Whether the revision of ``last`` runs again after another one, although no person has released it.
 
-    Another analysis without a revision in between is a retry. A controller judges its own failures again.
+    Another analysis without a revision in between is a retry, unless a restored rollback window has undone the abort.
+    A controller judges its own failures again.
     """
     if (
         not last.is_finished
@@ -43,6 +44,8 @@ def has_returned(
         return False  # its ConfigMaps or Secrets have changed
     if is_under_way(canary, workload) or is_known_good(workload, revisions):
         return False
+    if canary.is_in_rollback_window:
+        return True
     starts = (one.started_at for one in revisions if one.revision != canary.revision and one.started_at is not None)
     return last.timeline.next_revision_began_at is not None or any(start > last.started_at for start in starts)
 

@@ -5,9 +5,16 @@ import dataclasses
 import pytest
 
 from daemon.core.cluster.policy import _way_back
-from daemon.core.rollback.policy import _lasting_pause, _succession, evaluation, resolved_alerts, rollback_plan
+from daemon.core.rollback.policy import (
+    _lasting_pause,
+    _succession,
+    evaluation,
+    resolved_alerts,
+    returned_revision,
+    rollback_plan,
+)
 from daemon.model.alert import LabelNames
-from daemon.model.canary import ANY_REVISION, CanaryPhase, Controller, ResolvedAlert
+from daemon.model.canary import ANY_REVISION, CanaryPhase, Controller, ReportedTraffic, ResolvedAlert
 from daemon.model.revision import EntryKind, RevisionPhase, TimelineEntry
 from daemon.model.rollback import RollbackPhase, Timeline, Trigger
 from daemon.model.snapshot_parts import TrafficFacts
@@ -199,3 +206,12 @@ def test_an_earlier_record_without_a_checksum_does_not_block_the_undo_of_a_confi
     )
     paged = rolled_back("", timeline=Timeline(started_at=samples.after(started_at)))
     assert _way_back.mark(canary, [promoted], [paged]).is_way_back is is_way_back
+
+
+@pytest.mark.parametrize(
+    ("is_in_window", "released_by", "has_returned"), [(True, "", True), (True, "ann", False), (False, "", False)]
+)
+def test_a_restored_rollback_window_is_no_retry(is_in_window, released_by, has_returned):
+    canary = samples.canary(controller=Controller.ARGO, traffic=ReportedTraffic(0, is_in_rollback_window=is_in_window))
+    last = rolled_back("", released_by=released_by)
+    assert returned_revision.has_returned(canary, samples.snapshot().workload, last, []) is has_returned
