@@ -30,6 +30,8 @@ from daemon.model.revision import (
 from daemon.ownership import DAEMON
 from daemon.parsing import formats
 
+_FIRST_CONFIG_HASH = "pullback.dev/first-config-hash"
+
 
 class KubernetesRevisionClient:
     """Implements ``protocols.RevisionClient``."""
@@ -80,6 +82,7 @@ def as_document(record: NewRevision) -> dict[str, Any]:
             "name": record.name,
             "labels": {"app.kubernetes.io/managed-by": "pullback"},
             "ownerReferences": [{**canary_ref, "uid": record.canary_uid}],
+            **({"annotations": {_FIRST_CONFIG_HASH: record.first_config_hash}} if record.first_config_hash else {}),
         },
         "spec": {
             "canaryRef": canary_ref,
@@ -232,6 +235,9 @@ def read_revision(document: Mapping[str, Any]) -> CanaryRevision:
         started_at=status_fields.read_time(status, "startedAt"),
         promoted_at=status_fields.read_time(status, "promotedAt"),
         config_hash=status_fields.read_text(status, "configHash"),
+        first_config_hash=status_fields.read_text(
+            status_fields.read_mapping(metadata, "annotations"), _FIRST_CONFIG_HASH
+        ),
         config_digests=status_fields.read_text(status, "configDigests"),
         stable_config_digests=status_fields.read_text(status, "stableConfigDigests"),
         workload_revision=status_fields.read_text(status, "workloadRevision"),

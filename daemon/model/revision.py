@@ -224,6 +224,8 @@ class CanaryRevision:
     config_digests: str = ""
     stable_config_digests: str = ""
     """These two fields of the canary, at the start of this analysis."""
+    first_config_hash: str = ""
+    """The ``config_hash`` under analysis when the record was created. Its first status can be much later."""
 
     @property
     def is_ended(self) -> bool:
@@ -249,6 +251,7 @@ class NewRevision:
     images: tuple[str, ...]
     canary_kind: ObjectKind = FLAGGER_CANARY
     version: str = ""
+    first_config_hash: str = ""
 
 
 Changes = Mapping[str, Any]

@@ -86,6 +86,7 @@ def plan_new_record(
         images=workload.all_images,
         canary_kind=canary.object_kind,
         version=observed.known_as,
+        first_config_hash=canary.config_hash if canary.phase is CanaryPhase.PROGRESSING and not is_bound else "",
     )
 
 
@@ -175,7 +176,12 @@ def _find_start(
     """A controller can keep the start time of the analysis that this one replaces."""
     started_at = observed.canary.analysis_started_at or observed.now
     deployed_at = observed.workload.template_changed_at if observed.workload is not None else None
-    if record.started_at is not None and record.started_at >= started_at and record.config_hash:
+    if record.started_at is not None:
+        has_other_configs = record.started_at >= started_at and bool(record.config_hash)
+    else:
+        is_same_analysis = record.created_at >= started_at - MIN_RUN_INTERVAL
+        has_other_configs = is_same_analysis and record.first_config_hash not in {"", observed.canary.config_hash}
+    if has_other_configs:
         return observed.now  # nothing shows when a ConfigMap or Secret has changed
     is_inherited = any(
         one.started_at >= started_at

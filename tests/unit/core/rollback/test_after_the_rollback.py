@@ -13,6 +13,8 @@ from daemon.core.rollback.policy import (
     returned_revision,
     rollback_plan,
 )
+from daemon.features.history.policy import revision_updates
+from daemon.features.history.policy.timeline import PendingEntries
 from daemon.model.alert import LabelNames
 from daemon.model.canary import ANY_REVISION, CanaryPhase, Controller, ReportedTraffic, ResolvedAlert
 from daemon.model.revision import EntryKind, RevisionPhase, TimelineEntry
@@ -215,3 +217,13 @@ def test_a_restored_rollback_window_is_no_retry(is_in_window, released_by, has_r
     canary = samples.canary(controller=Controller.ARGO, traffic=ReportedTraffic(0, is_in_rollback_window=is_in_window))
     last = rolled_back("", released_by=released_by)
     assert returned_revision.has_returned(canary, samples.snapshot().workload, last, []) is has_returned
+
+
+@pytest.mark.parametrize(("first", "started_at"), [("m2/s1", 1000), ("m3/s1", 900), ("", 900)])
+def test_a_config_map_that_has_changed_before_the_first_status_starts_its_analysis_later(first, started_at):
+    fields = {"phase": RevisionPhase.PENDING, "revision": "", "attempt": 0, "started_at": None}
+    record = revision_samples.record(created_at=samples.after(901), first_config_hash=first, **fields)
+    workload = dataclasses.replace(samples.snapshot().workload, template_hash=record.template_hash)
+    observed = revision_updates.RevisionObservation(samples.after(1000), analysing("m3/s1"), workload, 0)
+    updated = revision_updates.update_record(record, [record], observed, PendingEntries())
+    assert updated.started_at == samples.after(started_at)
