@@ -17,6 +17,7 @@ from tests.support.cluster.argo_rollout_setup import ROLLOUTS
 from tests.support.cluster.canary_setup import DEPLOYMENTS, ROUTES
 from tests.support.cluster.controller_recordings import objects_at
 from tests.support.cluster.daemon_runner import eventually, running
+from tests.support.cluster.daemon_with_flagger import get_canary, run_with_flagger
 
 COLLECTIONS = {"Rollout": ROLLOUTS, "ReplicaSet": "/apis/apps/v1/namespaces/{}/replicasets", "VirtualService": ROUTES}
 
@@ -133,6 +134,24 @@ async def test_a_rollback_window_is_removed_only_if_it_would_undo_the_abort(
     rollout = await setup.get(ROLLOUTS, "cart")
     assert rollout["status"]["abort"]
     assert ("rollbackWindow" not in rollout["spec"], "removes rollbackWindow" in zeroed) == (is_removed, is_removed)
+
+
+async def test_flagger_keeps_the_pods_for_the_proof_window_while_the_record_is_slow(cluster, setup, tmp_path):
+    groups = {"kubernetes": {"timeout": 120}, "proof": {"window": 100}}
+    async with run_with_flagger(cluster, setup, tmp_path, groups=groups) as system:
+        cluster.emulator.faults.hang(verb="create", resource="rollbacks", times=None)
+        sending = asyncio.create_task(system.daemon.alert(builders.webhook(builders.alert(setup.namespace))))
+        await eventually(system.is_at_zero)
+
+        async def has_observed_zero():
+            return (await get_canary(system.daemon, setup.namespace))["weight"] == 0
+
+        await eventually(has_observed_zero)
+        status = await system.call_webhook("rollback")
+        cluster.emulator.faults.clear()
+        await sending
+
+    assert status == 403
 
 
 async def test_a_refused_abort_escalates_at_once(cluster, setup, tmp_path):
