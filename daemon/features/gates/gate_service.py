@@ -10,6 +10,7 @@ import dataclasses
 from collections.abc import Callable, Mapping
 
 from daemon import errors, protocols
+from daemon.core.cluster import _route_reads
 from daemon.core.cluster.store import Store
 from daemon.core.rollback.policy import _propagation
 from daemon.core.rollback.reconcile_state import ReconcileStates, WebhookRecord
@@ -56,8 +57,6 @@ _RULES: Mapping[WebhookType, Callable[[GateSnapshot], GateAnswer]] = {
 }
 
 _INCREASES = frozenset({WebhookType.CONFIRM_TRAFFIC_INCREASE, WebhookType.CONFIRM_PROMOTION})
-_MAX_READ_ROUTES = 2
-"""Before an increase. A controller sets the same weight in all of its routes, and the answer must not take long."""
 
 _ANALYSIS_PHASES = PRIMARY_CHANGING | {CanaryPhase.PROGRESSING, CanaryPhase.WAITING_PROMOTION}
 """Phases in which Flagger's status has the revision that it releases."""
@@ -230,11 +229,9 @@ class GateService:
     async def _check_routes(self, canary: Canary) -> GateAnswer | None:
         """A watch can be late without an error. The soak time of an earlier weight must not open the gate."""
         weight = self.context.weight(canary)
-        routes = sorted(self._store.own_routes(canary), key=lambda route: not route.controller_owner)
         try:
-            for known in routes[:_MAX_READ_ROUTES]:
-                if self._routes is not None and (fresh := await self._routes.read(known.ref)) is not None:
-                    self._store.put_route(fresh)
+            if self._routes is not None:
+                await _route_reads.refresh(self._store, self._routes, canary)
         except errors.ExternalError as error:
             return closed_as_unknown(f"the current weight is unknown: {error}")
         return None if self.context.weight(canary) == weight else closed_as_unknown("the weight has just changed")

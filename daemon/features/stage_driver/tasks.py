@@ -10,6 +10,7 @@ from collections.abc import Awaitable, Callable, Iterable
 
 from daemon import errors, protocols
 from daemon.compat import _old_calls
+from daemon.core.cluster import _route_reads
 from daemon.core.cluster.policy import discovery, revisions
 from daemon.core.cluster.record_updater import RevisionUpdater
 from daemon.core.cluster.store import Store
@@ -58,6 +59,13 @@ class StageDriverTiming:
 
     interval: float = 10.0
     failure_threshold: int = 3
+
+
+def _stores_weight(step: policy.StageStep, state: StageInput) -> bool:
+    """Whether the step stores a conclusion from the weight. Unlike a route patch, it succeeds with an outdated one."""
+    if isinstance(step, RecordPausedWeight):
+        return step.weight is not None
+    return isinstance(step, RemoveAdvance) and state.rollback is None
 
 
 class StageDriver:
@@ -120,6 +128,8 @@ class StageDriver:
         weight = self._snapshots.weight(canary)
         state = self._build_input(canary, weight, leadership)
         step = policy.plan_stage(state)
+        if _stores_weight(step, state) and await self._has_other_weight(canary, weight):
+            return self._timing.interval  # the change of the route starts this task again
         match step:
             case AskGates(health, gates, ahead):
                 healthy = await self._is_healthy(canary, weight or 0.0, health)
@@ -156,6 +166,10 @@ class StageDriver:
                 if self._context.is_current(canary) and not canary.stage_driven:
                     return None  # the next change of the canary starts this task again
         return self._timing.interval
+
+    async def _has_other_weight(self, canary: Canary, weight: float | None) -> bool:
+        await _route_reads.refresh(self._store, self._routes, canary)
+        return self._snapshots.weight(canary) != weight
 
     def _awaits_record(self, canary: Canary, weight: float | None) -> bool:
         ref, now, records = canary.ref, self._clock.now(), self._store.records(canary.ref)

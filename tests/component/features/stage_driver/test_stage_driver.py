@@ -3,10 +3,12 @@
 from __future__ import annotations
 
 import asyncio
+import contextlib
 from pathlib import Path
 from typing import Any
 
 import aiohttp
+import pytest
 
 from daemon.sandbox.kubernetes_api import KubernetesApi
 from tests.support.builders import objects as builders
@@ -112,6 +114,32 @@ async def test_a_failed_check_holds_the_weight_against_helm_until_it_passes(clus
             await raise_weight()
             await eventually(lambda: _has_recorded(setup, 25))
             assert (await weight(setup), await setup.records()) == (25, [])
+
+
+@contextlib.asynccontextmanager
+async def _late_watch(tmp_path, *, seen, actual):
+    """A pipeline changes the weight, and the daemon's watch does not deliver that."""
+    async with KubernetesApi(CRDS, ["shop"]) as api, aiohttp.ClientSession(api.url) as http:
+        cluster, setup = Cluster(api.kubeconfig(tmp_path / "kubeconfig"), api.url, api), CanarySetup(http, "shop")
+        await discovered_canary.create_release(setup, weight=seen)
+        async with check_servers() as stub, running(cluster, tmp_path, **configured(stub)) as daemon:
+            await eventually(lambda: _has_revision(setup))
+            api.faults.freeze_watches("virtualservices")
+            await setup.merge(ROUTES, NAME, {"spec": discovered_canary.routes("shop", actual)["spec"]}, manager="helm")
+            yield setup, daemon
+
+
+async def _read_paused_weight(setup):
+    return (await setup.get(ROUTES, NAME))["metadata"].get("annotations", {}).get("pullback.dev/paused-weight")
+
+
+@pytest.mark.parametrize(("seen", "actual"), [(0, 25), (5, 25), (25, 5)])
+async def test_a_warning_holds_the_actual_weight_although_the_watch_is_late(tmp_path, seen, actual):
+    async with _late_watch(tmp_path, seen=seen, actual=actual) as (setup, daemon):
+        assert await fire(daemon, builders.alert("shop", NAME, severity="warning")) == "PAUSE alert-pauses"
+        await eventually(lambda: _read_paused_weight(setup))
+
+        assert (await _read_paused_weight(setup), await weight(setup)) == (str(actual), actual)
 
 
 async def _is_false(condition):

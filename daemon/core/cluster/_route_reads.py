@@ -1,0 +1,15 @@
+"""Reads the routes of a canary before a decision that depends on its weight. A watch can be late without an error."""
+
+from daemon import protocols
+from daemon.core.cluster.store import Store
+from daemon.model.canary import Canary
+
+_MAX_ROUTES = 2
+"""A controller or a chart sets the same weight in all of its routes, and the decision must not take long."""
+
+
+async def refresh(store: Store, client: protocols.RouteClient, canary: Canary) -> None:
+    routes = sorted(store.own_routes(canary), key=lambda route: not route.controller_owner)
+    for known in routes[:_MAX_ROUTES]:
+        if (fresh := await client.read(known.ref)) is not None:
+            store.put_route(fresh)
