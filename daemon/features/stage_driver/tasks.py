@@ -127,10 +127,7 @@ class StageDriver:
             return None
         weight = self._snapshots.weight(canary)
         state = self._build_input(canary, weight, leadership)
-        step = policy.plan_stage(state)
-        if _stores_weight(step, state) and await self._has_other_weight(canary, weight):
-            return self._timing.interval  # the change of the route starts this task again
-        match step:
+        match await self._plan(state):
             case AskGates(health, gates, ahead):
                 healthy = await self._is_healthy(canary, weight or 0.0, health)
                 if (
@@ -167,9 +164,13 @@ class StageDriver:
                     return None  # the next change of the canary starts this task again
         return self._timing.interval
 
-    async def _has_other_weight(self, canary: Canary, weight: float | None) -> bool:
-        await _route_reads.refresh(self._store, self._routes, canary)
-        return self._snapshots.weight(canary) != weight
+    async def _plan(self, state: StageInput) -> policy.StageStep:
+        step = policy.plan_stage(state)
+        if _stores_weight(step, state):
+            await _route_reads.refresh(self._store, self._routes, state.canary)
+            if self._snapshots.weight(state.canary) != state.weight:
+                return steps.Wait("the weight has just changed")
+        return step
 
     def _awaits_record(self, canary: Canary, weight: float | None) -> bool:
         ref, now, records = canary.ref, self._clock.now(), self._store.records(canary.ref)
@@ -373,6 +374,10 @@ class FinishTask:
             return None
         state = self.build_input(canary)
         step = policy.plan_finish(state)
+        if isinstance(step, steps.ScaleCanaryToZero):
+            await _route_reads.refresh(self._store, self._routes, canary)
+            state = self.build_input(canary)
+            step = policy.plan_finish(state)
         if isinstance(step, steps.Wait):
             return _IDLE_SECONDS if step.seconds is None else step.seconds
         leadership.check()

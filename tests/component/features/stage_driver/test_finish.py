@@ -9,6 +9,7 @@ import shlex
 from pathlib import Path
 from typing import Any
 
+import aiohttp
 import pytest
 
 from daemon import errors
@@ -16,7 +17,7 @@ from daemon.features.stage_driver import policy as stage_plan
 from daemon.kubernetes.canary_client import KubernetesCanaryClient
 from tests.support.builders import objects as builders
 from tests.support.cluster import discovered_canary
-from tests.support.cluster.api import Cluster
+from tests.support.cluster.api import TEST_NAMESPACE, Cluster
 from tests.support.cluster.canary_setup import DEPLOYMENTS, ROUTES, CanarySetup
 from tests.support.cluster.cli_runner import Pullback
 from tests.support.cluster.daemon_runner import eventually, running
@@ -101,6 +102,31 @@ async def test_with_the_stage_driver_a_new_image_in_the_stable_deployment_finish
         await setup.merge(DEPLOYMENTS, STABLE, {"spec": {"template": {"spec": {"containers": new_image}}}})
         await eventually(lambda: _equals(setup.replicas(CANARY), 0))
         assert await weights_by_rule(setup) == AFTER_FINISH
+
+
+async def _has_released_its_fields(setup):
+    return all(one["manager"] != "pullback" for one in (await setup.get(ROUTES, NAME))["metadata"]["managedFields"])
+
+
+async def test_the_canary_keeps_its_pods_while_a_late_watch_hides_a_route_to_it(emulator, tmp_path, monkeypatch):
+    """A deployment writes the routes again during the propagation delay."""
+    monkeypatch.setattr(stage_plan, "PROPAGATION_DELAY", datetime.timedelta(seconds=2.5))
+    cluster = Cluster(emulator.kubeconfig(tmp_path / "kubeconfig"), emulator.url, emulator)
+    async with aiohttp.ClientSession(emulator.url) as http:
+        setup = CanarySetup(http, TEST_NAMESPACE)
+        await discovered_canary.create_release(setup, weight=100, stage_driver="true")
+        async with kubelet(cluster, setup), running(cluster, tmp_path, wait=True):
+            await eventually(lambda: _equals(phases(setup), ["Analysing"]))
+            containers = (await setup.get(DEPLOYMENTS, CANARY))["spec"]["template"]["spec"]["containers"]
+            await setup.merge(DEPLOYMENTS, STABLE, {"spec": {"template": {"spec": {"containers": containers}}}})
+            await eventually(lambda: _equals(weights_by_rule(setup), AFTER_FINISH))
+            await eventually(lambda: _has_released_its_fields(setup))  # that reads the route
+            emulator.faults.freeze_watches("virtualservices")
+            reopened = discovered_canary.routes(setup.namespace, 100)["spec"]
+            await setup.merge(ROUTES, NAME, {"spec": reopened}, manager="helm")
+
+            await eventually(lambda: _equals(setup.replicas(CANARY), 0))
+            assert await weights_by_rule(setup) == AFTER_FINISH
 
 
 @pytest.mark.parametrize("has_alert", [True, False])
