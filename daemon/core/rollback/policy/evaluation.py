@@ -5,7 +5,7 @@ from collections.abc import Iterable
 
 from daemon.core.cluster.policy.revisions import is_back_at_stable
 from daemon.core.correlation import versions
-from daemon.core.rollback.policy import _own_pods, preconditions
+from daemon.core.rollback.policy import _lasting_pause, _own_pods, preconditions
 from daemon.model.alert import Alert, AlertAction, LabelNames, PolicyRule
 from daemon.model.canary import ANY_REVISION, AlertPause, Canary
 from daemon.model.decision import CanarySnapshot, Decision, Reason, RollbackRequest, Verdict
@@ -50,6 +50,8 @@ def evaluate_alert(
 
 def _evaluate_earlier(snapshot: CanarySnapshot, alert: Alert, labels: LabelNames, failed: Decision) -> Decision:
     """An alert that started before this revision does not roll it back, but stops its traffic increase."""
+    if failed.reason is Reason.NO_ACTIVE_CANARY and _lasting_pause.find_after_failure(snapshot, alert) is not None:
+        return Decision(failed.verdict, failed.reason, f"{failed.detail}; it holds the next revision while it fires")
     if failed.reason not in {Reason.ALERT_OLDER_THAN_REVISION, Reason.ALREADY_HANDLED}:
         return failed
     is_other_version = preconditions.check_alert_version(snapshot, alert, labels) is not None

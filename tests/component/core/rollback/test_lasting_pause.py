@@ -31,6 +31,8 @@ async def test_an_alert_that_arrives_after_flagger_has_failed_the_revision_holds
         await setup.record("Completed")
 
         assert await system.alert() == "IGNORE no-active-canary"
+        _, answer = await system.daemon.alert(builders.webhook(builders.alert(setup.namespace)))
+        assert "holds the next revision" in answer["alerts"][0]["detail"]
 
         system.simulator.stub.answers["rollout"] = 200
         await system.simulator.deploy("3")
