@@ -252,7 +252,7 @@ async def test_a_rollback_window_does_not_bring_a_rolled_back_version_back(start
     await release.until(lambda: not release.pods("v2"))
     assert {percent for percent, _ in list(release.history("v2"))[earlier:]} == {0}
     assert (release.of_kind("Rollback")[-1]["status"]["phase"], release.percent("v3")) == ("Completed", 100)
-    assert "removes rollbackWindow" in release.condition("Zeroed")
+    assert "an abort, is removed" in release.condition("Zeroed")
 
 
 async def test_pods_that_stay_after_an_abort_get_no_requests_by_a_header_or_a_mirror(start):

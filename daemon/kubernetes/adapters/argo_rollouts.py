@@ -99,6 +99,8 @@ class ArgoRolloutsAdapter:
         rollout = argo_rollouts.parse_rollout(document)
         if rollout is not None and current is not None and rollout.canary.revision != current.revision:
             fields |= {name: getattr(rollout.canary, name) for name in _REVISION_FIELDS}
+        if rollout is not None and not rollout.rollback_window and current is not None and current.traffic is not None:
+            fields["traffic"] = dataclasses.replace(current.traffic, is_in_rollback_window=False)
         return update_known(document, current, **fields)
 
     async def annotate(self, canary: Canary, metadata: Json) -> Json:

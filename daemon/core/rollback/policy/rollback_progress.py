@@ -101,8 +101,9 @@ def _add_zero(
             )
             message = f"{message}; {other}" if at_zero else other
         message = "; ".join(filter(None, (message, preconditions.describe_ended_pause(snapshot))))
-        if snapshot.abort.ends_rollback_window:
-            message += "; the rollback removes rollbackWindow, with which Argo Rollouts undoes an abort"
+        if snapshot.abort.ends_rollback_window and snapshot.canary is not None:
+            window = "is not removed yet" if snapshot.canary.is_in_rollback_window else "is removed"
+            message += f"; rollbackWindow, with which Argo Rollouts undoes an abort, {window}"
         shared = describe_shared_paths(snapshot.routes)
         if shared:
             message += f"; {shared} uses a Service that selects the canary's pods too, until they are deleted"

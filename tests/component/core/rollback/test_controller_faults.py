@@ -105,10 +105,7 @@ async def test_blue_green_is_not_aborted_while_its_service_would_stay_at_the_new
     assert (await setup.get(services, "cart"))["spec"]["selector"] == {"rollouts-pod-template-hash": stable}
 
 
-@pytest.mark.parametrize(("revisions", "is_removed"), [(2, True), (1, False)])
-async def test_a_rollback_window_is_removed_only_if_it_would_undo_the_abort(
-    revisions, is_removed, cluster, setup, tmp_path, monkeypatch
-):
+async def load_with_rollback_window(setup, monkeypatch, revisions):
     """One other ReplicaSet is newer than that of the canary, and older than the stable one."""
     read, status = (
         argo_rollouts.read_replica_set,
@@ -127,13 +124,37 @@ async def test_a_rollback_window_is_removed_only_if_it_would_undo_the_abort(
     metadata = {"name": "cart-between", "labels": {argo_rollouts.POD_HASH: "between"}}
     metadata["ownerReferences"] = stable["metadata"]["ownerReferences"]
     await setup.create(COLLECTIONS["ReplicaSet"], stable | {"metadata": metadata})
+
+
+@pytest.mark.parametrize(("revisions", "is_removed"), [(2, True), (1, False)])
+async def test_a_rollback_window_is_removed_only_if_it_would_undo_the_abort(
+    revisions, is_removed, cluster, setup, tmp_path, monkeypatch
+):
+    await load_with_rollback_window(setup, monkeypatch, revisions)
     async with running(cluster, tmp_path) as daemon:
+        cluster.emulator.faults.freeze_watches("rollouts")
         await fire(daemon, setup)
         zeroed = (await setup.record("Proved"))["status"]["conditions"][0]["message"]
 
     rollout = await setup.get(ROLLOUTS, "cart")
     assert rollout["status"]["abort"]
-    assert ("rollbackWindow" not in rollout["spec"], "removes rollbackWindow" in zeroed) == (is_removed, is_removed)
+    assert ("rollbackWindow" not in rollout["spec"], "an abort, is removed" in zeroed) == (is_removed, is_removed)
+
+
+async def test_a_rollback_window_that_cannot_be_removed_escalates(cluster, setup, tmp_path, monkeypatch):
+    async def is_aborted():
+        return (await setup.get(ROLLOUTS, "cart"))["status"].get("abort")
+
+    await load_with_rollback_window(setup, monkeypatch, 2)
+    cluster.emulator.faults.fail(403, verb="patch", resource="rollouts", times=None)
+    async with running(cluster, tmp_path) as daemon:
+        await fire(daemon, setup)
+        conditions = {one["type"]: one["message"] for one in (await setup.record("Proved"))["status"]["conditions"]}
+        assert "undoes each abort until rollbackWindow is removed" in conditions["Escalated"]
+        assert "an abort, is not removed yet" in conditions["Zeroed"]
+        cluster.emulator.faults.clear()
+        await eventually(is_aborted)
+    assert "rollbackWindow" not in (await setup.get(ROLLOUTS, "cart"))["spec"]
 
 
 async def test_flagger_keeps_the_pods_for_the_proof_window_while_the_record_is_slow(cluster, setup, tmp_path):
