@@ -69,12 +69,15 @@ def _restores_configs(canary: Canary, record: CanaryRevision | None, rollbacks: 
         return False
     if record.config_digests == canary.config_digests:
         return record.phase is RevisionPhase.ANALYSING and _is_marked(record)
-    if record.stable_template != canary.revision or record.phase is not RevisionPhase.PROMOTED or _is_marked(record):
+    if record.stable_template != canary.revision or _is_marked(record):
         return False
+    is_promoted = record.phase is RevisionPhase.PROMOTED
     if record.stable_config_digests:
-        return record.stable_config_digests == canary.config_digests
+        # Either the promotion is not stored yet, or there was none. In both cases, this is the last good version.
+        is_open = record.phase is RevisionPhase.ANALYSING
+        return (is_promoted or is_open) and record.stable_config_digests == canary.config_digests
     # What the promotion has replaced is unknown. After an alert about it, this release can be the undo.
-    return any(one.config_digests == record.config_digests != "" for one in rollbacks)
+    return is_promoted and any(one.config_digests == record.config_digests != "" for one in rollbacks)
 
 
 def _is_marked(record: CanaryRevision) -> bool:

@@ -93,9 +93,15 @@ PROMOTED, ANALYSING, WAY_BACK = RevisionPhase.PROMOTED, RevisionPhase.ANALYSING,
         (config_release(PROMOTED, "m2/s1", "m0/s1", ["run 1"]), False),
         (config_release(PROMOTED, "m2/s1", "m1/s1", ["run 1"], [WAY_BACK, "run 2"]), False),
         (config_release(ANALYSING, "m1/s1", "m2/s1", [WAY_BACK, "run 1"], ["run 2"]), False),
+        (config_release(ANALYSING, "m2/s1", "m1/s1", ["run 1"]), True),
+        (config_release(ANALYSING, "m2/s1", "m0/s1", ["run 1"]), False),
+        (config_release(ANALYSING, "m2/s1", "", ["run 1"]), False),
     ],
-    ids=["undo", "recorded undo", "after an earlier undo", "fix", "what an undo has replaced", "recorded fix"],
-)
+    ids=[
+        "undo", "recorded undo", "after an earlier undo", "fix", "what an undo has replaced", "recorded fix",
+        "undo before the record of the promotion", "fix before it", "fix of an unknown configuration before it",
+    ],
+)  # fmt: skip
 def test_the_config_map_that_a_promotion_has_replaced_is_the_way_back(record, expected):
     canary, paged = analysing("m1/s1", promoted_revision="rev2"), rolled_back("m2/s1")
     assert _way_back.mark(canary, [record], [paged]).is_way_back is expected
