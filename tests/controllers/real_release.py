@@ -77,8 +77,11 @@ class RealRelease:
         await self.driver.install(self)
         await self.until(lambda: self.driver.is_settled(self) and self.percent("v1") == 100)
 
-    async def restart_daemon(self):
+    async def stop_daemon(self):
         await self._daemon_stack.aclose()
+
+    async def restart_daemon(self):
+        await self.stop_daemon()
         settings = {
             "web": {"port": self.port},
             "kubernetes": {"namespaces": [self.namespace], "discovery_interval": 15, "timeout": 10},

@@ -149,6 +149,21 @@ async def test_alerts_about_the_application_do_not_stop_the_undo_of_a_config_map
     await release.until(lambda: phase(release) == "Succeeded")
 
 
+async def test_the_undo_of_a_config_map_is_known_although_no_replica_has_seen_its_promotion(start):
+    release = await start(FlaggerWithConfig(stepWeights=[25, 50], webhooks=[]))
+    await release.driver.configure(release, "bad")
+    await release.until(lambda: release.revision("v1").get("stableConfigDigests"))
+    await release.stop_daemon()
+    await release.until(lambda: phase(release) == "Succeeded")
+    await release.driver.configure(release, "good")
+
+    await release.restart_daemon()
+
+    await release.until(lambda: release.revision("v1").get("attempt") == 2)
+    assert await release.alert(canary="", app=NAME, starts_at=now().isoformat()) == "revert-in-progress"
+    await release.until(lambda: phase(release) == "Succeeded")
+
+
 async def test_a_release_of_a_config_map_keeps_its_traffic_while_the_primary_has_no_pods(start):
     release = await start(FlaggerWithConfig())
     await release.driver.configure(release, "bad")
