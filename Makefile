@@ -7,7 +7,7 @@ PYTEST := $(BIN)/python -m pytest
 # The tests start many Python processes. Without the bytecode, each of them compiles all modules.
 export PYTHONDONTWRITEBYTECODE :=
 
-.PHONY: help demo test test-quick coverage test-slow test-real test-apiserver test-controllers simulate fuzz lint types bench image generate ui docs lock clean
+.PHONY: help demo test test-quick test-e2e coverage test-slow test-real test-apiserver test-controllers simulate fuzz lint types bench image generate ui docs lock clean
 
 help:                   ## this list
 	@grep -hE '^[a-z-]+: .*##' $(MAKEFILE_LIST) | sed -E 's/: .*## /\t/' | expand -t 18
@@ -25,12 +25,18 @@ $(VENV)/installed $(VENV)/installed-demo: pyproject.toml | $(BIN)/python
 demo: $(VENV)/installed-demo  ## a rollback of a failing canary with real traffic
 	$(BIN)/pullback demo $(ARGS)
 
-test: lint types test-quick  ## lint, types and all tests except the slow ones
-	$(PYTEST) tests/e2e -n 3 --dist loadfile $(ARGS)
+QUICK := $(PYTEST) --dist worksteal -m 'not slow and not e2e and not real'
 
-# The tests wait for most of their time, so more processes than cores are faster.
-test-quick: $(VENV)/installed  ## unit and component tests
-	$(PYTEST) -n 6 --dist worksteal -m 'not slow and not e2e and not real' $(ARGS)
+# Component tests wait for most of their time, so more processes than cores are faster. The others only compute.
+test: lint types        ## lint, types, and the unit and component tests
+	$(QUICK) -n 2 --ignore tests/component $(ARGS)
+	$(QUICK) -n 6 tests/component $(ARGS)
+
+test-quick: $(VENV)/installed  ## unit and component tests in one run; ARGS selects some
+	$(QUICK) -n 6 $(ARGS)
+
+test-e2e: $(VENV)/installed  ## tests with real Envoy, Prometheus, Alertmanager and Chromium
+	$(PYTEST) tests/e2e -n 3 --dist loadfile $(ARGS)
 
 coverage: $(VENV)/installed  ## which lines the unit and component tests run
 	$(MAKE) test-quick ARGS='--cov --cov-report=term --cov-report=xml'
