@@ -376,8 +376,8 @@ class FinishTask:
         step = policy.plan_finish(state)
         if isinstance(step, steps.ScaleCanaryToZero):
             await _route_reads.refresh(self._store, self._routes, canary)
-            state = self.build_input(canary)
-            step = policy.plan_finish(state)
+            if policy.plan_finish(self.build_input(canary)) != step:
+                return _STEP_SECONDS
         if isinstance(step, steps.Wait):
             return _IDLE_SECONDS if step.seconds is None else step.seconds
         leadership.check()

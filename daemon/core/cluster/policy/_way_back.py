@@ -55,12 +55,27 @@ def _was_replaced_last(canary: Canary, revisions: Sequence[CanaryRevision], roll
         if (entry.kind, entry.key) == (EntryKind.PHASE, RevisionPhase.PROMOTED)
     )
     promoted = [revisions[index] for _, index in promotions]
+    if canary.has_controller and canary.promoted_revision and stable is None:
+        return _follows_unrecorded_release(canary, promoted, rollbacks)
     if not promoted or promoted[-1].phase is not RevisionPhase.PROMOTED or _is_marked(promoted[-1]):
         return False
     if canary.has_controller:
         return promoted[-1].stable_template == canary.revision
     # The stable Deployment has another pod template than the canary had for the same version.
     return len(promoted) > 1 and promoted[-2].revision == canary.revision != promoted[-1].revision
+
+
+def _follows_unrecorded_release(
+    canary: Canary, promoted: Sequence[CanaryRevision], rollbacks: Collection[Rollback]
+) -> bool:
+    """A controller can promote a revision while its record cannot be written."""
+    if promoted:
+        return promoted[-1].revision == canary.revision
+    # What the promotion has replaced is unknown. After an alert about it, this release can be the undo.
+    last = max(rollbacks, key=lambda one: one.started_at, default=None)
+    if last is None or last.dry_run or last.is_drill or last.timeline.zeroed_at:
+        return False
+    return last.revision == canary.promoted_revision
 
 
 def _restores_configs(canary: Canary, record: CanaryRevision | None, rollbacks: Collection[Rollback]) -> bool:

@@ -124,6 +124,30 @@ def test_the_way_back_does_not_wait_for_the_record_of_the_promotion():
     assert _way_back.mark(samples.canary(), [bad], []).is_way_back
 
 
+@pytest.mark.parametrize(("last_recorded", "expected"), [("rev2", True), ("rev0", False)])
+def test_after_a_release_without_a_record_the_last_recorded_promotion_is_the_way_back(last_recorded, expected):
+    promotion = TimelineEntry(samples.after(0), EntryKind.PHASE, PROMOTED, "")
+    record = revision_samples.record(revision=last_recorded, phase=PROMOTED, timeline=(promotion,))
+    paged = rolled_back("", revision="rev1", timeline=Timeline())
+    assert _way_back.mark(samples.canary(), [record], [paged]).is_way_back is expected
+
+
+@pytest.mark.parametrize(
+    ("changes", "expected"),
+    [
+        ({}, True),
+        ({"revision": "rev0"}, False),
+        ({"dry_run": True}, False),
+        ({"timeline": Timeline(zeroed_at=samples.after(1))}, False),
+    ],
+    ids=["alert after the promotion", "another revision", "dry run", "rollback before the promotion"],
+)
+def test_after_an_alert_any_release_can_be_the_undo_if_no_promotion_is_recorded(changes, expected):
+    paged = rolled_back("", **{"revision": "rev1", "timeline": Timeline()} | changes)
+    assert _way_back.mark(samples.canary(), [], [paged]).is_way_back is expected
+    assert not _way_back.mark(samples.canary(), [], []).is_way_back
+
+
 def test_a_pause_from_before_the_way_back_was_known_does_not_hold_it():
     earlier, own = samples.pause("earlier", at=-60), samples.pause("own", at=60)
     assert samples.canary(alert_pauses=(earlier, own), is_way_back=True).active_alert_pauses == (own,)
