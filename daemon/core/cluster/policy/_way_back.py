@@ -56,7 +56,7 @@ def _was_replaced_last(canary: Canary, revisions: Sequence[CanaryRevision], roll
     )
     promoted = [revisions[index] for _, index in promotions]
     if canary.has_controller and canary.promoted_revision and stable is None:
-        return _follows_unrecorded_release(canary, promoted, rollbacks)
+        return _follows_unrecorded_release(canary, promoted, revisions, rollbacks)
     if not promoted or promoted[-1].phase is not RevisionPhase.PROMOTED or _is_marked(promoted[-1]):
         return False
     if canary.has_controller:
@@ -66,16 +66,21 @@ def _was_replaced_last(canary: Canary, revisions: Sequence[CanaryRevision], roll
 
 
 def _follows_unrecorded_release(
-    canary: Canary, promoted: Sequence[CanaryRevision], rollbacks: Collection[Rollback]
+    canary: Canary,
+    promoted: Sequence[CanaryRevision],
+    revisions: Sequence[CanaryRevision],
+    rollbacks: Collection[Rollback],
 ) -> bool:
     """A controller can promote a revision while its record cannot be written."""
     if promoted:
         return promoted[-1].revision == canary.revision
     # What the promotion has replaced is unknown. After an alert about it, this release can be the undo.
     last = max(rollbacks, key=lambda one: one.started_at, default=None)
-    if last is None or last.dry_run or last.is_drill or last.timeline.zeroed_at:
+    if last is None or last.alert is None or last.dry_run or last.is_drill or last.timeline.zeroed_at:
         return False
-    return last.revision == canary.promoted_revision
+    # Only a record without a status shows that there was a release. An installation has replaced nothing.
+    had_release = any(not one.revision and one.created_at <= last.started_at for one in revisions)
+    return had_release and last.revision == canary.promoted_revision
 
 
 def _restores_configs(canary: Canary, record: CanaryRevision | None, rollbacks: Collection[Rollback]) -> bool:

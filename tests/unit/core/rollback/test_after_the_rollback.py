@@ -139,13 +139,24 @@ def test_after_a_release_without_a_record_the_last_recorded_promotion_is_the_way
         ({"revision": "rev0"}, False),
         ({"dry_run": True}, False),
         ({"timeline": Timeline(zeroed_at=samples.after(1))}, False),
+        ({"trigger": Trigger.MANUAL, "alert": None}, False),
     ],
-    ids=["alert after the promotion", "another revision", "dry run", "rollback before the promotion"],
+    ids=["alert after the promotion", "another revision", "dry run", "rollback before the promotion", "by a person"],
 )
 def test_after_an_alert_any_release_can_be_the_undo_if_no_promotion_is_recorded(changes, expected):
     paged = rolled_back("", **{"revision": "rev1", "timeline": Timeline()} | changes)
-    assert _way_back.mark(samples.canary(), [], [paged]).is_way_back is expected
-    assert not _way_back.mark(samples.canary(), [], []).is_way_back
+    assert _way_back.mark(samples.canary(), [without_status(-3600)], [paged]).is_way_back is expected
+    assert not _way_back.mark(samples.canary(), [without_status(-3600)], []).is_way_back
+
+
+def without_status(created_at):
+    return revision_samples.record(revision="", started_at=None, attempt=0, created_at=samples.after(created_at))
+
+
+@pytest.mark.parametrize("revisions", [[], [without_status(3600)]], ids=["no record", "its own record"])
+def test_the_first_release_after_an_installation_is_no_undo(revisions):
+    paged = rolled_back("", revision="rev1", timeline=Timeline())
+    assert not _way_back.mark(samples.canary(), revisions, [paged]).is_way_back
 
 
 def test_a_pause_from_before_the_way_back_was_known_does_not_hold_it():
