@@ -363,6 +363,8 @@ class Canary:
     """The same for the stable version. Empty if it is unknown."""
     is_own_abort: bool = False
     """Pullback has requested the abort, and not the controller or a person."""
+    is_stable_config_inferred: bool = False
+    """This replica has not observed ``stable_config_digests``. A record can correct the value."""
 
     @property
     def has_controller(self) -> bool:

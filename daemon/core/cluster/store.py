@@ -121,6 +121,10 @@ class Store(ClusterCache):
         revisions = self.revisions(canary.ref)
         return _way_back.mark(use_recorded_start(canary, revisions), revisions, self.records(canary.ref))
 
+    def _update_history(self, ref: CanaryRef) -> None:
+        if ref in self._canaries:
+            self._canaries[ref] = self._add_history(self._canaries[ref])
+
     def drop_canary(self, ref: CanaryRef) -> None:
         known = self._canaries.pop(ref, None)
         if known is not None:
@@ -193,6 +197,7 @@ class Store(ClusterCache):
             return
         with self.updates.change(record.namespace):
             self.discovery.routes_changed(self._records.put(record))
+            self._update_history(record.canary)
             if record.is_active is not (known is not None and known.is_active):
                 self.discovery.record_changed(record.canary)
             self.notify(record.canary)
@@ -218,8 +223,7 @@ class Store(ClusterCache):
             self.drop_revision(ref.namespace, record.name)  # another canary may have used this name
         self._revisions[ref][record.name] = record
         self._revision_canaries[ref.namespace, record.name] = ref
-        if ref in self._canaries:
-            self._canaries[ref] = self._add_history(self._canaries[ref])
+        self._update_history(ref)
         with self.updates.change(ref.namespace):
             self._index_closed_rules(ref, known, record)
             if known is None or known.phase is not record.phase:

@@ -80,9 +80,11 @@ class Flagger:
 
     def follow_start(self, canary: Canary, known: Canary, now: datetime.datetime) -> Canary:
         """During an analysis, the status no longer names the ConfigMaps and Secrets of the stable version."""
-        stable = known.config_digests if known.phase in PRIMARY_CHANGING else known.stable_config_digests
+        is_promoted = known.phase in PRIMARY_CHANGING
+        stable = known.config_digests if is_promoted else known.stable_config_digests
         if stable and not canary.stable_config_digests:
-            canary = dataclasses.replace(canary, stable_config_digests=stable)
+            is_inferred = known.is_stable_config_inferred and not is_promoted
+            canary = dataclasses.replace(canary, stable_config_digests=stable, is_stable_config_inferred=is_inferred)
         return correct_analysis_start(canary, known, now)
 
     def find_promotion(self, canary: Canary, revisions: Sequence[CanaryRevision]) -> Promotion | None:

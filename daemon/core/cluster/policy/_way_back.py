@@ -13,13 +13,17 @@ TIMELINE_KEY = "way back"
 
 def mark(canary: Canary, revisions: Sequence[CanaryRevision], rollbacks: Collection[Rollback]) -> Canary:
     """The canary with the current value of ``is_way_back``, and with what the records know of the stable version."""
-    stable = canary.stable_config_digests or _find_stable_configs(canary, revisions)
+    is_observed = bool(canary.stable_config_digests) and not canary.is_stable_config_inferred
+    stable = canary.stable_config_digests if is_observed else _infer_stable_configs(canary, revisions, rollbacks)
     is_way_back = _was_replaced_last(canary, revisions, rollbacks) and not any(
         _is_about(one, canary) and not (one.dry_run or one.is_drill or one.released_by) for one in rollbacks
     )
     if (is_way_back, stable) == (canary.is_way_back, canary.stable_config_digests):
         return canary
-    return dataclasses.replace(canary, is_way_back=is_way_back, stable_config_digests=stable)
+    is_inferred = bool(stable) and not is_observed
+    return dataclasses.replace(
+        canary, is_way_back=is_way_back, stable_config_digests=stable, is_stable_config_inferred=is_inferred
+    )
 
 
 def _is_about(record: Rollback, canary: Canary) -> bool:
@@ -31,13 +35,16 @@ def _is_about(record: Rollback, canary: Canary) -> bool:
     return record.started_at >= (canary.analysis_started_at or record.started_at)
 
 
-def _find_stable_configs(canary: Canary, revisions: Sequence[CanaryRevision]) -> str:
-    last = newest(one for one in revisions if one.config_digests)
-    if last is None:
-        # While the first release waits at its first gate, Flagger's status is still that of the stable version.
-        is_waiting = canary.phase is CanaryPhase.WAITING and canary.revision == canary.promoted_revision
-        return canary.config_digests if is_waiting else ""
-    return last.config_digests if last.phase is RevisionPhase.PROMOTED else last.stable_config_digests
+def _infer_stable_configs(canary: Canary, revisions: Sequence[CanaryRevision], rollbacks: Collection[Rollback]) -> str:
+    """Records arrive later than their canary, so they outrank an earlier inference."""
+    is_waiting = canary.phase is CanaryPhase.WAITING
+    earlier = "" if is_waiting else canary.stable_config_digests
+    if last := newest(one for one in revisions if one.config_digests):
+        return (last.config_digests if last.phase is RevisionPhase.PROMOTED else last.stable_config_digests) or earlier
+    # While the first release waits at its first gate, Flagger's status is still that of the stable version.
+    # After a failure, it is already that of the next release.
+    is_first = canary.revision == canary.promoted_revision and not any(one.timeline.zeroed_at for one in rollbacks)
+    return canary.config_digests if is_waiting and is_first else earlier
 
 
 def _was_replaced_last(canary: Canary, revisions: Sequence[CanaryRevision], rollbacks: Collection[Rollback]) -> bool:
