@@ -12,7 +12,7 @@ from daemon.core.correlation import versions
 from daemon.core.rollback.policy._own_pods import _LATE_ALERT
 from daemon.core.rollback.policy.resolved_alerts import _KEEP_SECONDS
 from daemon.model.alert import Alert
-from daemon.model.annotations import ALERT_PAUSE_PREFIX, _write_resolved
+from daemon.model.annotations import ALERT_PAUSE_PREFIX, MAX_ALERT_PAUSES, _write_resolved
 from daemon.model.canary import ANY_REVISION, AlertPause, Canary, CanaryPhase, ResolvedAlert
 from daemon.model.decision import CanarySnapshot
 from daemon.model.rollback import Rollback
@@ -43,6 +43,8 @@ def find_after_failure(snapshot: CanarySnapshot, alert: Alert) -> AlertPause | N
     if snapshot.dry_run or alert.is_drill or alert.is_dry_run or versions.names_version(alert):
         return None
     pause = AlertPause(alert.fingerprint, alert.starts_at, ANY_REVISION, alert.name)
+    if len(canary.alert_pauses) >= MAX_ALERT_PAUSES and pause not in canary.alert_pauses:
+        return None
     has_ended = alert.key in snapshot.alerts.resolved or canary.has_resolved(pause)
     return None if has_ended or alert.starts_at > failed_at + _LATE_ALERT else pause
 

@@ -1,6 +1,7 @@
 """What a rollback leaves for the releases after it: other ConfigMaps and Secrets, and the pause of its alert."""
 
 import dataclasses
+import itertools
 
 import pytest
 
@@ -16,6 +17,7 @@ from daemon.core.rollback.policy import (
 from daemon.features.history.policy import revision_updates
 from daemon.features.history.policy.timeline import PendingEntries
 from daemon.model.alert import LabelNames
+from daemon.model.annotations import MAX_ALERT_PAUSES
 from daemon.model.canary import ANY_REVISION, CanaryPhase, Controller, ReportedTraffic, ResolvedAlert
 from daemon.model.revision import EntryKind, RevisionPhase, TimelineEntry
 from daemon.model.rollback import RollbackPhase, Timeline, Trigger
@@ -23,6 +25,7 @@ from daemon.model.snapshot_parts import TrafficFacts
 from daemon.model.steps import AddAlertPause, RemoveAlertPause
 from daemon.rollouts.controllers import controller_of
 from tests.support.builders import revision_samples, samples
+from tests.support.cluster.observed_cluster import ObservedCluster
 
 FINGERPRINT = samples.alert().fingerprint
 
@@ -169,6 +172,53 @@ def test_a_new_replica_reads_it_from_a_canary_whose_first_release_waits():
     assert _way_back.mark(canary, [], []).stable_config_digests == "m1/s1"
 
 
+def observe(objects):
+    """The canary of a new replica whose watches report the objects in this order."""
+    store = ObservedCluster().view.store
+    for one in objects:
+        {"Canary": store.put_canary, "Rollback": store.put_record}.get(type(one).__name__, store.put_revision)(one)
+    return store.canary(samples.canary().ref)
+
+
+def flagger(phase, digests, version):
+    return analysing(digests, phase=phase, promoted_revision="rev2", stable_config_digests="", resource_version=version)
+
+
+EARLIER = dataclasses.replace(
+    config_release(PROMOTED, "m0/s1", "", ["run 1"]), name="earlier", revision="rev0", started_at=samples.after(-900)
+)
+
+
+@pytest.mark.parametrize(
+    ("records", "expected"),
+    [
+        ([], "m2/s2"),
+        ([rolled_back("", timeline=Timeline())], "m2/s2"),
+        ([rolled_back("m2/s1"), config_release(RevisionPhase.FAILED, "m2/s1", "m1/s1", ["run 1"])], "m1/s1"),
+        ([config_release(RevisionPhase.FAILED, "m2/s1", "", ["run 1"])], ""),
+        ([rolled_back("m2/s1")], ""),
+        ([EARLIER, config_release(PROMOTED, "m1/s1", "m0/s1", ["run 1"])], "m1/s1"),
+    ],
+    ids=["first release", "after a page", "after a failure", "not in its record", "only its Rollback", "promotions"],
+)
+def test_the_stable_configuration_does_not_depend_on_the_order_of_the_watches(records, expected):
+    waiting, started = flagger(CanaryPhase.WAITING, "m2/s2", "5"), flagger(CanaryPhase.PROGRESSING, "m3/s2", "6")
+    orders = itertools.permutations([waiting, *records])
+    assert {observe([*order, started]).stable_config_digests for order in orders} == {expected}
+
+
+def test_a_late_record_does_not_replace_the_stable_configuration_that_a_replica_has_observed():
+    promoted, started = flagger(CanaryPhase.FINALISING, "m2/s1", "5"), flagger(CanaryPhase.PROGRESSING, "m3/s1", "6")
+    late = config_release(ANALYSING, "m2/s1", "m1/s1", ["run 1"])
+    assert observe([late, promoted, started, EARLIER]).stable_config_digests == "m2/s1"
+
+
+def test_a_rolled_back_version_is_no_way_back_in_any_order_of_the_watches():
+    objects = [samples.canary(), revision_samples.record(revision="rev1", stable_template="rev2")]
+    assert observe(objects).is_way_back
+    assert not any(observe(order).is_way_back for order in itertools.permutations([*objects, rolled_back("")]))
+
+
 @pytest.mark.parametrize(
     ("weight", "promoted_at", "is_stable"), [(25, None, True), (100, None, False), (25, samples.after(300), False)]
 )
@@ -232,6 +282,13 @@ def test_an_alert_about_a_release_that_has_failed_already_holds_the_fix(failed_a
     snapshot = samples.snapshot(canary=samples.canary(CanaryPhase.FAILED), traffic=traffic)
     found = _lasting_pause.find_after_failure(snapshot, dataclasses.replace(samples.alert(), **alert))
     assert (found is not None and found.revision == ANY_REVISION) is is_held
+
+
+def test_a_canary_without_room_for_another_pause_is_not_said_to_hold_the_fix():
+    pauses = tuple(samples.pause(str(number)) for number in range(MAX_ALERT_PAUSES))
+    canary = samples.canary(CanaryPhase.FAILED, alert_pauses=pauses)
+    snapshot = samples.snapshot(canary=canary, traffic=TrafficFacts(ended_at=samples.after(30)))
+    assert _lasting_pause.find_after_failure(snapshot, samples.alert()) is None
 
 
 @pytest.mark.parametrize(("failed_at", "is_kept"), [(100, True), (30, False)])
