@@ -135,6 +135,25 @@ async def test_a_rotated_secret_gives_the_rolled_back_version_no_requests(start)
     assert release.percent("v2") == 25
 
 
+async def test_a_secret_that_is_rotated_during_a_restart_is_no_fix_for_a_config_map(start):
+    release = await start(FlaggerWithConfig())
+    await release.driver.configure(release, "bad")
+    await release.command("rollback", "--reason", "errors")
+    await release.until(lambda: release.revision("v1").get("phase") == "Failed" and release.condition("Completed"))
+    stable = release.revision("v1")["stableConfigDigests"]
+    await release.stop_daemon()
+    await release.setup.merge(SECRETS, NAME, {"data": {"key": "BBBB"}})
+    await release.until(lambda: phase(release) == "Waiting")
+
+    await release.restart_daemon()
+
+    await release.until(lambda: release.revision("v1").get("attempt") == 2)
+    assert release.revision("v1")["stableConfigDigests"] == stable
+    await release.until(lambda: phase(release) != "Progressing" or release.driver.is_waiting(release))
+    assert phase(release) == "Failed"
+    assert "only a Secret has changed" in release.of_kind("Rollback")[1]["spec"]["reason"]
+
+
 async def test_alerts_about_the_application_do_not_stop_the_undo_of_a_config_map(start):
     release = await start(FlaggerWithConfig())
     await release.driver.configure(release, "bad")
