@@ -140,10 +140,11 @@ async def test_a_secret_that_is_rotated_during_a_restart_is_no_fix_for_a_config_
     await release.driver.configure(release, "bad")
     await release.command("rollback", "--reason", "errors")
     await release.until(lambda: release.revision("v1").get("phase") == "Failed" and release.condition("Completed"))
-    stable = release.revision("v1")["stableConfigDigests"]
+    stable, failed = release.revision("v1")["stableConfigDigests"], release.status(CANARY_OBJECT)["trackedConfigs"]
     await release.stop_daemon()
     await release.setup.merge(SECRETS, NAME, {"data": {"key": "BBBB"}})
     await release.until(lambda: phase(release) == "Waiting")
+    assert release.status(CANARY_OBJECT)["trackedConfigs"] != failed  # after a failure, it shows the next release
 
     await release.restart_daemon()
 
