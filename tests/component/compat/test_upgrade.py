@@ -37,7 +37,7 @@ def paths(document, path):
     return {found for name, one in fields for found in paths(one, f"{path}.{name}")} | {path}
 
 
-@pytest.mark.parametrize("commit", released.COMMITS)
+@pytest.mark.parametrize("commit", released.STATES)
 async def test_rollbacks_and_releases_of_an_earlier_release_continue(cluster, http, tmp_path, pullback, commit):
     await released.load_state(http, commit)
     held, soaking, gateway = (CanarySetup(http, name) for name in ("held", "running", "gateway"))
