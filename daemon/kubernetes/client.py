@@ -261,11 +261,13 @@ class KubernetesClient:
         namespace: str,
         name: str,
         operations: Sequence[PatchOperation],
+        *,
+        subresource: str = "",
     ) -> dict[str, Any]:
         """Sends a JSON Patch. Raises Conflict if a ``test`` fails, because the object has changed."""
         self._authorize(actor, resource, namespace)
         body = [operation.as_json() for operation in operations]
-        return await self._write("PATCH", resource, namespace, name, body, JSON_PATCH)
+        return await self._write("PATCH", resource, namespace, name, body, JSON_PATCH, subresource)
 
     async def merge(
         self,

@@ -95,7 +95,7 @@ class Reverter:
         step = policy.plan_revert(state)
         match step:
             case revert_steps.SkipAnalysis() | revert_steps.PromoteFully():
-                await self._reverts.skip_analysis(canary, state.workload.template_hash, self._clock.now())
+                await self._reverts.skip_analysis(state.canary, state.workload.template_hash, self._clock.now())
             case revert_steps.RestoreAnalysis():
                 await self._reverts.restore_analysis(canary)
             case steps.Wait() if self._replaces_flagger and policy.has_stalled(state, self._clock.now()):

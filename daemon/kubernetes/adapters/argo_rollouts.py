@@ -15,6 +15,7 @@ from daemon.model import annotations as model_annotations
 from daemon.model.canary import ANY_REVISION, Canary, CanaryRef
 from daemon.model.resources import DEPLOYMENT, DEPLOYMENTS, ROLLOUT_REPLICA_SETS, ROLLOUTS, SERVICES, Resource
 from daemon.model.revision import PodTemplate, RevertState
+from daemon.model.route import PatchOperation
 from daemon.ownership import Actor
 from daemon.parsing.lenient import mapping
 from daemon.rollouts.controllers.argo_rollouts import _END_ROLLBACK_WINDOW, must_switch_service, select_stable
@@ -24,7 +25,17 @@ REQUEST_REPEATED = "pullback.dev/request-repeated"
 misses a request that has arrived in between."""
 _PAUSE_ANNOTATIONS = (model_annotations.PAUSED, model_annotations.PAUSED_BY, model_annotations.PAUSED_REASON)
 _END_PAUSE: Json = {"metadata": {"annotations": dict.fromkeys(_PAUSE_ANNOTATIONS)}, "spec": {"paused": None}}
-_REVISION_FIELDS = ("revision", "promoted_revision", "phase", "version_labels", "own_workload")
+_PROMOTE = (PatchOperation("add", "/status/promoteFull", value=True),)
+_ABORT = (
+    PatchOperation("add", "/status/abort", value=True),
+    *_PROMOTE,
+    PatchOperation("remove", "/status/promoteFull"),
+)
+"""Argo Rollouts removes an abort while ``promoteFull`` is set. A JSON Patch can remove only a field that exists."""
+_REVISION_FIELDS = (
+    "revision", "promoted_revision", "phase", "analysis_started_at", "is_start_estimated", "version_labels",
+    "own_workload",
+)  # fmt: skip
 _Key = tuple[str, str]
 """Namespace and name."""
 
@@ -97,7 +108,7 @@ class ArgoRolloutsAdapter:
         """An abort belongs to its revision. With a late watch, the response can be about the next one."""
         fields: dict[str, Any] = dict(argo_rollouts.read_control_fields(document))
         rollout = argo_rollouts.parse_rollout(document)
-        if rollout is not None and current is not None and rollout.canary.revision != current.revision:
+        if rollout is not None and current is not None and _has_moved_on(rollout, current):
             fields |= {name: getattr(rollout.canary, name) for name in _REVISION_FIELDS}
         if rollout is not None and not rollout.rollback_window and current is not None and current.traffic is not None:
             fields["traffic"] = dataclasses.replace(current.traffic, is_in_rollback_window=False)
@@ -117,8 +128,13 @@ class ArgoRolloutsAdapter:
             await self._end_rollback_window(canary)
         if canary.abort_requested and not canary.paused_in_controller:
             return await self._repeat(canary, canary.resource_version)
-        # Argo Rollouts removes an abort while promoteFull is set.
-        return await self._instruct(canary, {"abort": True, "promoteFull": None})
+        try:
+            return await self._instruct(canary, _ABORT)
+        except errors.Conflict:
+            document = await self._client.get(ROLLOUTS, canary.ref.namespace, canary.ref.name)
+            if not _has_moved_on(argo_rollouts.parse_rollout(document), canary):
+                raise
+            return document  # nothing is left to abort, and the caller does not have to wait for its watch
 
     async def _end_rollback_window(self, canary: Canary) -> None:
         try:
@@ -166,7 +182,7 @@ class ArgoRolloutsAdapter:
 
     async def skip_analysis(self, canary: Canary, _template_hash: str, now: datetime.datetime) -> Canary:
         """The same as ``kubectl argo rollouts promote --full``."""
-        await self._instruct(canary, {"promoteFull": True})
+        await self._instruct(canary, _PROMOTE)
         await self._repeat(canary, now.isoformat(timespec="seconds"))
         return canary
 
@@ -185,21 +201,32 @@ class ArgoRolloutsAdapter:
             )
         return DEPLOYMENTS, await self._client.get(DEPLOYMENTS, canary.ref.namespace, canary.workload)
 
-    async def _instruct(self, canary: Canary, status: Json) -> Json:
-        """Writes the status, and then ends any pause: a paused Rollout scales no pods and switches no Service."""
+    async def _instruct(self, canary: Canary, instruction: Sequence[PatchOperation]) -> Json:
+        """Writes the status, and then ends any pause: a paused Rollout scales no pods and switches no Service.
+
+        Raises Conflict if the Rollout has moved on to another release. Argo Rollouts would apply the instruction to it.
+        """
+        release = {"/status/currentPodHash": canary.revision, "/status/stableRS": canary.promoted_revision}
+        operations = [*(PatchOperation("test", path, value) for path, value in release.items() if value), *instruction]
+        request = self._actor, ROLLOUTS, canary.ref.namespace, canary.ref.name, operations
         try:
-            document = await self._merge(canary, {"status": status}, "status")
+            document = await self._client.patch(*request, subresource="status")
         except errors.NotFound:
             # Argo Rollouts can be installed without the status subresource.
-            document = await self._merge(canary, {"status": status})
+            document = await self._client.patch(*request)
         return await self._merge(canary, _END_PAUSE) if document["spec"].get("paused") else document
 
     async def _repeat(self, canary: Canary, value: str) -> Json:
         return await self._merge(canary, {"metadata": {"annotations": {REQUEST_REPEATED: value}}})
 
-    async def _merge(self, canary: Canary, body: Json, subresource: str = "") -> dict[str, Any]:
-        ref = canary.ref
-        return await self._client.merge(self._actor, ROLLOUTS, ref.namespace, ref.name, body, subresource=subresource)
+    async def _merge(self, canary: Canary, body: Json) -> dict[str, Any]:
+        return await self._client.merge(self._actor, ROLLOUTS, canary.ref.namespace, canary.ref.name, body)
+
+
+def _has_moved_on(rollout: argo_rollouts.Rollout | None, known: Canary) -> bool:
+    """Whether Argo Rollouts has promoted the known revision, or has started another one."""
+    found = known if rollout is None else rollout.canary
+    return (found.revision, found.promoted_revision) != (known.revision, known.promoted_revision)
 
 
 def _plan_pause(rollout: Canary, annotations: Mapping[str, str | None]) -> Json:

@@ -73,6 +73,32 @@ async def test_an_abort_without_an_answer_does_not_hold_the_route_back(cluster, 
         cluster.emulator.faults.clear()
 
 
+@pytest.mark.parametrize("is_promoted", [False, True], ids=["next revision", "promoted"])
+async def test_with_a_late_watch_an_abort_does_not_reach_the_next_release(cluster, setup, tmp_path, is_promoted):
+    await load(setup, "rollback-argo-istio")
+    revision = (await setup.get(ROLLOUTS, "cart"))["status"]["currentPodHash"]
+    change = {"stableRS": revision} if is_promoted else {"currentPodHash": "fix"}
+    async with running(cluster, tmp_path) as daemon:
+        cluster.emulator.faults.freeze_watches("rollouts")
+        await setup.merge(ROLLOUTS, "cart/status", {"status": change})
+        await fire(daemon, setup)
+        (ending,) = (await setup.record("Failed"))["status"]["conditions"]
+
+    assert ending["reason"] == ("RevisionPromoted" if is_promoted else "NewRevisionBegan")
+    assert "abort" not in (await setup.get(ROLLOUTS, "cart"))["status"]
+
+
+async def test_an_abort_ends_a_full_promotion(cluster, setup, tmp_path):
+    await load(setup, "rollback-argo-istio")
+    await setup.merge(ROLLOUTS, "cart/status", {"status": {"promoteFull": True}})
+    async with running(cluster, tmp_path) as daemon:
+        await fire(daemon, setup)
+        await setup.wait_for_zero("cart")
+        await setup.record("Proved")
+    status = (await setup.get(ROLLOUTS, "cart"))["status"]
+    assert (status["abort"], "promoteFull" in status) == (True, False)
+
+
 async def test_an_abort_without_effect_is_followed_by_further_changes_of_the_rollout(cluster, setup, tmp_path):
     versions = set()
 
