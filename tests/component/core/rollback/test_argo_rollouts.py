@@ -3,11 +3,17 @@
 from __future__ import annotations
 
 import asyncio
+import datetime
 from pathlib import Path
 from typing import Any
 
 import pytest
 
+from daemon import errors
+from daemon.kubernetes import argo_rollouts
+from daemon.kubernetes.adapters.argo_rollouts import ArgoRolloutsAdapter
+from daemon.kubernetes.client import KubernetesClient
+from daemon.ownership import Actor
 from tests.support.builders import objects as builders
 from tests.support.cluster.api import Cluster
 from tests.support.cluster.argo_rollout_setup import (
@@ -207,3 +213,19 @@ async def test_prometheus_is_not_used_as_proof_for_a_rollout(
             await fire(daemon, alert_by_hash(setup))
             record = await setup.record("Proved")
     assert not any("Prometheus" in one for one in record["status"]["proof"])
+
+
+@pytest.mark.parametrize("change", [{"currentPodHash": "fix"}, {"stableRS": NEW}], ids=["next revision", "promoted"])
+async def test_an_instruction_reaches_only_the_release_for_which_it_was_planned(cluster, setup, change):
+    await create_release(setup, BY_SERVICES)
+    observed = argo_rollouts.parse_rollout(await setup.get(ROLLOUTS, NAME)).canary
+    await setup.merge(ROLLOUTS, f"{NAME}/status", {"status": change})
+    before = await setup.get(ROLLOUTS, NAME)
+
+    async with await KubernetesClient.connect(kubeconfig=cluster.kubeconfig, context=None, timeout=5.0) as client:
+        adapter = ArgoRolloutsAdapter(client, Actor(setup.namespace))
+        assert await adapter.abort(observed) == before
+        with pytest.raises(errors.Conflict):
+            await adapter.skip_analysis(observed, "", datetime.datetime.now(datetime.UTC))
+
+    assert await setup.get(ROLLOUTS, NAME) == before
