@@ -19,6 +19,7 @@ from daemon.core.alerts.cache_check import CacheCheck
 from daemon.core.alerts.intake import AlertIntake, WatchdogMonitor
 from daemon.core.alerts.poller import AlertPoller, RoutingFilter, StalePauseRemover
 from daemon.core.leader.tasks import LeaderTask
+from daemon.core.rollback._release_check import ReleaseCheck
 from daemon.core.rollback.executor import Executor
 from daemon.core.rollback.pending_alerts import AlertEvaluator, PendingAlert
 from daemon.core.rollback.reconciler import Reconciler, ReconcileTiming
@@ -31,6 +32,7 @@ from daemon.features.detection.clients.pod_metrics import PodMetricsClient
 from daemon.features.detection.request_monitor import MonitorTiming, RequestMonitor
 from daemon.features.detection.request_readers import GatewayReader
 from daemon.features.detection.task import DetectionTask
+from daemon.kubernetes import deployments
 from daemon.kubernetes.canary_client import KubernetesCanaryClient
 from daemon.kubernetes.client import KubernetesClient
 from daemon.kubernetes.informer import Informers
@@ -38,7 +40,8 @@ from daemon.kubernetes.rollback_client import KubernetesRollbackClient
 from daemon.kubernetes.workload_client import KubernetesFallbackClient
 from daemon.model import alert
 from daemon.model.alert import find_rule
-from daemon.model.canary import CanaryRef
+from daemon.model.canary import CanaryRef, Workload
+from daemon.model.resources import DEPLOYMENTS
 from daemon.settings import Settings
 from daemon.settings.analysis import CounterSource, DetectionMode
 
@@ -285,6 +288,10 @@ def _build_reconciler(
     client: KubernetesClient,
     observer: protocols.Observer,
 ) -> Reconciler:
+    async def read_deployment(namespace: str, name: str) -> Workload:
+        return deployments.read_deployment(await client.get(DEPLOYMENTS, namespace, name))
+
+    canaries = KubernetesCanaryClient(client, view.store.canary)
     return Reconciler(
         store=view.store,
         states=view.states,
@@ -299,7 +306,7 @@ def _build_reconciler(
         executor=Executor(
             store=view.store,
             routes=view.routes,
-            canaries=KubernetesCanaryClient(client, view.store.canary),
+            canaries=canaries,
             rollback_client=KubernetesRollbackClient(client),
             fallback_client=KubernetesFallbackClient(client),
             clock=dependencies.clock,
@@ -309,4 +316,5 @@ def _build_reconciler(
         timing=ReconcileTiming(settings.rollback.backoff_initial, settings.rollback.backoff_max),
         fallback=settings.rollback.fallback,
         argocd_namespace=settings.follow_ups.argocd_namespace,
+        release_check=ReleaseCheck(view.store, canaries.read, read_deployment),
     )

@@ -11,6 +11,7 @@ from tests.support.builders import objects as builders
 from tests.support.cluster import daemon_runner, discovered_canary, flagger_recordings
 
 DEPLOYMENTS, CANARIES, ROLLBACKS = "deployments.apps", "canaries.flagger.app", "rollbacks.pullback.dev"
+REVISIONS = "canaryrevisions.pullback.dev"
 _FLAGGER_INTERVAL = 10
 
 
@@ -107,6 +108,11 @@ class Application:
 
     def rollbacks(self):
         return [one.value for _, one in self.run.collections[ROLLBACKS].ordered(self.namespace)]
+
+    def recorded_starts(self):
+        """When the analyses of its revisions have started, as far as a record says so."""
+        records = self.api.list(REVISIONS, self.namespace)
+        return {one.get("status", {}).get("startedAt") for one in records} - {None}
 
     def pauses(self):
         holder = self.read(self.holder)

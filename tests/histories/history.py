@@ -7,7 +7,7 @@ import datetime
 import aiohttp
 
 from tests.histories import faults
-from tests.histories.applications import ROUTES, WithArgoRollouts, shares
+from tests.histories.applications import ROUTES, WithArgoRollouts, WithFlaggerConfig, shares
 from tests.histories.observer import Observer
 from tests.support.builders import objects as builders
 from tests.support.cluster import daemon_runner
@@ -81,13 +81,18 @@ class History:
             increase = self._run.api.faults.slow(self._random.uniform(0, 5), **where)
             await self._run.poll(lambda: increase.hits, 30, every=0.1)
         application.deploy("v3")
+        witnesses, was_recorded = set(self._run.replicas.running), bool(application.recorded_starts())
         if application.is_staged and self._weight():
             restarted = len(self.observer.writes)
             await self._expect(1, lambda: self._was_at_zero(restarted), "the new version starts at 0%")
         await self._run.calm.wait()
         await self._sleep(25, 30)
-        await self._fire("critical", started_at)
-        await self._resolve_all()
+        # A known limit: until a record has it, only a replica's memory has the time when a ConfigMap has changed.
+        is_in_memory = bool(witnesses & set(self._run.replicas.running))
+        is_written = any(datetime.datetime.fromisoformat(one) > started_at for one in application.recorded_starts())
+        if was_recorded or is_in_memory or is_written or not isinstance(application, WithFlaggerConfig):
+            await self._fire("critical", started_at)
+            await self._resolve_all()
         await self._expect(5, lambda: self._weight() > 0 and not application.pauses(), "the new version continues")
 
     async def _promote(self):

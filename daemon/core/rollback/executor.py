@@ -74,15 +74,16 @@ class Executor:
         plan: Plan,
         handle_result: Callable[[StepResult], None],
         while_waiting: Callable[[], Awaitable[float]] | None = None,
+        before_update: Callable[[UpdateRollback], Awaitable[None]] | None = None,
     ) -> PlanResult:
         """Calls ``handle_result`` as soon as a step ends, so that an alert is answered before the slowest step ends.
 
         While only steps are left that move no traffic, it calls ``while_waiting``, which returns the seconds until its
-        next call.
+        next call. An error of ``before_update`` fails its step.
         """
 
         async def execute_step(step: Step) -> StepResult:
-            result = await self._execute_step(step)
+            result = await self._execute_step(step, before_update)
             handle_result(result)
             return result
 
@@ -118,9 +119,13 @@ class Executor:
         finally:
             await _cancel([*urgent, *rest])
 
-    async def _execute_step(self, step: Step) -> StepResult:
+    async def _execute_step(
+        self, step: Step, before_update: Callable[[UpdateRollback], Awaitable[None]] | None
+    ) -> StepResult:
         try:
             with ranked(_RANKS.get(type(step), Rank.PROGRESS)):
+                if before_update is not None and isinstance(step, UpdateRollback):
+                    await before_update(step)
                 await self._write(step)
         except errors.ExternalError as error:
             if isinstance(error, errors.Conflict | errors.NotFound):

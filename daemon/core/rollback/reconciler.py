@@ -1,11 +1,13 @@
 """Reconciles one canary: snapshot, evaluate, plan, execute. Each pass does only the missing steps."""
 
 import dataclasses
+import functools
 from collections.abc import Sequence
 
 from daemon import errors, protocols
 from daemon.concurrency import backoff
 from daemon.core.cluster.store import Store
+from daemon.core.rollback._release_check import ReleaseCheck
 from daemon.core.rollback.executor import Executor
 from daemon.core.rollback.pending_alerts import AlertEvaluator, PendingAlert, PendingReplies
 from daemon.core.rollback.policy import (
@@ -75,6 +77,7 @@ class Reconciler:
         timing: ReconcileTiming,
         fallback: Fallback,
         argocd_namespace: str = "argocd",
+        release_check: ReleaseCheck | None = None,
     ) -> None:
         """``argocd_namespace`` is the namespace of Applications that a route names without a namespace."""
         self._store = store
@@ -87,6 +90,7 @@ class Reconciler:
         self._timing = timing
         self._fallback = fallback
         self._argocd_namespace = argocd_namespace
+        self._release_check = release_check
 
     async def reconcile(self, ref: CanaryRef, pending_alerts: Sequence[PendingAlert]) -> float | None:
         """Returns the seconds until the next pass. ``None`` if only a change in the cluster or an alert needs one."""
@@ -124,7 +128,10 @@ class Reconciler:
             replies.answer_step(step_result, durable=state.is_recorded)
             replies.report()
 
-        result = await self._executor.execute(Plan(tuple(steps)), handle_result, lambda: self._hold_zero(state))
+        confirm = functools.partial(self._confirm, state, snapshot)
+        result = await self._executor.execute(
+            Plan(tuple(steps)), handle_result, lambda: self._hold_zero(state), confirm
+        )
         replies.answer_rest(durable=state.is_recorded)
         replies.report()
         requeue_after = self._record_result(state, snapshot, decision, result, was_zero=was_zero)
@@ -147,6 +154,11 @@ class Reconciler:
         if state.request is not None and state.request is not snapshot.request:
             observed = dataclasses.replace(observed, now=state.request.decided_at)
         return replies, self._track(state, observed) if pending_alerts else snapshot
+
+    async def _confirm(self, state: ReconcileState, snapshot: CanarySnapshot, step: UpdateRollback) -> None:
+        if self._release_check is not None:
+            is_adopted = state.rollback is not None and state.rollback.is_adopted
+            await self._release_check.confirm(snapshot.canary, step, is_adopted=is_adopted)
 
     async def _hold_zero(self, state: ReconcileState) -> float:
         """Writes the routes again while the pass waits for a slow record (invariant 2). Returns the backoff."""
@@ -254,7 +266,9 @@ class Reconciler:
             self._report_phase(state.ref, snapshot, step_result)
         if state.request is not None and decision is not None:
             after = self._store.record(state.ref, state.request.record_name)
-            self._report_escalation(state, snapshot, decision)
+            is_outdated = any(isinstance(error, errors.Conflict) for error in result.errors)
+            if not (is_outdated and decision.verdict is Verdict.IGNORE):
+                self._report_escalation(state, snapshot, decision)
             if decision.reason in ENDING_REASONS and decision.verdict is Verdict.IGNORE:
                 nothing_written = after is None and not result.steps
                 if nothing_written or (after is not None and after.is_finished):

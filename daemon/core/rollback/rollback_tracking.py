@@ -43,7 +43,8 @@ def _adopt_record(state: ReconcileState, observed: CanarySnapshot) -> None:
     has_started = evaluated or record.timeline.started_at is not None
     reached = State.HOLDING if record.timeline.zeroed_at else State.ZEROING if has_started else State.REQUESTED
     is_escalated = record.timeline.escalated_at is not None
-    state.begin(ActiveRollback(_request_of(record, canary), reached, is_recorded=True, is_escalated=is_escalated))
+    request = _request_of(record, canary)
+    state.begin(ActiveRollback(request, reached, is_recorded=True, is_escalated=is_escalated, is_adopted=True))
 
 
 def _request_of(record: Rollback, canary: Canary | None) -> RollbackRequest:

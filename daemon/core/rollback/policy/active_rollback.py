@@ -73,6 +73,8 @@ class ActiveRollback:
     released_since: datetime.datetime | None = None
     """When this replica first observed that a person has released the rollback."""
     canary_missing_since: datetime.datetime | None = None
+    is_adopted: bool = False
+    """This replica knows the rollback only from its record."""
 
     @property
     def has_started(self) -> bool:
