@@ -20,7 +20,16 @@ from daemon.sandbox.flagger import Flagger
 from daemon.sandbox.kubelet import FakeKubelet
 from daemon.sandbox.kubernetes_api import KubernetesApi, managed_fields, schemas
 from tests.histories import applications, faults
-from tests.histories.applications import CANARIES, DEPLOYMENTS, REPLICA_SETS, ROLLBACKS, ROLLOUTS, ROUTES, shares
+from tests.histories.applications import (
+    CANARIES,
+    DEPLOYMENTS,
+    REPLICA_SETS,
+    REVISIONS,
+    ROLLBACKS,
+    ROLLOUTS,
+    ROUTES,
+    shares,
+)
 from tests.histories.history import History
 from tests.histories.replicas import Replicas
 from tests.support.cluster.api import CRDS
@@ -28,7 +37,6 @@ from tests.support.simulation import network as simulation
 
 HISTORIES = 40
 FAULT_SECONDS = 80
-REVISIONS = "canaryrevisions.pullback.dev"
 
 
 @dataclasses.dataclass(frozen=True)
