@@ -2,7 +2,7 @@
 
 import dataclasses
 import functools
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 
 from daemon import errors, protocols
 from daemon.concurrency import backoff
@@ -128,10 +128,7 @@ class Reconciler:
             replies.answer_step(step_result, durable=state.is_recorded)
             replies.report()
 
-        confirm = functools.partial(self._confirm, state, snapshot)
-        result = await self._executor.execute(
-            Plan(tuple(steps)), handle_result, lambda: self._hold_zero(state), confirm
-        )
+        result = await self._execute(state, snapshot, Plan(tuple(steps)), handle_result)
         replies.answer_rest(durable=state.is_recorded)
         replies.report()
         requeue_after = self._record_result(state, snapshot, decision, result, was_zero=was_zero)
@@ -155,10 +152,15 @@ class Reconciler:
             observed = dataclasses.replace(observed, now=state.request.decided_at)
         return replies, self._track(state, observed) if pending_alerts else snapshot
 
-    async def _confirm(self, state: ReconcileState, snapshot: CanarySnapshot, step: UpdateRollback) -> None:
-        if self._release_check is not None:
-            is_adopted = state.rollback is not None and state.rollback.is_adopted
-            await self._release_check.confirm(snapshot.canary, step, is_adopted=is_adopted)
+    async def _execute(
+        self, state: ReconcileState, snapshot: CanarySnapshot, plan: Plan, handle_result: Callable[[StepResult], None]
+    ) -> PlanResult:
+        hold_zero = functools.partial(self._hold_zero, state)
+        if self._release_check is None:
+            return await self._executor.execute(plan, handle_result, hold_zero)
+        is_adopted = state.rollback is not None and state.rollback.is_adopted
+        confirm = functools.partial(self._release_check.confirm, snapshot.canary, is_adopted=is_adopted)
+        return await self._executor.execute(plan, handle_result, hold_zero, confirm)
 
     async def _hold_zero(self, state: ReconcileState) -> float:
         """Writes the routes again while the pass waits for a slow record (invariant 2). Returns the backoff."""
