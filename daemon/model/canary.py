@@ -365,6 +365,8 @@ class Canary:
     """Pullback has requested the abort, and not the controller or a person."""
     is_stable_config_inferred: bool = False
     """This replica has not observed ``stable_config_digests``. A record can correct the value."""
+    observed_traffic_end: datetime.datetime | None = None
+    """When this replica has seen the routes of this revision go to 0. Only without a controller."""
 
     @property
     def has_controller(self) -> bool:

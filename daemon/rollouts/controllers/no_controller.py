@@ -1,5 +1,6 @@
 """No controller: people, a pipeline or the stage driver change the weights, and Pullback removes the pods."""
 
+import dataclasses
 import datetime
 from collections.abc import Sequence
 
@@ -57,8 +58,11 @@ class NoController:
         return ControllerCommands(stop=(), retry="", promote="", inspect_stable=inspect)
 
     def follow_start(self, canary: Canary, _known: Canary, _now: datetime.datetime) -> Canary:
-        """The discovery keeps the start of a known revision."""
-        return canary
+        """The discovery keeps the start of a known revision. This keeps the end of its requests."""
+        if canary.phase is not CanaryPhase.AT_ZERO or canary.revision != _known.revision:
+            return canary
+        ended_at = _now if _known.phase is CanaryPhase.PROGRESSING else _known.observed_traffic_end
+        return dataclasses.replace(canary, observed_traffic_end=ended_at)
 
     def find_promotion(self, canary: Canary, revisions: Sequence[CanaryRevision]) -> Promotion | None:
         """Only the revision record shows that the stable Deployment has taken over the canary's version."""

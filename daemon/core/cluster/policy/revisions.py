@@ -36,13 +36,17 @@ def find_traffic_end(
     """When the release has failed, or has lost its traffic without an end. ``now`` if that is not recorded yet."""
     is_stopped = canary.phase in {CanaryPhase.AT_ZERO, CanaryPhase.FAILED} and not canary.is_removed
     record = find_current(records, canary) if is_stopped else None
-    if record is None or record.finish is not None:
+    if record is None:
+        return canary.observed_traffic_end if is_stopped else None
+    if record.finish is not None:
         return None
     if canary.phase is CanaryPhase.FAILED:
         failures = (one for one in record.timeline if (one.kind, one.key) == (EntryKind.PHASE, RevisionPhase.FAILED))
         return max((one.last_at or one.at for one in failures), default=None) if record.is_ended else now
-    if record.is_ended or not any(one.weight for one in record.weights):
+    if record.is_ended:
         return None
+    if not any(one.weight for one in record.weights):
+        return canary.observed_traffic_end  # the writes of the record can have failed
     return now if record.weights[-1].weight else record.weights[-1].since
 
 

@@ -1,13 +1,17 @@
-"""A replica whose watch is late receives the record of a release that it does not know yet (invariant 6)."""
+"""A replica knows less about a rollback than the one that has started it (invariants 3 and 6)."""
+
+import datetime
 
 import pytest
 
 from daemon.kubernetes.deployments import template_hash
+from tests.support.builders import objects as builders
 from tests.support.cluster import discovered_canary
 from tests.support.cluster.api import Cluster
-from tests.support.cluster.canary_setup import CANARIES, DEPLOYMENTS, ROLLBACKS
+from tests.support.cluster.canary_setup import CANARIES, DEPLOYMENTS, ROLLBACKS, ROUTES
 from tests.support.cluster.daemon_runner import eventually, running
 from tests.support.cluster.daemon_with_flagger import stays_false
+from tests.support.cluster.discovered_canary import to
 
 FLAGGER = {"apiVersion": "flagger.app/v1beta1", "kind": "Canary", "name": "podinfo"}
 
@@ -28,7 +32,7 @@ async def create_record(setup, canary, revision):
     ("phase", "revision"),
     [("Succeeded", "new"), ("Progressing", "new"), ("Succeeded", "old"), ("Initialized", "old"), ("Failed", "old")],
 )
-async def test_it_does_not_end_the_rollback_of_flagger(cluster, setup, tmp_path, phase, revision):
+async def test_a_late_watch_does_not_end_the_rollback_of_flagger(cluster, setup, tmp_path, phase, revision):
     """With the old revision, the release has changed only a ConfigMap."""
     await setup.add_canary(weight=0, phase=phase, revision="old", promoted="old")
     async with running(cluster, tmp_path):
@@ -42,7 +46,7 @@ async def test_it_does_not_end_the_rollback_of_flagger(cluster, setup, tmp_path,
         await setup.wait_for_zero()
 
 
-async def test_it_does_not_end_the_rollback_of_a_deployment(cluster, setup, tmp_path):
+async def test_a_late_watch_does_not_end_the_rollback_of_a_deployment(cluster, setup, tmp_path):
     async def has_ended():
         return "completedAt" in (await setup.record()).get("status", {})
 
@@ -61,3 +65,27 @@ async def test_it_does_not_end_the_rollback_of_a_deployment(cluster, setup, tmp_
         cluster.emulator.faults.thaw_watches()
         await eventually(is_at_zero)
         await setup.record("Proved")
+
+
+@pytest.mark.parametrize("had_requests", [True, False])
+async def test_a_repeated_alert_gets_its_record_although_nothing_is_stored(cluster, setup, tmp_path, had_requests):
+    """Another replica has written the routes, and the leader has given the fields back."""
+
+    async def shows(phase):
+        return phase in (await daemon.get(f"/api/v1/canaries/{setup.namespace}/{name}"))[1]
+
+    name, closed = discovered_canary.NAME, {"spec": {"http": [{"route": [to("stable", 100), to("canary", 0)]}]}}
+    await discovered_canary.create_release(setup)
+    await setup.delete(ROUTES, f"{name}-opt-in")
+    if not had_requests:
+        await setup.merge(ROUTES, name, closed)
+    cluster.emulator.faults.fail(500, verb="patch", resource="canaryrevisions", times=None)
+    async with running(cluster, tmp_path) as daemon:
+        alert = builders.alert(setup.namespace, name, starts_at=datetime.datetime.now(datetime.UTC).isoformat())
+        await setup.merge(ROUTES, name, closed)
+        await eventually(lambda: shows("AtZero"))
+
+        _, answer = await daemon.alert(builders.webhook(alert))
+
+    assert answer["alerts"][0]["reason"] == ("alert-fires" if had_requests else "no-active-canary")
+    assert len(await setup.records()) == had_requests
