@@ -56,10 +56,14 @@ async def test_a_failing_canary_receives_no_more_requests_after_seconds(
     folder = tmp_path / "run [1]"  # Prometheus interprets the paths of rule files as patterns.
     folder.mkdir()
     async with start_stack(folder, alerting_binaries, print) as stack, dashboard.opened(stack) as grafana:
+        # A canary without pods is a proof too. While its pods stay, only Prometheus can give the proof.
+        kept_pods = stack.api.faults.fail(503, verb="patch", resource="deployments", user_agent="flagger", times=None)
         await begin_to_fail(stack)
         await stack.until(lambda: stack.mesh.find_state_without(CANARY), "weight 0 in Envoy")
         await asyncio.sleep(IN_FLIGHT)
         cut = await timings.count_requests(stack)
+        await stack.until(lambda: stack.status().get("provedAt"), "the proof")
+        stack.api.faults.remove(kept_pods)
         await completed(stack)
         end = await timings.count_requests(stack)
         await asyncio.sleep(2 * stack.load_profile.scrape_seconds)  # wait for the last scrape
