@@ -17,6 +17,8 @@ ANALYSED_PHASES = frozenset({CanaryPhase.PROGRESSING, CanaryPhase.WAITING_PROMOT
 """Phases in which Flagger's status names the revision under analysis. In ``Waiting`` it names the previous one."""
 MIN_RUN_INTERVAL = datetime.timedelta(seconds=5)
 """Two analyses of one revision start at least this far apart. Replicas that observe one start differ by less."""
+_CLOSED_KEY = "routes closed"
+"""Of the entry in the timeline that says when an analysis without a weight has lost its requests."""
 
 
 def find_by_template(records: Iterable[CanaryRevision], template: str) -> CanaryRevision | None:
@@ -46,8 +48,16 @@ def find_traffic_end(
     if record.is_ended:
         return None
     if not any(one.weight for one in record.weights):
-        return canary.observed_traffic_end  # the writes of the record can have failed
+        # An analysis starts only with requests. They came by opt-in rules, or the write of the weight has failed.
+        is_driven = canary.stage_driven or record.phase is not RevisionPhase.ANALYSING
+        return canary.observed_traffic_end or (None if is_driven else _find_closing(record) or now)
     return now if record.weights[-1].weight else record.weights[-1].since
+
+
+def _find_closing(record: CanaryRevision) -> datetime.datetime | None:
+    """When this analysis has lost its requests, if it has had no weight."""
+    phases = [one for one in record.timeline if one.kind is EntryKind.PHASE]
+    return phases[-1].at if phases and phases[-1].key == _CLOSED_KEY else None
 
 
 def is_new_run(record: CanaryRevision, canary: Canary) -> bool:

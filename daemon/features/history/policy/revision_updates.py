@@ -9,7 +9,13 @@ import datetime
 from collections.abc import Iterable
 
 from daemon.core.cluster.policy import _way_back, discovery
-from daemon.core.cluster.policy.revisions import ANALYSED_PHASES, MIN_RUN_INTERVAL, is_new_run
+from daemon.core.cluster.policy.revisions import (
+    _CLOSED_KEY,
+    ANALYSED_PHASES,
+    MIN_RUN_INTERVAL,
+    _find_closing,
+    is_new_run,
+)
 from daemon.core.correlation import missed_alerts
 from daemon.features.history.policy import timeline
 from daemon.features.history.policy.annotations import advance_value, record_annotations, unbound_advance
@@ -98,7 +104,7 @@ def update_record(
 ) -> CanaryRevision:
     updated = _start_analysis(_return_to_pending(record, observed), tuple(records), observed)
     updated = _record_opt_in_rules(_record_weight(updated, observed), observed)
-    updated = _record_revert(_end_revision(updated, observed), observed)
+    updated = _record_revert(_record_closing(_end_revision(updated, observed), observed), observed)
     updated = record_annotations(updated, observed.canary, observed.now)
     return _add_pending(updated, pending)
 
@@ -303,6 +309,18 @@ def _record_weight(record: CanaryRevision, observed: RevisionObservation) -> Can
     previous = f"{last.weight:g}% -> " if last is not None else ""
     entry = TimelineEntry(observed.now, EntryKind.STAGE, f"{weight:g}", f"{previous}{weight:g}% of traffic")
     return timeline.add_entry(dataclasses.replace(record, weights=weights), entry)
+
+
+def _record_closing(record: CanaryRevision, observed: RevisionObservation) -> CanaryRevision:
+    """Without a recorded weight, nothing else says when a release without a controller has lost its requests."""
+    canary = observed.canary
+    is_current = record.phase is RevisionPhase.ANALYSING and record.revision == canary.revision
+    if not is_current or canary.phase is not CanaryPhase.AT_ZERO or canary.stage_driven or _find_closing(record):
+        return record
+    if any(one.weight or _is_older(observed.version, one.version) for one in record.weights):
+        return record
+    entry = TimelineEntry(observed.now, EntryKind.PHASE, _CLOSED_KEY, "no route leads to the canary any more")
+    return timeline.add_entry(record, entry)
 
 
 def _record_opt_in_rules(record: CanaryRevision, observed: RevisionObservation) -> CanaryRevision:

@@ -89,3 +89,30 @@ async def test_a_repeated_alert_gets_its_record_although_nothing_is_stored(clust
 
     assert answer["alerts"][0]["reason"] == ("alert-fires" if had_requests else "no-active-canary")
     assert len(await setup.records()) == had_requests
+
+
+@pytest.mark.parametrize("is_earlier", [True, False], ids=["began with requests", "began without requests"])
+async def test_a_new_replica_knows_of_requests_that_had_no_recorded_weight(cluster, setup, tmp_path, is_earlier):
+    """The replicas that have observed the requests and their end have stopped."""
+
+    async def has_entry(text):
+        revisions = cluster.emulator.list("canaryrevisions", setup.namespace)
+        return any(text in entry["text"] for one in revisions for entry in one.get("status", {}).get("timeline", ()))
+
+    def build_alert():
+        return builders.alert(setup.namespace, name, starts_at=datetime.datetime.now(datetime.UTC).isoformat())
+
+    name, closed = discovered_canary.NAME, {"spec": {"http": [{"route": [to("stable", 100), to("canary", 0)]}]}}
+    await discovered_canary.create_release(setup)
+    await setup.merge(ROUTES, name, closed)
+    async with running(cluster, tmp_path):
+        await eventually(lambda: has_entry("analysis of revision"))
+    earlier = build_alert()
+    await setup.delete(ROUTES, f"{name}-opt-in")
+
+    async with running(cluster, tmp_path) as daemon:
+        await eventually(lambda: has_entry("no route leads to the canary any more"))
+        _, answer = await daemon.alert(builders.webhook(earlier if is_earlier else build_alert()))
+
+    assert answer["alerts"][0]["reason"] == ("alert-fires" if is_earlier else "no-active-canary")
+    assert len(await setup.records()) == is_earlier
