@@ -11,6 +11,7 @@ from typing import Any, NamedTuple
 
 from daemon.model._request_description import RequestDescription, count_requests, join, select_requests
 from daemon.model._rule_subjects import OneCanary, Subject
+from daemon.model.alert import _WINDOW_ANNOTATION
 
 Rule = dict[str, Any]
 
@@ -60,8 +61,8 @@ def build_group(name: str, subject: Subject, scrape_seconds: int) -> dict[str, A
         *(_record(subject, name, expression) for name, expression in subject.find_stable_pods()),
         *_compare(subject, timing),
         *_confirm(subject, timing),
-        _error_alert(subject, "CanaryHighErrorRate", "slow", requests=20, errors=5, difference=0.015),
-        _error_alert(subject, "CanaryHighErrorRateFastBurn", "fast", requests=10, errors=3, difference=0.1),
+        _error_alert(subject, timing, "CanaryHighErrorRate", "slow", requests=20, errors=5, difference=0.015),
+        _error_alert(subject, timing, "CanaryHighErrorRateFastBurn", "fast", requests=10, errors=3, difference=0.1),
         *(_latency(subject, timing) if subject.histogram else ()),
     ]
     return {"name": name, "interval": _duration(_INTERVAL), "rules": rules}
@@ -118,7 +119,9 @@ def _confirm(subject: Subject, timing: _Timing) -> Iterator[Rule]:
     yield _record(subject, "confirmed_errors", "\nor ".join(terms))
 
 
-def _error_alert(subject: Subject, name: str, window: str, *, requests: int, errors: int, difference: float) -> Rule:
+def _error_alert(
+    subject: Subject, timing: _Timing, name: str, window: str, *, requests: int, errors: int, difference: float
+) -> Rule:
     failed, every = subject.series(f"errors:{window}"), subject.series(f"requests:{window}")
     # The Helm chart replaces the thresholds, and expects them at the end of a line.
     expression = (
@@ -133,6 +136,8 @@ def _error_alert(subject: Subject, name: str, window: str, *, requests: int, err
         f"requests, more than {points} above the stable version.",
         "value": value,
         "threshold": f"{points} above stable",
+        # An error enters the window with the next scrape, and proxies need some seconds to apply a rollback.
+        _WINDOW_ANNOTATION: _duration(timing.windows[window] + timing.scrape + _INTERVAL),
     }
     return _alert(subject, name, expression, "critical", annotations)
 

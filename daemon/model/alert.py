@@ -8,6 +8,9 @@ from collections.abc import Mapping
 from daemon.model.notice import Severity
 from daemon.parsing.matchers import Matcher as Matcher  # noqa: PLC0414 - also imported from here
 
+_WINDOW_ANNOTATION = "pullback_window"
+"""For how long a failed request can make the alert fire. The expression of a recorded series does not show it."""
+
 
 class AlertSource(enum.StrEnum):
     """How Pullback received an alert or a request. It is a metric label."""

@@ -3,6 +3,8 @@
 import re
 
 from daemon.core.correlation.alert_expression import read_expression
+from daemon.model.alert import _WINDOW_ANNOTATION, Alert
+from daemon.parsing import formats
 from daemon.parsing.promql_syntax import Aggregation, Binary, Call, Expression, Selector, Subquery
 
 _LOOKBACK_SECONDS = 300.0
@@ -10,13 +12,22 @@ _LOOKBACK_SECONDS = 300.0
 _RECORDED_WINDOW = re.compile(r"(\d{1,6})([smhd])$")
 """By convention, the name of a recording rule ends with its window: ``job:errors:rate5m``."""
 _UNIT_SECONDS = {"s": 1, "m": 60, "h": 3600, "d": 86400}
+_MAX_STATED_SECONDS = 3600.0
 _UNKNOWN = float("inf")
 
 
-def estimate(generator_url: str) -> float:
-    """Seconds for which the alert's expression looks back. Infinite if that is unknown."""
+def read_stated(alert: Alert) -> float:
+    """The seconds that the alert's rule states. 0 if it states none, or more than a window can be."""
+    seconds = formats.duration_or_default(alert.annotations.get(_WINDOW_ANNOTATION, ""), 0.0)
+    return seconds if seconds <= _MAX_STATED_SECONDS else 0.0
+
+
+def estimate(alert: Alert) -> float:
+    """Seconds for which the alert's rule looks back. Infinite if that is unknown."""
+    if stated := read_stated(alert):
+        return stated
     try:
-        expression = read_expression(generator_url)
+        expression = read_expression(alert.generator_url)
     except ValueError:
         return _UNKNOWN
     return (expression and _look_back(expression)) or _UNKNOWN

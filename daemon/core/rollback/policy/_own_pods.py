@@ -32,25 +32,28 @@ def check_way_back(snapshot: CanarySnapshot, alert: Alert, evidence: AlertEviden
 def check_fix_had_requests(snapshot: CanarySnapshot, alert: Alert) -> Decision | None:
     """The errors of a rolled-back revision can raise a further alert after its fix is deployed.
 
-    That alert is about the fix only if it names a version, or if it began after the first request of the fix.
+    That alert is about the fix only if it names a version, or if it began after the first request of the fix and after
+    the window that its rule states.
     """
     canary, since = snapshot.canary, snapshot.traffic.started_at
     if canary is None or canary.phase is CanaryPhase.FAILED or versions.names_version(alert):
         return None
     is_known = any((one.fingerprint, one.starts_at) == alert.key for one in canary.alert_pauses)
     is_waiting = canary.is_under_analysis and snapshot.receives_no_traffic
-    if not (alert.starts_at < since if since is not None else is_waiting or is_known):
-        return None
+    window = datetime.timedelta(seconds=_drain_time.read_stated(alert))
+    if alert.starts_at < since if since is not None else is_waiting or is_known:
+        window, why = max(window, _LATE_ALERT), f"and before revision {canary.revision} had any request"
+    else:
+        why = "whose errors were still in the window of the rule"
     if snapshot.request is not None and snapshot.request.revision == canary.revision:
         return None  # its own rollback has ended its traffic
     for record in snapshot.records:
         zeroed_at = record.timeline.zeroed_at
         is_earlier = record.revision != canary.revision or _succession.has_other_configs(record, canary)
-        if is_earlier and zeroed_at and not record.dry_run and zeroed_at < alert.starts_at < zeroed_at + _LATE_ALERT:
+        if is_earlier and zeroed_at and not record.dry_run and zeroed_at < alert.starts_at < zeroed_at + window:
             return Decision(
                 Verdict.IGNORE, Reason.ALERT_OLDER_THAN_REVISION,
-                f"firing since {alert.starts_at.isoformat()}, shortly after Rollback {record.name}, and before "
-                f"revision {canary.revision} had any request",
+                f"firing since {alert.starts_at.isoformat()}, shortly after Rollback {record.name}, {why}",
             )  # fmt: skip
     return None
 
@@ -62,7 +65,7 @@ def has_outlasted_earlier_pods(snapshot: CanarySnapshot, alert: Alert, evidence:
         return False
     if any(one.revision == canary.revision and one.is_finished for one in snapshot.records):
         return False  # a person can have released this revision in spite of the alert
-    drain_time = _drain_time.estimate(alert.generator_url) + alert.keep_firing_for
+    drain_time = _drain_time.estimate(alert) + alert.keep_firing_for
     return (snapshot.now - since).total_seconds() > drain_time + _RESOLVE_SECONDS
 
 

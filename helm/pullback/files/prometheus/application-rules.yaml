@@ -289,6 +289,7 @@ groups:
           description: "Version {{ $labels.version }} fails {{ $value | humanizePercentage }} of its requests, more than 1.5 percentage points above the stable version."
           value: "{{ $value | humanizePercentage }}"
           threshold: "1.5 percentage points above stable"
+          pullback_window: "90s"
           runbook: "docs/runbook.md#canaryhigherrorrate"
       - alert: CanaryHighErrorRateFastBurn
         expr: |-
@@ -306,6 +307,7 @@ groups:
           description: "Version {{ $labels.version }} fails {{ $value | humanizePercentage }} of its requests, more than 10 percentage points above the stable version."
           value: "{{ $value | humanizePercentage }}"
           threshold: "10 percentage points above stable"
+          pullback_window: "70s"
           runbook: "docs/runbook.md#canaryhigherrorratefastburn"
       - record: pullback:application_latency_samples
         expr: |-

@@ -273,6 +273,7 @@ groups:
           description: "Version {{ $labels.destination_version }} fails {{ $value | humanizePercentage }} of its requests, more than 1.5 percentage points above the stable version."
           value: "{{ $value | humanizePercentage }}"
           threshold: "1.5 percentage points above stable"
+          pullback_window: "90s"
           runbook: "docs/runbook.md#canaryhigherrorrate"
       - alert: CanaryHighErrorRateFastBurn
         expr: |-
@@ -293,6 +294,7 @@ groups:
           description: "Version {{ $labels.destination_version }} fails {{ $value | humanizePercentage }} of its requests, more than 10 percentage points above the stable version."
           value: "{{ $value | humanizePercentage }}"
           threshold: "10 percentage points above stable"
+          pullback_window: "70s"
           runbook: "docs/runbook.md#canaryhigherrorratefastburn"
       - record: pullback:latency_samples
         expr: |-

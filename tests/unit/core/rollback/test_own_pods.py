@@ -7,6 +7,7 @@ import pytest
 
 from daemon.core.correlation import versions
 from daemon.core.rollback.policy import evaluation
+from daemon.model import _alert_rules, _rule_subjects
 from daemon.model.alert import LabelNames
 from daemon.model.canary import CanaryPhase
 from daemon.model.decision import Verdict
@@ -77,6 +78,39 @@ def test_a_late_alert_about_the_errors_before_a_fix_only_holds_it(zeroed, first_
     snapshot = samples.snapshot(records=(earlier,), routes=(samples.route(weight),), traffic=traffic)
     alert = dataclasses.replace(samples.alert(at=60), labels={"alertname": "Errors", **labels})
     assert evaluation.evaluate_alert(snapshot, alert, samples.ROLLBACK, LabelNames()).verdict is expected
+
+
+def decide_late(window, began, now, evidence=OWN):
+    """Seconds after a rollback. The fix has had requests since 20 s after it."""
+    earlier = samples.record(
+        RollbackPhase.COMPLETED, revision="rev1", alert=None, timeline=Timeline(zeroed_at=samples.after(0))
+    )
+    traffic = TrafficFacts(started_at=samples.after(20))
+    snapshot = samples.snapshot(now=samples.after(now), records=(earlier,), traffic=traffic)
+    alert = dataclasses.replace(
+        samples.alert(at=began), labels={"alertname": "Errors"}, annotations={"pullback_window": window}
+    )
+    return evaluation.evaluate_alert(snapshot, alert, samples.ROLLBACK, LabelNames(), evidence).verdict
+
+
+def test_an_alert_that_begins_within_its_stated_window_after_a_rollback_only_holds_the_fix():
+    assert [decide_late("90s", began, began) for began in (33, 89, 91)] == [Verdict.PAUSE] * 2 + [Verdict.ROLL_BACK]
+
+
+def test_it_rolls_the_fix_back_if_it_outlasts_that_window():
+    assert [decide_late("90s", 33, now) for now in (229, 231)] == [Verdict.PAUSE, Verdict.ROLL_BACK]
+
+
+@pytest.mark.parametrize("window", ["", "soon", "-1m", "90", "2h", "9" * 25 + "d", "{{ $labels.window }}"])
+def test_an_invalid_window_does_not_delay_a_rollback(window):
+    assert decide_late(window, 33, 33) is Verdict.ROLL_BACK
+
+
+@pytest.mark.parametrize(("scrape", "windows"), [(15, ["90s", "70s"]), (60, ["315s", "235s"])])
+def test_the_critical_rules_of_pullback_state_their_windows(scrape, windows):
+    rules = _alert_rules.build_group("all", _rule_subjects.MeshWorkloads(), scrape)["rules"]
+    critical = [one for one in rules if one.get("labels", {}).get("severity") == "critical"]
+    assert [one["annotations"]["pullback_window"] for one in critical] == windows
 
 
 @pytest.mark.parametrize(
