@@ -165,11 +165,23 @@ class RealRelease:
         return traffic_observer.percent((objects or self.objects).values(), version, self.driver.entry_services)
 
     def history(self, version):
-        """The percentage of the version after each write, with the written object."""
+        """The percentage of the version after each write, with the written object.
+
+        With a router, each pass of an aborted Rollout points the canary Service at the canary pods and then at stable.
+        So that switch does not count as the end of the traffic.
+        """
         objects = {}
         for type_, document in self._ordered_events():
-            traffic_observer.apply_event(objects, type_, document)
+            if not self._is_switch_to_stable(objects, document):
+                traffic_observer.apply_event(objects, type_, document)
             yield self.percent(version, objects), document
+
+    def _is_switch_to_stable(self, objects, document):
+        if (document["kind"], document["metadata"]["name"]) != ("Service", f"{NAME}-canary"):
+            return False
+        status = objects.get(f"Rollout/{NAME}", {}).get("status", {})
+        selected = document["spec"]["selector"].get("rollouts-pod-template-hash")
+        return bool(status.get("abort")) and selected == status.get("stableRS") and not self.driver.entry_services
 
     def find_outages(self):
         def is_broken_pod(type_, document):
