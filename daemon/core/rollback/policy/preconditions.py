@@ -11,7 +11,7 @@ from daemon.core.rollback.policy import _succession
 from daemon.model.alert import Alert, LabelNames
 from daemon.model.canary import PRIMARY_CHANGING, Canary, CanaryPhase
 from daemon.model.decision import UNKNOWN_PREFIX, CanarySnapshot, Decision, Reason, Verdict, has_no_pods
-from daemon.model.rollback import UNDONE_REVERT, RollbackPhase
+from daemon.model.rollback import UNDONE_REVERT, Rollback, RollbackPhase
 from daemon.model.route import is_last_writer
 from daemon.rollouts.controllers import controller_of, is_controller_kind
 
@@ -155,8 +155,20 @@ def is_zero_without_record(snapshot: CanarySnapshot, alert: Alert) -> bool:
     ended_at = snapshot.traffic.ended_at or (snapshot.now if is_own else None)
     if ended_at is None:
         return False
-    has_record = any(one.revision == canary.revision and not one.dry_run for one in snapshot.records)
+    has_record = any(_explains_zero(one, snapshot, canary, ended_at) for one in snapshot.records)
     return not has_record and alert.starts_at <= ended_at and snapshot.now - ended_at < _MAX_REDELIVERY
+
+
+def _explains_zero(record: Rollback, snapshot: CanarySnapshot, canary: Canary, ended_at: datetime.datetime) -> bool:
+    """Without a controller, a rollback also sets the routes of the next revision to 0, until its pods are replaced."""
+    if record.dry_run or record.revision == canary.revision:
+        return not record.dry_run
+    if canary.has_controller or record.timeline.zeroed_at is None:
+        return False
+    # The end is ``now`` while it is not recorded. It is recent only if the record still shows a weight.
+    has_weight = snapshot.traffic.ended_at is not None and snapshot.traffic.started_at is not None
+    earliest = ended_at if has_weight or ended_at < snapshot.now else ended_at - _MAX_REDELIVERY
+    return record.is_active or (record.timeline.completed_at or record.started_at) >= earliest
 
 
 def has_request_taken_effect(snapshot: CanarySnapshot) -> bool:

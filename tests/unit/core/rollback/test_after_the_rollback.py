@@ -325,3 +325,21 @@ def test_a_config_map_that_has_changed_before_the_first_status_starts_its_analys
     observed = revision_updates.RevisionObservation(samples.after(1000), analysing("m3/s1"), workload, 0)
     updated = revision_updates.update_record(record, [record], observed, PendingEntries())
     assert updated.started_at == samples.after(started_at)
+
+
+@pytest.mark.parametrize(
+    ("started", "ended", "expected"),
+    [(None, None, "no-active-canary"), (None, 62, "no-active-canary"), (None, 20, "no-active-canary"),
+     (None, 50, "alert-fires"), (40, 62, "alert-fires")],
+    ids=["only the writer", "end not recorded", "ended under the hold", "ended after it", "a recorded weight"],
+)  # fmt: skip
+def test_the_zero_that_an_earlier_rollback_has_written_is_no_lost_rollback_of_the_fix(started, ended, expected):
+    timeline = Timeline(zeroed_at=samples.after(-60), completed_at=samples.after(30))
+    snapshot = samples.snapshot(
+        canary=samples.discovered(CanaryPhase.AT_ZERO),
+        records=(samples.record(RollbackPhase.COMPLETED, revision="rev1", alert=None, timeline=timeline),),
+        routes=(dataclasses.replace(samples.route(0), writers=("pullback",)),),
+        traffic=TrafficFacts(ended_at=ended and samples.after(ended), started_at=started and samples.after(started)),
+    )
+    decision = evaluation.evaluate_alert(snapshot, samples.alert(at=10), samples.ROLLBACK, LabelNames())
+    assert decision.reason == expected
