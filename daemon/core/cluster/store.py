@@ -118,8 +118,9 @@ class Store(ClusterCache):
             self.notify(canary.ref)
 
     def _add_history(self, canary: Canary) -> Canary:
-        revisions = self.revisions(canary.ref)
-        return _way_back.mark(use_recorded_start(canary, revisions), revisions, self.records(canary.ref))
+        revisions, stable = self.revisions(canary.ref), self.stable_workload(canary)
+        images = stable.all_images if stable is not None else ()
+        return _way_back.mark(use_recorded_start(canary, revisions), revisions, self.records(canary.ref), images)
 
     def _update_history(self, ref: CanaryRef) -> None:
         if ref in self._canaries:

@@ -3,6 +3,7 @@
 import dataclasses
 from collections.abc import Collection, Sequence
 
+from daemon.core.cluster.policy.revisions import find_by_template
 from daemon.model.canary import Canary, CanaryPhase
 from daemon.model.revision import CanaryRevision, EntryKind, RevisionPhase, newest
 from daemon.model.rollback import Rollback
@@ -11,13 +12,18 @@ TIMELINE_KEY = "way back"
 """Marks the record of such a release. The version that it has replaced is then not the last good one."""
 
 
-def mark(canary: Canary, revisions: Sequence[CanaryRevision], rollbacks: Collection[Rollback]) -> Canary:
-    """The canary with the current value of ``is_way_back``, and with what the records know of the stable version."""
+def mark(
+    canary: Canary, revisions: Sequence[CanaryRevision], rollbacks: Collection[Rollback], images: Sequence[str] = ()
+) -> Canary:
+    """The canary with the current value of ``is_way_back``, and with what the records know of the stable version.
+
+    ``images`` are those of the stable pods.
+    """
     is_observed = bool(canary.stable_config_digests) and not canary.is_stable_config_inferred
     stable = canary.stable_config_digests if is_observed else _infer_stable_configs(canary, revisions, rollbacks)
-    is_way_back = _was_replaced_last(canary, revisions, rollbacks) and not any(
-        _is_about(one, canary) and not (one.dry_run or one.is_drill or one.released_by) for one in rollbacks
-    )
+    in_force = [one for one in rollbacks if not (one.dry_run or one.is_drill or one.released_by)]
+    is_earlier = _was_replaced_last(canary, revisions, rollbacks) or _precedes_bad(canary, revisions, in_force, images)
+    is_way_back = is_earlier and not any(_is_about(one, canary) for one in in_force)
     if (is_way_back, stable) == (canary.is_way_back, canary.stable_config_digests):
         return canary
     is_inferred = bool(stable) and not is_observed
@@ -70,6 +76,18 @@ def _was_replaced_last(canary: Canary, revisions: Sequence[CanaryRevision], roll
         return promoted[-1].stable_template == canary.revision
     # The stable Deployment has another pod template than the canary had for the same version.
     return len(promoted) > 1 and promoted[-2].revision == canary.revision != promoted[-1].revision
+
+
+def _precedes_bad(
+    canary: Canary, revisions: Sequence[CanaryRevision], rollbacks: Collection[Rollback], images: Sequence[str]
+) -> bool:
+    """Whether stable runs a later version that has a rollback. No controller keeps a promotion that Pullback missed."""
+    own = find_by_template(revisions, canary.revision)
+    if canary.has_controller or not canary.is_under_analysis or own is None or own.images == tuple(images):
+        return False
+    bad = {one.revision for one in rollbacks}
+    later = (one for one in revisions if one.template_hash in bad and one.created_at > own.created_at)
+    return any(one.images == tuple(images) for one in later)
 
 
 def _follows_unrecorded_release(

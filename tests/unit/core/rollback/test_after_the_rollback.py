@@ -343,3 +343,18 @@ def test_the_zero_that_an_earlier_rollback_has_written_is_no_lost_rollback_of_th
     )
     decision = evaluation.evaluate_alert(snapshot, samples.alert(at=10), samples.ROLLBACK, LabelNames())
     assert decision.reason == expected
+
+
+@pytest.mark.parametrize(
+    ("created", "stable", "rolled_back", "expected"),
+    [(-90, "app:bad", ["bad"], True), (90, "app:bad", ["bad"], False), (-90, "app:other", ["bad"], False),
+     (-90, "app:bad", [], False), (-90, "app:bad", ["bad", "rev2"], False)],
+    ids=["an earlier version", "a fix", "stable is good", "no alert", "rolled back itself"],
+)  # fmt: skip
+def test_the_undo_of_a_promotion_that_no_record_has_is_the_way_back(created, stable, rolled_back, expected):
+    revisions = [
+        revision_samples.record(template_hash="rev2", images=("app:good",), created_at=samples.after(created)),
+        revision_samples.record(template_hash="bad", revision="", images=("app:bad",), phase=RevisionPhase.PENDING),
+    ]
+    rollbacks = [samples.record(RollbackPhase.COMPLETED, revision=one) for one in rolled_back]
+    assert _way_back.mark(samples.discovered(), revisions, rollbacks, (stable,)).is_way_back is expected
