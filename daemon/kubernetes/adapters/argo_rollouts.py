@@ -7,6 +7,7 @@ from collections.abc import Mapping, Sequence
 from typing import Any
 
 from daemon import errors
+from daemon.concurrency import _conflicts
 from daemon.kubernetes import argo_rollouts, deployments
 from daemon.kubernetes.adapter import CanaryReader, History, Json, SubsetLookup, release_own_fields, update_known
 from daemon.kubernetes.client import KubernetesClient
@@ -115,11 +116,33 @@ class ArgoRolloutsAdapter:
         return update_known(document, current, **fields)
 
     async def annotate(self, canary: Canary, metadata: Json) -> Json:
+        changes = _read_pause_changes(metadata["annotations"])
+        if changes and not any(changes.values()) and "resourceVersion" not in metadata:
+            return await self._end_pauses(canary, metadata)
         pause = _plan_pause(canary, metadata["annotations"])
         document = await self._merge(canary, {"metadata": metadata, **pause})
         if pause and document["spec"].get("paused"):
             await release_own_fields(self._client, self._actor, ROLLOUTS, canary.ref, document)
         return document
+
+    async def _end_pauses(self, canary: Canary, metadata: Json) -> Json:
+        """Whether the Rollout continues depends on its other pauses, which another replica can have changed."""
+
+        async def write(observed: Canary) -> Json:
+            current = {**metadata, "resourceVersion": observed.resource_version}
+            return await self._merge(canary, {"metadata": current, **_plan_pause(observed, metadata["annotations"])})
+
+        async def read_and_write() -> Json:
+            document = await self._client.get(ROLLOUTS, canary.ref.namespace, canary.ref.name)
+            observed = self.read_response(document, canary)
+            return await (
+                write(observed) if observed.paused_in_controller else self._merge(canary, {"metadata": metadata})
+            )
+
+        if canary.resource_version:
+            with contextlib.suppress(errors.Conflict):
+                return await write(canary)
+        return await _conflicts.retry(read_and_write)
 
     async def abort(self, canary: Canary) -> Json:
         if must_switch_service(canary):
@@ -229,6 +252,15 @@ def _has_moved_on(rollout: argo_rollouts.Rollout | None, known: Canary) -> bool:
     return (found.revision, found.promoted_revision) != (known.revision, known.promoted_revision)
 
 
+def _read_pause_changes(annotations: Mapping[str, str | None]) -> dict[str, bool]:
+    """For each pause among the changed annotations, whether it stops the Rollout."""
+    return {
+        name: one is not None and not one.startswith(f"{ANY_REVISION} ")
+        for name, one in annotations.items()
+        if name == model_annotations.PAUSED or name.startswith(model_annotations.ALERT_PAUSE_PREFIX)
+    }
+
+
 def _plan_pause(rollout: Canary, annotations: Mapping[str, str | None]) -> Json:
     """The change of ``spec.paused`` that belongs to a change of annotations. Empty if the field stays as it is.
 
@@ -236,11 +268,7 @@ def _plan_pause(rollout: Canary, annotations: Mapping[str, str | None]) -> Json:
     client, and no alert pauses an aborted Rollout. A pause for any revision waits for the next one.
     """
     prefix, by_person = model_annotations.ALERT_PAUSE_PREFIX, model_annotations.PAUSED
-    changes = {
-        name: one is not None and not one.startswith(f"{ANY_REVISION} ")
-        for name, one in annotations.items()
-        if name == by_person or name.startswith(prefix)
-    }
+    changes = _read_pause_changes(annotations)
     if any(changes.values()):
         return {} if rollout.abort_requested and by_person not in changes else {"spec": {"paused": True}}
     before = {prefix + pause.fingerprint: pause.revision != ANY_REVISION for pause in rollout.active_alert_pauses}

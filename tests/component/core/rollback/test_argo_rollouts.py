@@ -13,6 +13,7 @@ from daemon import errors
 from daemon.kubernetes import argo_rollouts
 from daemon.kubernetes.adapters.argo_rollouts import ArgoRolloutsAdapter
 from daemon.kubernetes.client import KubernetesClient
+from daemon.model.annotations import ALERT_PAUSE_PREFIX
 from daemon.ownership import Actor
 from tests.support.builders import objects as builders
 from tests.support.cluster.api import Cluster
@@ -229,3 +230,25 @@ async def test_an_instruction_reaches_only_the_release_for_which_it_was_planned(
             await adapter.skip_analysis(observed, "", datetime.datetime.now(datetime.UTC))
 
     assert await setup.get(ROLLOUTS, NAME) == before
+
+
+@pytest.mark.parametrize("is_added", [True, False], ids=["another pause has begun", "another pause has ended"])
+async def test_the_end_of_a_pause_depends_on_the_present_pauses(cluster, setup, is_added):
+    """Another replica has written the Rollout since this one has observed it."""
+    ended, other = (ALERT_PAUSE_PREFIX + name for name in ("aaaa", "bbbb"))
+    pause = f"{NEW} 2030-01-01T00:00:00Z Errors"
+
+    async def observe():
+        return argo_rollouts.parse_rollout(await setup.get(ROLLOUTS, NAME)).canary
+
+    await create_release(setup, BY_SERVICES)
+    async with await KubernetesClient.connect(kubeconfig=cluster.kubeconfig, context=None, timeout=5.0) as client:
+        adapter = ArgoRolloutsAdapter(client, Actor(setup.namespace))
+        await adapter.annotate(await observe(), {"annotations": {ended: pause} | ({} if is_added else {other: pause})})
+        outdated = await observe()
+        await adapter.annotate(outdated, {"annotations": {other: pause if is_added else None}})
+
+        written = await adapter.annotate(outdated, {"annotations": {ended: None}})
+
+    assert ended not in written["metadata"].get("annotations", {})
+    assert written["spec"].get("paused", False) is is_added
