@@ -81,7 +81,7 @@ def _was_replaced_last(canary: Canary, revisions: Sequence[CanaryRevision], roll
 def _precedes_bad(
     canary: Canary, revisions: Sequence[CanaryRevision], rollbacks: Collection[Rollback], images: Sequence[str]
 ) -> bool:
-    """Whether stable runs a later version that has a rollback. No controller keeps a promotion that Pullback missed."""
+    """Whether stable runs a later version that has a rollback. The records can lack the promotion of that version."""
     own = find_by_template(revisions, canary.revision)
     if canary.has_controller or not canary.is_under_analysis or own is None or own.images == tuple(images):
         return False

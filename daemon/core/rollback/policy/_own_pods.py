@@ -32,12 +32,14 @@ def check_way_back(snapshot: CanarySnapshot, alert: Alert, evidence: AlertEviden
 def check_fix_had_requests(snapshot: CanarySnapshot, alert: Alert) -> Decision | None:
     """The errors of a rolled-back revision can raise a further alert after its fix is deployed.
 
-    That alert is about the fix only if it names a version, or if it began after the first request of the fix and after
-    the window that its rule states.
+    That alert is about the fix only if it names a version or the revision, or if it began after the first request of
+    the fix and after the window that its rule states.
     """
     canary, since = snapshot.canary, snapshot.traffic.started_at
     if canary is None or canary.phase is CanaryPhase.FAILED or versions.names_version(alert):
         return None
+    if canary.revision and canary.revision in alert.labels.values():
+        return None  # the hash of the pods of a Rollout
     is_known = any((one.fingerprint, one.starts_at) == alert.key for one in canary.alert_pauses)
     is_waiting = canary.is_under_analysis and snapshot.receives_no_traffic
     window = datetime.timedelta(seconds=_drain_time.read_stated(alert))

@@ -80,7 +80,7 @@ def test_a_late_alert_about_the_errors_before_a_fix_only_holds_it(zeroed, first_
     assert evaluation.evaluate_alert(snapshot, alert, samples.ROLLBACK, LabelNames()).verdict is expected
 
 
-def decide_late(window, began, now, evidence=OWN):
+def decide_late(window, began, now, **labels):
     """Seconds after a rollback. The fix has had requests since 20 s after it."""
     earlier = samples.record(
         RollbackPhase.COMPLETED, revision="rev1", alert=None, timeline=Timeline(zeroed_at=samples.after(0))
@@ -88,13 +88,18 @@ def decide_late(window, began, now, evidence=OWN):
     traffic = TrafficFacts(started_at=samples.after(20))
     snapshot = samples.snapshot(now=samples.after(now), records=(earlier,), traffic=traffic)
     alert = dataclasses.replace(
-        samples.alert(at=began), labels={"alertname": "Errors"}, annotations={"pullback_window": window}
+        samples.alert(at=began), labels={"alertname": "Errors", **labels}, annotations={"pullback_window": window}
     )
-    return evaluation.evaluate_alert(snapshot, alert, samples.ROLLBACK, LabelNames(), evidence).verdict
+    return evaluation.evaluate_alert(snapshot, alert, samples.ROLLBACK, LabelNames(), OWN).verdict
 
 
 def test_an_alert_that_begins_within_its_stated_window_after_a_rollback_only_holds_the_fix():
     assert [decide_late("90s", began, began) for began in (33, 89, 91)] == [Verdict.PAUSE] * 2 + [Verdict.ROLL_BACK]
+
+
+@pytest.mark.parametrize("label", ["version", "rollouts_pod_template_hash"])
+def test_it_rolls_the_fix_back_at_once_if_it_names_its_pods(label):
+    assert decide_late("90s", 33, 33, **{label: "rev2"}) is Verdict.ROLL_BACK
 
 
 def test_it_rolls_the_fix_back_if_it_outlasts_that_window():
