@@ -24,8 +24,11 @@ def plan_resolution(
         return None
     pauses = (alert.fingerprint,) if decision.verdict is Verdict.RESUME else ()
     has_rollback = snapshot.request is not None or any(one.revision == canary.revision for one in snapshot.records)
-    # With a late watch of the records, only the canary or its routes show the rollback.
+    # With a late watch of the records, only the canary, its routes or the pause show the rollback.
+    ended_at = snapshot.traffic.ended_at
+    has_lost_traffic = ended_at is not None and (snapshot.now - ended_at).total_seconds() < _KEEP_SECONDS
     has_rollback = has_rollback or canary.phase is CanaryPhase.FAILED or is_last_writer(snapshot.routes)
+    has_rollback = has_rollback or (rule.action is AlertAction.ROLLBACK and (has_lost_traffic or bool(pauses)))
     can_be_paused = (canary.is_under_analysis or has_rollback) and rule.action is not AlertAction.IGNORE
     is_stored = any((one.fingerprint, one.starts_at) == alert.key for one in canary.resolved_alerts)
     is_full = len(canary.resolved_alerts) >= MAX_RESOLVED_ALERTS

@@ -358,3 +358,20 @@ def test_the_undo_of_a_promotion_that_no_record_has_is_the_way_back(created, sta
     ]
     rollbacks = [samples.record(RollbackPhase.COMPLETED, revision=one) for one in rolled_back]
     assert _way_back.mark(samples.discovered(), revisions, rollbacks, (stable,)).is_way_back is expected
+
+
+@pytest.mark.parametrize(
+    ("has_pause", "ended", "is_stored"), [(True, None, True), (False, 50, True), (False, -900, False)]
+)
+def test_a_replica_that_lacks_the_rollback_stores_the_end_of_its_alert(has_pause, ended, is_stored):
+    """Otherwise it would write the pause again when the record arrives."""
+    pauses = (samples.pause(FINGERPRINT, revision=ANY_REVISION),) * has_pause
+    snapshot = samples.snapshot(
+        canary=samples.discovered(CanaryPhase.AT_ZERO, alert_pauses=pauses),
+        routes=(samples.route(0),),
+        traffic=TrafficFacts(ended_at=ended and samples.after(ended)),
+    )
+    alert = samples.alert(firing=False)
+    decision = evaluation.evaluate_alert(snapshot, alert, samples.ROLLBACK, LabelNames())
+    step = resolved_alerts.plan_resolution(snapshot, alert, samples.ROLLBACK, decision)
+    assert (step is not None and step.resolved is not None) is is_stored
