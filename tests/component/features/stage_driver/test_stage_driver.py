@@ -142,6 +142,38 @@ async def test_a_warning_holds_the_actual_weight_although_the_watch_is_late(tmp_
         assert (await _read_paused_weight(setup), await weight(setup)) == (str(actual), actual)
 
 
+async def test_a_weight_request_stays_until_the_actual_weight_meets_it(tmp_path):
+    """The watch still shows 25% in the last of three routes. The request is on the first, which has not changed."""
+    second = f"{NAME}-public"
+    async with KubernetesApi(CRDS, ["shop"]) as api, aiohttp.ClientSession(api.url) as http:
+        cluster, setup = Cluster(api.kubeconfig(tmp_path / "kubeconfig"), api.url, api), CanarySetup(http, "shop")
+        await discovered_canary.create_release(setup, weight=5)
+        await setup.create(ROUTES, discovered_canary.routes("shop", 25) | {"metadata": {"name": second}})
+        async with running(cluster, tmp_path, gates=FAST_STAGE_DRIVER):
+            await eventually(lambda: _has_revision(setup))
+            refusal = api.faults.fail(500, verb="patch", resource="virtualservices", user_agent="pullback", times=None)
+            request = {"advance_to": "25", "advance_by": "rita", "advance_revision": await revision(setup)}
+            await setup.merge(ROUTES, NAME, {"metadata": {"annotations": pullback_annotations(**request)}})
+            await _wait_for_next_hit(refusal)
+            api.faults.freeze_watches("virtualservices")
+            await setup.merge(ROUTES, second, {"spec": discovered_canary.routes("shop", 5)["spec"]}, manager="helm")
+            await _wait_for_next_hit(refusal)  # no write from before the change is on its way any more
+            api.faults.remove(refusal)
+
+            await wait_for_weight(setup, 25)
+
+            assert await setup.records() == []
+
+
+async def _wait_for_next_hit(fault):
+    earlier = fault.hits
+
+    async def is_hit():
+        return fault.hits > earlier
+
+    await eventually(is_hit)
+
+
 async def _is_false(condition):
     return not await condition
 
