@@ -10,6 +10,9 @@ from collections.abc import AsyncIterator
 from pathlib import Path
 from typing import Any
 
+import pytest
+
+from daemon.features.notices.policy import unrecorded_notices
 from daemon.sandbox.kubernetes_api import KubernetesApi
 from tests.support.builders import objects as builders
 from tests.support.cluster.api import Cluster
@@ -82,8 +85,11 @@ async def test_each_replica_corrects_a_raised_weight(cluster: Cluster, setup: Ca
 
 
 async def test_a_rollback_does_not_need_the_leader_and_the_follower_replaces_a_disconnected_leader(
-    cluster: Cluster, setup: CanarySetup, tmp_path: Path
+    cluster: Cluster, setup: CanarySetup, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
+    # After these times the disconnected replica reports its own failed writes. The test counts the record's notices.
+    monkeypatch.setattr(unrecorded_notices, "_ESCALATION_SECONDS", 600)
+    monkeypatch.setattr(unrecorded_notices, "_PATIENCE_SECONDS", 600)
     await setup.add_canary(weight=25)
     long_lease = {"duration": 5, "renew_deadline": 4}
     async with (
