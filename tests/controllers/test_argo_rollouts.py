@@ -125,6 +125,8 @@ async def test_a_retry_is_a_new_attempt_that_an_alert_rolls_back_again(start):
     await release.deploy("v2")
     await release.alert()
     await release.until(lambda: release.condition("Completed") and not release.pods("v2"))
+    # While a status still counts the old pod, the firing alert pauses a retry before it starts a pod.
+    await release.until(lambda: not release.status(ROLLOUT).get("updatedReplicas"))
 
     await release.patch(ROLLOUT, status={"abort": False})
     await release.until(lambda: release.percent("v2") == 25 and release.revision("v2")["attempt"] == 2)
