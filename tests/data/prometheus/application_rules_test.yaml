@@ -31,6 +31,7 @@ tests:
               description: "Version v2 fails 2.5% of its requests, more than 1.5 percentage points above the stable version."
               value: "2.5%"
               threshold: "1.5 percentage points above stable"
+              pullback_window: "90s"
               runbook: "docs/runbook.md#canaryhigherrorrate"
       - eval_time: 3m30s
         alertname: CanaryHighErrorRate
@@ -41,6 +42,7 @@ tests:
               description: "Version v2 fails 5% of its requests, more than 1.5 percentage points above the stable version."
               value: "5%"
               threshold: "1.5 percentage points above stable"
+              pullback_window: "90s"
               runbook: "docs/runbook.md#canaryhigherrorrate"
       - eval_time: 4m
         alertname: CanaryHighErrorRateFastBurn
@@ -68,6 +70,7 @@ tests:
               description: "Version v2 fails 25% of its requests, more than 1.5 percentage points above the stable version."
               value: "25%"
               threshold: "1.5 percentage points above stable"
+              pullback_window: "90s"
               runbook: "docs/runbook.md#canaryhigherrorrate"
       - eval_time: 2m45s
         alertname: CanaryHighErrorRateFastBurn
@@ -78,6 +81,7 @@ tests:
               description: "Version v2 fails 42.86% of its requests, more than 10 percentage points above the stable version."
               value: "42.86%"
               threshold: "10 percentage points above stable"
+              pullback_window: "70s"
               runbook: "docs/runbook.md#canaryhigherrorratefastburn"
 
   - name: a stable that fails as often is not the canary's fault, and 1% is noise

@@ -41,6 +41,7 @@ tests:
               description: "Version v2 fails 2.5% of its requests, more than 1.5 percentage points above the stable version."
               value: "2.5%"
               threshold: "1.5 percentage points above stable"
+              pullback_window: "90s"
               runbook: "docs/runbook.md#canaryhigherrorrate"
       - eval_time: 3m30s
         alertname: CanaryHighErrorRate
@@ -58,6 +59,7 @@ tests:
               description: "Version v2 fails 5% of its requests, more than 1.5 percentage points above the stable version."
               value: "5%"
               threshold: "1.5 percentage points above stable"
+              pullback_window: "90s"
               runbook: "docs/runbook.md#canaryhigherrorrate"
       - eval_time: 4m
         alertname: CanaryHighErrorRateFastBurn
@@ -92,6 +94,7 @@ tests:
               description: "Version v2 fails 25% of its requests, more than 1.5 percentage points above the stable version."
               value: "25%"
               threshold: "1.5 percentage points above stable"
+              pullback_window: "90s"
               runbook: "docs/runbook.md#canaryhigherrorrate"
       - eval_time: 2m45s
         alertname: CanaryHighErrorRateFastBurn
@@ -109,6 +112,7 @@ tests:
               description: "Version v2 fails 42.86% of its requests, more than 10 percentage points above the stable version."
               value: "42.86%"
               threshold: "10 percentage points above stable"
+              pullback_window: "70s"
               runbook: "docs/runbook.md#canaryhigherrorratefastburn"
 
   - name: 20% errors in a counter that was there before
@@ -140,6 +144,7 @@ tests:
               description: "Version v2 fails 5% of its requests, more than 1.5 percentage points above the stable version."
               value: "5%"
               threshold: "1.5 percentage points above stable"
+              pullback_window: "90s"
               runbook: "docs/runbook.md#canaryhigherrorrate"
       - eval_time: 2m45s
         alertname: CanaryHighErrorRateFastBurn
@@ -160,6 +165,7 @@ tests:
               description: "Version v2 fails 16.23% of its requests, more than 10 percentage points above the stable version."
               value: "16.23%"
               threshold: "10 percentage points above stable"
+              pullback_window: "70s"
               runbook: "docs/runbook.md#canaryhigherrorratefastburn"
 
   - name: a canary that failed from its first scrape on needs one scrape more
@@ -189,6 +195,7 @@ tests:
               description: "Version v2 fails 100% of its requests, more than 1.5 percentage points above the stable version."
               value: "100%"
               threshold: "1.5 percentage points above stable"
+              pullback_window: "90s"
               runbook: "docs/runbook.md#canaryhigherrorrate"
       - eval_time: 3m
         alertname: CanaryHighErrorRateFastBurn
@@ -206,6 +213,7 @@ tests:
               description: "Version v2 fails 100% of its requests, more than 10 percentage points above the stable version."
               value: "100%"
               threshold: "10 percentage points above stable"
+              pullback_window: "70s"
               runbook: "docs/runbook.md#canaryhigherrorratefastburn"
 
   - name: a canary of one request in four seconds that fails them all is for the fast rule alone
@@ -237,6 +245,7 @@ tests:
               description: "Version v2 fails 100% of its requests, more than 10 percentage points above the stable version."
               value: "100%"
               threshold: "10 percentage points above stable"
+              pullback_window: "70s"
               runbook: "docs/runbook.md#canaryhigherrorratefastburn"
       - eval_time: 3m
         alertname: CanaryHighErrorRate
@@ -395,6 +404,7 @@ tests:
               description: "Version v2 fails 25% of its requests, more than 1.5 percentage points above the stable version."
               value: "25%"
               threshold: "1.5 percentage points above stable"
+              pullback_window: "90s"
               runbook: "docs/runbook.md#canaryhigherrorrate"
 
   - name: version unknown names no version
@@ -422,6 +432,7 @@ tests:
               description: "Version unknown fails 25% of its requests, more than 1.5 percentage points above the stable version."
               value: "25%"
               threshold: "1.5 percentage points above stable"
+              pullback_window: "90s"
               runbook: "docs/runbook.md#canaryhigherrorrate"
 
   - name: the alert ends when the canary gets no more requests
@@ -450,6 +461,7 @@ tests:
               description: "Version v2 fails 75% of its requests, more than 1.5 percentage points above the stable version."
               value: "75%"
               threshold: "1.5 percentage points above stable"
+              pullback_window: "90s"
               runbook: "docs/runbook.md#canaryhigherrorrate"
       - eval_time: 5m
         alertname: CanaryHighErrorRate
@@ -557,6 +569,7 @@ tests:
               description: "Version v2 fails 100% of its requests, more than 1.5 percentage points above the stable version."
               value: "100%"
               threshold: "1.5 percentage points above stable"
+              pullback_window: "90s"
               runbook: "docs/runbook.md#canaryhigherrorrate"
 
   - name: the watchdog always fires
