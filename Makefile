@@ -7,7 +7,7 @@ PYTEST := $(BIN)/python -m pytest
 # The tests start many Python processes. Without the bytecode, each of them compiles all modules.
 export PYTHONDONTWRITEBYTECODE :=
 
-.PHONY: help demo test test-quick test-e2e coverage test-slow test-real test-apiserver test-controllers simulate fuzz lint types bench image generate ui docs lock clean
+.PHONY: help demo test _test-component _test-others test-quick test-e2e coverage test-slow test-real test-apiserver test-controllers simulate fuzz lint types bench image generate ui docs lock clean
 
 help:                   ## this list
 	@grep -hE '^[a-z-]+: .*##' $(MAKEFILE_LIST) | sed -E 's/: .*## /\t/' | expand -t 18
@@ -27,10 +27,16 @@ demo: $(VENV)/installed-demo  ## a rollback of a failing canary with real traffi
 
 QUICK := $(PYTEST) --dist worksteal -m 'not slow and not e2e and not real'
 
-# Component tests wait for most of their time, so more processes than cores are faster. The others only compute.
 test: lint types        ## lint, types, and the unit and component tests
-	$(QUICK) -n 2 --ignore tests/component $(ARGS)
+	$(MAKE) --no-print-directory -j2 _test-component _test-others
+
+# Component tests wait for most of their time, so more processes than cores are faster.
+_test-component:
 	$(QUICK) -n 6 tests/component $(ARGS)
+
+# The others only compute. They use the time that the component tests leave.
+_test-others:
+	nice -n 15 $(QUICK) -n 2 --ignore tests/component $(ARGS)
 
 test-quick: $(VENV)/installed  ## unit and component tests in one run; ARGS selects some
 	$(QUICK) -n 6 $(ARGS)
