@@ -40,14 +40,14 @@ async def test_the_daemon_protects_the_other_namespaces(shared_cluster: SharedCl
             await remove_access(shared_cluster)
         await eventually(lambda: has_warning(daemon))
 
+        # This comes first: while the daemon processes a changed route, it answers an unmatched alert with 503.
+        assert await fire(daemon, shop, canary="other") == "IGNORE unmatched"
         assert await fire(daemon, shop) == "ROLL_BACK alert-fires"
         await shop.wait_for_zero()
 
-        async def has_answer(namespace: str, expected: tuple[int, str]) -> bool:
-            status, answer = await daemon.alert(builders.webhook(builders.alert(namespace, "other")))
-            return (status, answer["alerts"][0]["reason"]) == expected
+        async def is_unknown() -> bool:
+            """The daemon cannot know whether the namespace without access has this canary."""
+            status, answer = await daemon.alert(builders.webhook(builders.alert(intruder.namespace, "other")))
+            return (status, answer["alerts"][0]["reason"]) == (503, "state-unknown")
 
-        # Until the daemon has processed its own route write, it asks for this alert again.
-        await eventually(lambda: has_answer(shop.namespace, (200, "unmatched")))
-        # The daemon cannot know whether the namespace without access has this canary.
-        await eventually(lambda: has_answer(intruder.namespace, (503, "state-unknown")))
+        await eventually(is_unknown)
