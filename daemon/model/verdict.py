@@ -37,6 +37,10 @@ class CanaryVerdict:
     has_no_ready_pod: bool = False
     """Every request to the canary fails. The record does not keep this field, or the next one."""
     is_latency: bool = False
+    is_struck: bool = False
+    """The canary has harmed users. It loses its traffic for a minute, and then starts again from the first step."""
+    awaits_evidence: bool = False
+    """It has failed more often than stable, on too few requests for a decision. Only the promotion waits."""
 
     def describe(self) -> str:
         return (_LASTING if self.is_lasting else "") + self.evidence
