@@ -20,13 +20,14 @@ __all__ = ["pullback"]
 REVISIONS = "/apis/pullback.dev/v1alpha1/namespaces/{}/canaryrevisions"
 HTTP_ROUTES = "/apis/gateway.networking.k8s.io/v1/namespaces/{}/httproutes"
 INGRESSES = "/apis/networking.k8s.io/v1/namespaces/{}/ingresses"
+NAMESPACES = ["held", "running", "gateway", "flagger", "argo", "plain"]
 STAGES = {"stages": [{"weight": 5, "soak": "30m"}, {"weight": 25, "soak": "30m"}]}
 outdated = pytest.mark.parametrize("cluster", [released.DATA / "definitions-66a7de6.yaml"], indirect=True, ids=[""])
 
 
 @pytest.fixture
 async def cluster(request, tmp_path):
-    async with KubernetesApi([CRDS[0], getattr(request, "param", CRDS[1])], ["held", "running", "gateway"]) as api:
+    async with KubernetesApi([CRDS[0], getattr(request, "param", CRDS[1])], NAMESPACES) as api:
         yield Cluster(api.kubeconfig(tmp_path / "kubeconfig"), api.url, api)
 
 
@@ -79,6 +80,16 @@ async def test_rollbacks_and_releases_of_an_earlier_release_continue(cluster, ht
     (after,) = (await soaking.get(REVISIONS, ""))["items"]
     assert after["status"]["weights"] == before["status"]["weights"]
     assert set((released.DATA / f"output-{commit}.txt").read_text().splitlines()) - output == set()
+
+
+async def test_holds_and_verdicts_of_an_earlier_release_are_read(http, pullback):
+    await released.load_state(http, released.HOLDS)
+    for namespace in ("flagger", "argo", "plain"):
+        _, out, _ = await pullback("status", "-n", namespace, "-o", "json")
+        (canary,) = json.loads(out)["canaries"]
+        assert canary["verdict"]["state"] == "suspect"
+        assert canary["verdict"]["evidence"].startswith("no pod of canary can be read")
+        assert "HTTP 503" in canary["hold"]["evidence"]
 
 
 async def test_unprotect_removes_what_an_earlier_protect_has_left(http, pullback):

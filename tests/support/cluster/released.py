@@ -9,8 +9,10 @@ from tests.support.cluster.api import ROOT
 
 DATA = ROOT / "tests/data/upgrade"
 COMMITS = ("66a7de6", "cb98a9e", "1588a0e", "0790167")
-STATES = (*COMMITS, "d49e397f", "b2e2537")
-"""The last two have schema version 4. The state of the last one includes what `protect` has left."""
+STATES = (*COMMITS, "d49e397f", "b2e2537", "29e4866c")
+"""The state of b2e2537 includes what `protect` has left."""
+HOLDS = "29e4866c-holds"
+"""A state with a held release in each of the namespaces `flagger`, `argo` and `plain`."""
 
 
 def read(name):
