@@ -185,6 +185,10 @@ ERROR_TYPE = "error_type"
 
 def find_outcome(labels: Mapping[str, str], names: tuple[str, ...], *, is_grpc: bool = False) -> Outcome:
     """``names`` are the labels that can have the status."""
+    if _has_disconnected(labels):
+        return Outcome.REJECTED
+    if is_unclear(labels):
+        return Outcome.SUCCEEDED
     found = [_read_status(labels[name], is_grpc=is_grpc or "grpc" in name) for name in names if labels.get(name)]
     outcome = max(found, default=Outcome.UNKNOWN)
     # OpenTelemetry: after an exception, a request has no status, or the one that was already sent.
@@ -212,7 +216,26 @@ def is_refusal(labels: Mapping[str, str], names: tuple[str, ...]) -> bool:
 
 def is_abandoned(labels: Mapping[str, str], names: tuple[str, ...]) -> bool:
     """Whether the client gave up before the answer."""
-    return any(labels.get(name, "").startswith("499") for name in names)
+    return _has_disconnected(labels) or any(labels.get(name, "").startswith("499") for name in names)
+
+
+def _has_disconnected(labels: Mapping[str, str]) -> bool:
+    """Istio has no status 499. It sets the flag DC on a request, or on a gRPC stream, that has no status yet."""
+    has_no_status = labels.get("response_code") == "0" or labels.get("grpc_response_status") == "2"
+    return has_no_status and "DC" in labels.get("response_flags", "").split(",")
+
+
+def is_unclear(labels: Mapping[str, str]) -> bool:
+    """Whether the series has both successes and failures. Traefik and Linkerd give a gRPC call the code 2 if they do
+    not find its status. Traefik finds none for a success."""
+    is_of_traefik = labels.get("protocol", "").startswith("grpc") and "@" in labels.get("service", "")
+    is_of_linkerd = labels.get("classification") == "success"
+    return (is_of_traefik and labels.get("code") == "2") or (is_of_linkerd and labels.get("grpc_status") == "2")
+
+
+def bypasses_routes(labels: Mapping[str, str]) -> bool:
+    """Whether a sidecar of Istio got the requests from a caller without a proxy, which knows no weights."""
+    return labels.get("reporter") == "destination" and labels.get("source_workload") in {"unknown", "-"}
 
 
 def describe_unknown_status(family: Family) -> str:

@@ -100,7 +100,7 @@ def test_traefik_counts_grpc_codes_under_the_name_of_a_route() -> None:
         f'traefik_service_requests_total{{code="{code}",protocol="grpc",service="{name}"}} {count}'
         for code, count in ((0, 90), (5, 3), (2, 1), (14, 6))
     ]
-    assert _counted(*lines) == {("", "shop-web-svc"): (100, 7)}
+    assert _counted(*lines) == {("", "shop-web-svc"): (100, 6)}
 
 
 @pytest.mark.parametrize(
