@@ -37,6 +37,8 @@ PROTECTION = "pullback.dev/protection"
 DETECTION = "pullback.dev/detection"
 """With the value ``act``, the detection acts on this canary although ``detection.mode`` is ``report``."""
 DETECTION_ACTS = "act"
+INTENDED_CHANGE = "pullback.dev/intended-change"
+"""Endpoints that are meant to refuse, redirect or take longer, separated by commas. A final ``*`` matches any rest."""
 APPROVED = "pullback.dev/approved"
 APPROVED_BY = "pullback.dev/approved-by"
 """One name, or several names separated by commas."""
@@ -77,6 +79,7 @@ class AnnotationFields(TypedDict):
     alert_pauses: tuple[AlertPause, ...]
     profile: str
     detection_acts: bool
+    intended_changes: tuple[str, ...]
     protection: str
     hold: Hold | None
     approval: Approval | None
@@ -101,6 +104,7 @@ def read(annotations: Mapping[str, str]) -> AnnotationFields:
         "staged_weight": _read_staged_weight(annotations),
         "profile": str(annotations.get(PROFILE) or ""),
         "detection_acts": _is_act(str(annotations.get(DETECTION) or "")),
+        "intended_changes": _read_list(annotations, INTENDED_CHANGE),
         "protection": str(annotations.get(PROTECTION) or "")[: 8 * MAX_TEXT_LENGTH],
         "hold": read_hold(annotations.get(HOLD)),
         "approval": _read_approval(annotations),
@@ -178,6 +182,11 @@ def _parse_percent(value: str | None) -> float | None:
 def _read_text(annotations: Mapping[str, str], key: str) -> str:
     """A text by a person, on one line and truncated, because answers and timelines contain it."""
     return limit_text(str(annotations.get(key) or ""))
+
+
+def _read_list(annotations: Mapping[str, str], key: str) -> tuple[str, ...]:
+    items = str(annotations.get(key) or "")[:MAX_TEXT_LENGTH].replace("\n", ",").split(",")
+    return tuple(limit_text(one.strip()) for one in items if one.strip())
 
 
 def _read_alert_pauses(annotations: Mapping[str, str]) -> list[AlertPause]:

@@ -385,6 +385,8 @@ class Canary:
     """Types of the webhooks that ask only about holds. They are not among ``webhook_types``."""
     labels: Mapping[str, str] = dataclasses.field(default_factory=dict, hash=False)
     """Those of its ``Canary`` or ``Rollout``."""
+    intended_changes: tuple[str, ...] = ()
+    """The annotation ``pullback.dev/intended-change``."""
 
     @property
     def release(self) -> str:
