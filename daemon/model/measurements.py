@@ -5,19 +5,73 @@ import datetime
 import enum
 import math
 from collections.abc import Iterable, Mapping
-from typing import NamedTuple
+from typing import NamedTuple, Self
 
 from daemon.model.canary import Canary, CanaryRef
 
 # -- request counters, and the results of comparing them
 
 
-class EndpointCounters(NamedTuple):
-    """The requests to one route of an application, such as ``/checkout``."""
+class Harm(enum.StrEnum):
+    """What a user can get instead of a good answer. Each value completes "3 of 9 requests"."""
 
+    FAILED = "failed"
+    ABANDONED = "hung until the client gave up"
+    REFUSED = "were refused or redirected"
+    SLOW = "took seconds longer than usual"
+
+
+class Status(NamedTuple):
+    """Such as ``503`` or ``gRPC 13``. A 304 or 429 is no ``harm``."""
+
+    name: str
+    harm: Harm | None
+
+
+Statuses = tuple[tuple[Status, float], ...]
+"""The requests by status, without plain successes."""
+
+
+def count_harmed(statuses: Statuses, harm: Harm) -> float:
+    return sum(count for status, count in statuses if status.harm is harm)
+
+
+def add_statuses(first: Statuses, second: Statuses, times: float = 1.0) -> Statuses:
+    """``first`` plus so many ``times`` the ``second``."""
+    if not second:
+        return first
+    counts = dict(first)
+    for status, count in second:
+        counts[status] = counts.get(status, 0.0) + times * count
+    return tuple(one for one in counts.items() if one[1] > 0)
+
+
+class _EndpointTotals(NamedTuple):
     name: str
     requests: float
     failed: float
+
+
+class EndpointCounters(_EndpointTotals):
+    """The requests to one route of an application, such as ``/checkout``. The details are no part of the tuple."""
+
+    statuses: Statuses = ()
+    duration: float = 0.0
+    """Seconds that they took together. 0 if it is unknown."""
+
+    def __new__(cls, name: str, requests: float, failed: float, statuses: Statuses = (), duration: float = 0.0) -> Self:
+        counters = super().__new__(cls, name, requests, failed)
+        counters.statuses, counters.duration = statuses, duration
+        return counters
+
+    def add(self, other: "EndpointCounters", times: float = 1.0) -> "EndpointCounters":
+        return EndpointCounters(
+            self.name,
+            self.requests + times * other.requests,
+            max(0.0, self.failed + times * other.failed),
+            add_statuses(self.statuses, other.statuses, times),
+            max(0.0, self.duration + times * other.duration),
+        )
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
@@ -52,6 +106,11 @@ class RequestCounters:
     """The parts of ``requests`` and ``failed`` by the route label of an application. Their number is limited."""
     answer_seconds: float = dataclasses.field(default=math.inf, compare=False)
     """How long the pod took to answer this read. Infinite if it is unknown."""
+    statuses: Statuses = dataclasses.field(default=(), compare=False)
+    unclear: float = 0.0
+    """The part of ``requests`` that counts as a success, although the source cannot tell."""
+    bypassed: float = 0.0
+    """The part of ``requests`` that may not have passed the weighted route."""
 
     def is_below(self, before: "RequestCounters") -> bool:
         """Whether a counter has decreased."""
@@ -71,6 +130,8 @@ class RequestCounters:
             self.rejected - before.rejected, max(0.0, self.duration - before.duration), self.is_from_application,
             self.includes_probes, self.in_progress, max(0.0, self.other_rejected - before.other_rejected),
             abandoned=max(0.0, self.abandoned - before.abandoned), endpoints=_endpoints_since(self, before),
+            statuses=add_statuses(self.statuses, before.statuses, -1),
+            unclear=max(0.0, self.unclear - before.unclear), bypassed=max(0.0, self.bypassed - before.bypassed),
         )  # fmt: skip
 
     def slower_than(self, limit: float) -> tuple[int, int] | None:
@@ -84,13 +145,10 @@ class RequestCounters:
 
 def _endpoints_since(now: RequestCounters, before: RequestCounters) -> tuple[EndpointCounters, ...]:
     """Only those with new requests."""
-    earlier = {one.name: (one.requests, one.failed) for one in before.endpoints}
-    found = []
-    for one in now.endpoints:
-        requests, failed = earlier.get(one.name, (0.0, 0.0))
-        if one.requests > requests:
-            found.append(EndpointCounters(one.name, one.requests - requests, max(0.0, one.failed - failed)))
-    return tuple(found)
+    earlier = {one.name: one for one in before.endpoints}
+    changed = (one for one in now.endpoints if one != earlier.get(one.name))
+    found = (one.add(earlier[one.name], -1) if one.name in earlier else one for one in changed)
+    return tuple(one for one in found if one.requests > 0)
 
 
 MAX_ENDPOINTS = 100
@@ -102,18 +160,17 @@ SOURCE_SEPARATOR = " + "
 
 def add_up(counters: Iterable[RequestCounters]) -> RequestCounters:
     """The sums of all numbers. The histogram has the limits that all histograms share."""
-    requests = failed = rejected = other = duration = abandoned = 0.0
+    requests = failed = rejected = other = duration = abandoned = unclear = bypassed = 0.0
     endpoints: dict[str, EndpointCounters] = {}
     buckets: dict[float, float] | None = None
+    statuses: Statuses = ()
     for one in counters:
+        statuses = add_statuses(statuses, one.statuses)
         requests, failed = requests + one.requests, failed + one.failed
         rejected, other, duration = rejected + one.rejected, other + one.other_rejected, duration + one.duration
-        abandoned += one.abandoned
+        abandoned, unclear, bypassed = abandoned + one.abandoned, unclear + one.unclear, bypassed + one.bypassed
         for part in one.endpoints:
-            known = endpoints.get(part.name) or EndpointCounters(part.name, 0.0, 0.0)
-            endpoints[part.name] = EndpointCounters(
-                part.name, known.requests + part.requests, known.failed + part.failed
-            )
+            endpoints[part.name] = endpoints[part.name].add(part) if part.name in endpoints else part
         if one.buckets and buckets is not None:
             buckets = {limit: buckets[limit] + count for limit, count in one.buckets if limit in buckets}
         elif one.buckets:
@@ -128,6 +185,9 @@ def add_up(counters: Iterable[RequestCounters]) -> RequestCounters:
         other_rejected=other,
         abandoned=abandoned,
         endpoints=tuple(endpoints.values()),
+        statuses=statuses,
+        unclear=unclear,
+        bypassed=bypassed,
     )
 
 
@@ -204,6 +264,10 @@ class MeasuredPod:
     last_exit_at: datetime.datetime | None = None
     has_lapsed: bool = False
     """It is unready, and was ready after the last start of a container."""
+    is_evicted: bool = False
+    """The kubelet has ended it for its own use of memory or disk. It does not run."""
+    mesh_workload: str = ""
+    """The name of its workload in the metrics of its sidecar."""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)

@@ -3,7 +3,7 @@
 import re
 from collections.abc import Collection, Mapping, Sequence
 
-from daemon.model.measurements import MAX_ENDPOINTS, EndpointCounters
+from daemon.model.measurements import MAX_ENDPOINTS, EndpointCounters, Harm, count_harmed
 from daemon.request_metrics import families
 
 _TEMPLATE_LABELS = ("http_route", "route", "url_rule")
@@ -44,8 +44,14 @@ def name_endpoint(labels: Mapping[str, str], probed: Collection[str]) -> str:
 
 
 def limit_endpoints(endpoints: Sequence[EndpointCounters]) -> tuple[EndpointCounters, ...]:
-    """Those with the most requests, and of the others those with the most failures."""
-    if len(endpoints) <= MAX_ENDPOINTS:
+    """Those with the most requests, and of the others those with the most failures. Scanners call any path, so
+    endpoints that have refused every request never fill the last place."""
+    if len(endpoints) < MAX_ENDPOINTS:
         return tuple(endpoints)
-    ranked, busy = sorted(endpoints, key=lambda one: -one.requests), MAX_ENDPOINTS - _FAILING
-    return (*ranked[:busy], *sorted(ranked[busy:], key=lambda one: -one.failed)[:_FAILING])
+    served, refused = list[EndpointCounters](), list[EndpointCounters]()
+    for one in sorted(endpoints, key=lambda one: -one.requests):
+        (served if count_harmed(one.statuses, Harm.REFUSED) < one.requests else refused).append(one)
+    if len(served) < MAX_ENDPOINTS:
+        return (*served, *refused)[: MAX_ENDPOINTS - 1]
+    busy = MAX_ENDPOINTS - _FAILING
+    return (*served[:busy], *sorted(served[busy:], key=lambda one: -one.failed)[:_FAILING])

@@ -7,12 +7,22 @@ meaning of each set of labels is cached.
 import dataclasses
 import math
 import re
+from collections import defaultdict
 from collections.abc import Iterator, Sequence
 from typing import NamedTuple
 
 from daemon import errors
 from daemon.features.detection.clients.endpoint_names import limit_endpoints, name_endpoint
-from daemon.model.measurements import SOURCE_SEPARATOR, EndpointCounters, RequestCounters, add_up
+from daemon.features.detection.clients.status_names import name_status
+from daemon.model.measurements import (
+    SOURCE_SEPARATOR,
+    EndpointCounters,
+    RequestCounters,
+    Status,
+    Statuses,
+    add_statuses,
+    add_up,
+)
 from daemon.request_metrics import families, spellings
 from daemon.request_metrics.families import Family, Outcome
 
@@ -38,7 +48,10 @@ class _Meaning(NamedTuple):
     is_refusal: bool
     is_abandoned: bool
     endpoint: str
+    status: Status | None
 
+
+_Series = Sequence[tuple[_Meaning, float]]
 
 _meanings: dict[int, _Meaning | None] = {}
 """By hash, because the labels of a sidecar have a kilobyte. None: malformed, or about other requests."""
@@ -149,15 +162,18 @@ class _Answer:
             limit = _number(bound) * family.seconds
             if not meaning.is_monitoring and not math.isnan(limit) and (limit in buckets or len(buckets) < _MAX_LIMITS):
                 buckets[limit] = buckets.get(limit, 0.0) + value
-        duration = sum(value for one, _, value in self._series(family, _sum_name(family)) if not one.is_monitoring)
+        sums = self._series(family, _sum_name(family))
+        durations = [(one, value * family.seconds) for one, _, value in sums if not one.is_monitoring]
+        duration = sum(seconds for _, seconds in durations)
         # Istio merges the metrics of the application with its own.
         has_gauge = self._in_progress and (family in families.HTTP_FAMILIES or family is families.ISTIO)
         has_paths = any(meaning.has_path for meaning, _, _ in series) and not self._has_shared_path
         return RequestCounters(
             sum(counts.values()), counts[Outcome.FAILED], tuple(sorted(buckets.items())), family.counter,
-            counts[Outcome.REJECTED], duration * family.seconds, is_application, is_application and not has_paths,
+            counts[Outcome.REJECTED], duration, is_application, is_application and not has_paths,
             sum(filter(None, self._in_progress)) if has_gauge else math.inf, other_rejected, self._open_files,
-            sum(value for meaning, value in of_users if meaning.is_abandoned), _count_endpoints(of_users),
+            sum(value for meaning, value in of_users if meaning.is_abandoned), _count_endpoints(of_users, durations),
+            statuses=_count_statuses(of_users),
         )  # fmt: skip
 
     def _series(self, family: Family, name: str) -> Iterator[tuple[_Meaning, str, float]]:
@@ -189,8 +205,6 @@ class _Answer:
             # Linkerd gives each GET of a probe's path the route "probe". But the kubelet has no identity in the mesh,
             # and the probes of a ready pod succeed.
             labels.pop("route_name", None)
-        # Scanners call any path, and get 401 or 404.
-        has_endpoint = outcome is not Outcome.UNKNOWN and not (outcome is Outcome.REJECTED and is_refusal)
         return _Meaning(
             outcome,
             families.is_monitoring(labels, self._paths),
@@ -198,17 +212,29 @@ class _Answer:
             families.is_grpc_call(family, labels),
             is_refusal,
             outcome is Outcome.REJECTED and families.is_abandoned(labels, family.status),
-            name_endpoint(labels, self._probed) if has_endpoint else "",
+            name_endpoint(labels, self._probed),
+            name_status(labels, family.status, outcome, is_grpc=families.has_grpc_codes(family, labels)),
         )
 
 
-def _count_endpoints(series: Sequence[tuple[_Meaning, float]]) -> tuple[EndpointCounters, ...]:
-    counts: dict[str, tuple[float, float]] = {}
+def _count_statuses(series: _Series) -> Statuses:
+    return add_statuses((), tuple((meaning.status, value) for meaning, value in series if meaning.status))
+
+
+def _count_endpoints(series: _Series, durations: _Series) -> tuple[EndpointCounters, ...]:
+    seconds, by_name = defaultdict[str, float](float), defaultdict(list)
+    for meaning, value in durations:
+        seconds[meaning.endpoint] += value
     for meaning, value in series:
-        if meaning.endpoint:
-            requests, failed = counts.get(meaning.endpoint, (0.0, 0.0))
-            counts[meaning.endpoint] = requests + value, failed + value * (meaning.outcome is Outcome.FAILED)
-    return limit_endpoints([EndpointCounters(name, *one) for name, one in counts.items()])
+        if meaning.endpoint and meaning.outcome is not Outcome.UNKNOWN:
+            by_name[meaning.endpoint].append((meaning, value))
+    found = []
+    for name, own in by_name.items():
+        failed = sum(value for meaning, value in own if meaning.outcome is Outcome.FAILED)
+        found.append(
+            EndpointCounters(name, sum(value for _, value in own), failed, _count_statuses(own), seconds[name])
+        )
+    return limit_endpoints(found)
 
 
 def _sum_name(family: Family) -> str:

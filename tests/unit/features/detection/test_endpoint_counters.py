@@ -4,7 +4,7 @@ import pytest
 
 from daemon.features.detection.clients.request_counters import read_counters
 from daemon.features.detection.pod_counter import PodCounter
-from daemon.model.measurements import MAX_ENDPOINTS, MeasuredPod
+from daemon.model.measurements import MAX_ENDPOINTS, Harm, MeasuredPod
 
 
 class Metrics(dict):
@@ -55,3 +55,16 @@ async def test_an_endpoint_that_enters_a_full_set_does_not_bring_its_history():
     assert ("/checkout", 3, 3) in found.endpoints
     assert max(one.requests for one in found.endpoints) < 10
     assert len(counter.last.endpoints) == MAX_ENDPOINTS
+
+
+@pytest.mark.parametrize(
+    ("code", "harm"),
+    [(503, Harm.FAILED), (499, Harm.ABANDONED), (403, Harm.REFUSED), (302, Harm.REFUSED), (304, None), (429, None)],
+)
+async def test_new_requests_are_counted_by_status(code, harm):
+    metrics = Metrics({("/cart", 200): 5, ("/cart", code): 1})
+    counter, pod = PodCounter(metrics), MeasuredPod("web", ())
+    await counter.read(pod, 0)
+    metrics["/cart", code] = 4
+    found = await counter.read(pod, 1)
+    assert found.statuses == found.endpoints[0].statuses == (((str(code), harm), 3),)
