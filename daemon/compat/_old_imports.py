@@ -2,11 +2,11 @@
 
 import importlib
 import sys
-from importlib.machinery import ModuleSpec
+from importlib.machinery import ModuleSpec, PathFinder, SourceFileLoader
 from types import ModuleType
 from typing import Any
 
-from daemon.compat.module_names import MODULES
+from daemon.compat.module_names import MODULES, RETIRED
 
 _PREFIX = "daemon."
 
@@ -48,10 +48,30 @@ class _DividedModule(ModuleType):
         return [part for part in self._parts if name in vars(part) and not name.startswith("__")]
 
 
+class _RetiredNamesLoader(SourceFileLoader):
+    """Loads a module that reads the names which it no longer has from its adapter in ``legacy``."""
+
+    def exec_module(self, module: ModuleType) -> None:
+        def read_retired(name: str) -> Any:
+            adapter = _PREFIX + RETIRED[self.name.removeprefix(_PREFIX)]
+            names = {} if name.startswith("_") else vars(importlib.import_module(adapter))
+            if name not in names:
+                raise AttributeError(f"module {self.name!r} has no attribute {name!r}")
+            return names[name]
+
+        super().exec_module(module)
+        vars(module)["__getattr__"] = read_retired
+
+
 class _OldImports:
     """A finder and loader for ``sys.meta_path``. An old path with one successor gives the same module object."""
 
-    def find_spec(self, name: str, _path: object = None, _target: object = None) -> ModuleSpec | None:
+    def find_spec(self, name: str, path: list[str] | None = None, _target: object = None) -> ModuleSpec | None:
+        if name.startswith(_PREFIX) and name.removeprefix(_PREFIX) in RETIRED:
+            spec = PathFinder.find_spec(name, path)
+            if spec is not None and spec.origin is not None:
+                spec.loader = _RetiredNamesLoader(name, spec.origin)
+            return spec
         parts = MODULES.get(name.removeprefix(_PREFIX)) if name.startswith(_PREFIX) else None
         return None if parts is None else ModuleSpec(name, self, is_package=not parts)  # type: ignore[arg-type]
 

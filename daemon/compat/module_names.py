@@ -161,3 +161,6 @@ MODULES: dict[str, tuple[str, ...]] = {
     "protect.rules": ("legacy.protect_rules",),
     "time_slices": ("concurrency.time_slices",),
 }
+
+RETIRED: dict[str, str] = {}
+"""Modules that still exist, each with the module in ``legacy`` that has the names which it has lost."""
