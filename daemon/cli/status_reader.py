@@ -111,7 +111,8 @@ class StatusReader:
         return Overview(self._clock.now(), rows, self._read_rollbacks(), self._rejected, self._find_without_route())
 
     def _find_without_route(self) -> tuple[ReplicaCanary, ...]:
-        found = find_replica_canaries(self._view.store.all_workloads(), self._view.store.canaries())
+        store = self._view.store
+        found = find_replica_canaries(store.all_workloads(), store.canaries(), store.find_own_route)
         return tuple(one for one in found if self._selection.includes(CanaryRef(one.namespace, one.name)))
 
     def read_document(self) -> dict[str, Any]:

@@ -223,7 +223,11 @@ def _find_replica_canaries(store: DocumentStore) -> Iterator[Finding]:
     """Only in a cluster, because the route can be in another file."""
     if not store.is_complete:
         return
-    for one in find_replica_canaries(store.store.all_workloads(), store.store.canaries()):
+    for one in find_replica_canaries(store.store.all_workloads(), store.store.canaries(), store.store.find_own_route):
+        if one.route is not None:
+            expected = "annotations that name both versions"
+            yield warn("canary/not-recognised", str(one.route.ref), one.problem, expected, one.command)
+            continue
         yield warn(
             "canary/by-replicas",
             f"Deployment {one.namespace}/{one.name}",

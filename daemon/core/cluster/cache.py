@@ -7,6 +7,7 @@ from collections.abc import Iterable, Iterator, Mapping
 
 from daemon import ownership
 from daemon.core.cluster.indexes import MAX_CANARY_BACKENDS, MAX_SERVICE_BACKENDS, RecordIndex, RouteIndex
+from daemon.core.cluster.policy import replica_canaries
 from daemon.core.correlation.versions import display_version, distinguishing_version
 from daemon.model.alert import LabelNames
 from daemon.model.canary import Canary, CanaryRef, Workload
@@ -121,6 +122,13 @@ class ClusterCache(abc.ABC):
     def routes_to(self, backends: CanaryBackends) -> list[Route]:
         """See ``RouteIndex.routes_to``."""
         return self._routes.routes_to(backends, self.grants, self._backend_limit(backends))
+
+    def find_own_route(self, canary: Workload, stable: Workload) -> replica_canaries.OwnRoute | None:
+        """For two Deployments that no canary uses."""
+        services = list(self.services(canary.namespace).values())
+        own = frozenset((one.namespace, one.name) for one in services if one.selects(canary.labels))
+        routes = self.routes_to(CanaryBackends(canary.namespace, shared=own))
+        return replica_canaries.find_own_route(canary, stable, services, routes)
 
     def replaced_routes(self, originals: Iterable[OriginalValue]) -> list[Route]:
         """The route objects that these values come from. Those that reach only the stable version are among them."""

@@ -6,15 +6,24 @@ such a canary to 0 if annotations declare it, and otherwise only names it.
 
 import dataclasses
 import shlex
-from collections.abc import Iterable, Sequence
+from collections.abc import Callable, Iterable, Sequence
+from typing import NamedTuple
 
 from daemon.core.cluster.policy.discovery import application_key
 from daemon.model.annotations import read_declared_workloads
 from daemon.model.canary import Canary, CanaryPhase, CanaryRef, Controller, ReportedTraffic, Workload
 from daemon.model.resources import DEPLOYMENTS, ObjectKind
-from daemon.model.route import CanaryBackends, Route, used_backends
+from daemon.model.route import CanaryBackends, Route, RouteRef, used_backends
 from daemon.model.service import ServiceSpec
 from daemon.routing.backends import infer_backends, is_canary_name
+
+
+class OwnRoute(NamedTuple):
+    """A route object with a backend that can lead to the canary pods alone, and one for stable if it has one."""
+
+    ref: RouteRef
+    canary: str
+    stable: str
 
 
 @dataclasses.dataclass(frozen=True, slots=True, order=True)
@@ -25,28 +34,63 @@ class ReplicaCanary:
     name: str
     stable: str
     uid: str
+    route: OwnRoute | None = None
 
     @property
     def problem(self) -> str:
+        if self.route is not None:
+            return f"{self.route.ref} leads to Deployment {self.name}, but Pullback needs annotations to roll it back"
         return f"Deployment {self.name} runs beside {self.stable} without a route, so Pullback cannot roll it back"
 
     @property
     def command(self) -> str:
+        """Without pods, the requests of a route would fail (invariant 9)."""
+        if self.route is not None:
+            ref, canary, stable = self.route
+            values = {"canary": canary, "stable": stable, "workload": self.name, "stable-workload": self.stable}
+            annotations = (f"pullback.dev/{name}={value}" for name, value in values.items())
+            return shlex.join(
+                ["kubectl", "annotate", f"{ref.kind.lower()}/{ref.name}", "-n", ref.namespace, *annotations]
+            )
         return f"kubectl scale deployment/{shlex.quote(self.name)} -n {shlex.quote(self.namespace)} --replicas=0"
 
     def __str__(self) -> str:
-        return f"{self.problem}; to stop it: {self.command}"
+        return f"{self.problem}; to {'add them' if self.route else 'stop it'}: {self.command}"
 
 
-def find_replica_canaries(workloads: Iterable[Workload], canaries: Iterable[Canary]) -> list[ReplicaCanary]:
+def find_replica_canaries(
+    workloads: Iterable[Workload],
+    canaries: Iterable[Canary],
+    find_route: Callable[[Workload, Workload], OwnRoute | None] = lambda *_: None,
+) -> list[ReplicaCanary]:
     """Only beside a stable Deployment with ready pods, so that the command is safe (invariant 9)."""
     routed = {(one.workload_namespace, name) for one in canaries for name in (one.workload, one.stable_workload)}
     running = [one for one in workloads if one.replicas and (one.namespace, one.name) not in routed]
     stable = {(one.namespace, application_key(one)): one for one in running if one.can_serve and not is_canary(one)}
     pairs = ((one, stable.get((one.namespace, application_key(one)))) for one in filter(is_canary, running))
     return sorted(
-        ReplicaCanary(one.namespace, one.name, other.name, one.uid) for one, other in pairs if other is not None
+        ReplicaCanary(one.namespace, one.name, other.name, one.uid, find_route(one, other))
+        for one, other in pairs
+        if other is not None
     )
+
+
+def find_own_route(
+    canary: Workload, stable: Workload, services: Sequence[ServiceSpec], routes: Iterable[Route]
+) -> OwnRoute | None:
+    """A backend that the Services do not identify, such as a subset, gets a placeholder."""
+    own, other = (
+        {(one.namespace, one.name) for one in services if one.selects(side.labels)} for side in (canary, stable)
+    )
+    for route in routes:
+        backends = sorted(used_backends(route.rules[index] for index in route.find_rules(own | other)), key=str)
+        if found := next((one for one in backends if one.key in own and (one.subset or one.key not in other)), None):
+            if found.subset:
+                return OwnRoute(route.ref, f"{found.service}/CANARY_SUBSET", f"{found.service}/STABLE_SUBSET")
+            return OwnRoute(
+                route.ref, found.service, next((one.service for one in backends if one.key in other), "STABLE_SERVICE")
+            )
+    return None
 
 
 def is_canary(workload: Workload) -> bool:
