@@ -12,14 +12,16 @@ from daemon import ownership
 from daemon.core.cluster.cache import ClusterCache
 from daemon.core.cluster.indexes import RecordIndex, RouteIndex, discard
 from daemon.core.cluster.policy.replica_canaries import ReplicaCanary, find_replica_canaries, is_canary
-from daemon.core.correlation import alert_expression, missed_alerts
+from daemon.core.correlation import alert_expression, failed_versions, missed_alerts
 from daemon.core.correlation.canary_index import CanaryIdentity, CanaryIndex, ClusterNames, CorrelationResult
 from daemon.model.alert import Alert, LabelNames
-from daemon.model.canary import Canary, CanaryRef
+from daemon.model.canary import AlertPause, Canary, CanaryRef
 from daemon.model.decision import Reason
-from daemon.model.rollback import AlertRecord
+from daemon.model.rollback import AlertRecord, Rollback
 from daemon.model.route import RouteRef, Service
 from daemon.routing.kinds import ROUTE_KINDS
+
+_MAX_RECENT_ALERTS, _MAX_FAILED_VERSIONS = 256, 3
 
 
 class AlertCorrelator:
@@ -43,6 +45,8 @@ class AlertCorrelator:
         self._cluster = ClusterNames(self._find_route_services, self._exists, self._find_route_backend)
         self._paused: dict[CanaryRef, Canary] = {}
         self._paused_by_fingerprint: dict[str, set[CanaryRef]] = {}
+        self._recent: dict[str, Alert] = {}
+        """By fingerprint. A pause stores no labels, and a ``Rollback`` only those of its first alert."""
 
     def put(self, canary: Canary, identity: CanaryIdentity) -> None:
         self._index.put(identity)
@@ -59,6 +63,40 @@ class AlertCorrelator:
         return self._index.correlate(labels, self._find_by_route_host, self._cluster, selected)
 
     def correlate_alert(self, alert: Alert) -> CorrelationResult:
+        match = self._find_match(alert)
+        if match.ref is None or not alert.firing:
+            return match
+        self._recent[alert.fingerprint] = alert
+        if len(self._recent) > _MAX_RECENT_ALERTS:
+            del self._recent[next(iter(self._recent))]
+        if record := self._find_failed_version(alert, self._cache.canary(match.ref)):
+            detail = f"it selects only the pods of Rollback {record.name}, and {match.ref} has another version now"
+            return CorrelationResult(None, Reason.NAMES_ANOTHER_VERSION, detail, namespace=match.namespace)
+        return match
+
+    def find_outdated_pauses(self, canary: Canary) -> list[AlertPause]:
+        """The pauses whose alert can only be about an earlier version."""
+        found = []
+        for pause in canary.alert_pauses:
+            recorded = (one.alert for one in self._records.of_alert(pause.fingerprint))
+            known = filter(None, (self._recent.get(pause.fingerprint), *recorded))
+            alert = next((one for one in known if one.starts_at == pause.starts_at), None)
+            if alert is not None and self._find_failed_version(alert, canary):
+                found.append(pause)
+        return found
+
+    def _find_failed_version(self, alert: Alert | AlertRecord, canary: Canary | None) -> Rollback | None:
+        if canary is None:
+            return None
+        zeroed = (one for one in self._cache.records(canary.ref) if one.timeline.zeroed_at and not one.dry_run)
+        earlier = (one for one in zeroed if one.revision != canary.revision and not one.released_by)
+        last = heapq.nlargest(_MAX_FAILED_VERSIONS, earlier, key=lambda one: one.started_at)
+        if not last or self._cache.workload(canary) is None:
+            return None
+        identity, revisions = self._index.identity(canary.ref), self._cache.revisions(canary.ref)
+        return failed_versions.find_rollback(alert, identity, self._index.reader, last, revisions)
+
+    def _find_match(self, alert: Alert) -> CorrelationResult:
         match = alert_expression.correlate_alert(alert.labels, alert.generator_url, self._index, self.correlate)
         is_open = match.is_inferred or match.reason in missed_alerts.REASONS or (match.ref is None and not alert.firing)
         if not is_open:
@@ -89,7 +127,7 @@ class AlertCorrelator:
         names = {one.name for one in subject.references if one.identifies and one.name in workloads}
         if subject.refusal or not any(is_canary(workloads[name]) for name in names):
             return None
-        found = find_replica_canaries(workloads.values(), self._cache.canaries())
+        found = find_replica_canaries(workloads.values(), self._cache.canaries(), self._cache.find_own_route)
         return next((one for one in found if one.name in names), None)
 
     def find_candidates(self, match: CorrelationResult) -> tuple[CanaryRef, ...]:

@@ -73,6 +73,12 @@ def read_expression(generator_url: str) -> Expression | None:
     return None if found is None else _parse(found[1])
 
 
+def read_literal(matcher: LabelMatcher) -> str | None:
+    """The only value that a matcher is meant to select. ``None`` if it selects several."""
+    is_literal = matcher.operator == "=" or (matcher.operator == "=~" and _LITERAL_PATTERN.fullmatch(matcher.value))
+    return matcher.value.replace("\\.", ".") if is_literal else None
+
+
 def _read_metric(generator_url: str) -> str:
     try:
         expression = read_expression(generator_url)
@@ -147,8 +153,8 @@ class _Search:
         for one in selector.matchers:
             if one.label in self.labels or (self.is_placed and reader.is_namespace(one.label)):
                 continue
-            if one.operator == "=" or (one.operator == "=~" and _LITERAL_PATTERN.fullmatch(one.value)):
-                stated[one.label] = one.value.replace("\\.", ".")
+            if (value := read_literal(one)) is not None:
+                stated[one.label] = value
             elif one.value not in _ANY_VALUE:
                 patterns.append(one)
         labels = {"__name__": selector.metric, **stated, **self.labels}

@@ -48,6 +48,7 @@ class ReturnGuard:
             self._zeroed.pop(ref, None)
             return
         self._recover_pause(canary)
+        self._end_outdated_pauses(canary)
         last, state = self._find_earlier_rollback(canary), self._states.get(ref)
         active = state.request if state is not None else None
         workload, revisions = self._store.workload(canary), self._store.revisions(ref)
@@ -72,6 +73,14 @@ class ReturnGuard:
             if last.alert is not None and self._store.alerts.is_about_application(last.alert):
                 pause = dataclasses.replace(pause, revision=NO_REVISION)
             self._states.get_or_create(canary.ref).remember_alert_pause(pause)
+            self._request_pass(canary.ref)
+
+    def _end_outdated_pauses(self, canary: Canary) -> None:
+        """For the fix, an alert about the failed version counts as resolved."""
+        for pause in self._store.alerts.find_outdated_pauses(canary):
+            state = self._states.get_or_create(canary.ref)
+            state.remember_resolved((pause.fingerprint, pause.starts_at))
+            state.expect_late_pauses(self._clock.now())
             self._request_pass(canary.ref)
 
     def _begin(self, canary: Canary, last: Rollback, reason: str = "") -> None:

@@ -6,7 +6,8 @@ revision nor rolls it back. The canary object notes such an alert, so that peopl
 
 import datetime
 
-from daemon.model.alert import Alert
+from daemon.core.correlation.versions import workload_versions
+from daemon.model.alert import Alert, LabelNames
 from daemon.model.canary import NO_REVISION, AlertPause, Canary, CanaryPhase
 from daemon.model.decision import CanarySnapshot, Decision, Reason, Verdict
 from daemon.model.rollback import Rollback
@@ -32,21 +33,29 @@ def check_had_requests(snapshot: CanarySnapshot, alert: Alert, evidence: AlertEv
 
 
 def _check_stable_not_failing(snapshot: CanarySnapshot, canary: Canary, alert: Alert) -> Decision | None:
-    """An outage raises several alerts, one after the other. They count from the first, while that one fires."""
+    """The rule that has paged after a promotion can fire for further series, such as endpoints of the same outage."""
     firing = {(one.fingerprint, one.starts_at) for one in canary.noted_alerts}
-    for record in snapshot.records:
+    for record in filter(is_page_after_promotion, snapshot.records):
         first = record.alert
-        if _is_page_after_promotion(record) and first is not None and (first.fingerprint, first.starts_at) in firing:
+        if first is None or first.labels.get("alertname") != alert.name or not _is_stable(snapshot, canary, record):
+            continue
+        if (first.fingerprint, first.starts_at) in firing:
             return Decision(
                 Verdict.IGNORE,
                 Reason.ALERT_OLDER_THAN_REVISION,
-                f"{alert.name} is about the whole application, whose stable version fails since "
+                f"{alert.name} is about the whole application, and fires for the stable version since "
                 f"{first.starts_at.isoformat()} (Rollback {record.name})",
             )
     return None
 
 
-def _is_page_after_promotion(record: Rollback) -> bool:
+def _is_stable(snapshot: CanarySnapshot, canary: Canary, record: Rollback) -> bool:
+    if canary.has_controller:
+        return record.revision == canary.promoted_revision
+    return record.version in workload_versions(snapshot.stable_workload, LabelNames())
+
+
+def is_page_after_promotion(record: Rollback) -> bool:
     return record.reason.startswith(Reason.ALERT_AFTER_PROMOTION) and not record.dry_run
 
 

@@ -113,8 +113,9 @@ def build_ignored_pause(
         pause = _lasting_pause.find_after_failure(snapshot, alert)
         return application_alerts.build_note(alert) if pause and evidence.is_about_application else pause
     is_earlier = decision.reason is Reason.ALERT_OLDER_THAN_REVISION and evidence.is_about_application
+    is_further = decision.reason is Reason.ALREADY_HANDLED and snapshot.promotion.bake_ends_at is not None
     is_real = not (snapshot.dry_run or alert.is_drill or alert.key in snapshot.alerts.resolved)
-    return application_alerts.build_note(alert) if is_earlier and is_real else None
+    return application_alerts.build_note(alert) if (is_earlier or is_further) and is_real else None
 
 
 def find_resolved_pauses(snapshot: CanarySnapshot) -> tuple[str, ...]:

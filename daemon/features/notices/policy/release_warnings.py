@@ -3,15 +3,17 @@
 import dataclasses
 import datetime
 import re
+import zlib
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from typing import NamedTuple
 
 from daemon.core.cluster.policy.empty_routes import Destinations, find_empty, find_outages, has_stable_pods
 from daemon.core.correlation import missed_alerts
+from daemon.core.rollback.policy.application_alerts import is_page_after_promotion
 from daemon.core.rollback.policy.messages import pullback_command
 from daemon.features.notices.policy import firing_alert, revision_notices
 from daemon.model import _git_notes, _protection
-from daemon.model.canary import Canary, CanaryRef
+from daemon.model.canary import AlertPause, Canary, CanaryRef
 from daemon.model.gate import ENFORCED_STAGE
 from daemon.model.notice import (
     ChannelStyle,
@@ -33,6 +35,8 @@ _OUTAGE_SECONDS = 2.0
 _MAX_OUTAGES = 5
 """Incidents for one analysis. Its record stores the key of each."""
 _OUTAGE_KEY = re.compile(r"outage-\d+-\d+")
+_FURTHER_KEY = re.compile(r"further-\d+")
+_MAX_OUTAGE_AGE = datetime.timedelta(days=1)
 _EMPTY_TITLE = "A route of {} leads to no ready pod"
 _MAX_PROBLEMS = 3
 _MAX_AGE = datetime.timedelta(hours=1)
@@ -79,6 +83,33 @@ def find_firing_alerts(facts: ReleaseFacts) -> Iterator[DueNotice]:
             record, canary, facts.delivery(record), facts.style, facts.severity, facts.now
         )
         yield DueNotice(record, notice)
+
+
+def find_further_alerts(facts: ReleaseFacts) -> Iterator[DueNotice]:
+    """The page after a promotion names one alert. Each rule that fires after it gets a notice of its own."""
+    pages = sorted(filter(is_page_after_promotion, facts.rollbacks), key=lambda one: one.started_at)
+    for record in (one for one in facts.revisions if any(page.revision == one.revision for page in pages)):
+        alerts = _key_further_alerts(facts, pages[-1]) if record.revision == pages[-1].revision else {}
+        for key, alert in alerts.items():
+            title = f"{alert.alertname} also fires for {facts.canary.ref}"
+            text = f"{title}, since {alert.starts_at:%H:%M:%SZ}. It began after the promotion, and moves no traffic."
+            summary = _summarize(facts, record, key, title, text)
+            notice = revision_notices.build_notice(key, summary, facts.style, facts.now)
+            yield DueNotice(record, notice or Notice(key, NoticeAction.OPEN, summary, facts.now, text))
+        opened = facts.delivery(record).delivered if facts.style is ChannelStyle.INCIDENT else ()
+        for key in (one for one in opened if _FURTHER_KEY.fullmatch(one) and one not in alerts):
+            text = f"The alert about {facts.canary.ref} has ended, or a newer page replaces it."
+            summary = _summarize(facts, record, key, text, text)
+            yield DueNotice(record, Notice(f"{key}-ended", NoticeAction.CLOSE, summary, facts.now, text))
+
+
+def _key_further_alerts(facts: ReleaseFacts, page: Rollback) -> dict[str, AlertPause]:
+    since = page.alert.starts_at if page.alert else page.started_at
+    told = {
+        one.alert.labels.get("alertname") for one in facts.rollbacks if one.alert and one.started_at >= page.started_at
+    }
+    recent = (one for one in facts.canary.noted_alerts if since <= one.starts_at < since + _MAX_OUTAGE_AGE)
+    return {f"further-{zlib.crc32(one.alertname.encode())}": one for one in recent if one.alertname not in told}
 
 
 def find_missed_alerts(facts: ReleaseFacts) -> Iterator[DueNotice]:
@@ -188,7 +219,7 @@ def _build_incident(facts: ReleaseFacts, record: CanaryRevision, key: str, text:
 
 def select_finders(style: ChannelStyle) -> Mapping[str, Finder]:
     """By the name of their task."""
-    pages: dict[str, Finder] = {"firing-alerts": find_firing_alerts}
+    pages: dict[str, Finder] = {"firing-alerts": find_firing_alerts, "further-alerts": find_further_alerts}
     if style is ChannelStyle.INCIDENT:
         return pages | {"outages": find_outage_incidents}
     return pages | {

@@ -1,6 +1,7 @@
 """What alerts do to the releases that follow them: an undo, a fix, a raise by Helm. In virtual time."""
 
 import asyncio
+import urllib.parse
 
 import pytest
 
@@ -12,13 +13,15 @@ from tests.support.simulation.simulated_release import NAMESPACE
 CANARIES, ROUTES = "canaries.flagger.app", "virtualservices.networking.istio.io"
 
 
-async def fire(release, *, since=None, status="firing", **labels):
+async def fire(release, *, since=None, status="firing", expression="", **labels):
     """Without labels, the alert is about the whole application. Returns the verdict and the reason."""
     alert = builders.alert(NAMESPACE, status=status, starts_at=(since or release.loop.now()).isoformat())
     alert["fingerprint"] = "".join(filter(str.isalnum, str(labels)))[-16:] or "application"
     alert["labels"] = {"alertname": "Errors", "severity": "critical", "namespace": NAMESPACE} | (
         labels or {"app": release.name}
     )
+    if expression:
+        alert["generatorURL"] = "/graph?" + urllib.parse.urlencode({"g0.expr": expression})
     url, headers = f"http://127.0.0.1:{release.port}/webhooks/alertmanager", f"Bearer {daemon_runner.TOKEN}"
     async with release.http.post(url, json=builders.webhook(alert), headers={"Authorization": headers}) as response:
         (answer,) = (await response.json())["alerts"]
@@ -187,5 +190,46 @@ def test_a_further_alert_of_the_same_outage_does_not_stop_the_hotfix(tmp_path):
             await asyncio.sleep(20)
             assert await fire(release, app=release.name, window="1h") == "IGNORE alert-older-than-revision"
             await release.wait_for(lambda: release.phase == "Succeeded", within=600, every=1)
+
+    simulated_release.run(scenario, tmp_path, seed=0)
+
+
+def test_each_rule_that_fires_after_a_promotion_is_reported_once(tmp_path):
+    async def scenario(release):
+        async with release.daemon():
+            await promote(release, "bad")
+            await fire(release)
+            for name, path in (("OrdersLost", "a"), ("OrdersLost", "b"), ("Errors", "c")):
+                await asyncio.sleep(10)
+                await fire(release, alertname=name, app=release.name, path=path)
+            await asyncio.sleep(30)
+            assert [one.split()[0] for one in events(release, "also fires")] == ["OrdersLost"]
+
+    simulated_release.run(scenario, tmp_path, seed=0)
+
+
+@pytest.mark.parametrize(
+    ("alert", "is_first", "ships"),
+    [
+        ({"expression": 'sum(rate(errors{version="bad"}[5m])) > 1', "team": "a"}, True, True),
+        ({"expression": '100 * (sum(errors{version="bad"}) or vector(0)) > 1', "canary": "podinfo"}, False, True),
+        ({"pod": "podinfo-7c9d8f6b5-x2x4z"}, False, True),
+        ({"expression": 'errors{version="bad"} or errors{track="canary"}', "canary": "podinfo"}, True, False),
+    ],
+    ids=["version in the expression", "after the rollback", "pod", "also other versions"],
+)
+def test_an_alert_that_can_only_be_about_the_failed_version_does_not_hold_its_fix(alert, is_first, ships, tmp_path):
+    async def scenario(release):
+        async with release.daemon():
+            release.deploy("bad")
+            await release.wait_for(lambda: release.weight > 0, within=120)
+            since = release.loop.now()
+            assert await fire(release, since=since, **(alert if is_first else {})) == "ROLL_BACK alert-fires"
+            await release.wait_for(lambda: release.rollbacks == ["Completed"], within=120)
+            await fire(release, since=since, **alert)
+            release.deploy("fix")
+            await asyncio.sleep(60)
+            assert (release.weight > 0) is ships
+            assert (await fire(release, since=since, **alert)).startswith("IGNORE" if ships else "PAUSE")
 
     simulated_release.run(scenario, tmp_path, seed=0)
