@@ -159,6 +159,11 @@ runAsUser: null
 # Seconds until the port of a new replica must be open.
 startupSeconds: 60
 
+istio:
+  # Lets callers outside the mesh reach Pullback under STRICT mTLS, by a PeerAuthentication for its own port.
+  # auto: if Istio is installed, and all callers need credentials.
+  admitPlaintext: auto
+
 podAnnotations: {}
 podLabels: {}
 nodeSelector: {}

@@ -152,3 +152,18 @@ def test_topology_constraints_can_be_replaced() -> None:
 def test_custom_pod_labels_do_not_change_the_selector() -> None:
     labels = the(render({**MINIMAL, "podLabels": {"app.kubernetes.io/name": "x"}}), "Deployment")
     assert labels["spec"]["template"]["metadata"]["labels"]["app.kubernetes.io/name"] == "pullback"
+
+
+@pytest.mark.parametrize(("given", "ports"), [("", "15090,15020"), ("5432, 15090", "15090,15020,5432")])
+def test_a_sidecar_leaves_the_reads_of_other_proxies_alone(given, ports):
+    key = "traffic.sidecar.istio.io/excludeOutboundPorts"
+    deployment = the(render({**MINIMAL, "podAnnotations": {key: given}}), "Deployment")
+    assert deployment["spec"]["template"]["metadata"]["annotations"][key] == ports
+
+
+def test_only_the_port_of_pullback_admits_callers_outside_the_mesh():
+    manifests = render({**MINIMAL, "istio": {"admitPlaintext": True}})
+    assert the(manifests, "PeerAuthentication")["spec"] == {
+        "selector": the(manifests, "Deployment")["spec"]["selector"],
+        "portLevelMtls": {str(container(manifests)["ports"][0]["containerPort"]): {"mode": "PERMISSIVE"}},
+    }

@@ -29,7 +29,11 @@ spec:
         kubectl.kubernetes.io/default-container: pullback
         # Pullback reads the configuration only at the start, so a change must restart the pods.
         checksum/config: {{ include "pullback.config" . | sha256sum }}
-        {{- with .Values.podAnnotations }}
+        {{- $key := "traffic.sidecar.istio.io/excludeOutboundPorts" }}
+        {{- $given := .Values.podAnnotations | default dict }}
+        # A sidecar of Istio would answer the reads of other proxies with its own metrics.
+        {{ $key }}: {{ printf "15090,15020,%s" (get $given $key) | nospace | splitList "," | compact | uniq | join "," | quote }}
+        {{- with omit $given $key }}
         {{- toYaml . | nindent 8 }}
         {{- end }}
     spec:
