@@ -135,7 +135,8 @@ async def _examine_gateways(gateways: GatewayReader) -> list[Finding]:
     if problems:
         fix = f"correct namespace, labels, port and path; from outside the cluster run {RUN_IN_POD}"
         return [warn("detection/gateways", where, problems[0], expected, fix)]
-    services = len({service for found in gateways.counters.values() for service in found})
+    keys = {key for found in gateways.counters.values() for key in found}
+    services = sum(not namespace or "/" not in name for namespace, name in keys)  # without the parts of a Service
     text = f"pods that can be read: {len(gateways.counters)}; Services that got requests: {services}"
     return [ok("detection/gateways", where, text)]
 

@@ -117,13 +117,14 @@ class CanaryPlan:
         installation, canary = self.installation, self.canary
         search = earlier.for_namespace(canary.workload_namespace)
         try:
-            if separate_services(canary) is None:
+            if separate_services(canary) is None and not canary.backends.mixed_services:
                 search.problems.append("a gateway counts requests by Service, and both versions have the same one")
             else:
                 self.gateways = await search.find(find_routes(store, canary), installation.gateways_by_hand)
         except errors.ExternalError as error:
             search.problems.append(f"the search for its gateway has failed: {error}")
-        self.warnings += search.problems if self.gateways else [*search.problems, _UNSEEN]
+        is_in_mesh = any(pod.has_sidecar for pod in self.pods)
+        self.warnings += search.problems if self.gateways or is_in_mesh else [*search.problems, _UNSEEN]
 
     async def _plan_webhooks(self, *, gates: bool, url: str | None) -> list[Change]:
         installation, ref = self.installation, self.canary.ref

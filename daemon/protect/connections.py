@@ -93,10 +93,12 @@ async def plan_monitoring(installation: Installation, endpoints: Mapping[str, En
 
 
 async def _find_ports(installation: Installation, pod: MeasuredPod, reader: Endpoint | None) -> Sequence[int]:
-    """The one that Pullback reads. Empty if the pod shows that it has no metrics."""
+    """Those that Pullback reads. Empty if the pod shows that it has no metrics."""
+    if pod.endpoints:
+        return [yarl.URL(one).port or 0 for one in pod.endpoints]
     unknown = []
-    for url in map(yarl.URL, pod.endpoints or pod.guesses):
-        if pod.endpoints or reader is None:
+    for url in map(yarl.URL, pod.guesses):
+        if reader is None:
             return [url.port or 0]
         try:
             text = await reader.of_pod(pod.namespace, pod.name, url).read_text()

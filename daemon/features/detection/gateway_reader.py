@@ -1,13 +1,14 @@
 """Reads what gateways have sent to both versions of a canary. They also count requests that no pod answers."""
 
 import asyncio
-import dataclasses
 import math
 import re
 from collections.abc import Awaitable, Callable, Iterable, Mapping, Sequence
 
 from daemon import errors
 from daemon.core.cluster.store import Store
+from daemon.features.detection.route_coverage import Coverage, as_bypassed, as_unclear
+from daemon.features.detection.subset_counters import CANARY, NO_POD, STABLE, Subsets, find_podless
 from daemon.model.canary import Canary
 from daemon.model.measurements import GatewayInterval, MeasuredPod, RequestCounters, add_up
 from daemon.model.route import Route, Rule, Service
@@ -15,16 +16,14 @@ from daemon.rollouts.controllers import controller_of
 
 _MAX_PODS = 25
 """Both versions are read from the same gateways, so a part of them is enough."""
-_MIN_SHARE = 0.5
-"""Of the canary's requests that must come through the gateways. Otherwise, its pods know more."""
 _FIND_SECONDS, _FIND_LOST_SECONDS = 15.0, 2.0
 """Between two lists of the pods. The second applies while one cannot be read: it can have moved."""
 _SLOW_SECONDS, _SLOW_PAUSE_SECONDS = 0.5, 10.0
 """A pod that fails again this slowly is not read for a while, if the reads of other pods would wait for it."""
 
 _ByService = Mapping[Service, RequestCounters]
-_Versions = tuple[RequestCounters, RequestCounters]
-"""Canary and stable."""
+_Sent = list[RequestCounters]
+"""To the canary, to stable, and to a subset without pods."""
 
 
 class GatewayReader:
@@ -76,6 +75,12 @@ class GatewayReader:
         names = (pod.name for pod in self._pods if not pod.serves or canary.ref.namespace in pod.serves)
         return {name: self.counters[name] for name in names if name in self.counters}
 
+    def count_all(self, canary: Canary, routes: Sequence[Route], *further: Service) -> dict[str, RequestCounters]:
+        """By pod: its requests to both versions together, and to ``further`` Services."""
+        services = canary.services | controller_of(canary).stable_services(canary) | set(further)
+        keys = _find_keys(services, routes, with_traefik=True)
+        return {pod: _add(counters, keys) for pod, counters in self.counters_for(canary).items()}
+
     def forget(self) -> None:
         """Removes ``counters``. An interval must not begin with old ones."""
         self.counters = {}
@@ -99,15 +104,6 @@ class GatewayReader:
         return found
 
 
-@dataclasses.dataclass(slots=True)
-class _Total:
-    """Requests since the beginning of the measurement. They decide which source is used: failures must not."""
-
-    canary: float = 0.0
-    stable: float = 0.0
-    canary_by_pods: float = 0.0
-
-
 class GatewayIntervals:
     """What the gateways have sent to both versions of one canary since the beginning of an interval."""
 
@@ -115,13 +111,20 @@ class GatewayIntervals:
         self._gateways = gateways
         self.routes: Sequence[Route] = ()
         """Of the canary. Some gateways name a backend after its place in a route."""
+        self.coverage = Coverage()
+        self.subsets: Subsets | None = None
+        self.namesake = ""
+        """See ``find_namesake``."""
         self.reset()
 
     def reset(self) -> None:
         """Earlier requests do not count. Between releases, the canary's Service of a Rollout selects stable."""
-        self._before: dict[str, _Versions] = {}
-        self._latest: dict[str, _Versions] = {}
-        self._total, self._new_total = _Total(), _Total()
+        self._before: dict[str, _Sent] = {}
+        self._latest: dict[str, _Sent] = {}
+        self._has_counted_stable = False
+        self._podless: dict[str, int | None] = {}
+        """By gateway: the result of ``find_podless`` for the last interval, and below for this one."""
+        self._new_podless: dict[str, int | None] = {}
         self._serving_since: float | None = None
         self._canary_keys: set[Service] = set()
 
@@ -133,7 +136,7 @@ class GatewayIntervals:
     @property
     def has_new_failures(self) -> bool:
         """Whether requests to the canary have failed or were given up since the last measurement."""
-        for pod, (measured, _) in self._latest.items():
+        for pod, (measured, *_) in self._latest.items():
             counters = self._gateways.counters.get(pod, {})
             lost = sum(counters[key].failed + counters[key].abandoned for key in self._canary_keys if key in counters)
             if lost > measured.failed + measured.abandoned:
@@ -142,14 +145,17 @@ class GatewayIntervals:
 
     def find_sources(self, canary: Canary) -> set[str]:
         """The metrics in which the gateways have counted requests of stable, apart from those of the canary."""
-        services = separate_services(canary)
-        keys = _find_keys(services[1], self.routes) if services is not None else set()
+        keys = self._sort_keys(canary)[STABLE]
         found = (counters.get(key) for counters in self._gateways.counters_for(canary).values() for key in keys)
         return {one.source for one in found if one is not None and one.requests}
 
     def explain_absence(self, canary: Canary) -> str:
         """Why there are no sources."""
-        if separate_services(canary) is None:
+        if self.subsets is not None and self.subsets.canary == self.subsets.stable:
+            return "with subsets, the gateways need a new value of the pod label version in each release of a Rollout"
+        if self.namesake:
+            return self.namesake
+        if separate_services(canary) is None and self.subsets is None:
             return "gateways need a Service for each version"
         rules = [("", _name_envoy_rule(route, rule)) for route in self.routes for rule in route.rules]
         if any(rule in counters for counters in self._gateways.counters_for(canary).values() for rule in rules):
@@ -159,66 +165,88 @@ class GatewayIntervals:
         return "the gateways have counted no request of stable"
 
     def measure(
-        self, canary: Canary, now: float, pod_requests: float | None, *, has_lost_pod: bool
+        self,
+        canary: Canary,
+        now: float,
+        pod_requests: float | None = None,  # noqa: ARG002 - callers of earlier versions pass it
+        *,
+        has_lost_pod: bool,
     ) -> GatewayInterval | None:
-        """None if the pods of the canary have counted most of its requests: others do not come through the gateways.
-        Also None while no gateway that serves it can be read.
-
-        ``pod_requests`` is the number of the canary's requests in this interval by the counters of its pods, or None if
-        the pods of both versions cannot be compared.
-        """
-        services = separate_services(canary)
-        if services is None:
-            return None
-        keys = [_find_keys(one, self.routes) for one in services]
-        self._canary_keys = keys[0]
+        """None until the gateways have sent requests to stable, and while none that serves the canary can be read."""
+        keys = self._sort_keys(canary)
+        self._canary_keys = keys[CANARY]
         self._latest = {
-            pod: (_add(counters, keys[0]), _add(counters, keys[1]))
-            for pod, counters in self._gateways.counters_for(canary).items()
+            pod: [_add(counters, one) for one in keys] for pod, counters in self._gateways.counters_for(canary).items()
         }
-        for pod, new in self._latest.items():
-            old = self._before.get(pod)
-            if old is None or new[0].is_below(old[0]) or new[1].is_below(old[1]):
-                # A new or restarted gateway is in the interval from now on.
-                self._before[pod] = new
-        sent = [
-            add_up(new[side].since(self._before[pod][side]) for pod, new in self._latest.items()) for side in (0, 1)
-        ]
-        if sent[0].requests and self._serving_since is None:
+        self._new_podless = {}
+        by_gateway = [self._measure_one(pod) for pod in self._latest]
+        new, old = (add_up(sent[side] for sent in by_gateway) for side in (CANARY, STABLE))
+        if new.requests and self._serving_since is None:
             self._serving_since = now
-        total = self._new_total = _Total(
-            self._total.canary + sent[0].requests,
-            self._total.stable + sent[1].requests,
-            self._total.canary_by_pods + (pod_requests or 0.0),
-        )
-        is_counted = total.stable and any(stable.requests for _, stable in self._latest.values())
-        if not is_counted or (pod_requests is not None and total.canary < _MIN_SHARE * total.canary_by_pods):
+        self._has_counted_stable |= old.requests > 0
+        if not self._has_counted_stable or not any(one[STABLE].requests for one in self._latest.values()):
             return None
+        if self.coverage.hides_grpc_status:
+            new, old = as_unclear(new), as_unclear(old)
+        if self.coverage.has_stable_rule:
+            old = as_bypassed(old)
         since = now if self._serving_since is None else self._serving_since
-        return GatewayInterval(sent[0], sent[1], now - since, has_lost_pod)
+        return GatewayInterval(new, old, now - since, has_lost_pod)
 
     def begin(self) -> None:
         """Begins the next interval with the last measurement. Without this, the interval goes on."""
-        self._before, self._total = self._latest, self._new_total
+        self._before, self._podless = self._latest, self._new_podless
+
+    def _measure_one(self, pod: str) -> _Sent:
+        new, old = self._latest[pod], self._before.get(pod)
+        if old is None or any(map(RequestCounters.is_below, new, old)):
+            # A new or restarted gateway is in the interval from now on.
+            old = self._before[pod] = new
+        sent, earlier = list(map(RequestCounters.since, new, old)), self._podless.get(pod)
+        side = self._new_podless[pod] = find_podless(sent, earlier)
+        # In the interval in which one version loses its pods, the other can be silent by chance.
+        if side is not None and side == earlier:
+            sent[side] = sent[NO_POD]
+        return sent
+
+    def _sort_keys(self, canary: Canary) -> list[set[Service]]:
+        if self.subsets is not None:
+            return self.subsets.sort(key for one in self._gateways.counters_for(canary).values() for key in one)
+        services = separate_services(canary)
+        if services is None:
+            return [set(), set(), set()]
+        return [*(_find_keys(one, self.routes, with_traefik=not self.namesake) for one in services), set()]
 
 
 def _add(counters: _ByService, keys: Iterable[Service]) -> RequestCounters:
     return add_up(counters[key] for key in keys if key in counters)
 
 
-def _find_keys(services: frozenset[Service], routes: Sequence[Route]) -> set[Service]:
+def _find_keys(services: frozenset[Service], routes: Sequence[Route], *, with_traefik: bool) -> set[Service]:
     """All names under which gateways count the requests to these Services."""
-    names = {_name_traefik_service(*service) for service in services}
+    of_traefik, of_envoy = {_name_traefik_service(*service) for service in services}, set()
     for route in routes:
         for rule in route.rules:
             for index, entry in enumerate(rule.backends):
                 if entry.backend is None or entry.backend.key not in services:
                     continue
-                names.add(f"{_name_envoy_rule(route, rule)}/backend/{index}")
+                of_envoy.add(f"{_name_envoy_rule(route, rule)}/backend/{index}")
                 if isinstance(port := entry.native.get("port"), str):
                     # Only the last word of a port such as http-web is known to be no part of the Service's name.
-                    names.add(_name_traefik_service(*entry.backend.key, *port.split("-")[:-1]))
+                    of_traefik.add(_name_traefik_service(*entry.backend.key, *port.split("-")[:-1]))
+    names = of_envoy | of_traefik if with_traefik else of_envoy
     return {*services, *(("", name) for name in names)}
+
+
+def find_namesake(store: Store, canary: Canary) -> str:
+    """Says which Service of another namespace has the same name at Traefik as one of this canary. Empty if none has."""
+    for own in sorted(service for version in separate_services(canary) or () for service in version):
+        words = _name_traefik_service(*own).split("-")
+        for place in range(1, len(words)):
+            namespace, name = "-".join(words[:place]), "-".join(words[place:])
+            if namespace != own[0] and name in map(_name_traefik_service, store.services(namespace)):
+                return f"Traefik counts the Services {'/'.join(own)} and {namespace}/{name} together; rename one"
+    return ""
 
 
 def _name_traefik_service(*parts: str) -> str:

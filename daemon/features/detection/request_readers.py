@@ -12,10 +12,13 @@ from daemon.core.cluster.store import Store
 from daemon.features.detection.gateway_reader import (
     GatewayIntervals,
     GatewayReader,
+    find_namesake,
     has_foreign_routes,
     separate_services,
 )
 from daemon.features.detection.policy import read_cost
+from daemon.features.detection.route_coverage import Coverage, as_bypassed, find_coverage
+from daemon.features.detection.subset_counters import find_subsets
 from daemon.features.detection.version_reader import VersionReader
 from daemon.model.canary import Canary, Workload
 from daemon.model.measurements import (
@@ -25,6 +28,8 @@ from daemon.model.measurements import (
     PodInterval,
     RequestCounters,
 )
+from daemon.ownership import has_consent
+from daemon.request_metrics.families import ISTIO
 
 __all__ = ["GatewayIntervals", "GatewayReader", "Measurement", "PodReader", "has_foreign_routes", "separate_services"]
 
@@ -48,8 +53,7 @@ _WAIT_SECONDS, _WAIT_BESIDE_GATEWAYS_SECONDS = 1.2, 0.15
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Measurement:
-    """What the pods of both versions served in the same ``seconds``. ``gateway``: what the gateways counted, if this is
-    the better source."""
+    """What the pods of both versions served in the same ``seconds``. ``gateway``: what the gateways counted."""
 
     canary: tuple[PodInterval, ...]
     stable: tuple[PodInterval, ...]
@@ -61,10 +65,11 @@ class Measurement:
 
     @property
     def requests(self) -> tuple[float, float]:
-        """Of canary and stable."""
-        if self.gateway is not None:
-            return self.gateway.canary.requests, self.gateway.stable.requests
-        return _count(self.canary), _count(self.stable)
+        """Of canary and stable, by the source that has counted more."""
+        canary, stable = _count(self.canary), _count(self.stable)
+        if self.gateway is None:
+            return canary, stable
+        return max(canary, self.gateway.canary.requests), max(stable, self.gateway.stable.requests)
 
 
 class _Round(NamedTuple):
@@ -91,6 +96,7 @@ class PodReader:
         self._reads_pods = pods is not None
         self._gateways = GatewayIntervals(gateways) if gateways is not None else None
         self._uses_gateways = False
+        self._coverage = Coverage()
         self.trusts_gateways = True
         """False while their counters can contain failures that another namespace causes."""
         self._canary, self._stable = VersionReader(metrics), VersionReader(metrics)
@@ -147,7 +153,21 @@ class PodReader:
         """The routes tell under which names the gateways count, and whether their counters can be trusted."""
         if self._gateways is not None:
             self.trusts_gateways = not has_foreign_routes(store, canary)
-            self._gateways.routes = tuple(store.own_routes(canary))
+            routes = self._gateways.routes = tuple(store.own_routes(canary))
+            self._gateways.subsets = find_subsets(
+                canary, (store.workload(canary), store.stable_workload(canary)), routes
+            )
+        if self.list_seconds < math.inf:
+            self._follow_neighbours(store, canary)
+
+    def _follow_neighbours(self, store: Store, canary: Canary) -> None:
+        """Reads more than the canary's own objects, so it is only for those whose state must be fresh."""
+        backends = canary.backends
+        both = dataclasses.replace(backends, canary=backends.canary | backends.stable)
+        routes = [one for one in store.routes_to(both) if has_consent(one, both, store.grants)]
+        self._coverage = find_coverage(routes, backends)
+        if self._gateways is not None:
+            self._gateways.coverage, self._gateways.namesake = self._coverage, find_namesake(store, canary)
 
     def canary_problem(self) -> str:
         """Why the requests of some canary pod are unknown. Empty if all are known."""
@@ -172,7 +192,7 @@ class PodReader:
             return ""
         if not self._reads_pods:
             return (
-                "the gateways cannot compare both versions: this needs requests and a Service for each of them, and no "
+                "the gateways cannot compare both versions: this needs requests to each of them, and no "
                 "routes of other namespaces without consent"
             )
         for version, name in ((self._canary, "canary"), (self._stable, "stable")):
@@ -225,12 +245,12 @@ class PodReader:
         await self._read_pods(max_pods)
         now, read = asyncio.get_running_loop().time(), self._round
         pods = self._compare_pods(read) if read is not None else ([], [])
-        gateway = self._measure_gateways(canary, now, pods[0])
+        gateway = self._measure_gateways(canary, now)
         if gateway is None and read is None and self._began and self._are_pods_comparable:
             return None
         pod_seconds = read.at - self._pods_began if read is not None and all(pods) else None
         seconds = pod_seconds if gateway is None and pod_seconds else now - self._began
-        found = Measurement(tuple(pods[0]), tuple(pods[1]), seconds, gateway, pod_seconds)
+        found = Measurement(tuple(pods[0]), self._mark_bypassed(canary, pods[1]), seconds, gateway, pod_seconds)
         is_known = bool(self._began) and (gateway is not None or all(pods))
         is_enough = found.requests[1] >= _MIN_STABLE_REQUESTS and found.seconds >= _MIN_EMPTY_SECONDS
         # Without requests to both versions there is nothing to compare, so the interval goes on.
@@ -243,6 +263,16 @@ class PodReader:
             self._gateways.begin()
         self._began = now
         return found if is_known else None
+
+    def _mark_bypassed(self, canary: Canary, stable: list[PodInterval]) -> tuple[PodInterval, ...]:
+        """Requests that can have gone round the weights do not show how many the canary must get."""
+        can_bypass = self._coverage.has_stable_rule
+        if self._coverage.is_only_at_gateways and not can_bypass:
+            has_gateway = self._gateways is not None and bool(self._gateways.find_sources(canary))
+            can_bypass = has_gateway or any(pod.has_sidecar for pod in self._stable.pods)
+        if not can_bypass:
+            return tuple(stable)
+        return tuple(dataclasses.replace(pod, counters=as_bypassed(pod.counters)) for pod in stable)
 
     def _is_round_due(self) -> bool:
         if not self._reads_pods or self._reading is not None:
@@ -269,6 +299,8 @@ class PodReader:
             self._stable.read(max_pods if self._canary.pods else 0, self.share, paid=self._cost),
         )
         self._cost = read_cost.cost_of_round(self._canary.costs(max_pods), self._stable.costs(max_pods))
+        if ISTIO.counter in _sources(stable.values()):
+            canary = self._canary.stand_in_for_sidecars(canary)
         self._round = _Round(self._read_at, canary, stable)
 
     def _compare_pods(self, read: _Round) -> tuple[list[PodInterval], list[PodInterval]]:
@@ -283,17 +315,16 @@ class PodReader:
         if not goes_on:
             self._round, self._pods_began = None, read.at
 
-    def _measure_gateways(self, canary: Canary, now: float, pods: list[PodInterval]) -> GatewayInterval | None:
+    def _measure_gateways(self, canary: Canary, now: float) -> GatewayInterval | None:
         self._uses_gateways = False
         if self._gateways is None:
             return None
         if not self.trusts_gateways:
             self._gateways.reset()
             return None
-        by_pods = _count(pods) if self._are_pods_comparable else None
         readable = self._canary.counters.keys() - self._canary.unreadable.keys()
         has_lost_pod = 0 < len(self._canary.unreadable) < len(readable)
-        found = self._gateways.measure(canary, now, by_pods, has_lost_pod=has_lost_pod)
+        found = self._gateways.measure(canary, now, has_lost_pod=has_lost_pod)
         self._uses_gateways = found is not None
         return found
 

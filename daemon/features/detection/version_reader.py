@@ -5,9 +5,11 @@ import dataclasses
 import math
 
 from daemon import errors, protocols
+from daemon.features.detection.application_reader import ApplicationReader
 from daemon.features.detection.pod_counter import PodCounter
 from daemon.features.detection.policy import read_cost
 from daemon.model.measurements import MeasuredPod, PodInterval, RequestCounters
+from daemon.request_metrics.families import ISTIO
 
 _SLOW_SECONDS, _SLOW_PAUSE_SECONDS = 0.5, 10.0
 """A pod that fails this slowly is not read for a while, because reads of other pods wait for it."""
@@ -22,6 +24,7 @@ class PodReads:
     error: errors.ExternalError | None = None
     read_at: float = -math.inf
     paused_until: float = -math.inf
+    application: ApplicationReader | None = None
 
 
 class VersionReader:
@@ -89,10 +92,10 @@ class VersionReader:
             pause = read_cost.pause_after(cost, share) if cost > paid or reads.error is not None else 0.0
             if now >= max(reads.read_at + pause, reads.paused_until):
                 due.append((pod, reads))
-        answers = await asyncio.gather(*(self._read_pod(pod, reads) for pod, reads in due))
+        answers = await asyncio.gather(*(self._read_pod(pod, reads, share) for pod, reads in due))
         return {pod.name: answer for (pod, _), answer in zip(due, answers, strict=True) if answer is not None}
 
-    async def _read_pod(self, pod: MeasuredPod, reads: PodReads) -> RequestCounters | None:
+    async def _read_pod(self, pod: MeasuredPod, reads: PodReads, share: float) -> RequestCounters | None:
         now = asyncio.get_running_loop().time
         began = reads.read_at = now()
         try:
@@ -107,7 +110,19 @@ class VersionReader:
             return None
         reads.error = None
         self.failed_at = max(self.failed_at, reads.counter.decreased_at)
-        return counters
+        if not pod.has_sidecar or counters.is_from_application or not (reads.counter.last or counters).requests:
+            return counters
+        reads.application = reads.application or ApplicationReader(self._metrics)
+        return dataclasses.replace(counters, endpoints=await reads.application.read(pod, share / 2))
+
+    def stand_in_for_sidecars(self, read: dict[str, RequestCounters]) -> dict[str, RequestCounters]:
+        """Istio has no series for a pod that no request has reached. Its application then shows that it is silent."""
+        with_sidecar = {pod.name for pod in self.pods if pod.has_sidecar}
+        return read | {
+            name: dataclasses.replace(one, source=ISTIO.counter, buckets=(), duration=0.0)
+            for name, one in read.items()
+            if name in with_sidecar and one.is_from_application
+        }
 
     def intervals(self, read: dict[str, RequestCounters], now: float) -> list[PodInterval]:
         """What each pod has served from ``counters`` to ``read``."""

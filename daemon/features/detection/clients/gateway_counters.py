@@ -14,7 +14,8 @@ from typing import NamedTuple
 
 from daemon import errors
 from daemon.features.detection.clients.request_counters import read_count, split_series
-from daemon.model.measurements import RequestCounters
+from daemon.features.detection.clients.status_names import name_status
+from daemon.model.measurements import RequestCounters, Status
 from daemon.model.route import Service
 from daemon.request_metrics import families
 from daemon.request_metrics.families import Outcome
@@ -44,6 +45,10 @@ class _Counted(NamedTuple):
     is_abandoned: bool
     is_stream: bool
     is_of_waypoint: bool
+    is_unclear: bool
+    status: Status | None
+    pods: Service | None
+    """Its second key, see ``read_services``."""
 
 
 @dataclasses.dataclass(slots=True)
@@ -56,11 +61,16 @@ class _Sums:
     rejected: float = 0.0
     other_rejected: float = 0.0
     abandoned: float = 0.0
+    unclear: float = 0.0
     duration: float = 0.0
     buckets: dict[str, float] = dataclasses.field(default_factory=dict)
+    statuses: dict[Status, float] = dataclasses.field(default_factory=dict)
 
     def count(self, counted: _Counted, value: float) -> None:
         self.requests += value
+        self.unclear += value if counted.is_unclear else 0.0
+        if counted.status is not None:
+            self.statuses[counted.status] = self.statuses.get(counted.status, 0.0) + value
         if counted.is_of_waypoint:
             self.source = families.WAYPOINT
         if counted.outcome is Outcome.FAILED:
@@ -81,11 +91,17 @@ class _Sums:
             self.duration * unit,
             other_rejected=self.other_rejected,
             abandoned=self.abandoned,
+            unclear=self.unclear,
+            statuses=tuple(self.statuses.items()),
         )
 
 
-def read_services(text: str) -> dict[Service, RequestCounters]:
-    """Empty if the gateway has sent no request yet. Raises Rejected for too many series."""
+def read_services(text: str, *, by_workload: bool = False) -> dict[Service, RequestCounters]:
+    """Empty if the gateway has sent no request yet. Raises Rejected for too many series.
+
+    ``by_workload`` adds the parts of each Service of Istio, with the name SERVICE/WORKLOAD/REVISION. The last two are
+    empty for requests that have found no healthy pod.
+    """
     lines = defaultdict[str, list[str]](list)
     for line in text.split("\n"):
         if (name := line[: line.find("{")]) in _NAMES:
@@ -94,18 +110,19 @@ def read_services(text: str) -> dict[Service, RequestCounters]:
         if len(lines[counter]) > _MAX_SERIES:
             raise errors.Rejected(f"more than {_MAX_SERIES:,} series of {counter}")
         if lines[counter]:
-            return _add_up(counter, lines)
+            return _add_up(counter, lines, by_workload=by_workload)
     return {}
 
 
-def _add_up(counter: str, lines: defaultdict[str, list[str]]) -> dict[Service, RequestCounters]:
+def _add_up(counter: str, lines: defaultdict[str, list[str]], *, by_workload: bool) -> dict[Service, RequestCounters]:
     gateway, totals = _GATEWAYS[counter], defaultdict[Service, _Sums](lambda: _Sums(counter))
-    for counted, _, value in _read_series(counter, lines[counter]):
+    read = functools.partial(_read_series, counter, by_workload=by_workload)
+    for key, counted, _, value in read(lines[counter]):
         if counted.outcome is not Outcome.UNKNOWN:
-            totals[counted.service].count(counted, value)
+            totals[key].count(counted, value)
     timed = lines[f"{gateway.histogram}_bucket"] + lines[f"{gateway.histogram}_sum"]
-    for counted, bound, value in _read_series(counter, timed if len(timed) <= _MAX_BUCKET_SERIES else []):
-        if counted.is_stream or (sums := totals.get(counted.service)) is None:
+    for key, counted, bound, value in read(timed if len(timed) <= _MAX_BUCKET_SERIES else []):
+        if counted.is_stream or (sums := totals.get(key)) is None:
             continue
         if not bound:
             sums.duration += value
@@ -114,12 +131,16 @@ def _add_up(counter: str, lines: defaultdict[str, list[str]]) -> dict[Service, R
     return {service: sums.to_counters(gateway.seconds) for service, sums in totals.items()}
 
 
-def _read_series(counter: str, lines: list[str]) -> Iterator[tuple[_Counted, str, float]]:
-    """The meaning, the label ``le`` and the value of each series."""
+def _read_series(
+    counter: str, lines: list[str], *, by_workload: bool
+) -> Iterator[tuple[Service, _Counted, str, float]]:
+    """The key, the meaning, the label ``le`` and the value of each series."""
     for line in lines:
         labels, bound, value = split_series(line)
         if value is not None and (counted := _read_labels(counter, labels.removesuffix(',le=""'))) is not None:
-            yield counted, bound, value
+            yield counted.service, counted, bound, value
+            if by_workload and counted.pods is not None:
+                yield counted.pods, counted, bound, value
 
 
 @functools.lru_cache(_MAX_SERIES)
@@ -132,14 +153,25 @@ def _read_labels(counter: str, text: str) -> _Counted | None:
     labels = {name.strip(",= "): value for name, value in zip(parts[::2], parts[1::2], strict=False)}
     if (service := gateway.find_service(labels)) is None:
         return None
+    outcome = families.find_outcome(labels, gateway.status, is_grpc=_has_grpc_code(labels))
     return _Counted(
         service,
-        families.find_outcome(labels, gateway.status, is_grpc=_has_grpc_code(labels)),
+        outcome,
         families.is_refusal(labels, gateway.status),
         families.is_abandoned(labels, gateway.status),
         labels.get("protocol") in _STREAMS or labels.get("status") == "101",
         labels.get("reporter") == "waypoint",
+        families.is_unclear(labels),
+        name_status(labels, gateway.status, outcome, is_grpc=_has_grpc_code(labels)),
+        _find_istio_pods(service, labels),
     )
+
+
+def _find_istio_pods(service: Service, labels: Mapping[str, str]) -> Service | None:
+    (namespace, name), workload = service, labels.get("destination_workload", "unknown")
+    if workload != "unknown":
+        return namespace, f"{name}/{workload}/{labels.get('destination_canonical_revision', '')}"
+    return (namespace, f"{name}//") if "UH" in labels.get("response_flags", "").split(",") else None
 
 
 def _has_grpc_code(labels: Mapping[str, str]) -> bool:

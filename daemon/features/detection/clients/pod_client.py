@@ -35,7 +35,10 @@ that the pod sends. In old releases of Istio, the labels come first."""
 _GATEWAY_FILTERS = {_SIDECAR_PORT: "istio_requests_total", 19001: "upstream_rq_([0-9]+|time)$"}
 """For Istio and Envoy Gateway, by port. Without a filter, Envoy returns a hundred metrics for each backend."""
 _MAX_REASON_LENGTH = 40
+_OWN_USE = re.compile(r"exceed(s the|ed its) [a-z ]{0,30}limit|request (is|of) [1-9]")
+"""In the kubelet's message about a pod that has used more than its limit or its request."""
 _LINKERD, _LINKERD_PORT = "linkerd-proxy", 4191
+_PROBED_PATH = re.compile(r'"path":"([^"]{1,200})"')
 _PROBE_SECONDS = 10
 """The default of ``periodSeconds``."""
 _STATUS_DELAY = datetime.timedelta(seconds=3)
@@ -134,12 +137,15 @@ def read_pod(
     path: str = "/metrics",
     scraped: Mapping[str, Sequence[int]] | None = None,
 ) -> MeasuredPod | None:
-    """A pod from its JSON. None if it does not run, or if it has the address of its node.
+    """A pod from its JSON. None if it has the address of its node, or does not run and was not evicted for its use.
 
     A user who can annotate a pod chooses its port. This must not be a port of the node. ``scraped`` are the ports that
     Prometheus scrapes, by pod.
     """
-    metadata, spec = (document.get(part) or {} for part in ("metadata", "spec"))
+    metadata, spec, status = (document.get(part) or {} for part in ("metadata", "spec", "status"))
+    name, namespace = (str(metadata.get(field) or "") for field in ("name", "namespace"))
+    if status.get("reason") == "Evicted" and _OWN_USE.search(str(status.get("message"))):
+        return MeasuredPod(name, (), namespace, is_ready=False, is_evicted=True, last_exit="Evicted")
     address = _find_address(document)
     if address is None or spec.get("hostNetwork"):
         return None
@@ -162,8 +168,6 @@ def read_pod(
             tried = (str(annotations[_PATH]),) if annotations.get(_PATH) else (path, *_FRAMEWORK_PATHS)
             numbers = _guess_ports(containers, (scraped or {}).get(str(metadata.get("name")), ()))
             guesses = [_url(address, number, one) for number in numbers for one in tried]
-    name, namespace = (str(metadata.get(field) or "") for field in ("name", "namespace"))
-    status = document["status"]
     states, conditions = _lasting_containers(spec, status), status.get("conditions") or ()
     down = sum(map(_is_down, states))
     paths, periods = _read_probes(containers)
@@ -175,7 +179,13 @@ def read_pod(
         probe_paths=paths, probe_periods=periods, has_sidecar=bool(sidecar), guesses=tuple(filter(None, guesses)),
         is_node_lost=_is_node_lost(conditions), last_exit=last_exit, last_exit_at=last_exit_at,
         has_lapsed=_has_lapsed(conditions, states),
+        mesh_workload=sidecar and (_read_sidecar_variable(containers, "ISTIO_META_WORKLOAD_NAME") or name),
     )  # fmt: skip
+
+
+def _read_sidecar_variable(containers: Sequence[Mapping[str, Any]], name: str) -> str:
+    variables = (one for each in containers if each.get("name") == _SIDECAR for one in each.get("env") or ())
+    return next((str(one.get("value") or "") for one in variables if one.get("name") == name), "")
 
 
 def _guess_ports(containers: Sequence[Mapping[str, Any]], scraped: Sequence[int]) -> list[int]:
@@ -229,7 +239,8 @@ def _is_down(container: Mapping[str, Any]) -> bool:
 
 def _read_probes(containers: Sequence[Mapping[str, Any]]) -> tuple[tuple[str, ...], tuple[float, ...]]:
     """The paths of all probes of the application, and the periods of those that go on after its start."""
-    paths, periods = [], []
+    # Istio points the probes at its agent, and keeps their paths in a variable.
+    paths, periods = _PROBED_PATH.findall(_read_sidecar_variable(containers, "ISTIO_KUBE_APP_PROBERS")), []
     for container in containers:
         if container.get("name") in (_SIDECAR, _LINKERD):
             continue

@@ -2,6 +2,8 @@
 
 import asyncio
 import dataclasses
+import functools
+import re
 from collections import defaultdict
 from collections.abc import Callable, Sequence
 from typing import NamedTuple, TypeVar
@@ -46,6 +48,10 @@ _DENIED = (401, 403)
 _GUESS_AGAIN_SECONDS = 30.0
 """After no port of a pod had metrics. The application counts each wrong guess as a request."""
 _MAX_REMEMBERED_PODS = 10_000
+_MERGED_PATH, _WITHOUT_PROXY = "/stats/prometheus", "?filter=%5E$"
+"""Istio's agent serves the metrics of proxy and application together, and passes the query to the proxy."""
+_PROXY_LINE = re.compile(r"^(?:istio|envoy)_.*\n", re.MULTILINE)
+_SERVED_BY = re.compile(r'[{,]destination_workload="([^"]{1,253})"')
 
 
 class _WrongPath(errors.Unavailable):
@@ -170,6 +176,12 @@ class PodMetricsClient:
     async def _read_endpoint(self, pod: MeasuredPod, endpoint: str, *, is_sidecar: bool) -> RequestCounters | None:
         reconnects, now = not is_sidecar and self._reconnects(endpoint), asyncio.get_running_loop().time
         paths, key = (*pod.probe_paths, yarl.URL(endpoint, encoded=True).path), (pod.namespace, pod.name)
+        skips_proxy = bool(pod.mesh_workload) and not pod.has_sidecar and endpoint.endswith(_MERGED_PATH)
+
+        def parse(text: str) -> RequestCounters | None:
+            if is_sidecar:
+                _refuse_other_workload(pod, text)
+            return read_counters(_PROXY_LINE.sub("", text) if skips_proxy else text, paths, self._families)
 
         async def read(url: str) -> tuple[dict[Service, RequestCounters], float]:
             async with self._reads_of[pod.namespace]:
@@ -178,10 +190,12 @@ class PodMetricsClient:
                     began = now()
                     answer = await self._request(pod, url, _MAX_ANSWER_BYTES, closes=reconnects)
                     seconds = now() - began
-                found = await self._parse(pod.namespace, answer, lambda one: read_counters(one, paths, self._families))
+                found = await self._parse(pod.namespace, answer, parse)
             return ({} if found is None else {key: dataclasses.replace(found, answer_seconds=seconds)}), seconds
 
-        return (await self._histograms.read(pod.name, endpoint, read)).get(key)
+        return (await self._histograms.read(pod.name, endpoint + (_WITHOUT_PROXY if skips_proxy else ""), read)).get(
+            key
+        )
 
     async def read_gateway(self, pod: MeasuredPod) -> dict[Service, RequestCounters]:
         """The requests to each Service since the start of a gateway. Raises Unavailable or Rejected."""
@@ -192,7 +206,7 @@ class PodMetricsClient:
             async with asyncio.timeout(self._timeout):
                 answer = await self._request(pod, url, max_bytes)
             seconds = now() - began
-            return await self._parse(pod.namespace, answer, read_services), seconds
+            return await self._parse(pod.namespace, answer, functools.partial(read_services, by_workload=True)), seconds
 
         try:
             return await self._histograms.read(pod.name, endpoint, read)
@@ -239,3 +253,17 @@ class PodMetricsClient:
                 finally:
                     earliest = max(self._next_parsing_of[namespace], now() - _BURST_SECONDS)
                     self._next_parsing_of[namespace] = earliest + spent / _MAX_CPU_SHARE
+
+
+def _refuse_other_workload(pod: MeasuredPod, text: str) -> None:
+    """If the daemon has a sidecar, that can answer in the place of the pod's. Raises Unavailable."""
+    start = text.find('reporter="destination"')
+    if start < 0 or not pod.mesh_workload:
+        return
+    named = _SERVED_BY.search(text, text.rfind("\n", 0, start) + 1)
+    # Pods begin with the name of their workload, unless a label gives it another one.
+    if named and named[1] not in {pod.mesh_workload, "unknown"} and not pod.name.startswith(f"{named[1]}-"):
+        raise errors.Unavailable(
+            f"pod {pod.name}: the proxy of another workload answers; annotate the pods of Pullback with "
+            'traffic.sidecar.istio.io/excludeOutboundPorts: "15090,15020"'
+        )

@@ -49,6 +49,8 @@ class _Meaning(NamedTuple):
     is_abandoned: bool
     endpoint: str
     status: Status | None
+    is_unclear: bool
+    is_bypassed: bool
 
 
 _Series = Sequence[tuple[_Meaning, float]]
@@ -112,7 +114,10 @@ class _Answer:
             elif name == families.GRPC_WITHOUT_STATUS and "grpc.health" not in line:
                 self.has_grpc_calls = True
             elif not name:
-                self._declared.discard(line.partition(" ")[0])  # without labels, it has no status
+                name, _, value = line.partition(" ")
+                self._declared.discard(name)  # without labels, it has no status
+                if name in wanted and name.endswith("_sum"):
+                    self._lines[name] = [f"{name}{{}} {value[:_MAX_LINE_LENGTH]}"]
 
     def read_before_first_request(self) -> RequestCounters | None:
         """If all requests hang, some exporters have only their gauge."""
@@ -174,6 +179,8 @@ class _Answer:
             sum(filter(None, self._in_progress)) if has_gauge else math.inf, other_rejected, self._open_files,
             sum(value for meaning, value in of_users if meaning.is_abandoned), _count_endpoints(of_users, durations),
             statuses=_count_statuses(of_users),
+            unclear=sum(value for meaning, value in of_users if meaning.is_unclear),
+            bypassed=sum(value for meaning, value in of_users if meaning.is_bypassed),
         )  # fmt: skip
 
     def _series(self, family: Family, name: str) -> Iterator[tuple[_Meaning, str, float]]:
@@ -214,6 +221,8 @@ class _Answer:
             outcome is Outcome.REJECTED and families.is_abandoned(labels, family.status),
             name_endpoint(labels, self._probed),
             name_status(labels, family.status, outcome, is_grpc=families.has_grpc_codes(family, labels)),
+            families.is_unclear(labels),
+            families.bypasses_routes(labels),
         )
 
 

@@ -93,7 +93,7 @@ async def test_pods_without_metrics_are_compared_by_the_gateways() -> None:
         assert _numbers(await cluster.measure()) == (10, 2, 90, 0)
 
 
-async def test_the_pods_are_used_if_most_requests_do_not_come_through_a_gateway() -> None:
+async def test_both_sources_are_used_if_most_requests_do_not_come_through_a_gateway() -> None:
     cluster = _Cluster("gateway-0")
     await cluster.measure()
     for version in ("canary", "stable"):
@@ -101,7 +101,7 @@ async def test_the_pods_are_used_if_most_requests_do_not_come_through_a_gateway(
         cluster.serve(version, 90)
     found = await cluster.measure()
     assert found is not None
-    assert found.gateway is None
+    assert _numbers(found) == (10, 0, 10, 0)
     assert found.requests == (100, 100)
 
 

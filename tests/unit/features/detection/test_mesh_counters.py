@@ -1,0 +1,207 @@
+"""The counters that the readers deliver in an Istio mesh, from the text of its proxies."""
+
+import asyncio
+import dataclasses
+from collections import Counter
+
+import pytest
+
+from daemon import errors
+from daemon.features.detection import application_reader
+from daemon.features.detection.clients.pod_client import read_pod
+from daemon.features.detection.clients.pod_metrics import PodMetricsClient, read_counters, read_services
+from daemon.features.detection.gateway_reader import GatewayIntervals, GatewayReader
+from daemon.features.detection.request_readers import PodReader
+from daemon.features.detection.route_coverage import Coverage, find_coverage
+from daemon.features.detection.subset_counters import find_subsets
+from daemon.model.route import Backend, CanaryBackends
+from daemon.routing.routes import parse as parse_route
+from tests.support.builders import samples
+from tests.support.cluster.discovered_canary import NAME, opt_in, routes, to
+
+BACKENDS = CanaryBackends("shop", *(frozenset({Backend("shop", NAME, one)}) for one in ("canary", "stable")))
+CANARY = samples.canary(explicit_backends=BACKENDS, workload="new", explicit_stable_workload="old")
+
+
+def istio(workload, code=200, flags="-", *, reporter="source", revision="v1", source="front"):
+    return (
+        f'istio_requests_total{{reporter="{reporter}",source_workload="{source}",destination_workload="{workload}",'
+        f'destination_service="{NAME}.shop.svc.cluster.local",destination_service_name="{NAME}",'
+        f'destination_canonical_revision="{revision}",response_code="{code}",response_flags="{flags}"}}'
+    )
+
+
+def parse(document):
+    return parse_route("VirtualService", document, "cluster.local")
+
+
+def render(counts):
+    return "".join(f"{series} {count}\n" for series, count in counts.items())
+
+
+NEW, OLD, NO_POD = istio("new"), istio("old"), istio("unknown", 503, "UH")
+
+
+async def at_gateway(*intervals, canary=CANARY, route=None):
+    """Returns requests and failures of canary and stable."""
+    counts, total = Counter(), [0, 0, 0, 0]
+
+    async def find():
+        return (injected("gateway"),)
+
+    async def read(_):
+        return read_services(render(counts), by_workload=True)
+
+    reader = GatewayReader(find, read)
+    measured = GatewayIntervals(reader)
+    measured.subsets = find_subsets(canary, (samples.workload(), None), [parse(route or routes("shop", 20))])
+    await reader.find()
+    for now, interval in enumerate(({}, *intervals)):
+        counts.update(interval)
+        await reader.read()
+        if found := measured.measure(canary, now, has_lost_pod=False):
+            added = found.canary.requests, found.canary.failed, found.stable.requests, found.stable.failed
+            total = [sum(pair) for pair in zip(total, added, strict=True)]
+        measured.begin()
+    return total
+
+
+@pytest.mark.parametrize(
+    ("intervals", "expected"),
+    [
+        pytest.param([{istio("new", 503, "URX,UF"): 5, OLD: 20}], [5, 5, 20, 0], id="mTLS fails"),
+        pytest.param([{NO_POD: 5, OLD: 20}] * 3, [10, 10, 60, 0], id="the canary is ejected"),
+        pytest.param([{NO_POD: 1, OLD: 20}, {OLD: 20}] * 3, [2, 2, 120, 0], id="the same at a low weight"),
+        pytest.param([{NO_POD: 9, OLD: 1}, *[{NO_POD: 20, NEW: 5}] * 2], [10, 0, 21, 20], id="stable is ejected"),
+        pytest.param([{NO_POD: 9, OLD: 1}, {NO_POD: 25}, {NO_POD: 9, OLD: 1}], [0, 0, 2, 0], id="both are ejected"),
+        pytest.param([{istio("unknown", 503, "FI"): 5, OLD: 20}] * 3, [0, 0, 60, 0], id="an injected fault"),
+        pytest.param([{istio("other", 500): 5, NEW: 5, OLD: 20}], [5, 0, 20, 0], id="a third workload"),
+    ],
+)
+async def test_a_gateway_tells_subsets_apart(intervals, expected):
+    assert await at_gateway(*intervals) == expected
+
+
+async def test_requests_without_a_pod_can_belong_to_a_third_subset():
+    route = routes("shop", 20)
+    route["spec"]["http"][0]["route"] = [to("legacy")]
+    assert await at_gateway(*[{NO_POD: 5, OLD: 20}] * 3, route=route) == [0, 0, 60, 0]
+
+
+async def test_the_subsets_of_a_rollout_differ_by_their_revision():
+    rollout = dataclasses.replace(CANARY, workload_kind="Rollout")
+    interval = {istio("podinfo", 503, "UF", revision="v2"): 5, istio("podinfo"): 20}
+    assert await at_gateway(interval, canary=rollout) == [5, 5, 20, 0]
+
+
+def test_a_rule_without_the_canary_lets_requests_bypass_the_weights():
+    weighted = parse(routes("shop", 20))
+    assert find_coverage([weighted], BACKENDS) == Coverage()
+    assert find_coverage([weighted, parse(opt_in("shop"))], BACKENDS).has_stable_rule
+
+
+def injected(workload, *, merges=True):
+    variables = {"ISTIO_META_WORKLOAD_NAME": workload, "ISTIO_KUBE_APP_PROBERS": '{"/a":{"httpGet":{"path":"/ping"}}}'}
+    sidecar = {"name": "istio-proxy", "env": [{"name": name, "value": one} for name, one in variables.items()]}
+    annotations = {"prometheus.io/port": "15020", "prometheus.io/path": "/stats/prometheus"} if merges else {}
+    metadata = {"name": workload, "namespace": "shop", "annotations": annotations}
+    status = {"phase": "Running", "podIP": "127.0.0.1"}
+    return read_pod({"metadata": metadata, "spec": {"initContainers": [sidecar]}, "status": status})
+
+
+class Mesh(PodMetricsClient):
+    """``own`` is the answer of Pullback's own proxy, if that takes the reads of port 15090."""
+
+    def __init__(self, own=None):
+        super().__init__(None, timeout=5)
+        self.own = own
+        self.proxies, self.applications = ({"new": Counter(), "old": Counter()} for _ in range(2))
+
+    def serve(self, workload, path, code, count):
+        self.applications[workload][f'http_requests_total{{route="{path}",status="{code}"}}'] += count
+        if path != "/ping":
+            self.proxies[workload][istio(workload, code, reporter="destination")] += count
+
+    async def _request(self, pod, endpoint, *_, **__):
+        if ":15090" in endpoint:
+            return (render(self.proxies[pod.name]) if self.own is None else self.own).encode()
+        return render(self.proxies[pod.name] | self.applications[pod.name]).encode()
+
+    async def find_pods(self, *_, stable):
+        return (injected("old" if stable else "new"),)
+
+    async def measure(self, *requests):
+        reader, found = PodReader(self, self), None
+        reader.share = 1e9
+        for _ in range(3):
+            for one in requests:
+                self.serve(*one)
+            await asyncio.sleep(0.001)
+            found = await reader.measure(CANARY, (None, None), 5)
+        assert not reader.problem()
+        return found.canary[0].counters
+
+
+OWN = render({istio("pullback", reporter="destination"): 7})
+
+
+@pytest.mark.parametrize("own", [None, "", OWN])
+async def test_the_proxy_gives_the_failures_and_the_application_the_endpoints(own, monkeypatch):
+    monkeypatch.setattr(application_reader, "_MIN_PAUSE_SECONDS", 0)
+    found = await Mesh(own).measure(("new", "/checkout", 500, 1), ("new", "/cart", 200, 9), ("old", "/cart", 200, 40))
+    assert (found.source, found.requests, found.failed) == ("istio_requests_total", 10, 1)
+    assert sorted(found.endpoints) == [("/cart", 9, 0), ("/checkout", 1, 1)]
+
+
+async def test_the_counters_of_another_workload_are_refused():
+    with pytest.raises(errors.Unavailable, match="excludeOutboundPorts"):
+        await Mesh(OWN).read(injected("new", merges=False))
+
+
+@pytest.mark.parametrize("path", ["/ping", "/"])
+async def test_a_pod_that_no_request_has_passed_the_sidecar_of_is_compared(path, monkeypatch):
+    monkeypatch.setattr("daemon.features.detection.request_readers._MIN_EMPTY_SECONDS", 0)
+    mesh = Mesh()
+    mesh.applications["new"][f'http_requests_total{{route="{path}",status="200"}}'] = 3
+    assert (await mesh.measure(("new", "/ping", 200, 2), ("old", "/cart", 200, 40))).requests == 0
+
+
+def test_a_sidecar_tells_clients_that_give_up_and_callers_outside_the_mesh():
+    series = {
+        istio("new", 0, "DC", reporter="destination"): 4,
+        istio("new", 0, "UC", reporter="destination"): 2,
+        istio("new", reporter="destination", source="unknown"): 3,
+    }
+    found = read_counters(render(series))
+    assert (found.requests, found.failed, found.abandoned, found.bypassed) == (9, 2, 4, 3)
+
+
+def test_the_grpc_code_2_of_traefik_and_linkerd_is_unclear():
+    linkerd = 'response_total{{direction="inbound",status_code="200",grpc_status="2",classification="{}"}}'.format
+    traefik = 'traefik_service_requests_total{{code="{}",protocol="grpc",service="a-b-80@kubernetescrd"}}'.format
+    for found in (
+        read_counters(render({linkerd("success"): 9, linkerd("failure"): 1})),
+        read_services(render({traefik(2): 9, traefik(13): 1}))["", "a-b"],
+    ):
+        assert (found.requests, found.failed, found.unclear) == (10, 1, 9)
+        assert [count for _, count in found.statuses] == [1]
+
+
+def test_a_histogram_without_labels_keeps_its_sum():
+    histogram = {'http_request_duration_seconds_bucket{le="+Inf"}': 4, "http_request_duration_seconds_sum": 2.5}
+    assert read_counters(render({'http_requests_total{status="200"}': 4, **histogram})).duration == 2.5
+
+
+@pytest.mark.parametrize(
+    ("message", "is_own"),
+    [
+        ("Pod ephemeral local storage usage exceeds the total limit of containers 1Gi. ", True),
+        ("Container app was using 900Mi, request is 128Mi, has larger consumption of memory. ", True),
+        ("Container app was using 900Mi, request is 0, has larger consumption of memory. ", False),
+        ("Container app was using 900Mi, which exceeds its request of 0. ", False),
+        ("The node had condition: [DiskPressure]. ", False),
+    ],
+)
+def test_only_an_eviction_for_its_own_use_counts_against_a_pod(message, is_own):
+    pod = read_pod({"metadata": {"name": "a"}, "status": {"phase": "Failed", "reason": "Evicted", "message": message}})
+    assert (pod is not None and pod.is_evicted) is is_own
