@@ -2,17 +2,23 @@
 
 import argparse
 import asyncio
+import contextlib
 import enum
 import sys
+from typing import Any
 
 from daemon import errors
 from daemon.app.cluster_view import ClusterView
 from daemon.cli import arguments, cluster, status_report, terminal
+from daemon.cli.comparison_table import format_comparison
 from daemon.core.cluster.policy import revisions
 from daemon.features.status.health_cache import HealthReader
 from daemon.features.status.policy.canary_health import CanaryHealth, HealthState
+from daemon.features.status.policy.comparison_views import list_rows
+from daemon.kubernetes.revision_client import KubernetesRevisionClient
 from daemon.model.canary import PRIMARY_CHANGING, Canary, CanaryRef
-from daemon.model.revision import RevisionPhase
+from daemon.model.comparison import WRITE_SECONDS, read_comparison
+from daemon.model.revision import CanaryRevision, RevisionPhase
 from daemon.parsing import formats
 from daemon.settings import Settings
 
@@ -36,13 +42,14 @@ _FAILED_PHASES = frozenset({RevisionPhase.FAILED, RevisionPhase.REVERTED, Revisi
 def run_wait(options: argparse.Namespace) -> int:
     settings = cluster.load_daemon_settings(options)
     ref = arguments.read_canary_ref(options, settings)
-    result, detail = asyncio.run(_wait(settings, ref, options.timeout))
+    result, detail, rows = asyncio.run(_wait(settings, ref, options.timeout))
     document = {"namespace": ref.namespace, "name": ref.name, "result": result.value, "detail": detail}
-    terminal.print_document(document, options.output, table=f"{ref} {result}: {detail}")
+    table = f"{ref} {result}: {detail}\n\n{format_comparison(rows)}".rstrip()
+    terminal.print_document(document | {"comparison": rows}, options.output, table=table)
     return _EXIT_CODES[result]
 
 
-async def _wait(settings: Settings, ref: CanaryRef, timeout: float) -> tuple[Result, str]:
+async def _wait(settings: Settings, ref: CanaryRef, timeout: float) -> tuple[Result, str, list[dict[str, Any]]]:
     loop = asyncio.get_running_loop()
     started, printed, template, has_started = loop.time(), "", "", False
     async with cluster.connect(settings) as client:
@@ -55,8 +62,9 @@ async def _wait(settings: Settings, ref: CanaryRef, timeout: float) -> tuple[Res
             if workload is None:
                 raise errors.PullbackError(f"{ref}: cannot find the workload {canary.workload}")
             template = template or workload.template_hash
+            record = revisions.find_by_template(view.store.revisions(ref), template)
             if workload.template_hash != template:
-                return Result.SUPERSEDED, f"{workload.name} has another pod template now"
+                return Result.SUPERSEDED, f"{workload.name} has another pod template now", list_rows(record)
             health = HealthReader(view.store, view.snapshots, cluster.build_gate_service(view, settings)).read(canary)
             waited = loop.time() - started
             has_started |= canary.is_under_analysis or canary.phase in PRIMARY_CHANGING
@@ -64,19 +72,33 @@ async def _wait(settings: Settings, ref: CanaryRef, timeout: float) -> tuple[Res
             is_settled = _is_noticed(canary, waited) or waited >= timeout
             is_current = has_started or is_settled or not canary.config_hash
             if is_current and (ended := _find_result(view, canary, health, template, waited, is_settled=is_settled)):
-                return ended
+                if ended[0] is Result.FAILED:
+                    record = await _read_last_counts(KubernetesRevisionClient(client), record, timeout - waited)
+                return *ended, [] if ended[0] is Result.UNCHANGED else list_rows(record)
             progress = f"{view.snapshots.weight(canary) or 0:g}%  {status_report.STATE_LABELS[health.state]}"
             if progress != printed:
                 terminal.print_text(f"{waited:5.0f} s  {progress}  {health.why}", sys.stderr)
                 printed = progress
             if waited >= timeout:
-                return Result.TIMEOUT, health.why
+                return Result.TIMEOUT, health.why, list_rows(record)
             await asyncio.sleep(min(_POLL_SECONDS, timeout - waited))
             try:
                 narrow = cluster.with_namespaces(settings, {ref.namespace, canary.workload_namespace})
                 view = await cluster.read_cluster(narrow, client, warn=lambda _: None)
             except (errors.Unavailable, errors.RateLimited) as error:
                 terminal.print_warning(f"trying again: {error}")
+
+
+async def _read_last_counts(
+    client: KubernetesRevisionClient, record: CanaryRevision | None, timeout: float
+) -> CanaryRevision | None:
+    """The leader stores the requests that have caused a rollback with its next write."""
+    with contextlib.suppress(TimeoutError, errors.ExternalError):
+        async with asyncio.timeout(min(timeout, WRITE_SECONDS + _POLL_SECONDS)):
+            while record is not None and (found := read_comparison(record)) is not None and not found.final:
+                await asyncio.sleep(_POLL_SECONDS / 2)
+                record = await client.read(record.namespace, record.name)
+    return record
 
 
 def _find_result(

@@ -213,6 +213,7 @@ _STATUS_FIELDS: Mapping[str, tuple[str, Callable[[Any], Any]]] = {
     "closed_rules": ("closedRules", rollback_client.write_originals),
     "opt_in_version": ("optInVersion", str),
     "milestones": ("milestones", _write_milestones),
+    "comparison": ("comparison", str),
     "finish": ("finish", _write_finish),
     "notices": ("notices", _write_each(status_fields.write_notice)),
 }
@@ -279,6 +280,7 @@ def read_revision(document: Mapping[str, Any]) -> CanaryRevision:
         timeline=tuple(_read_entry(item, at) for item, at in _read_items(status, "timeline")),
         dropped_entries=status_fields.read_integer(status, "droppedEntries"),
         notices=status_fields.read_notices(status),
+        comparison=status_fields.read_text(status, "comparison"),
         finish=_read_finish(status_fields.read_mapping(status, "finish")),
         milestones=_read_milestones(status_fields.read_mapping(status, "milestones")),
     )

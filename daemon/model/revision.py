@@ -249,6 +249,8 @@ class CanaryRevision:
     first_config_hash: str = ""
     """The ``config_hash`` under analysis when the record was created. Its first status can be much later."""
     milestones: Milestones = _NO_MILESTONES
+    comparison: str = dataclasses.field(default="", repr=False)
+    """See ``model.comparison``."""
 
     def __post_init__(self) -> None:
         if self.milestones == _NO_MILESTONES and (earlier := stored.read_milestones(self.timeline, self.attempt)):

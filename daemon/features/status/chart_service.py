@@ -8,8 +8,9 @@ from collections.abc import Awaitable, Callable, Collection, Coroutine, Hashable
 from typing import Any, TypeVar
 
 from daemon import errors, protocols
+from daemon.concurrency.time_slices import iterate_in_slices
 from daemon.core.cluster.store import Store
-from daemon.features.status.policy import canary_health, last_requests
+from daemon.features.status.policy import canary_health, comparison_views, last_requests
 from daemon.model import measurements
 from daemon.model.canary import Canary, CanaryRef
 from daemon.model.measurements import (
@@ -21,6 +22,7 @@ from daemon.model.measurements import (
     Points,
     Readings,
 )
+from daemon.model.revision import newest
 from daemon.model.rollback import Rollback, Trigger
 from daemon.request_metrics.description import RequestDescription, select_sources
 
@@ -77,27 +79,29 @@ class ChartService:
         selected = await asyncio.gather(*(self._select(self._store.canary(ref)) for ref in refs))
         pairs = {ref: pair for ref, pair in zip(refs, selected, strict=True) if pair is not None}
         document: dict[str, Any] = {"start": span.start, "step": span.step, "problem": None, "canaries": {}}
+        document["measured"] = {}
         sources = frozenset(one for pair in pairs.values() for one in (pair.canary, pair.stable))
         if self._metrics is None:
-            return document | {"problem": NOT_CONFIGURED}
+            return document | {"problem": NOT_CONFIGURED, "measured": await self._read_measured(refs, span)}
         try:
             found = {
                 metric: await self._read(metric, sources, span) for metric in (ChartMetric.ERRORS, ChartMetric.P95)
             }
         except errors.ExternalError as error:
-            return document | {"problem": str(error)}
+            return document | {"problem": str(error), "measured": await self._read_measured(refs, span)}
         return document | {
             "canaries": {str(ref): await self._series(ref, pair, found, span) for ref, pair in pairs.items()}
         }
 
     async def compare(self, ref: CanaryRef, since: datetime.datetime, until: datetime.datetime) -> dict[str, Any]:
-        """All series of one canary. ``problem`` says why there are none."""
+        """All series of one canary. ``problem`` says why Prometheus has none. ``measured`` are Pullback's own."""
         span = measurements.align_range(
             since.timestamp(), until.timestamp(), points=_POINTS, finest=self._finest(since, until)
         )
         document: dict[str, Any] = {
             "start": span.start, "step": span.step, "problem": None, "series": {}, "criteria": [],
         }  # fmt: skip
+        document["measured"] = comparison_views.build_series(self._store.revisions(ref), span)
         canary = self._store.canary(ref)
         if self._metrics is None:
             return document | {"problem": NOT_CONFIGURED}
@@ -114,6 +118,13 @@ class ChartService:
         if not any(found.values()):
             return document | {"problem": NO_SERIES}
         return document | {"series": await self._series(ref, pair, found, span)}
+
+    async def _read_measured(self, refs: Collection[CanaryRef], span: ChartRange) -> dict[str, Any]:
+        return {
+            str(ref): comparison_views.build_series([record], span)
+            async for ref in iterate_in_slices(refs)
+            if (record := newest(self._store.revisions(ref))) is not None
+        }
 
     async def _series(
         self, ref: CanaryRef, pair: ComparedVersions, found: dict[ChartMetric, Readings], span: ChartRange

@@ -24,11 +24,12 @@ from daemon.features.status.health_cache import (
     Subscription,
     health_document,
 )
-from daemon.features.status.policy import canary_health
+from daemon.features.status.policy import canary_health, comparison_views
 from daemon.features.status.policy.canary_health import CanaryHealth, HealthState
 from daemon.features.status.query_service import QueryService, rollback_document, timestamp
 from daemon.model import _protection
 from daemon.model.canary import Canary, CanaryFilter, CanaryRef, Workload
+from daemon.model.revision import newest
 from daemon.model.rollback import Rollback, RollbackFilter
 from daemon.model.weights import FULL_PERCENT, is_same_weight
 
@@ -117,6 +118,7 @@ class DashboardService:
             "weightBefore": self._weight_before(canary),
             "stable": self._store.stable_version(canary) or None,
             "stages": self._list_stages(canary),
+            "comparison": comparison_views.list_rows(self._context.record(canary)),
             "steps": list(canary.weight_steps),
             "rollbacks": [rollback_document(record) for record in records],
             "markers": [
@@ -177,6 +179,8 @@ class DashboardService:
         first_failure, last_request = await self._charts.first_failure_and_last_request(record)
         # Requests after the last scrape before 0% are unknown if their pod has ended before the next one.
         is_last = last_request is not None and last_request >= (record.timeline.zeroed_at or self._clock.now())
+        revisions = (one for one in self._store.revisions(record.canary) if one.revision == record.revision)
+        analyses = (one for one in revisions if one.started_at and one.started_at <= record.started_at)
         return rollback_document(record) | {
             "now": timestamp(self._clock.now()),
             "state": summary.state.value,
@@ -185,6 +189,7 @@ class DashboardService:
             "firstFailure": timestamp(first_failure),
             "lastRequests": await self._charts.count_last_requests(record),
             "lastRequest": timestamp(last_request if is_last else None),
+            "comparison": comparison_views.list_rows(newest(analyses)),
             "alert": _alert_document(record),
             "links": [{"name": one.name, "url": one.url} for one in summary.links],
             "commands": list(summary.commands),

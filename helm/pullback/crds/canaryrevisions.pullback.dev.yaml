@@ -354,6 +354,10 @@ spec:
                 optInVersion:
                   description: The highest resource version of the routes when optInRules were read.
                   type: string
+                comparison:
+                  description: The requests, statuses and latency of both versions as JSON, for the dashboard and for pullback wait.
+                  type: string
+                  maxLength: 16384
                 milestones:
                   description: What later decisions need to know about this revision.
                   type: object

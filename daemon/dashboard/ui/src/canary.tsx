@@ -2,6 +2,7 @@ import { useEffect, useMemo, useRef, useState } from "preact/hooks";
 import { Actions } from "./actions";
 import { useAnswer } from "./api";
 import { AXIS_WIDTH, CHART_RIGHT, Chart, type Line, type Mark, beforeRollback } from "./charts";
+import { Comparison, MeasuredSeries } from "./comparison";
 import { Evidence } from "./evidence";
 import { Pods, Stages } from "./release";
 import { Ago, Badge, Clock, Loading, NextStep, Problem, Summary, Table, Traffic } from "./components";
@@ -47,6 +48,7 @@ export function CanaryPage({ namespace, name, session }: { namespace: string; na
         {session !== null && <Actions canary={data} session={session} done={reload} />}
       </Summary>
       <Stages canary={data} />
+      <Comparison rows={data.comparison} />
       <Charts canary={data} path={path} />
       <Pods canary={data} path={path} />
       <Checks canary={data} />
@@ -99,7 +101,9 @@ function Charts({ canary, path }: { canary: Canary; path: string }) {
       {data === null ? error ? <Problem error={error} what="chart" /> : <Loading /> : times.length > 1 && <>
         <Events markers={canary.markers} first={times[0]! * 1000} last={times.at(-1)! * 1000} />
         {weights[0]!.points?.some((one) => one !== null) && <Chart title="Weight" times={times} markers={markers} lines={weights} format={percent} height={90} />}
-        {data.problem ? <p class="notice">{data.problem}</p> : <Series data={data} times={times} markers={markers} isPast={canary.health.state === "rolled-back"} />}
+        {data.measured && (data.problem || span === "problem" || span === "revision")
+          ? <MeasuredSeries measured={data.measured} times={times} markers={markers} />
+          : data.problem ? <p class="notice">{data.problem}</p> : <Series data={data} times={times} markers={markers} isPast={canary.health.state === "rolled-back"} />}
         {data.criteria?.map((one) => <CriterionChart key={one.name} criterion={one} times={times} markers={markers} />)}
       </>}
     </section>
@@ -173,7 +177,7 @@ function weightsAt(revisions: Revision[], times: number[]): Points {
   return times.map((time) => changes.findLast((one) => one.at <= time)?.weight ?? null);
 }
 
-const LANES: Record<Marker["lane"], string> = { rollbacks: "Rollback", alerts: "Alerts", people: "People", gates: "Gates" };
+const LANES: Record<Marker["lane"], string> = { rollbacks: "Rollback", verdict: "Verdict", alerts: "Alerts", people: "People", gates: "Gates" };
 
 const LETTER_WIDTH = 7; // pixels, for the font size of the labels
 

@@ -10,7 +10,11 @@ const LATE_POINTS = 4; // Prometheus can be some scrapes behind.
 
 /** The present value; null if nothing was measured lately. */
 function newest(points: Points): number | null {
-  return points?.slice(-LATE_POINTS).findLast((value) => value !== null) ?? null;
+  return lastValue(points?.slice(-LATE_POINTS) ?? null);
+}
+
+export function lastValue(points: Points): number | null {
+  return points?.findLast((value) => value !== null) ?? null;
 }
 
 /** The value of a version when the canary got its last requests, so that both values are about the same time. */
@@ -23,10 +27,11 @@ export function beforeRollback(pair: Pair | undefined, side: "canary" | "stable"
 /**
  * A small chart of both versions with the newest values as text. `least` is the smallest value at the top.
  * `isPast`: the canary is rolled back. Both values are then about the requests before that.
+ * `isStored`: the points arrive only with each write of the record, so the last ones count.
  */
-export function Sparkline({ label, pair, format, least, isPast }:
-    { label: string; pair: Pair; format: (value: number) => string; least: number; isPast: boolean }) {
-  const value = (side: "canary" | "stable") => (isPast ? beforeRollback(pair, side) : newest(pair[side]));
+export function Sparkline({ label, pair, format, least, isPast, isStored = false }:
+    { label: string; pair: Pair; format: (value: number) => string; least: number; isPast: boolean; isStored?: boolean }) {
+  const value = (side: "canary" | "stable") => (isPast || isStored ? beforeRollback(pair, side) : newest(pair[side]));
   const canary = value("canary"), stable = value("stable");
   if (canary === null && stable === null) return <div class="spark"><span class="name">{label}</span> <span class="quiet">no data</span></div>;
   const top = Math.max(least, ...[...(pair.canary ?? []), ...(pair.stable ?? [])].map((value) => value ?? 0));
@@ -82,10 +87,11 @@ export const AXIS_WIDTH = 64, CHART_RIGHT = 30;
 const CURSOR = uPlot.sync("time");
 
 /** One chart of several on the same time axis. */
-export function Chart({ title, times, lines, markers, format, height = 130, least = 0, isPast = false }: {
+export function Chart({ title, times, lines, markers, format, height = 130, least = 0, isPast = false, hidesNewest = false }: {
   title: string; times: number[]; lines: Line[]; markers: Mark[]; format: (value: number) => string; height?: number;
   least?: number; // the axis shows at least this value, so that noise looks like noise
   isPast?: boolean; // the canary is rolled back
+  hidesNewest?: boolean;
 }) {
   const holder = useRef<HTMLDivElement>(null);
   const plot = useRef<uPlot | null>(null);
@@ -133,6 +139,7 @@ export function Chart({ title, times, lines, markers, format, height = 130, leas
   }, [times, lines]);
 
   const value = ({ points, before }: Line) => {
+    if (hidesNewest && index === null) return "";
     const found = index !== null ? points?.[index] ?? null : isPast ? before ?? null : newest(points);
     return found === null ? "–" : format(found);
   };

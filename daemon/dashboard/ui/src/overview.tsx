@@ -21,6 +21,7 @@ export function OverviewPage({ query }: { query: URLSearchParams }) {
   const names = analysed.map((one) => `${one.namespace}/${one.name}`);
   const charted = names.length ? `/api/v1/charts?${names.map((name) => `canary=${encodeURIComponent(name)}`).join("&")}` : null;
   const charts = useAnswer<OverviewCharts>(charted, { canary: "", everySeconds: 15 }).data;
+  const problem = charts && !Object.values(charts.measured).some(Boolean) && charts.problem;
 
   const show = (change: Record<string, string>) => {
     const next = new URLSearchParams(query);
@@ -48,7 +49,7 @@ export function OverviewPage({ query }: { query: URLSearchParams }) {
         </label>
       </form>
       {data === null ? !error && <Loading /> : <>
-        {analysed.length > 0 && <div class={charts?.problem ? "canaries" : "canaries charted"}>
+        {analysed.length > 0 && <div class={problem ? "canaries" : "canaries charted"}>
           <div class="row head" aria-hidden="true"><span>State</span><span>Canary</span><span>Traffic</span><span>Errors</span><span>P95 latency</span></div>
           <ol aria-label="Canaries, the most urgent first">
             {analysed.map((one) => <Row key={`${one.namespace}/${one.name}`} canary={one} charts={charts} />)}
@@ -57,7 +58,7 @@ export function OverviewPage({ query }: { query: URLSearchParams }) {
         <Idle canaries={data.canaries.filter((one) => one.health.state === "idle")} />
         {data.total === 0 && <Empty filtered={Boolean(namespace || search || attention)} />}
         {data.total > PAGE && <Pages data={data} go={(value) => show({ offset: value ? `${value}` : "" })} />}
-        {charts?.problem && data.total > 0 && <p class="quiet">Charts: {charts.problem}</p>}
+        {problem && data.total > 0 && <p class="quiet">Charts: {problem}</p>}
       </>}
     </main>
   );
@@ -109,6 +110,7 @@ function Search({ value, change }: { value: string; change: (value: string) => v
 function Row({ canary, charts }: { canary: CanaryRow; charts: OverviewCharts | null }) {
   const { namespace, name, health, stage } = canary;
   const series = charts?.canaries[`${namespace}/${name}`];
+  const measured = charts?.measured[`${namespace}/${name}`];
   const isPast = health.state === "rolled-back";
   const isUrgent = health.affectsUsers || health.state === "action-required";
   return (
@@ -129,6 +131,10 @@ function Row({ canary, charts }: { canary: CanaryRow; charts: OverviewCharts | n
       {series && <>
         <Sparkline label="Errors" pair={series.errors} isPast={isPast} format={(value) => percent(value * 100)} least={0.02} />
         <Sparkline label="P95 latency" pair={series.p95} isPast={isPast} format={milliseconds} least={1} />
+      </>}
+      {!series && measured && <>
+        <Sparkline label="Errors" pair={measured.errors} isPast={isPast} isStored format={(value) => percent(value * 100)} least={0.02} />
+        <Sparkline label="Mean time" pair={measured.mean} isPast={isPast} isStored format={milliseconds} least={1} />
       </>}
     </li>
   );

@@ -1,4 +1,5 @@
 import { useAnswer } from "./api";
+import { Comparison } from "./comparison";
 import { Evidence } from "./evidence";
 import { Clock, Command, Loading, NextStep, Problem, Summary, Table } from "./components";
 import { canaryLink, clock, duration, percent, setServerTime, withoutCode } from "./format";
@@ -24,6 +25,7 @@ export function RollbackPage({ namespace, name, session }: { namespace: string; 
           ? <NextStep health={data.health} />
           : "Nothing. The canary has another revision now."} />
       <Stopwatch rollback={data} />
+      <Comparison rows={data.comparison} />
       <Routes rollback={data} />
       <Evidence rollback={data} session={session} />
       <FollowUps rollback={data} />

@@ -77,10 +77,10 @@ export interface Revision {
   droppedEntries: number;
 }
 
-/** An event on the time axis of the charts. Tone: bad, good, accent or quiet. */
+/** An event on the time axis of the charts. Tone: bad, warn, good, accent or quiet. */
 export interface Marker {
   at: string;
-  lane: "rollbacks" | "alerts" | "people" | "gates";
+  lane: "rollbacks" | "alerts" | "people" | "gates" | "verdict";
   tone: string;
   label: string;
   text: string;
@@ -100,6 +100,7 @@ export interface Canary extends CanaryRow {
   revisions: Revision[];
   rollbacks: Rollback[];
   markers: Marker[];
+  comparison: ComparisonRow[];
 }
 
 export interface Rollback {
@@ -147,6 +148,7 @@ export interface RollbackDetails extends Rollback {
   links: { name: string; url: string }[];
   commands: string[];
   current: boolean;
+  comparison: ComparisonRow[];
   health: Health | null;
 }
 
@@ -168,7 +170,22 @@ export interface Pair {
   stable: Points;
 }
 
+export interface Answers {
+  requests: number;
+  statuses: { status: string; requests: number }[];
+  meanMilliseconds: number | null;
+}
+
+export interface ComparisonRow {
+  endpoint: string | null;
+  canary: Answers;
+  stable: Answers;
+}
+
+export type Measured = Record<"requests" | "errors" | "mean", Pair>;
+
 export interface OverviewCharts {
+  measured: Record<string, Measured | null>;
   start: number;
   step: number;
   problem: string | null;
@@ -189,6 +206,7 @@ export interface CanaryCharts {
   step: number;
   problem: string | null;
   series: Partial<Record<"requests" | "errors" | "p50" | "p95" | "p99", Pair>>;
+  measured: Measured | null;
   criteria: Criterion[];
 }
 

@@ -139,6 +139,7 @@ class Lane(enum.StrEnum):
     ALERTS = "alerts"
     PEOPLE = "people"
     GATES = "gates"
+    VERDICT = "verdict"
 
 
 class Tone(enum.StrEnum):
@@ -148,6 +149,7 @@ class Tone(enum.StrEnum):
     GOOD = "good"
     PERSON = "accent"
     QUIET = "quiet"
+    WARNING = "warn"
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
@@ -166,6 +168,7 @@ _ROLLBACKS = {
     RollbackPhase.PROVED: (Tone.QUIET, "Proved"),
     RollbackPhase.ESCALATED: (Tone.BAD, "A person must act"),
 }
+_HOLDS = {"strike": (Tone.BAD, "Strike"), "hold": (Tone.WARNING, "Held"), "end of hold": (Tone.QUIET, "Continues")}
 _PEOPLE = {
     "paused": "Paused",
     "resumed": "Resumed",
@@ -188,7 +191,6 @@ def list_markers(revisions: Iterable[CanaryRevision]) -> list[Marker]:
 
 
 def _mark(entry: TimelineEntry) -> Iterator[Marker]:
-    """At most one marker."""
     first, _, rest = entry.key.partition(" ")
     match entry.kind:
         case EntryKind.ALERT:
@@ -201,6 +203,9 @@ def _mark(entry: TimelineEntry) -> Iterator[Marker]:
         case EntryKind.ROLLBACK if rest in _ROLLBACKS:
             tone, label = _ROLLBACKS[RollbackPhase(rest)]
             yield Marker(entry.at, Lane.ROLLBACKS, tone, label, entry.text)
+        case EntryKind.CHECK if found := _HOLDS.get(entry.key):
+            for at in filter(None, (entry.at, entry.last_at)):
+                yield Marker(at, Lane.VERDICT, *found, entry.text)
         case EntryKind.ACTION:
             label = _PEOPLE.get(entry.key) or _PEOPLE.get(first) or entry.text
             yield Marker(entry.at, Lane.PEOPLE, Tone.PERSON, label, entry.text)

@@ -1,0 +1,128 @@
+"""Stores what the detection has counted with the revision, so that it outlives the pods and the leader."""
+
+import dataclasses
+import math
+from collections.abc import Callable
+
+from daemon import protocols
+from daemon.core.cluster.policy.revisions import find_current
+from daemon.core.cluster.record_updater import RevisionUpdater
+from daemon.core.cluster.store import Store
+from daemon.core.leader.election import Leadership
+from daemon.features.history.policy import comparison
+from daemon.model.canary import Canary, CanaryRef
+from daemon.model.comparison import WRITE_SECONDS, Period, StoredComparison, read_comparison
+from daemon.model.measurements import NO_COUNTERS, RequestCounters
+from daemon.model.revision import CanaryRevision
+
+Totals = tuple[RequestCounters, RequestCounters]
+"""Of the canary and of stable."""
+
+_WRITES_PER_SECOND = 2.0
+"""For all running releases together."""
+_PERIODS_PER_WRITE = 5
+
+
+@dataclasses.dataclass(slots=True)
+class _Recording:
+    """Times are seconds since 1970."""
+
+    record: CanaryRevision
+    earlier: StoredComparison
+    """What the record had at the beginning. It accounts for the totals up to ``first``."""
+    first: Totals
+    last: Totals
+    course: tuple[Period, ...]
+    sampled_at: int
+    written_at: float
+
+    def sample(self, totals: Totals, now: float, *, has_traffic: bool) -> None:
+        """While requests flow, equal totals mean that the pods were not read again, so the period goes on."""
+        new, old = (
+            comparison.count(one).add(comparison.count(last), -1) for one, last in zip(totals, self.last, strict=True)
+        )
+        end = max(round(now), self.sampled_at + 1)
+        if new.requests or old.requests:
+            self.course = comparison.add_period(self.course, Period(self.sampled_at, end, new, old))
+            self.last, self.sampled_at = totals, end
+        elif not has_traffic:
+            self.sampled_at = round(now)
+
+    def dump(self, *, final: bool) -> str:
+        canary, stable = map(RequestCounters.since, self.last, self.first)
+        rows = comparison.build_rows(canary, stable, self.earlier.rows)
+        return StoredComparison(self.record.attempt, rows, self.course, final).dump()
+
+
+class ComparisonTask:
+    """Implements ``LeaderTask``. ``read_totals`` returns None for a canary that is not measured."""
+
+    name = "comparison"
+
+    def __init__(
+        self,
+        store: Store,
+        read_totals: Callable[[Canary], Totals | None],
+        updater: RevisionUpdater,
+        clock: protocols.Clock,
+    ) -> None:
+        self._store = store
+        self._read_totals = read_totals
+        self._updater = updater
+        self._clock = clock
+        self._recordings: dict[CanaryRef, _Recording] = {}
+        self._leadership: Leadership | None = None
+
+    def concerns(self, ref: CanaryRef) -> bool:
+        canary = self._store.canary(ref)
+        return canary is not None and self._is_running(canary) and self._read_totals(canary) is not None
+
+    async def work(self, ref: CanaryRef, leadership: Leadership) -> float | None:
+        if leadership is not self._leadership:
+            self._leadership, self._recordings = leadership, {}
+        canary, now = self._store.canary(ref), self._clock.now().timestamp()
+        record = find_current(self._store.revisions(ref), canary) if canary is not None else None
+        totals = self._read_totals(canary) if canary is not None else None
+        if ref not in self._recordings:
+            if record is None or totals is None:
+                return None
+            self._recordings[ref] = _begin(record, totals, now)
+        recording = self._recordings[ref]
+        interval = max(WRITE_SECONDS, len(self._recordings) / _WRITES_PER_SECOND)
+        step, is_over = interval / _PERIODS_PER_WRITE, True
+        if (
+            canary
+            and record
+            and totals
+            and (record.uid, record.attempt) == (recording.record.uid, recording.record.attempt)
+        ):
+            is_over = not self._is_running(canary)
+            if is_over or now - recording.sampled_at >= step:
+                recording.sample(totals, now, has_traffic=not record.weights or record.weights[-1].weight > 0)
+        left = recording.written_at + (WRITE_SECONDS if is_over else interval) - now
+        if left > 0:
+            return min(left, step)
+        await self._write(recording, leadership, final=is_over)
+        if is_over:
+            del self._recordings[ref]
+        return step if not is_over or self.concerns(ref) else None
+
+    async def _write(self, recording: _Recording, leadership: Leadership, *, final: bool) -> None:
+        ref, name = recording.record.canary, recording.record.name
+        if recording.course and any(one.name == name for one in self._store.revisions(ref)):
+            text, recording.written_at = recording.dump(final=final), self._clock.now().timestamp()
+            leadership.check()
+            await self._updater.update(ref, name, lambda record: dataclasses.replace(record, comparison=text))
+
+    def _is_running(self, canary: Canary) -> bool:
+        rollbacks = (one for one in self._store.records(canary.ref) if one.revision == canary.revision)
+        return canary.is_under_analysis and not any(one.is_active for one in rollbacks)
+
+
+def _begin(record: CanaryRevision, totals: Totals, now: float) -> _Recording:
+    if (stored := read_comparison(record)) is not None:
+        return _Recording(record, stored, totals, totals, stored.course, round(now), now)
+    nothing = NO_COUNTERS, NO_COUNTERS
+    raised_at = next((one.since.timestamp() for one in record.weights if one.weight), now)
+    since = math.floor(max(raised_at, now - WRITE_SECONDS))
+    return _Recording(record, StoredComparison(record.attempt), nothing, nothing, (), since, -math.inf)

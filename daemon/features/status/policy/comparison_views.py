@@ -1,0 +1,56 @@
+"""The stored comparison as a table and as the series of charts. Pure."""
+
+from collections.abc import Callable, Iterable
+from typing import Any
+
+from daemon.model.comparison import Answers, Counts, Period, read_comparison
+from daemon.model.measurements import ChartRange
+from daemon.model.revision import CanaryRevision
+
+_SERIES: dict[str, Callable[[Counts, int], float | None]] = {
+    "requests": lambda counts, seconds: counts.requests / seconds,
+    "errors": lambda counts, _: counts.harmed_share,
+    "mean": lambda counts, _: counts.mean_milliseconds,
+}
+
+
+def list_rows(record: CanaryRevision | None) -> list[dict[str, Any]]:
+    """The first row has all requests, and no endpoint."""
+    found = read_comparison(record)
+    return [
+        {"endpoint": one.endpoint or None, "canary": _describe(one.canary), "stable": _describe(one.stable)}
+        for one in (found.rows if found is not None else ())
+    ]
+
+
+def _describe(answers: Answers) -> dict[str, Any]:
+    return {
+        "requests": answers.counts.requests,
+        "statuses": [{"status": name, "requests": number} for name, number in answers.statuses],
+        "meanMilliseconds": _round(answers.counts.mean_milliseconds),
+    }
+
+
+def build_series(records: Iterable[CanaryRevision], span: ChartRange) -> dict[str, Any] | None:
+    """Each point sums up the periods that overlap the step before it. None if there is no point."""
+    by_point: list[list[Period]] = [[] for _ in range(span.points)]
+    for found in filter(None, map(read_comparison, records)):
+        for period in found.course:
+            first, last = ((time - span.start) // span.step + 1 for time in (period.start, period.end - 1))
+            for periods in by_point[max(0, first) : max(0, last + 1)]:
+                periods.append(period)
+    if not any(by_point):
+        return None
+    series: dict[str, Any] = {name: {"canary": [], "stable": []} for name in _SERIES}
+    for periods in by_point:
+        canary, stable, seconds = Counts(), Counts(), 0
+        for one in periods:
+            canary, stable, seconds = canary.add(one.canary), stable.add(one.stable), seconds + one.end - one.start
+        for name, read in _SERIES.items():
+            for side, counts in (("canary", canary), ("stable", stable)):
+                series[name][side].append(_round(read(counts, seconds)) if seconds > 0 else None)
+    return series
+
+
+def _round(value: float | None) -> float | None:
+    return None if value is None else float(f"{value:.4g}")
