@@ -468,11 +468,12 @@ def decisions() -> str:
     return _page(
         "Decisions",
         """
-        For every alert, webhook and request, Pullback makes a decision. It consists of a verdict and a reason. HTTP
+        For every alert, webhook and request, Pullback makes a decision. It consists of an outcome and a reason. HTTP
         responses, logs, metrics, `Rollback` objects, notifications and `pullback explain` use the same values.
         """,
-        "## Verdicts",
-        _table(("Verdict", "Meaning"), [(f"`{one}`", _VERDICTS[one]) for one in Verdict]),
+        "## Outcomes",
+        "The field and the label are named `verdict`. They are not the [verdict](../explanation/verdict.md) on a canary.",
+        _table(("Outcome", "Meaning"), [(f"`{one}`", _VERDICTS[one]) for one in Verdict]),
         "## Reasons",
         _table(("Reason", "Meaning"), [(f"`{one}`", _members(Reason)[one.name]) for one in Reason]),
     )
