@@ -472,7 +472,7 @@ def decisions() -> str:
         responses, logs, metrics, `Rollback` objects, notifications and `pullback explain` use the same values.
         """,
         "## Outcomes",
-        "The field and the label are named `verdict`. They are not the [verdict](../explanation/verdict.md) on a canary.",
+        "The field and the label are named `verdict`. A canary's [verdict](../explanation/verdict.md) is unrelated.",
         _table(("Outcome", "Meaning"), [(f"`{one}`", _VERDICTS[one]) for one in Verdict]),
         "## Reasons",
         _table(("Reason", "Meaning"), [(f"`{one}`", _members(Reason)[one.name]) for one in Reason]),

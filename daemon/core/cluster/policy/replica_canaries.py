@@ -9,13 +9,13 @@ import shlex
 from collections.abc import Callable, Iterable, Sequence
 from typing import NamedTuple
 
-from daemon.core.cluster.policy.discovery import application_key
+from daemon.core.cluster.policy.discovery import STABLE_WORKLOAD_ANNOTATION, WORKLOAD_ANNOTATION, application_key
 from daemon.model.annotations import read_declared_workloads
 from daemon.model.canary import Canary, CanaryPhase, CanaryRef, Controller, ReportedTraffic, Workload
 from daemon.model.resources import DEPLOYMENTS, ObjectKind
 from daemon.model.route import CanaryBackends, Route, RouteRef, used_backends
 from daemon.model.service import ServiceSpec
-from daemon.routing.backends import infer_backends, is_canary_name
+from daemon.routing.backends import CANARY_ANNOTATION, STABLE_ANNOTATION, infer_backends, is_canary_name
 
 
 class OwnRoute(NamedTuple):
@@ -47,11 +47,10 @@ class ReplicaCanary:
         """Without pods, the requests of a route would fail (invariant 9)."""
         if self.route is not None:
             ref, canary, stable = self.route
-            values = {"canary": canary, "stable": stable, "workload": self.name, "stable-workload": self.stable}
-            annotations = (f"pullback.dev/{name}={value}" for name, value in values.items())
-            return shlex.join(
-                ["kubectl", "annotate", f"{ref.kind.lower()}/{ref.name}", "-n", ref.namespace, *annotations]
-            )
+            values = {CANARY_ANNOTATION: canary, STABLE_ANNOTATION: stable}
+            values |= {WORKLOAD_ANNOTATION: self.name, STABLE_WORKLOAD_ANNOTATION: self.stable}
+            target = f"{ref.kind.lower()}/{ref.name}", "-n", ref.namespace
+            return shlex.join(["kubectl", "annotate", *target, *map("=".join, values.items())])
         return f"kubectl scale deployment/{shlex.quote(self.name)} -n {shlex.quote(self.namespace)} --replicas=0"
 
     def __str__(self) -> str:
