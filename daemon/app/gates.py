@@ -26,7 +26,6 @@ from daemon.settings import Settings
 if TYPE_CHECKING:
     import aiohttp
 
-    from daemon.features.cleanup._opt_in_guard import OptInGuard
     from daemon.features.history.revision_recorder import RevisionRecorder
     from daemon.features.stage_driver.tasks import FinishTask, StageDriver
 
@@ -203,21 +202,4 @@ def build_finish_task(
         workloads=KubernetesWorkloadClient(client),
         clock=dependencies.clock,
         dry_run=settings.rollback.dry_run,
-    )
-
-
-def _build_opt_in_guard(settings: Settings, view: ClusterView, client: KubernetesClient) -> "OptInGuard":
-    from daemon.core.cluster.record_updater import RevisionUpdater
-    from daemon.features.cleanup._opt_in_guard import OptInGuard
-    from daemon.kubernetes.pod_selectors import read_service_selectors
-
-    return OptInGuard(
-        live=build_live_reader(view, client),
-        store=view.store,
-        snapshots=view.snapshots,
-        recorder=RevisionUpdater(store=view.store, revisions=KubernetesRevisionClient(client)),
-        routes=view.routes,
-        dry_run=settings.rollback.dry_run,
-        profiles=settings.profiles,
-        read_selectors=lambda namespace: read_service_selectors(client, namespace),
     )

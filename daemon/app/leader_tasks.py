@@ -68,12 +68,11 @@ def build_leader_task_runner(
     revision_recorder: RevisionRecorder | None = None,
 ) -> LeaderTaskRunner:
     """``release_tasks`` manage the releases of canaries without a controller."""
-    notes = _build_owner_notes(settings, dependencies, view, client, revision_recorder)
+    notes = _build_owner_notes(settings, dependencies, client, revision_recorder)
     recorder = RecordUpdater(store=view.store, rollback_client=KubernetesRollbackClient(client))
     tasks = [
         *release_tasks,
         *_build_rollback_tasks(settings, dependencies, view, client, recorder, notes),
-        notes,
         *_build_follow_up_tasks(settings, dependencies, view, client, recorder),
         *_build_restore_tasks(dependencies, view, client, recorder),
         *_build_notice_tasks(settings, dependencies, view, client, channels, recorder, observer),
@@ -108,7 +107,6 @@ def build_leader_task_runner(
 def _build_owner_notes(
     settings: Settings,
     dependencies: Dependencies,
-    view: ClusterView,
     client: KubernetesClient,
     recorder: RevisionRecorder | None,
 ) -> OwnerNotes:
@@ -118,8 +116,6 @@ def _build_owner_notes(
 
     owners = _gitops.build_owners(settings, client)
     return OwnerNotes(
-        store=view.store,
-        of_pause=owners.of_pause,
         of_template=owners.of_template,
         record=record,
         clock=dependencies.clock,

@@ -15,7 +15,6 @@ from daemon.app._protection import build_checker
 from daemon.app.cluster_view import build_cluster_view, build_informers, build_live_reader
 from daemon.app.dependencies import Dependencies
 from daemon.app.gates import (
-    _build_opt_in_guard,
     build_check_runner,
     build_finish_task,
     build_gate_service,
@@ -43,7 +42,8 @@ from daemon.app.server import (
 from daemon.concurrency import fencing
 from daemon.concurrency.ranks import Rank
 from daemon.core.alerts.intake import WatchdogMonitor
-from daemon.core.cluster.record_updater import RecordUpdater
+from daemon.core.cluster.record_updater import RecordUpdater, RevisionUpdater
+from daemon.core.cluster.route_writer import RouteWriter
 from daemon.core.correlation.canary_identity import describe_pods
 from daemon.core.leader.tasks import LeaderTask
 from daemon.core.rollback.event_handlers import EventHandlers
@@ -51,7 +51,7 @@ from daemon.core.rollback.return_guard import ReturnGuard
 from daemon.core.rollback.zero_proof import MetricCheck
 from daemon.features.gates import checks
 from daemon.features.history.revision_recorder import TimelineObserver
-from daemon.features.holds.task import HoldTask
+from daemon.features.limit.task import LimitTask
 from daemon.features.notices import notifiers
 from daemon.features.notices.setup_observers import DrillObserver, RejectedWebhookObserver, last_drills
 from daemon.features.notices.unrecorded_rollbacks import UnrecordedRollbacks
@@ -59,6 +59,7 @@ from daemon.kubernetes.canary_client import KubernetesCanaryClient
 from daemon.kubernetes.client import KubernetesClient
 from daemon.kubernetes.definitions import DefinitionCheck
 from daemon.kubernetes.event_recorder import EventRecorder
+from daemon.kubernetes.revision_client import KubernetesRevisionClient
 from daemon.kubernetes.rollback_client import KubernetesRollbackClient
 from daemon.model.canary import Canary
 from daemon.server.authentication import Authenticators
@@ -261,15 +262,18 @@ class Daemon:
         release_tasks: tuple[LeaderTask, ...] = (
             build_stage_driver(settings, dependencies, view, client, self._gates, self._revision_recorder),
             build_finish_task(settings, dependencies, view, client, self._gates),
-            _build_opt_in_guard(settings, view, client),
             *build_detection_tasks(settings, dependencies, view, client, self._monitor),
-            HoldTask(
+            LimitTask(
                 live=build_live_reader(view, client),
                 store=view.store,
                 snapshots=view.snapshots,
                 monitor=self._monitor,
                 annotate=self._canaries.annotate,
-                route_client=view.routes,
+                restrain=self._canaries.restrain,
+                states=view.states,
+                writer=RouteWriter(view.store, view.routes),
+                records=RevisionUpdater(store=view.store, revisions=KubernetesRevisionClient(client)),
+                dry_run=settings.rollback.dry_run,
                 revision_recorder=self._revision_recorder,
                 clock=dependencies.clock,
                 observer=self._observer,

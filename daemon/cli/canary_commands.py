@@ -15,11 +15,16 @@ from daemon.core.rollback.policy import _lasting_pause, messages
 from daemon.features.actions import user_actions
 from daemon.features.gates.policy import stages
 from daemon.features.helm import policy as helm_follow_up
-from daemon.features.holds import policy as holds
+from daemon.features.limit.policy import holds
+from daemon.features.limit.policy.limit_plan import plan_limit
 from daemon.features.status.query_service import CanaryStatus
+from daemon.kubernetes.canary_client import KubernetesCanaryClient
+from daemon.kubernetes.client import KubernetesClient
+from daemon.limit.restrictions import LimitFacts
+from daemon.limit.traffic_limit import find_limit
 from daemon.model import annotations
 from daemon.model._field_owner import FieldOwner
-from daemon.model.canary import CanaryRef, Controller
+from daemon.model.canary import Canary, CanaryRef, Controller
 from daemon.model.weights import FULL_PERCENT, is_same_weight
 from daemon.parsing import text
 from daemon.rollouts.controllers import CONTROLLERS, NO_CONTROLLER
@@ -59,11 +64,13 @@ async def _pause(
         async def plan() -> AnnotationChange:
             nonlocal owner
             canary = await cluster.read_canary(settings, client, ref)
-            user_actions.require_gate_webhooks(canary)
+            if not canary.hold_webhook_types:
+                user_actions.require_gate_webhooks(canary)
             owner = owner or await _gitops.warn_about_pause(_gitops.build_owners(settings, client), canary)
             return AnnotationChange(canary, {} if canary.paused else dict(zip(_PAUSE, values, strict=True)))
 
         change, canary = await cluster.change_annotations(client, plan)
+        await _apply_to_rollout(client, canary)
     document = {
         "namespace": ref.namespace, "name": ref.name, "paused": canary.paused, "changed": bool(change.annotations),
         "by": canary.paused_by or None, "reason": canary.paused_reason or None,
@@ -102,6 +109,7 @@ async def _resume(settings: Settings, ref: CanaryRef, *, end_alert_pauses: bool,
             return AnnotationChange(canary, _with_reason(changes, reason))
 
         change, canary = await cluster.change_annotations(client, plan)
+        await _apply_to_rollout(client, canary)
     return {
         "namespace": ref.namespace, "name": ref.name, "paused": canary.paused, "changed": bool(change.annotations),
         **({"held": True} if canary.is_held else {}),
@@ -110,6 +118,26 @@ async def _resume(settings: Settings, ref: CanaryRef, *, end_alert_pauses: bool,
             for one in canary.active_alert_pauses
         ],
     }  # fmt: skip
+
+
+async def _apply_to_rollout(client: KubernetesClient, canary: Canary) -> None:
+    """A Rollout asks no gate, so its pause must begin and end without the daemon too."""
+    canaries = KubernetesCanaryClient(client, {canary.ref: canary}.get)
+
+    async def attempt() -> None:
+        latest = await canaries.read(canary.ref)
+        plan = plan_limit(latest, holds.NextHold(latest.hold), find_limit(LimitFacts(latest)), None, now)
+        if plan.annotations:
+            latest = await canaries.annotate(latest, plan.annotations)
+        if plan.enforcement.changes_controller:
+            await canaries.restrain(latest, plan.enforcement)
+
+    now = Dependencies().clock.now()
+    try:
+        if canary.progress is not None:
+            await user_actions.retry_conflicts(attempt, "Rollout")
+    except errors.PullbackError as error:
+        terminal.print_warning(f"only the daemon can apply this to the Rollout: {error}")
 
 
 def _with_reason(changes: dict[str, str | None], reason: str) -> dict[str, str | None]:

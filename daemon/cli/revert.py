@@ -10,6 +10,7 @@ from daemon.app.dependencies import Dependencies
 from daemon.cli import _gitops, arguments, cluster, rollback_commands, terminal
 from daemon.cli.route_check import _prepare_subsets, find_route_problems
 from daemon.cli.terminal import ProgressLine
+from daemon.core.cluster.route_writer import RouteWriter
 from daemon.features.actions.user_actions import PlannedRevert, plan_revert
 from daemon.features.revert.clients import KubernetesRevertClient
 from daemon.features.revert.policy import ChosenVersion
@@ -162,9 +163,8 @@ async def _return_to_primary(
             progress.update(problem)
             await asyncio.sleep(_POLL_SECONDS)
     view = await cluster.read_cluster(settings, client)
-    for route in view.snapshots.route_statuses(canary):
-        if route.zero is not None:
-            await view.routes.write(route.zero, canary.backends)
+    patches = [route.zero for route in view.snapshots.route_statuses(canary) if route.zero is not None]
+    await RouteWriter(view.store, view.routes).close(patches, canary.backends)
     return revert_steps.Finished()
 
 

@@ -2,6 +2,7 @@
 
 import importlib
 import sys
+from collections.abc import Sequence
 from importlib.machinery import ModuleSpec, PathFinder, SourceFileLoader
 from types import ModuleType
 from typing import Any
@@ -66,7 +67,7 @@ class _RetiredNamesLoader(SourceFileLoader):
 class _OldImports:
     """A finder and loader for ``sys.meta_path``. An old path with one successor gives the same module object."""
 
-    def find_spec(self, name: str, path: list[str] | None = None, _target: object = None) -> ModuleSpec | None:
+    def find_spec(self, name: str, path: Sequence[str] | None = None, _target: object = None) -> ModuleSpec | None:
         if name.startswith(_PREFIX) and name.removeprefix(_PREFIX) in RETIRED:
             spec = PathFinder.find_spec(name, path)
             if spec is not None and spec.origin is not None:

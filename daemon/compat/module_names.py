@@ -147,12 +147,20 @@ MODULES: dict[str, tuple[str, ...]] = {
     "policy.rollback_records": ("core.rollback.policy.rollback_records",),
     "policy.rollback_summary": ("features.notices.policy.rollback_summary",),
     "policy.sequential_test": ("features.detection.policy.sequential_test",),
-    "policy.stage_plan": ("features.stage_driver.policy", "model.gate", "core.cluster.policy.revisions"),
+    "policy.stage_plan": (
+        "features.stage_driver.policy",
+        "legacy.stage_plan",
+        "model.gate",
+        "core.cluster.policy.revisions",
+    ),
     "policy.stages": ("features.gates.policy.stages", "model.weights", "core.cluster.policy.revisions"),
     "policy.timeline": ("features.history.policy.timeline",),
     "policy.unrecorded_notices": ("features.notices.policy.unrecorded_notices",),
     "policy.versions": ("core.correlation.versions",),
     "features.notices.missed_alert_task": ("legacy.missed_alert_task",),
+    "features.holds": (),
+    "features.holds.policy": ("legacy.holds", "features.limit.policy.holds"),
+    "features.holds.task": ("legacy.holds",),
     "compat.adapters": (),
     "compat.adapters.protect_rules": ("legacy.protect_rules",),
     "concurrency._rank": ("concurrency.ranks",),
@@ -162,5 +170,7 @@ MODULES: dict[str, tuple[str, ...]] = {
     "time_slices": ("concurrency.time_slices",),
 }
 
-RETIRED: dict[str, str] = {}
+RETIRED: dict[str, str] = {
+    "features.stage_driver.policy": "legacy.stage_plan",
+}
 """Modules that still exist, each with the module in ``legacy`` that has the names which it has lost."""

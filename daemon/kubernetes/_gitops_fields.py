@@ -15,6 +15,7 @@ from daemon.model.canary import Canary
 from daemon.model.resources import DEPLOYMENTS, ROLLOUTS, SERVICES, Resource
 from daemon.model.route import Route
 from daemon.ownership import USER
+from daemon.rollouts.argo_hold import has_pause_step
 from daemon.rollouts.controllers import controller_of
 from daemon.routing import routes
 from daemon.routing.kinds import ROUTE_KINDS
@@ -59,8 +60,8 @@ class FieldOwners:
         return await self.of_field(DEPLOYMENTS, canary.workload_namespace, canary.workload, "/spec/replicas")
 
     async def of_pause(self, canary: Canary) -> FieldOwner | None:
-        """The pause of all other canaries is an annotation, which Git does not state."""
-        if controller_of(canary).traits.resource != ROLLOUTS:
+        """The pause of all other canaries is an annotation or a status, which Git does not state."""
+        if controller_of(canary).traits.resource != ROLLOUTS or has_pause_step(canary):
             return None
         return await self.of_field(ROLLOUTS, canary.ref.namespace, canary.ref.name, "/spec/paused")
 

@@ -15,6 +15,7 @@ from daemon.model.resources import (
     is_not_newer,
 )
 from daemon.model.revision import PodTemplate, RevertState
+from daemon.model.rollout_steps import Enforcement
 from daemon.model.route import ServiceSubsets
 from daemon.ownership import Actor
 
@@ -64,7 +65,11 @@ class ControllerAdapter(Protocol):
         ...
 
     async def annotate(self, canary: Canary, metadata: Json, /) -> Json:
-        """Merges ``metadata`` into the canary's object. Pauses a controller that does not ask the gates."""
+        """Merges ``metadata`` into the canary's object."""
+        ...
+
+    async def restrain(self, canary: Canary, enforcement: Enforcement, /) -> Json:
+        """Stops or continues the controller. Only called if its ``enforce`` says so. Raises Conflict after a change."""
         ...
 
     async def abort(self, canary: Canary, /) -> Json:

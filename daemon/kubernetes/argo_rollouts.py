@@ -9,7 +9,7 @@ import datetime
 from collections.abc import Mapping
 from typing import TypedDict
 
-from daemon.kubernetes import argo_traffic, deployments
+from daemon.kubernetes import argo_steps, argo_traffic, deployments
 from daemon.kubernetes.adapter import Json, SubsetLookup
 from daemon.kubernetes.argo_traffic import read_count
 from daemon.kubernetes.object_parser import object_parser
@@ -22,6 +22,7 @@ from daemon.parsing.lenient import mapping, sequence, string_map, text
 KIND = ROLLOUTS.kind
 POD_HASH = ROLLOUT_REVISION_LABEL
 """Pod label that holds the revision (``status.currentPodHash``)."""
+_DESIRED_REPLICAS = "rollout.argoproj.io/desired-replicas"
 _OTHER_DEGRADATIONS = ("ProgressDeadlineExceeded", "InvalidSpec")
 """With these messages, a Rollout is ``Degraded`` and its canary keeps its traffic."""
 
@@ -49,6 +50,8 @@ class ReplicaSet:
     revision: str
     pods: Workload
     created_at: datetime.datetime | None
+    scaled_for: str = ""
+    """The ``spec.replicas`` of the Rollout for which Argo Rollouts has last scaled it."""
 
 
 class ControlFields(TypedDict):
@@ -102,6 +105,7 @@ def parse_rollout(document: Json) -> Rollout | None:
         dynamic_stable_scale=bool(strategy.get("dynamicStableScale")),
         own_workload=read_workload(document),
         added_pod_labels=_read_added_labels(strategy or blue_green),
+        progress=argo_steps.read_progress(document, has_own_pause=_has_own_pause(document)),
         **read_control_fields(document),
         labels=string_map(metadata.get("labels")),
         **annotations.read(mapping(metadata.get("annotations"))),
@@ -129,6 +133,7 @@ def build_canary(rollout: Rollout, find_subsets: SubsetLookup, replica_sets: Map
         traffic = argo_traffic.read_canary_traffic(canary.ref.namespace, strategy, status, share)
         blocking = argo_traffic.find_blocking_fields(strategy, rollout.replicas)
         traffic = dataclasses.replace(traffic, blocking_fields=blocking)
+    is_scaling = strategy is not None and _is_scaling(rollout, current, stable, is_routed=traffic.is_routed)
     if _is_in_rollback_window(rollout, replica_sets):
         traffic = dataclasses.replace(traffic, is_in_rollback_window=True)
     return dataclasses.replace(
@@ -136,6 +141,7 @@ def build_canary(rollout: Rollout, find_subsets: SubsetLookup, replica_sets: Map
         analysis_started_at=started_at,
         explicit_backends=argo_traffic.read_backends(canary.ref.namespace, strategy or {}, status, find_subsets),
         traffic=traffic,
+        progress=canary.progress and dataclasses.replace(canary.progress, is_scaling=is_scaling),
         pod_count=pods + traffic.experiments,
         ready_pod_count=ready,
         own_workload=canary.own_workload or (current.pods if current and not rollout.has_deployment else None),
@@ -177,6 +183,7 @@ def read_replica_set(document: Json) -> ReplicaSet | None:
                     pods, replicas=replicas, has_status=True, pending_rollout="", revert=None, undone_revert=None
                 ),
                 created_at=formats.parse_time(metadata.get("creationTimestamp")),
+                scaled_for=text(mapping(metadata.get("annotations")).get(_DESIRED_REPLICAS)),
             )
     return None
 
@@ -191,6 +198,21 @@ def read_control_fields(document: Json) -> ControlFields:
         "paused_by_other_client": is_paused and bool(_find_owners(document, "spec", "paused") - {FIELD_MANAGER}),
         "is_own_abort": is_aborted and FIELD_MANAGER in _find_owners(document, "status", "abort"),
     }
+
+
+def _has_own_pause(document: Json) -> bool:
+    """Pullback gives up the ownership of ``spec.paused``, so a pause without an owner is its own."""
+    metadata, fields = document["metadata"], read_control_fields(document)
+    is_known = bool(metadata.get("managedFields")) or annotations.HELD_AT in mapping(metadata.get("annotations"))
+    return is_known and fields["paused_in_controller"] and not fields["paused_by_other_client"]
+
+
+def _is_scaling(rollout: Rollout, current: ReplicaSet | None, stable: ReplicaSet | None, *, is_routed: bool) -> bool:
+    """With a router, stable needs all replicas, unless it shrinks with its weight."""
+    scaled_for = {one.scaled_for for one in (current, stable) if one is not None and one.pods.replicas}
+    needs_all = is_routed and not rollout.canary.dynamic_stable_scale
+    lacks_pods = needs_all and stable is not None and stable.pods.replicas < rollout.replicas
+    return lacks_pods or bool(scaled_for - {"", str(rollout.replicas)})
 
 
 def _find_owners(document: Json, part: str, field: str) -> set[str]:

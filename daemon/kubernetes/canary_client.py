@@ -18,6 +18,7 @@ from daemon.model import annotations as model_annotations
 from daemon.model.annotations import _write_resolved
 from daemon.model.canary import AlertPause, Approval, Canary, CanaryRef, ResolvedAlert
 from daemon.model.resources import CANARIES
+from daemon.model.rollout_steps import Enforcement
 from daemon.ownership import Actor
 from daemon.parsing import formats
 
@@ -107,6 +108,9 @@ class KubernetesCanaryClient:
         }
         actor = Actor(canary.namespace)
         return read_canary(await self._client.merge(actor, CANARIES, canary.namespace, canary.name, body))
+
+    async def restrain(self, canary: Canary, enforcement: Enforcement) -> Canary:
+        return self._to_canary(canary, await self._adapter(canary).restrain(canary, enforcement))
 
     async def abort(self, canary: CanaryRef) -> Canary:
         known = await self._find_known(canary)

@@ -111,7 +111,7 @@ def read_canary(document: Mapping[str, Any]) -> Canary:
     )
 
 
-def build_webhooks(url: str, namespace: str, password: str, *, with_counted: bool = False) -> list[dict[str, str]]:
+def build_webhooks(url: str, namespace: str, password: str, *, with_counted: bool = False) -> list[dict[str, Any]]:
     """``spec.analysis.webhooks`` for the canaries of a namespace.
 
     ``url`` is the URL of Pullback without a path. ``with_counted`` includes the types in ``COUNTED_WEBHOOKS``.
@@ -123,6 +123,8 @@ def build_webhooks(url: str, namespace: str, password: str, *, with_counted: boo
             "type": type_.value,
             "url": f"{scheme}://{namespace}:{password}@{host}{WEBHOOK_PATH}{type_}",
             "timeout": timeout,
+            # Otherwise Flagger posts "waiting for approval" at every interval of a soak time or a hold.
+            **({"muteAlert": True} if type_ in HOLD_WEBHOOKS else {}),
         }
         for type_, timeout in _WEBHOOK_TIMEOUTS.items()
         if with_counted or type_ not in COUNTED_WEBHOOKS

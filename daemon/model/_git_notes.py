@@ -4,7 +4,6 @@ from collections.abc import Iterable
 
 from daemon.model.revision import CanaryRevision, EntryKind, TimelineEntry
 
-ENDED_PAUSE = "gitops-pause"
 REVERT = "gitops-revert"
 
 

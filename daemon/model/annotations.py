@@ -11,6 +11,7 @@ from typing import TypedDict
 
 from daemon.model.canary import AdvanceRequest, AlertPause, Approval, ResolvedAlert
 from daemon.model.hold import Hold, read_hold
+from daemon.model.rollout_steps import HeldAt, read_held_at
 from daemon.parsing import formats, text
 
 PAUSED = "pullback.dev/paused"
@@ -30,6 +31,8 @@ STAGED_WEIGHT = "pullback.dev/staged-weight"
 """Written by the stage driver together with a weight: the revision that it was meant for, and the weight."""
 HOLD = "pullback.dev/hold"
 """Written by Pullback while the detection suspects the canary."""
+HELD_AT = "pullback.dev/held-at"
+"""Written by Pullback while the traffic limit stops a controller."""
 
 PROFILE = "pullback.dev/profile"
 PROTECTION = "pullback.dev/protection"
@@ -82,6 +85,7 @@ class AnnotationFields(TypedDict):
     intended_changes: tuple[str, ...]
     protection: str
     hold: Hold | None
+    held_at: HeldAt | None
     approval: Approval | None
     advance_request: AdvanceRequest | None
     finish_revision: str
@@ -107,6 +111,7 @@ def read(annotations: Mapping[str, str]) -> AnnotationFields:
         "intended_changes": _read_list(annotations, INTENDED_CHANGE),
         "protection": str(annotations.get(PROTECTION) or "")[: 8 * MAX_TEXT_LENGTH],
         "hold": read_hold(annotations.get(HOLD)),
+        "held_at": read_held_at(annotations.get(HELD_AT)),
         "approval": _read_approval(annotations),
         "advance_request": _read_advance_request(annotations),
         "action_reason": _read_text(annotations, ACTION_REASON),

@@ -8,6 +8,7 @@ from collections.abc import Iterable, Mapping
 
 from daemon.model.hold import Hold
 from daemon.model.resources import DEPLOYMENT, FLAGGER_CANARY, ObjectKind
+from daemon.model.rollout_steps import HeldAt, RolloutProgress
 from daemon.model.route import Backend, CanaryBackends, RouteRef, Service
 
 
@@ -211,7 +212,7 @@ class Workload:
     earlier_labels: tuple[Mapping[str, str], ...] = dataclasses.field(default=(), compare=False)
     """The labels that ``earlier_pods`` can have. Empty if this process has not observed their templates."""
     is_outside_subset: bool = False
-    """Its subset selects none of its ready pods, so ``ready_replicas`` is 0."""
+    """Its routes, Service and subset reach none of its ready pods, so ``ready_replicas`` is 0."""
     uid: str = dataclasses.field(default="", compare=False)
     content_hash: str = dataclasses.field(default="", compare=False)
     """Equal for a canary and a stable Deployment whose pods differ only by their role."""
@@ -387,6 +388,24 @@ class Canary:
     """Those of its ``Canary`` or ``Rollout``."""
     intended_changes: tuple[str, ...] = ()
     """The annotation ``pullback.dev/intended-change``."""
+    progress: RolloutProgress | None = None
+    """Only for a controller that follows its own steps."""
+    held_at: HeldAt | None = None
+
+    @property
+    def run(self) -> str:
+        """Identifies the release together with its steps. A change of either starts them again."""
+        return self.release if self.progress is None else f"{self.release}/{self.progress.steps_hash}"
+
+    @property
+    def current_held_at(self) -> HeldAt | None:
+        return self.held_at if self.held_at is not None and self.held_at.run == self.run else None
+
+    @property
+    def reached_stage(self) -> float:
+        """The last weight that the stage driver has given this revision."""
+        revision, weight = self.staged_weight or ("", 0.0)
+        return weight if revision == self.revision else 0.0
 
     @property
     def release(self) -> str:
@@ -439,7 +458,7 @@ class Canary:
 
     @property
     def skips_gates(self) -> bool:
-        """Whether Flagger asks only about rollbacks and holds. Pauses, soak times and approvals then have no effect."""
+        """Whether Flagger asks only about rollbacks and the limit. Soak times and approvals then have no effect."""
         has_webhooks = bool(self.webhook_types or self.hold_webhook_types)
         return has_webhooks and self.webhook_types <= {"rollback", "event", "post-rollout"}
 

@@ -8,6 +8,7 @@ from collections.abc import Mapping
 from daemon.compat import _core, _old_calls
 from daemon.model.canary import Canary, CanaryRef, Workload
 from daemon.model.gate import CheckStatus, GateProfile
+from daemon.model.limit import TrafficLimit
 from daemon.model.notice import Severity
 from daemon.model.revision import CanaryRevision
 from daemon.model.rollback import AlertRecord, Rollback, Trigger
@@ -344,6 +345,8 @@ class GateSnapshot:
     """The workload has a version that was promoted before and that ``pullback revert`` has restored."""
     skips_other_version: bool = False
     """Flagger would promote this version without an analysis, because a revert has not ended."""
+    limit: TrafficLimit | None = None
+    """By default, the limit follows from the other fields."""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)

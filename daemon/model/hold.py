@@ -4,10 +4,13 @@ import dataclasses
 import datetime
 import json
 
+from daemon.model.limit import Cause
 from daemon.model.weights import FULL_PERCENT
 from daemon.parsing import formats, json_reader
 from daemon.parsing.text import truncate_line
 
+OVERRULABLE = (Cause.SUSPICION, Cause.STRIKE, Cause.FEW_REQUESTS, Cause.RETURN)
+"""The causes of a hold. A person can end each of them, but not a lack of ready pods."""
 _MAX_TEXT_LENGTH = 400
 
 
@@ -25,7 +28,12 @@ class Hold:
     requested: float | None = None
     """Without a controller: the weight that Pullback has set back. The canary gets it after the hold."""
     ended_by: str = ""
-    """The person who has let the release continue. After that, only a lack of ready pods holds it."""
+    """The person who has let the release continue. Only a lack of ready pods or a strike holds it again."""
+    cause: Cause = Cause.SUSPICION
+
+    @property
+    def takes_traffic(self) -> bool:
+        return self.has_no_ready_pod or self.cause is Cause.STRIKE
 
     @property
     def is_active(self) -> bool:
@@ -40,6 +48,7 @@ class Hold:
             "limit": self.limit,
             "requested": self.requested,
             "endedBy": _limit(self.ended_by) or None,
+            "cause": None if self.cause is Cause.SUSPICION else self.cause,
         }
         return json.dumps({name: value for name, value in fields.items() if value is not None})
 
@@ -61,6 +70,7 @@ def read_hold(value: str | None) -> Hold | None:
             limit=_read_percent(fields.get("limit")),
             requested=_read_percent(fields.get("requested")),
             ended_by=_limit(fields.get("endedBy") or ""),
+            cause=next((one for one in OVERRULABLE if one == fields.get("cause")), Cause.SUSPICION),
         )
     except (LookupError, RecursionError, TypeError, ValueError):
         return _UNREADABLE

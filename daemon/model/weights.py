@@ -44,3 +44,7 @@ TOLERANCE_PERCENT = 0.01
 
 def is_same_weight(one: float, other: float) -> bool:
     return abs(one - other) < TOLERANCE_PERCENT
+
+
+def exceeds(weight: float, limit: float) -> bool:
+    return weight > limit and not is_same_weight(weight, limit)

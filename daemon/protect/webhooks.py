@@ -7,7 +7,7 @@ from typing import Any
 from daemon.doctor.flagger_config import webhook_type
 from daemon.kubernetes import flagger
 from daemon.kubernetes.client import KubernetesClient
-from daemon.model.annotations import HOLD, PROTECTION
+from daemon.model.annotations import HELD_AT, HOLD, PROTECTION
 from daemon.model.gate import WebhookType
 from daemon.model.resources import CANARIES
 from daemon.model.route import PatchOperation
@@ -16,7 +16,14 @@ from daemon.protect.changes import Change
 
 Webhook = Mapping[str, Any]
 
-_STATE_ANNOTATIONS = ("kubectl.kubernetes.io/", "paused-by.pullback.dev/", "resolved.pullback.dev/", PROTECTION, HOLD)
+_STATE_ANNOTATIONS = (
+    "kubectl.kubernetes.io/",
+    "paused-by.pullback.dev/",
+    "resolved.pullback.dev/",
+    PROTECTION,
+    HOLD,
+    HELD_AT,
+)
 
 
 def read(canary: Mapping[str, Any]) -> list[Webhook]:
@@ -51,7 +58,8 @@ def add(
         if own is not None:
             missing.discard(own["type"])
         is_outdated = password and f"//{namespace}:{password}@" not in str(webhook.get("url"))
-        webhooks.append({**webhook, "url": own["url"]} if own is not None and is_outdated else webhook)
+        muted = {"muteAlert": True, **webhook} if own is not None and "muteAlert" in own else webhook
+        webhooks.append({**muted, "url": own["url"]} if own is not None and is_outdated else muted)
     return [*webhooks, *(one for type_, one in built.items() if type_ in missing)]
 
 

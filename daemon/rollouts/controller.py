@@ -13,9 +13,11 @@ from typing import Protocol
 from daemon.model.canary import Canary, Controller
 from daemon.model.decision import CanarySnapshot
 from daemon.model.gate import WebhookType
+from daemon.model.limit import TrafficLimit
 from daemon.model.resources import Resource
 from daemon.model.revision import CanaryRevision, RevertState
 from daemon.model.rollback_status import Cleanup
+from daemon.model.rollout_steps import Enforcement
 from daemon.model.route import Route, Service
 from daemon.model.steps import Wait
 from daemon.rollouts.cleanup_steps import (
@@ -129,6 +131,14 @@ class RolloutController(Protocol):
 
     def stable_services(self, canary: Canary, /) -> frozenset[Service]:
         """The Services by which requests reach the stable pods."""
+        ...
+
+    def can_stop(self, canary: Canary, /) -> bool:
+        """Whether a limit keeps the weight from rising."""
+        ...
+
+    def enforce(self, canary: Canary, limit: TrafficLimit, weight: float, now: datetime.datetime, /) -> Enforcement:
+        """What keeps the canary within its limit, beyond the gates. It must not keep stable from scaling."""
         ...
 
     # A rollback

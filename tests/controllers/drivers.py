@@ -12,6 +12,8 @@ from tests.support.traffic.traffic_observer import is_ready
 
 ROLLOUT, ROUTE = f"Rollout/{NAME}", f"VirtualService/{NAME}"
 STABLE, CANARY = f"{NAME}-stable", f"{NAME}-canary"
+ANALYSED_STEPS = [{"setWeight": 25}, {"analysis": {"templates": [{"templateName": "smoke"}]}}, {"setWeight": 75}]
+"""Without a pause step. No analysis ends, because no Job runs."""
 
 
 def template(version, app=NAME):
@@ -70,14 +72,19 @@ class Argo:
 
     async def _blue_green(self, release):
         """The analysis after the switch never ends, because no Job runs."""
-        pod = {"spec": {**template("test")["spec"], "restartPolicy": "Never"}}
-        metric = {"name": "smoke", "provider": {"job": {"spec": {"template": pod}}}}
-        await release.create("AnalysisTemplate", "smoke", {"metrics": [metric]})
+        await self._add_analysis(release)
         analysis = {"postPromotionAnalysis": {"templates": [{"templateName": "smoke"}]}}
         services = {"activeService": NAME, "previewService": CANARY}
         return {"blueGreen": services | analysis | {"abortScaleDownDelaySeconds": 5}}
 
+    async def _add_analysis(self, release):
+        pod = {"spec": {**template("test")["spec"], "restartPolicy": "Never"}}
+        metric = {"name": "smoke", "provider": {"job": {"spec": {"template": pod}}}}
+        await release.create("AnalysisTemplate", "smoke", {"metrics": [metric]})
+
     async def _canary(self, release):
+        if self._strategy.get("steps") is ANALYSED_STEPS:
+            await self._add_analysis(release)
         routing, services = {}, {"stableService": STABLE, "canaryService": CANARY}
         for router in self.router.split("+"):
             match router:
@@ -114,7 +121,7 @@ class Argo:
 
     def is_waiting(self, release):
         status = release.status(ROLLOUT)
-        return status.get("phase") == "Paused" or "postPromotionAnalysisRunStatus" in status.get("blueGreen", {})
+        return status.get("phase") == "Paused" or "AnalysisRunStatus" in str(status)
 
     def is_settled(self, release):
         return release.status(ROLLOUT).get("phase") == "Healthy"

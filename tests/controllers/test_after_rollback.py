@@ -4,7 +4,7 @@ import datetime
 
 import pytest
 
-from tests.controllers.drivers import CANARY, ROLLOUT, ROUTE, Argo, Flagger, NoController, template, virtual_service
+from tests.controllers.drivers import CANARY, ROUTE, Argo, Flagger, NoController, template, virtual_service
 from tests.controllers.real_release import NAME, now
 
 CANARY_OBJECT = f"Canary/{NAME}"
@@ -205,7 +205,7 @@ async def test_the_alert_of_a_rollback_pauses_each_fix_of_a_rollout_until_it_end
 
     for fix in ("v3", "v4"):
         await release.driver.deploy(release, fix)
-        await release.until(lambda fix=fix: release.ready(fix) and release.objects[ROLLOUT]["spec"].get("paused"))
+        await release.until(lambda fix=fix: release.ready(fix) and release.driver.is_waiting(release))
         paused_at = now()
         await release.until(lambda at=paused_at: now() - at > datetime.timedelta(seconds=12))
         assert release.percent("v1") >= 75

@@ -17,6 +17,7 @@ from tests.controllers.committed_release import (
     roll_back_and_commit_a_fix,
 )
 from tests.controllers.drivers import (
+    ANALYSED_STEPS,
     CANARY,
     ROLLOUT,
     ROUTE,
@@ -107,7 +108,7 @@ async def test_doctor_finds_the_rule_that_makes_a_commit_of_weight_0_useless(sta
 
 @pytest.mark.parametrize("layout", ["set", "parent"])
 async def test_with_the_advice_of_doctor_a_rollout_keeps_its_weight_and_its_pause(start, layout):
-    release = await start(Argo(spec={"paused": False}), layout)
+    release = await start(Argo(spec={"paused": False}, steps=ANALYSED_STEPS), layout)
     findings = await release.examine()
     await release.record(f"paused-in-git-{layout}", ROLLOUT)
     advice = findings["gitops/undone-weight"]["fix"]
@@ -116,10 +117,9 @@ async def test_with_the_advice_of_doctor_a_rollout_keeps_its_weight_and_its_paus
     await release.deploy("v2")
 
     assert await release.alert("warning") == "alert-pauses"
-    await release.until_status(f"{release.owner} deploys spec.paused; remove spec.paused")
     code, output = await release.run("pause")
     assert (code, f"{release.owner} will undo the pause" in output) == (1, True), output
-    await release.until(lambda: release.objects[ROLLOUT]["spec"].get("paused") is False)
+    await release.until(lambda: release.objects[ROLLOUT]["spec"].get("paused"))
     assert findings["gitops/undone-pause"]["fix"].startswith("remove spec.paused")
     del release.manifests[ROLLOUT]["spec"]["paused"]
     await release.until_synced()

@@ -11,7 +11,7 @@ from tests.controllers.real_release import now
 
 
 def is_paused(release):
-    return release.objects[ROLLOUT]["spec"].get("paused", False)
+    return "pullback.dev/held-at" in release.objects[ROLLOUT]["metadata"]["annotations"]
 
 
 def has_alert_pause(release):
@@ -26,7 +26,8 @@ async def test_the_pause_of_a_person_outlasts_a_warning_but_not_a_rollback(start
     await release.until(lambda: has_alert_pause(release))
     assert await release.alert("warning", status="resolved") == "alert-resolved"
     await release.until(lambda: not has_alert_pause(release))
-    assert is_paused(release)
+    await release.until(lambda: not is_paused(release))
+    assert release.objects[ROLLOUT]["spec"]["paused"]
 
     await release.alert()
 
@@ -43,7 +44,7 @@ async def test_a_new_version_starts_while_a_warning_pauses_the_previous_one(star
 
     await release.deploy("v3")
 
-    assert not is_paused(release)
+    await release.until(lambda: not is_paused(release))
 
 
 async def test_the_route_reaches_zero_while_argo_rollouts_is_down(start):

@@ -14,6 +14,7 @@ from tests.controllers.committed_release import (
     roll_back_and_commit_a_fix,
 )
 from tests.controllers.drivers import (
+    ANALYSED_STEPS,
     CANARY,
     ROLLOUT,
     ROUTE,
@@ -94,7 +95,7 @@ async def test_doctor_finds_the_rule_that_makes_a_commit_of_weight_0_useless(sta
 
 
 async def test_with_the_advice_of_doctor_a_rollout_keeps_its_weight_and_its_pause(start):
-    release = await start(Argo(spec={"paused": False}), has_parent=True)
+    release = await start(Argo(spec={"paused": False}, steps=ANALYSED_STEPS), has_parent=True)
     findings = await release.examine()
     await release.record("paused-in-git", ROLLOUT)
     advice = "\n".join(one["fix"] for one in findings.values())
@@ -104,7 +105,7 @@ async def test_with_the_advice_of_doctor_a_rollout_keeps_its_weight_and_its_paus
     await release.deploy("v2")
 
     assert await release.alert("warning") == "alert-pauses"
-    await release.until_status(f"{release.owner} deploys spec.paused; remove spec.paused")
+    await release.until(lambda: release.objects[ROLLOUT]["spec"].get("paused"))
     del release.manifests[ROLLOUT]["spec"]["paused"]
     await release.commit()
     await release.command("resume", "--alerts")

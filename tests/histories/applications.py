@@ -67,8 +67,21 @@ class Application:
 
     def allow_promotions(self):
         """Without this, the last stage never ends."""
-        annotations = builders.pullback_annotations(profile="quick")
+        self.annotate(profile="quick")
+
+    def annotate(self, **values):
+        annotations = builders.pullback_annotations(**values)
         self.api.patch(self.holder, self.name, self.namespace, {"metadata": {"annotations": annotations}})
+
+    def scale(self, replicas):
+        self.api.patch(*self.stable, self.namespace, {"spec": {"replicas": replicas}}, manager="autoscaler")
+
+    def hurry(self):
+        """What an impatient person does."""
+        if self.has_controller:
+            self.annotate(advance_to="100", advance_by="ann")
+        else:
+            self.set_weight(60, "pipeline")
 
     async def finish(self):
         """What a person does for the promotion."""
@@ -204,8 +217,15 @@ class WithArgoRollouts(Application):
         return self.controller.stable if self.controller is not None else "v1"
 
     def allow_promotions(self):
-        self.controller.promotes = True
-        self.controller.notice_change()
+        self.controller.limit_pause()
+
+    def scale(self, replicas):
+        self.api.patch(ROLLOUTS, self.name, self.namespace, {"spec": {"replicas": replicas}}, manager="autoscaler")
+
+    def hurry(self):
+        """`kubectl argo rollouts promote`."""
+        status = {"status": {"pauseConditions": None}}
+        self.api.patch(ROLLOUTS, self.name, self.namespace, status, subresource="status", manager="kubectl")
 
     async def install(self):
         self.api.create(argo.recorded("rolled back", f"VirtualService/{self.name}", self.namespace))

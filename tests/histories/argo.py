@@ -1,10 +1,11 @@
 """A model of Argo Rollouts with Istio. Its objects and statuses come from a recording of the real controller.
 
-It restores the weight of its step at once, accepts an abort, keeps the pods of an aborted revision for 30 seconds or
-during a pause, and starts no revision during a pause. It can be down, and it can miss an event. If ``promotes`` is set,
-it promotes a revision that has had its weight for 20 seconds, except during a pause.
+It restores the weight of its step at once, accepts an abort, and keeps the pods of an aborted revision for 30 seconds.
+With ``spec.paused``, it scales nothing and starts no revision. It can be down, and it can miss an event. After its
+pause step, it starts the other pods for some seconds, and then promotes the revision.
 """
 
+import datetime
 import functools
 import json
 import re
@@ -42,8 +43,8 @@ class ArgoRollouts:
         self._never_ready = never_ready
         self._loop, self._api, self._namespace = loop, api, namespace
         self._version, self._is_ready, self._aborted_at, self._is_queued = "", False, None, False
-        self._released_at, self._ready_at = None, 0.0
-        self.down_until, self.promotes, self.stable = 0.0, False, "v1"
+        self._released_at, self._complete_at = None, 0.0
+        self.down_until, self.stable = 0.0, "v1"
 
     def install(self):
         """Creates the Rollout with its stable pods. The first release starts with the next pass."""
@@ -76,10 +77,44 @@ class ArgoRollouts:
             self._abort(status, is_paused)
         elif version == self.stable:
             self._set_weight(0)
-        elif self.promotes and self._is_ready and not is_paused and self._loop.time() > self._ready_at + _STEP_SECONDS:
-            self._promote(status)
         else:
             self._set_weight(WEIGHT if self._is_ready else 0)
+            if not is_paused:
+                self._scale_stable(rollout["spec"]["replicas"])
+            if self._is_ready and not is_paused:
+                self._follow_steps(rollout["spec"]["strategy"]["canary"]["steps"][1]["pause"].get("duration"), status)
+
+    def limit_pause(self):
+        """Until then, the pause waits for a person."""
+        patch = [{"op": "add", "path": "/spec/strategy/canary/steps/1/pause/duration", "value": _STEP_SECONDS}]
+        self._api.patch(ROLLOUTS, NAME, self._namespace, patch, manager="pipeline")
+
+    def _scale_stable(self, replicas):
+        if self._api.read(REPLICA_SETS, f"{NAME}-hash-{self.stable}", self._namespace)["spec"]["replicas"] != replicas:
+            self._set_pods(self.stable, replicas)
+
+    def _follow_steps(self, duration, status):
+        index, conditions = status["currentStepIndex"], status.get("pauseConditions")
+        if index == 0:
+            self._set_step(1, [{"reason": "CanaryPauseStep", "startTime": self._timestamp()}])
+        elif index == 1 and not (conditions and self._waits(conditions[0]["startTime"], duration)):
+            self._set_step(2, None)
+            self._complete_at = self._loop.time() + self._loop.random.uniform(3, 6)
+            self._loop.call_at(self._complete_at, self.notice_change)
+        elif index == 2 and self._loop.time() >= self._complete_at:
+            self._promote(status)
+
+    def _waits(self, start, duration):
+        if duration is None:
+            return True
+        left = (datetime.datetime.fromisoformat(start) - self._loop.now()).total_seconds() + duration
+        if 0 < left < 3600:
+            self._loop.call_later(left, self.notice_change)
+        return left > 0
+
+    def _set_step(self, index, conditions):
+        status = {"currentStepIndex": index, "controllerPause": bool(conditions), "pauseConditions": conditions}
+        self._api.patch(ROLLOUTS, NAME, self._namespace, {"status": status}, subresource="status", manager=MANAGER)
 
     def _promote(self, status):
         earlier, self.stable, self._released_at = self.stable, self._version, self._timestamp()
@@ -106,8 +141,7 @@ class ArgoRollouts:
     def _finish_start(self, version):
         if version == self._version and self._aborted_at is None and version not in self._never_ready:
             self._set_pods(version, 1)
-            self._is_ready, self._ready_at = True, self._loop.time()
-            self._loop.call_later(_STEP_SECONDS, self.notice_change)
+            self._is_ready = True
 
     def _abort(self, status, is_paused):
         self._set_weight(0)
@@ -122,6 +156,8 @@ class ArgoRollouts:
         status = recorded(mark, f"Rollout/{NAME}", self._namespace, self._version, self.stable)["status"]
         for condition in status["conditions"]:
             condition["lastTransitionTime"] = condition["lastUpdateTime"] = self._released_at
+        if mark == "released":
+            status |= {"currentStepIndex": 0, "controllerPause": None, "pauseConditions": None}
         patch = {"status": dict.fromkeys(before) | status}
         self._api.patch(ROLLOUTS, NAME, self._namespace, patch, subresource="status", manager=MANAGER)
 

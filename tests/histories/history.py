@@ -11,6 +11,7 @@ from tests.histories.applications import ROUTES, WithArgoRollouts, WithFlaggerCo
 from tests.histories.observer import Observer
 from tests.support.builders import objects as builders
 from tests.support.cluster import daemon_runner
+from tests.support.cluster.scripted_verdicts import HEALTHY, STRUCK, SUSPECT
 
 RECOVERY_SECONDS = 120
 """After the last fault, Pullback has this time to finish its work."""
@@ -23,7 +24,7 @@ class History:
         self._firing, self._labels, self._stable_has_failed = {}, None, False
         self._has_route_faults = self._random.random() < 0.7
         others = [self._replace, self._succeed, self._promote, self._undo_promotion, self._undo_promotion, self._hotfix]
-        self.story = self._random.choice([self._fail] * 7 + others)
+        self.story = self._random.choice([self._fail] * 7 + [self._hold] * 3 + others)
         sequels = [self._fix, self._fix, self._fix_in_vain, self._fix_badly, self._undo]
         sequels += [self._rotate_secret] * 2 * application.has_secret
         sequels += [self._fix_under_alert] * 2 * (application.has_controller or application.is_staged)
@@ -69,6 +70,42 @@ class History:
         await self._sleep(0, 30)
         await self._resolve_all()
         await self._expect(5, lambda: not self.application.pauses(), "the pause ends")
+
+    async def _hold(self):
+        """Restrictions overlap, stable scales, and a person hurries. After the last one, the release ends by itself."""
+        application, observer = self.application, self.observer
+        causes = ["person", "warning", self._random.choice([SUSPECT, STRUCK])]
+        causes = self._random.sample(causes, self._random.randint(1, 2))
+        observer.is_restricted = True
+        for cause in causes:
+            await self._restrict(cause, is_active=True)
+        await self._run.calm.wait()
+        await self._sleep(60, 70)  # a task that has failed often waits for up to a minute
+        is_cut = STRUCK in causes and not isinstance(application, WithArgoRollouts)
+        limit = 0 if is_cut else self._weight()
+        application.allow_promotions()
+        application.scale(7)
+        await self._sleep(0, 10)
+        application.hurry()
+        for cause in causes:
+            await asyncio.sleep(35)
+            if self._weight() > limit or application.stable_version() != "v1":
+                observer.report(18, f"the release has passed its limit of {limit}%")
+            if application.read(*application.stable)["spec"]["replicas"] != 7:
+                observer.report(18, "stable does not scale")
+            observer.owed_weights = {25, 60} if cause == causes[-1] else set()
+            await self._restrict(cause, is_active=False)
+        await self._expect(19, lambda: self._weight() or application.stable_version() != "v1", "the release continues")
+        observer.owed_weights.add(100)
+        await self._expect_promotion()
+
+    async def _restrict(self, cause, *, is_active):
+        if cause == "person":
+            self.application.annotate(paused=str(is_active))
+        elif cause == "warning":
+            await (self._fire(cause) if is_active else self._resolve(cause))
+        else:
+            self._run.verdicts.set(self.application.namespace, cause if is_active else HEALTHY)
 
     async def _replace(self):
         """The next version arrives during the release, and an alert about the earlier one arrives after it."""

@@ -50,6 +50,10 @@ class Observer:
         """The versions that must get no request."""
         self.has_lagging_proxy = False
         """Nothing disturbs the rollback, so the canary's pods must outlive the routes of a slow proxy."""
+        self.is_restricted = False
+        """A pause or a hold lets Pullback lower the weight."""
+        self.owed_weights = set()
+        """The weights of the pipeline that Pullback may give back, because the hold has ended."""
         self._lowered_at = None
 
     async def follow_requests(self):
@@ -103,14 +107,15 @@ class Observer:
             self.report(7, "Pullback has changed other fields of the route")
         if any(sum(one.get("weight", 0) for one in rule["route"]) != 100 for rule in after["spec"]["http"][-1:]):
             self.report(7, "the weights do not add up to 100")
-        if pairs[-1][1] > pairs[-1][0] and not application.is_staged and not _is_requested(before, pairs[-1][1]):
+        is_wanted = _is_requested(before, pairs[-1][1]) or pairs[-1][1] in self.owed_weights
+        if pairs[-1][1] > pairs[-1][0] and not application.is_staged and not is_wanted:
             self.report(1, f"Pullback has raised the weight: {pairs}")
         if any(new > old for old, new in pairs) and self._run.is_known(self.acknowledged_at):
             self.report(1, f"Pullback has raised the traffic during a rollback: {pairs}")
         if any(new < old for old, new in pairs):
             if self._run.is_known(self.stable_down_at):
                 self.report(9, f"Pullback has moved traffic to a stable version without pods: {pairs}")
-            if not application.is_staged and not self.may_roll_back and not application.rollbacks():
+            if not (application.is_staged or self.may_roll_back or self.is_restricted or application.rollbacks()):
                 self.report(4, f"Pullback has lowered the traffic of a healthy canary: {pairs}")
 
     def _check_record(self, before, after):

@@ -33,6 +33,7 @@ from tests.histories.applications import (
 from tests.histories.history import History
 from tests.histories.replicas import Replicas
 from tests.support.cluster.api import CRDS
+from tests.support.cluster.scripted_verdicts import ScriptedVerdicts
 from tests.support.simulation import network as simulation
 
 HISTORIES = 40
@@ -65,7 +66,9 @@ def simulate(seed, folder, histories=HISTORIES):
             aiohttp.ClientSession() as http,
             Flagger(api.url, now=loop.now) as flagger,
         ):
-            return await Run(loop, api, flagger, http, Replicas(loop, api, folder)).play(namespaces)
+            return await Run(loop, api, flagger, http, Replicas(loop, api, folder), ScriptedVerdicts(patched)).play(
+                namespaces
+            )
 
     random.seed(seed)
     with pytest.MonkeyPatch.context() as patched:
@@ -90,7 +93,8 @@ class Run:
     SETTLE_SECONDS = 10
     """After a fault of the cluster, the replicas need this time to observe everything again."""
 
-    def __init__(self, loop, api, flagger, http, replicas):
+    def __init__(self, loop, api, flagger, http, replicas, verdicts):
+        self.verdicts = verdicts
         self.loop, self.api, self.flagger, self.http, self.replicas = loop, api, flagger, http, replicas
         self.calm = asyncio.Event()
         """Set when the faults have ended."""
@@ -225,6 +229,9 @@ def _describe(resource, value):
         **{
             name: status.get(name)
             for name in ("phase", "abort", "readyReplicas", "configDigests", "stableConfigDigests")
+        },
+        **{
+            name: annotations.get(f"pullback.dev/{name}") for name in ("hold", "held-at", "paused-weight", "advance-to")
         },
         "pauses": [name[-4:] for name in annotations if name.startswith("paused-by.")] or None,
         "reason": status["conditions"][-1].get("reason")

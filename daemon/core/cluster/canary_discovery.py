@@ -123,6 +123,10 @@ class CanaryDiscovery:
         with self._updates.change(canary.namespace):
             self._request_rebuild(self._outdated & self._routes_of.get(canary, set()))
 
+    def find_canaries(self, service: Service) -> set[CanaryRef]:
+        """Those that use the Service for one of their versions."""
+        return {self._canary_of[ref] for ref in self._by_service.get(service, ()) if ref in self._canary_of}
+
     def rule(self, namespace: str, name: str) -> ServiceSubsets | None:
         """Returns the latest version of a DestinationRule."""
         return self._rules.get((namespace, name))
@@ -385,7 +389,8 @@ class CanaryDiscovery:
         that leaves only the canary in its route is a raise, and the stable backend stays the same.
         """
         if backends.has_stable:
-            used = [Backend(*one) for one in discovery.possible_subset_services(backends) if self._is_used(one)]
+            named = discovery.possible_subset_services(backends)
+            used = [Backend(*one) for one in named if self._is_used(one) or self._selects_only_stable(one, backends)]
             return discovery.with_stable(backends, [*backends.stable, *used]) if used else backends
         possible = discovery.possible_stable_services(backends)
         found = next((one for one in possible if self._is_used(one)), None)
@@ -394,6 +399,14 @@ class CanaryDiscovery:
         if held is None or held.explicit_backends is None:
             return backends
         return discovery.with_stable(backends, held.explicit_backends.stable)
+
+    def _selects_only_stable(self, service: Service, backends: CanaryBackends) -> bool:
+        """A rule that cannot name a subset needs such a Service. Otherwise it reaches both versions."""
+        spec = self._store.services(service[0]).get(service[1])
+        if spec is None:
+            return False
+        stable, canary = (self._find_workload(backends, "", stable=one) for one in (True, False))
+        return stable is not None and spec.selects(stable.labels) and not (canary and spec.selects(canary.labels))
 
     def _is_used(self, service: Service) -> bool:
         reaching = self._store.routes_to(CanaryBackends(service[0], shared=frozenset({service})))

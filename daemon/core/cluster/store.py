@@ -9,7 +9,7 @@ import dataclasses
 import functools
 import weakref
 from collections import defaultdict
-from collections.abc import Awaitable, Callable, Iterator, Mapping
+from collections.abc import Awaitable, Callable, Iterator, Mapping, Sequence
 from typing import Protocol, TypeVar
 
 from daemon import errors, ownership, protocols
@@ -21,7 +21,12 @@ from daemon.core.cluster.canary_discovery import CanaryDiscovery
 from daemon.core.cluster.indexes import discard
 from daemon.core.cluster.policy import _way_back
 from daemon.core.cluster.policy.discovery import has_same_declaration
-from daemon.core.cluster.policy.empty_routes import Destinations, is_stable_empty, keep_earlier_labels
+from daemon.core.cluster.policy.empty_routes import (
+    Destinations,
+    is_stable_empty,
+    keep_earlier_labels,
+    lacks_stable_port,
+)
 from daemon.core.cluster.policy.replica_canaries import find_declaration
 from daemon.core.cluster.replica_discovery import ReplicaDiscovery
 from daemon.core.correlation.canary_identity import identify
@@ -224,13 +229,19 @@ class Store(ClusterCache):
         if service != self.services(service.namespace).get(service.name):
             self._routes.set_service(service.namespace, service.name, service)
             self._by_replicas.object_changed(SERVICES.kind, service.namespace, service.name, service.declared_workloads)
-            if service.is_redirected:
-                with self.updates.change(service.namespace):
-                    self.updates.add(self._service_changed, [(service.namespace, service.name)])
+            self._service_spec_changed((service.namespace, service.name), is_redirected=service.is_redirected)
 
     def drop_service(self, namespace: str, name: str) -> None:
         self._routes.set_service(namespace, name, None)
         self._by_replicas.object_changed(SERVICES.kind, namespace, name, None)
+        self._service_spec_changed((namespace, name), is_redirected=False)
+
+    def _service_spec_changed(self, service: Service, *, is_redirected: bool) -> None:
+        with self.updates.change(service[0]):
+            self.discovery.services_changed([service])
+            self.updates.add(self.notify, self.discovery.find_canaries(service))
+            if is_redirected:
+                self.updates.add(self._service_changed, [service])
 
     def put_route(self, route: Route) -> None:
         known = self._routes.get(route.ref)
@@ -260,17 +271,25 @@ class Store(ClusterCache):
         backends = canary.backends
         both = dataclasses.replace(backends, shared=backends.shared | {one.key for one in backends.stable})
         routes = [route for route in self.routes_to(both) if ownership.has_consent(route, both, self.grants)]
-        return Destinations(canary, routes, self.workloads(canary.workload_namespace), self.discovery.subsets(backends))
+        return self._follow(canary, routes)
 
     def reachable_stable(self, canary: Canary) -> Workload | None:
-        """The stable workload for a decision to move requests: pods that its subset excludes do not count as ready."""
+        """The stable workload for a decision to move requests: pods that its routes cannot reach are not ready."""
         stable = self.stable_workload(canary)
-        if stable is None or not stable.ready_replicas or canary.has_controller or not canary.subset_label_names:
+        if stable is None or not stable.ready_replicas or canary.has_controller or canary.is_by_replicas:
             return stable
-        state = Destinations(canary, (), self.workloads(stable.namespace), self.discovery.subsets(canary.backends))
-        return (
-            dataclasses.replace(stable, ready_replicas=0, is_outside_subset=True) if is_stable_empty(state) else stable
-        )
+        state = self._follow(canary, self.own_routes(canary))
+        if is_stable_empty(state) or lacks_stable_port(state, self.services(stable.namespace)):
+            return dataclasses.replace(stable, ready_replicas=0, is_outside_subset=True)
+        return stable
+
+    def _follow(self, canary: Canary, routes: Sequence[Route]) -> Destinations:
+        """A controller writes the selectors of its Services itself."""
+        stable = () if canary.has_controller else canary.backends.stable
+        services = (self.services(one.namespace).get(one.service) for one in stable)
+        selectors = {(one.namespace, one.name): one.selector for one in services if one is not None}
+        workloads = self.workloads(canary.workload_namespace)
+        return Destinations(canary, routes, workloads, self.discovery.subsets(canary.backends), selectors)
 
     def put_rule(self, rule: ServiceSubsets) -> bool:
         """Returns False for a DestinationRule of another namespace than the Service's. It has no effect."""

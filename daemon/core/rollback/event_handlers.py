@@ -5,7 +5,6 @@ from typing import Protocol
 
 from daemon import protocols
 from daemon.core.cluster.store import Store
-from daemon.core.rollback.policy import _lasting_pause
 from daemon.core.rollback.reconcile_state import ReconcileStates
 from daemon.model.canary import CanaryRef
 
@@ -73,6 +72,4 @@ class EventHandlers:
         canary = self._store.canary(ref)
         if canary is None:
             return False
-        if _lasting_pause.find_changes(canary, self._store.records(ref)):
-            return True
         return bool(canary.resolved_alerts) or len(canary.alert_pauses) > len(canary.active_alert_pauses)

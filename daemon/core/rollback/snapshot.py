@@ -8,7 +8,14 @@ from collections.abc import Mapping, Sequence
 
 from daemon import ownership, protocols
 from daemon.compat.live_reads import RELEASE_PROPAGATION_SECONDS  # noqa: F401 - also importable from this module
-from daemon.core.cluster.policy.revisions import can_revert, find_current, find_traffic_end, is_finishing
+from daemon.core.cluster.policy.discovery import is_new_version
+from daemon.core.cluster.policy.revisions import (
+    can_revert,
+    find_by_template,
+    find_current,
+    find_traffic_end,
+    is_finishing,
+)
 from daemon.core.cluster.store import Store
 from daemon.core.cluster.unreadable_objects import UnreadableObjects
 from daemon.core.correlation.canary_index import CorrelationResult
@@ -17,10 +24,13 @@ from daemon.core.rollback import rollback_tracking
 from daemon.core.rollback.policy import _succession, correction_rate, messages, preconditions, rollback_plan
 from daemon.core.rollback.policy.active_rollback import ActiveRollback
 from daemon.core.rollback.reconcile_state import ReconcileState
+from daemon.limit.restrictions import LimitFacts
+from daemon.limit.traffic_limit import find_limit
 from daemon.model.alert import Alert
 from daemon.model.canary import PRIMARY_CHANGING, Canary, CanaryPhase, CanaryRef
 from daemon.model.decision import CanarySnapshot, Reason, RollbackLimits, RollbackRequest
 from daemon.model.gate import GateProfile, PromotionPolicy
+from daemon.model.limit import TrafficLimit
 from daemon.model.resources import FLAGGER_CANARY
 from daemon.model.revision import CanaryRevision
 from daemon.model.rollback import Rollback
@@ -218,6 +228,33 @@ class SnapshotBuilder:
         reported = controller_of(canary).reported_weight(canary)
         read = percent(status for status in statuses if any(path.weighted for path in status.paths))
         return (read or None) if reported is None else max(read, reported)
+
+    def limit(self, canary: Canary, state: ReconcileState | None = None) -> TrafficLimit:
+        """How much traffic the canary may have now (invariant 18). ``state`` knows a rollback before its record."""
+        workload, stable = self._store.workload(canary), self._store.reachable_stable(canary)
+        differs = workload is not None and (stable is None or is_new_version(workload, stable))
+        facts = LimitFacts(
+            canary=canary,
+            weight=self.weight(canary),
+            rollback=self.active_rollback(canary, state),
+            profile=self._profiles.get(canary.profile or "default"),
+            record=self.template_record(canary),
+            stable=stable,
+            is_new_version=canary.is_under_analysis if canary.has_controller else differs,
+            is_finishing=self.is_finishing(canary),
+            dry_run=self._dry_run,
+        )
+        return find_limit(facts)
+
+    def template_record(self, canary: Canary) -> CanaryRevision | None:
+        """The record of the workload's pod template. A controller can still name the previous revision."""
+        workload = self._store.workload(canary)
+        return find_by_template(self._store.revisions(canary.ref), workload.template_hash if workload else "")
+
+    def weight_steps(self, canary: Canary) -> tuple[float, ...]:
+        """The weights that the controller or the stage driver sets."""
+        profile = self._profiles.get(canary.profile or "default")
+        return tuple(one.weight for one in profile.stages) if canary.stage_driven and profile else canary.weight_steps
 
     def is_finishing(self, canary: Canary) -> bool:
         """Whether the stable Deployment takes over the version of a canary without a controller."""

@@ -5,6 +5,7 @@ import asyncio
 from daemon import protocols
 from daemon.compat.live_reads import had_no_reader
 from daemon.core.cluster.record_updater import RecordUpdater
+from daemon.core.cluster.route_writer import RouteWriter
 from daemon.core.cluster.store import Store
 from daemon.core.leader.election import Leadership
 from daemon.core.rollback.live_reader import LiveReader
@@ -39,7 +40,7 @@ class RouteRestoreTask:
         self._live = live
         self._snapshots = snapshots
         self._recorder = recorder
-        self._routes = routes
+        self._writer = RouteWriter(store, routes)
         self._clock = clock
 
     def concerns(self, ref: CanaryRef) -> bool:
@@ -57,7 +58,8 @@ class RouteRestoreTask:
     def _find_due(self, ref: CanaryRef) -> tuple[Rollback, ...]:
         canary = self._store.canary(ref)
         workload = self._store.workload(canary) if canary is not None else None
-        return policy.find_restorable(canary, workload, self._store.records(ref))
+        due = policy.find_restorable(canary, workload, self._store.records(ref))
+        return () if canary is not None and due and self._snapshots.limit(canary).keeps_opt_in_closed else due
 
     async def _restore(self, canary: Canary, record: Rollback, leadership: Leadership) -> None:
         """Skips routes that a controller has created, because the controller writes them for each revision."""
@@ -66,7 +68,7 @@ class RouteRestoreTask:
         restored = []
         for patch in self._snapshots.plan_restorations(canary, originals):
             leadership.check()
-            await self._store.put_answer(self._routes.write(patch, canary.backends))
+            await self._writer.restore([patch], canary.backends)
             restored.append(str(patch.route))
         result = f"restored: {', '.join(restored)}" if restored else "nothing was left to restore"
         text = f"revision {canary.revision} has pods; {result}"

@@ -15,6 +15,7 @@ from daemon.features.gates.policy import gate_rules, stages
 from daemon.model.canary import Canary, Workload
 from daemon.model.decision import CanarySnapshot, Decision, GateSnapshot
 from daemon.model.gate import CheckResult, CheckState, CheckStatus, CheckTarget, GateProfile, WebhookType
+from daemon.model.limit import TrafficLimit
 from daemon.model.revision import CanaryRevision
 from daemon.rollouts.controllers import controller_of
 
@@ -92,7 +93,11 @@ class GateContext:
             clock_tolerance=self._limits.clock_tolerance,
             is_revert=self._is_revert(canary),
             skips_other_version=revisions.skips_other_version(canary, self._store.workload(canary)),
+            limit=self.limit(canary),
         )
+
+    def limit(self, canary: Canary) -> TrafficLimit:
+        return self._snapshots.limit(canary, self._states.get(canary.ref))
 
     def is_current(self, canary: Canary) -> bool:
         """Whether the cached objects of the canary are up to date."""
@@ -134,7 +139,7 @@ class GateContext:
         uses_gates = controller_of(canary).traits.uses_gates and not (canary.skips_gates or self._limits.are_assumed)
         if not uses_gates or profile is None or record is None or weight is None or record.is_ended:
             return None
-        soak = stages.find_soak(profile.stages, record.weights, weight, self._clock.now())
+        soak = stages.find_served_soak(canary, profile, record, weight, self._clock.now())
         if soak is None:
             return None
         return {

@@ -11,12 +11,11 @@ from collections.abc import Iterable, Mapping, Sequence
 from daemon.core.cluster.policy import revisions
 from daemon.core.cluster.policy.revisions import has_taken_over
 from daemon.features.history.policy.annotations import advance_value
-from daemon.model import annotations
 from daemon.model.canary import Canary, Workload
 from daemon.model.gate import ACCEPTANCE_GATES, CheckState, CheckStatus, GateProfile, WebhookType
 from daemon.model.revision import CanaryRevision, Finish, RevisionPhase, newest
 from daemon.model.rollback import Rollback
-from daemon.model.route import PatchOperation, Route, RoutePatch, RouteRef, is_last_writer
+from daemon.model.route import Route, is_last_writer
 from daemon.model.steps import RestoreReplicas, ScaleCanaryToZero, Wait
 from daemon.model.weights import FULL_PERCENT, is_same_weight
 
@@ -90,11 +89,10 @@ class StageInput:
     restarts: bool = False
     finishing: bool = False
     hold: str = ""
-    """Why the weight must not rise, if no person has paused the canary."""
     awaits_pods: bool = False
     """``rollback`` is that of an earlier revision, whose pods are not replaced yet."""
     limit: float | None = None
-    """See ``find_limit``."""
+    """Only ``legacy.stage_plan`` reads this field and ``hold``."""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
@@ -114,27 +112,6 @@ class CheckHealth:
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
-class RecordPausedWeight:
-    """Store the weight of a paused canary. ``None`` removes it after the pause."""
-
-    weight: float | None
-
-
-@dataclasses.dataclass(frozen=True, slots=True)
-class RestorePausedWeight:
-    """Set a paused canary back to its stored weight, because another client has raised it."""
-
-    weight: float
-
-
-@dataclasses.dataclass(frozen=True, slots=True)
-class EnforceStage:
-    """Set the weight back to that of the present stage, because another client has raised it."""
-
-    weight: float
-
-
-@dataclasses.dataclass(frozen=True, slots=True)
 class RestartStages:
     """Set the weight to 0, because a new revision starts with the first stage."""
 
@@ -151,19 +128,15 @@ class StartRollback:
     detail: str
 
 
-StageStep = (
-    Wait | AskGates | CheckHealth | RecordPausedWeight | RestorePausedWeight | RestartStages | RemoveAdvance
-    | StartRollback | EnforceStage
-)  # fmt: skip
+NextStep = Wait | AskGates | CheckHealth | RestartStages | RemoveAdvance | StartRollback
 
 
-def is_relevant(canary: Canary, checked: frozenset[WebhookType]) -> bool:
+def has_steps(canary: Canary, checked: frozenset[WebhookType]) -> bool:
     """Whether there can be a step for this canary. ``checked`` are the gates for which its profile has checks."""
     if canary.has_controller or canary.deleting or canary.is_removed or canary.is_by_replicas:
         return False
     is_requested = canary.stage_driven or canary.advance_request is not None
-    is_held = canary.paused or canary.paused_weight is not None or bool(canary.active_alert_pauses)
-    return is_requested or is_held or bool(checked)
+    return is_requested or bool(checked)
 
 
 def must_restart(
@@ -206,25 +179,13 @@ def is_zeroed_by_other_replica(
     A replica writes the routes of a rollback first. Its record can follow much later. Before the first stage, only
     ``has_lost_opt_in`` shows this write: the revision had opt-in rules, and has none now.
     """
-    revision, staged = canary.staged_weight or ("", 0.0)
-    had_traffic = has_lost_opt_in or (revision == canary.revision and staged)
-    if not had_traffic or not is_last_writer(routes):
+    if not (has_lost_opt_in or canary.reached_stage) or not is_last_writer(routes):
         return False
     ends = (one.timeline.completed_at or now for one in records if one.revision == canary.revision and not one.dry_run)
     return all(now - end > RECORD_PATIENCE for end in ends)
 
 
-def add_staged_weight(patch: RoutePatch, canary: Canary, weight: float) -> RoutePatch:
-    """Names the revision in the same write as its weight, so that every later leader can tell whose weight it is."""
-    if not canary.stage_driven or patch.route != RouteRef(
-        canary.object_kind.kind, canary.ref.namespace, canary.ref.name
-    ):
-        return patch
-    mark = PatchOperation("add", annotations.json_pointer(annotations.STAGED_WEIGHT), f"{canary.revision} {weight:g}")
-    return dataclasses.replace(patch, operations=(*patch.operations, mark))
-
-
-def plan_stage(state: StageInput) -> StageStep:
+def plan_step(state: StageInput) -> NextStep:
     """The next step."""
     canary, weight = state.canary, state.weight
     if canary.has_controller:
@@ -237,53 +198,10 @@ def plan_stage(state: StageInput) -> StageStep:
         return Wait("the known state of the canary is outdated, or its weight is unknown")
     if canary.stage_driven and state.restarts and not is_same_weight(weight, 0):
         return RestartStages()
-    if state.limit is not None and weight > state.limit and not is_same_weight(weight, state.limit):
-        return EnforceStage(state.limit)
-    return _plan_pause(canary, weight, is_held=canary.paused or bool(state.hold)) or _plan_running(state, weight)
+    return _plan_running(state, weight)
 
 
-def find_limit(state: StageInput, stable: Workload | None) -> float | None:
-    """The highest weight that the gates have allowed, if the profile enforces it."""
-    canary = state.canary
-    if not canary.stage_driven or state.profile is None or not state.profile.enforce or not canary.revision:
-        return None
-    if state.finishing or canary.is_way_back or (stable is not None and not stable.can_serve):
-        return None  # invariants 9 and 15
-    revision, staged = canary.staged_weight or ("", 0.0)
-    return staged if revision == canary.revision else 0.0
-
-
-def describe_hold(state: StageInput, failures: CheckFailures | None, stable: Workload | None) -> str:
-    """The alert or the failed check that holds the weight against other clients, as a pause does. Empty if none does.
-
-    A critical alert that has outlived its rollback holds only the stage driver: a person can have released it as wrong.
-    """
-    canary = state.canary
-    if state.finishing or not canary.is_under_analysis or (stable is not None and not stable.can_serve):
-        return ""  # invariant 9
-    for pause in canary.active_alert_pauses:
-        if canary.stage_driven or pause.revision == canary.revision:
-            return f"{pause.alertname} fires"
-    held = canary.paused_weight if canary.paused_weight is not None else state.weight
-    failed = list(failures.at(canary.revision, held or 0.0).counts) if failures is not None else []
-    # Unlike the count of failures, the record outlives a change of the leader.
-    gates = state.checked.intersection(ACCEPTANCE_GATES) - state.accepted
-    recorded = state.record.checks if state.record is not None else ()
-    failed += [one.name for one in recorded if one.gate in gates and one.state is CheckState.FAILED]
-    return f"the check {failed[0]} has failed" if failed else ""
-
-
-def _plan_pause(canary: Canary, weight: float, *, is_held: bool) -> StageStep | None:
-    if not is_held:
-        return None if canary.paused_weight is None else RecordPausedWeight(None)
-    if canary.paused_weight is None:
-        return RecordPausedWeight(weight)
-    if weight > canary.paused_weight and not is_same_weight(weight, canary.paused_weight):
-        return RestorePausedWeight(canary.paused_weight)
-    return None
-
-
-def _plan_running(state: StageInput, weight: float) -> StageStep:
+def _plan_running(state: StageInput, weight: float) -> NextStep:
     workload = state.workload
     if workload is not None and workload.has_status and not workload.ready_replicas:
         return Wait(f"no pod of {workload.name} is ready")
@@ -294,7 +212,7 @@ def _plan_running(state: StageInput, weight: float) -> StageStep:
     return _plan_next_stage(state, weight) if state.canary.stage_driven else _plan_advance(state, weight)
 
 
-def _plan_next_stage(state: StageInput, weight: float) -> StageStep:
+def _plan_next_stage(state: StageInput, weight: float) -> NextStep:
     canary, profile = state.canary, state.profile
     if profile is None:
         return Wait(f"gates.profiles has no profile {canary.profile!r}")
@@ -330,7 +248,7 @@ def _health_gates(state: StageInput, weight: float) -> tuple[WebhookType, ...]:
     return left if is_same_weight(weight, 0) else (*left, WebhookType.ROLLOUT)
 
 
-def _plan_advance(state: StageInput, weight: float) -> StageStep:
+def _plan_advance(state: StageInput, weight: float) -> NextStep:
     canary, advance = state.canary, state.canary.advance_request
     if advance is None:
         return _plan_checks(state, weight)
@@ -343,7 +261,7 @@ def _plan_advance(state: StageInput, weight: float) -> StageStep:
     return _plan_increase(state, weight, advance.weight, WebhookType.CONFIRM_TRAFFIC_INCREASE)
 
 
-def _plan_checks(state: StageInput, weight: float) -> StageStep:
+def _plan_checks(state: StageInput, weight: float) -> NextStep:
     """If people or a pipeline change the weight, the checks of the profile still count."""
     gates = tuple(gate for gate in _health_gates(state, weight) if gate in state.checked)
     return CheckHealth(gates) if gates else Wait("the profile has no more checks for this canary")
@@ -380,6 +298,7 @@ class FinishInput:
     fresh: bool
     needed_pods: str = ""
     """Why the canary must keep its pods."""
+    keeps_opt_in_closed: bool = False
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
@@ -417,7 +336,7 @@ def plan_finish(state: FinishInput) -> FinishStep:
     if state.rollback is not None:
         return Wait(f"Rollback {state.rollback} is active")
     if state.finished is not None and state.finished.finish is not None:
-        return _plan_restore(canary, state.finished, state.finished.finish, workload)
+        return _plan_restore(state, state.finished, state.finished.finish, workload)
     if record is None:
         return Wait("the revision has no record yet")
     if record.finish is not None:
@@ -444,11 +363,11 @@ def _plan_completion(state: FinishInput, record: CanaryRevision, finish: Finish,
     return Wait("finished")
 
 
-def _plan_restore(canary: Canary, finished: CanaryRevision, finish: Finish, workload: Workload) -> FinishStep:
+def _plan_restore(state: FinishInput, finished: CanaryRevision, finish: Finish, workload: Workload) -> FinishStep:
     if not workload.replicas and finish.scaled_from:
-        return RestoreReplicas(canary.ref, workload, finish.scaled_from)
+        return RestoreReplicas(state.canary.ref, workload, finish.scaled_from)
     if not workload.ready_replicas or workload.pending_rollout:
         # Ready pods can still run the finished revision. ``helm upgrade`` applies the routes after the Deployments, and
         # a write between them causes a conflict.
         return Wait(f"the next revision is not ready: {workload.pending_rollout or 'no pod is ready'}")
-    return RestoreOptInRules(finished)
+    return Wait("the next revision awaits its checks") if state.keeps_opt_in_closed else RestoreOptInRules(finished)

@@ -4,6 +4,7 @@ Leader tasks. Each pass starts from the current routes and the revision record, 
 change of the leader. A write fails if a route has changed since it was read, for example because of a rollback.
 """
 
+import contextlib
 import dataclasses
 import datetime
 from collections.abc import Awaitable, Callable, Iterable
@@ -11,9 +12,10 @@ from collections.abc import Awaitable, Callable, Iterable
 from daemon import errors, protocols
 from daemon.compat import _old_calls
 from daemon.compat.live_reads import had_no_reader
-from daemon.concurrency.ranks import Rank, ranked
+from daemon.concurrency.ranks import Rank
 from daemon.core.cluster.policy import discovery, revisions
 from daemon.core.cluster.record_updater import RevisionUpdater
+from daemon.core.cluster.route_writer import RouteWriter
 from daemon.core.cluster.store import Store
 from daemon.core.leader.election import Leadership
 from daemon.core.rollback.live_reader import LiveReader
@@ -30,10 +32,8 @@ from daemon.features.stage_driver.policy import (
     AskGates,
     CheckFailures,
     CheckHealth,
-    RecordPausedWeight,
     RemoveAdvance,
     RestartStages,
-    RestorePausedWeight,
     StageInput,
     StartRollback,
 )
@@ -41,11 +41,11 @@ from daemon.model import steps
 from daemon.model._field_owner import MANAGERS, FieldOwner
 from daemon.model.canary import Canary, CanaryRef
 from daemon.model.decision import Reason
-from daemon.model.gate import ACCEPTANCE_GATES, ENFORCED_STAGE, WebhookType
+from daemon.model.gate import ACCEPTANCE_GATES, WebhookType
 from daemon.model.revision import CanaryRevision, EntryKind, Finish, TimelineEntry
 from daemon.model.rollback import NewRollback, Rollback, Trigger
 from daemon.model.route import CanaryBackends, Route, describe_needed_pods
-from daemon.model.weights import is_same_weight
+from daemon.model.weights import exceeds, is_same_weight
 from daemon.routing import routes
 
 STAGE_DRIVER = "pullback stage driver"
@@ -94,7 +94,7 @@ class StageDriver:
         self._gates = gates
         self._live = live
         self._context = gates.context
-        self._routes = routes
+        self._writer = RouteWriter(store, routes)
         self._canaries = canaries
         self._rollback_client = rollback_client
         self._revision_recorder = revision_recorder
@@ -117,11 +117,11 @@ class StageDriver:
             self._accepted.pop(ref, None)
             self._increases.pop(ref, None)
             self._zeroed.pop(ref, None)
-        return canary is not None and policy.is_relevant(canary, self._gates_with_checks(canary))
+        return canary is not None and policy.has_steps(canary, self._gates_with_checks(canary))
 
     async def work(self, ref: CanaryRef, leadership: Leadership) -> float | None:
         canary = self._store.canary(ref)
-        if canary is None or not policy.is_relevant(canary, self._gates_with_checks(canary)):
+        if canary is None or not policy.has_steps(canary, self._gates_with_checks(canary)):
             return None
         weight = self._snapshots.weight(canary)
         state = self._build_input(canary, weight, leadership)
@@ -130,17 +130,6 @@ class StageDriver:
                 await self._increase(state, step, leadership)
             case CheckHealth(health):
                 await self._is_healthy(canary, weight or 0.0, health)
-            case RecordPausedWeight(held):
-                leadership.check()
-                await self._store.put_answer(self._canaries.save_paused_weight(canary, held))
-            case RestorePausedWeight(held):
-                leadership.check()
-                await self._set_weight(canary, weight, held)
-                paused = f"the canary is paused by {canary.paused_by or 'a person'}"
-                self._record_reset(canary, weight or 0.0, held, paused if canary.paused else state.hold)
-            case policy.EnforceStage(limit):
-                leadership.check()
-                await self._enforce(canary, weight or 0.0, limit)
             case RestartStages():
                 self._failures.pop(ref, None)  # earlier failures must not count in the restarted stages
                 leadership.check()
@@ -164,26 +153,25 @@ class StageDriver:
             await self._is_healthy(canary, weight, step.health)
             and await self._will_last(canary, weight, step.weight)
             and await self._are_open(canary, step.gates)
+            and self._is_within_limit(canary.ref, step.weight)
         ):
             leadership.check()
             self._increases[canary.ref] = leadership, (canary.revision, step.weight)
             await self._set_weight(canary, state.weight, step.weight)
 
-    async def _enforce(self, canary: Canary, weight: float, limit: float) -> None:
-        await self._set_weight(canary, weight, limit)
-        if self._snapshots.weight(canary) != weight:
-            text = f"{weight:g}% was set back to {limit:g}%: the profile enforces its soak times and its approval"
-            entry = TimelineEntry(self._clock.now(), EntryKind.ACTION, ENFORCED_STAGE, text)
-            self._revision_recorder.add_entries(canary.ref, CURRENT_REVISION, PendingEntries(entries=(entry,)))
+    def _is_within_limit(self, ref: CanaryRef, weight: float) -> bool:
+        """The weight that an ended restriction has kept must be gone, or the next restriction would return to it."""
+        canary = self._store.canary(ref)
+        return canary is not None and canary.paused_weight is None and self._context.limit(canary).permits_stage(weight)
 
-    async def _plan(self, state: StageInput, leadership: Leadership) -> policy.StageStep:
-        """A step that stores or ends a limit needs a live read (invariant 17). For an increase, the gate takes it."""
-        step = policy.plan_stage(state)
-        if not isinstance(step, RecordPausedWeight | RemoveAdvance):
+    async def _plan(self, state: StageInput, leadership: Leadership) -> policy.NextStep:
+        """The end of a request needs a live read (invariant 17). For an increase, the gate takes it."""
+        step = policy.plan_step(state)
+        if not isinstance(step, RemoveAdvance):
             return step
         await self._live.read(state.canary.ref)
         canary = self._store.canary(state.canary.ref)
-        latest = canary and policy.plan_stage(self._build_input(canary, self._snapshots.weight(canary), leadership))
+        latest = canary and policy.plan_step(self._build_input(canary, self._snapshots.weight(canary), leadership))
         return step if latest == step else steps.Wait("the canary has just changed")
 
     def _awaits_record(self, canary: Canary, weight: float | None) -> bool:
@@ -229,9 +217,7 @@ class StageDriver:
         if canary.staged_weight is not None and is_same_weight(canary.staged_weight[1], weight or 0.0):
             increase = canary.staged_weight
         restarts = policy.must_restart(state, self._store.revisions(canary.ref), stable, increase)
-        hold = "" if self._dry_run else policy.describe_hold(state, self._failures.get(canary.ref), stable)
-        limit = None if self._dry_run else policy.find_limit(state, stable)
-        return dataclasses.replace(state, restarts=restarts, hold=hold, limit=limit)
+        return dataclasses.replace(state, restarts=restarts)
 
     def _awaits_pods(self, canary: Canary) -> bool:
         revisions = {one.revision for one in self._store.records(canary.ref) if one.is_active}
@@ -269,12 +255,11 @@ class StageDriver:
     async def _will_last(self, canary: Canary, current: float, weight: float) -> bool:
         """Names a GitOps object that undoes the weight in the timeline. If it cannot be read, its last write counts."""
         owners = await self._find_owners(canary, self._store.own_routes(canary)) if self._find_owners else []
-        revision, staged = canary.staged_weight or ("", 0.0)
-        is_lowered = revision == canary.revision and staged > current and not is_same_weight(staged, current)
+        staged = canary.reached_stage
         for route, owner in owners:
             if owner.undoes:
                 text = f"{weight:g}% is not set: {owner.describe('it')}"
-            elif is_lowered and any(writer in MANAGERS for writer in route.writers[:1]):
+            elif exceeds(staged, current) and any(writer in MANAGERS for writer in route.writers[:1]):
                 text = f"{owner.owner} has set the weight back from {staged:g}% to {current:g}%"
             else:
                 continue
@@ -304,12 +289,8 @@ class StageDriver:
         planned = [patch for patch in patches if patch is not None]
         if not planned:
             raise errors.Rejected(f"no route of {canary.ref} splits traffic by weight between stable and canary")
-        if self._dry_run:
-            return
-        for patch in planned:
-            marked = policy.add_staged_weight(patch, latest, weight)
-            with ranked(Rank.TRAFFIC if weight < (expected or 0.0) else Rank.PROGRESS):
-                await self._store.put_answer(self._routes.write(marked, latest.backends))
+        if not self._dry_run:
+            await self._writer.set_weight(latest, planned, weight, Rank.PROGRESS if weight else Rank.TRAFFIC)
 
     async def _start_rollback(self, canary: Canary, detail: str) -> None:
         # If a person releases the rollback, the count starts again.
@@ -374,7 +355,7 @@ class FinishTask:
         self._context = context
         self._live = live
         self._recorder = recorder
-        self._routes = routes
+        self._writer = RouteWriter(store, routes)
         self._workloads = workloads
         self._clock = clock
         self._dry_run = dry_run
@@ -428,6 +409,7 @@ class FinishTask:
             needed_pods=describe_needed_pods(self._snapshots.route_statuses(canary)),
             rollback=self._context.active_rollback(canary),
             fresh=self._context.is_current(canary),
+            keeps_opt_in_closed=self._context.limit(canary).keeps_opt_in_closed,
         )
 
     def _find_finished(self, canary: Canary) -> CanaryRevision | None:
@@ -449,9 +431,7 @@ class FinishTask:
             return dataclasses.replace(latest, finish=dataclasses.replace(finish, at=self._clock.now(), originals=kept))
 
         await self._recorder.update(canary.ref, record.name, change)
-        for patch in patches:
-            with ranked(Rank.TRAFFIC):
-                await self._store.put_answer(self._routes.write(patch, canary.backends))
+        await self._writer.close(patches, canary.backends)
 
     async def _record_replicas(self, record: CanaryRevision, replicas: int) -> None:
         def change(latest: CanaryRevision) -> CanaryRevision:
@@ -470,10 +450,8 @@ class FinishTask:
             backends = _add_replaced_backends(canary.backends, routes.undo_rollback(route, originals))
             patch = routes.plan_restore(route, backends, originals)
             if patch is not None:
-                try:
-                    await self._store.put_answer(self._routes.write(patch, backends))
-                except (errors.NotFound, errors.Rejected):
-                    continue  # a deleted route, or a refused write, does not concern the other routes
+                with contextlib.suppress(errors.Rejected):  # a refused write does not concern the other routes
+                    await self._writer.restore([patch], backends)
         await self._recorder.update(canary.ref, finished.name, lambda latest: dataclasses.replace(latest, finish=None))
 
 

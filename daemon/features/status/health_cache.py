@@ -142,7 +142,8 @@ class HealthReader:
             if missing := _succession.describe_missing_pods(earlier, canary, *workloads):
                 return canary_health.describe_held_fix(canary, earlier, weight, missing)
         record = self._gates.context.record(canary)
-        health = add_verdict(health, canary, weight, record.detection if record is not None else None)
+        limit = self._gates.context.limit(canary) if canary.is_under_analysis else None
+        health = add_verdict(health, canary, weight, record.detection if record is not None else None, limit)
         health = canary_health.add_empty_routes(health, find_empty(self._store.destinations(canary)))
         return health if self._protection is None else add_protection(health, canary, weight, self._protection(canary))
 
@@ -162,9 +163,7 @@ class HealthReader:
             first = self._gates.preview(WebhookType.CONFIRM_ROLLOUT, canary)
             if not first.opened:
                 return first
-        steps = canary.weight_steps
-        if canary.stage_driven and profile is not None:
-            steps = tuple(one.weight for one in profile.stages)
+        steps = self._snapshots.weight_steps(canary)
         is_last = bool(steps) and stages.next_step_weight(steps, weight) >= FULL_PERCENT
         promotes = is_last or canary.phase is CanaryPhase.WAITING_PROMOTION
         kind = WebhookType.CONFIRM_PROMOTION if promotes else WebhookType.CONFIRM_TRAFFIC_INCREASE

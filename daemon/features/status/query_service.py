@@ -19,6 +19,7 @@ from daemon.features.status.policy import canary_health
 from daemon.model import _protection
 from daemon.model.canary import PRIMARY_CHANGING, UNDER_ANALYSIS, Canary, CanaryPhase, CanaryRef
 from daemon.model.gate import GateProfile, WebhookType
+from daemon.model.limit import TrafficLimit
 from daemon.model.notice import DeliveryState
 from daemon.model.revision import CanaryRevision
 from daemon.model.rollback import Rollback, RollbackFilter
@@ -138,6 +139,7 @@ class QueryService:
             },
             "record": record.name if record is not None else None,
             **_verdict_document(canary, record),
+            "limit": _limit_document(self._context.limit(canary)),
             "next": self._next_command(canary),
             "hooks": [_webhook_document(webhook) for webhook in state.hooks] if state else [],
         }  # fmt: skip
@@ -256,6 +258,13 @@ def _verdict_document(canary: Canary, record: CanaryRevision | None) -> dict[str
             "noReadyPod": hold.has_no_ready_pod,
         }
     return document
+
+
+def _limit_document(limit: TrafficLimit) -> dict[str, Any]:
+    restrictions = [
+        {"cause": one.cause.value, "detail": one.detail, "continues": one.ends} for one in limit.restrictions
+    ]
+    return {"weight": limit.weight, "closesOptIn": limit.closes_opt_in, "restrictions": restrictions}
 
 
 def _webhook_document(webhook: WebhookRecord) -> dict[str, Any]:

@@ -1,22 +1,22 @@
 """Reads and writes the objects of Argo Rollouts."""
 
+import asyncio
 import contextlib
 import dataclasses
 import datetime
-from collections.abc import Mapping, Sequence
+from collections.abc import Sequence
 from typing import Any
 
 from daemon import errors
-from daemon.concurrency import _conflicts
-from daemon.kubernetes import argo_rollouts, deployments
+from daemon.kubernetes import argo_rollouts, argo_steps, deployments
 from daemon.kubernetes.adapter import CanaryReader, History, Json, SubsetLookup, release_own_fields, update_known
 from daemon.kubernetes.client import KubernetesClient
 from daemon.kubernetes.pod_templates import list_templates
 from daemon.model import annotations as model_annotations
-from daemon.model.canary import ANY_REVISION, NO_REVISION, Canary, CanaryRef
-from daemon.model.hold import read_hold
+from daemon.model.canary import Canary, CanaryRef
 from daemon.model.resources import DEPLOYMENT, DEPLOYMENTS, ROLLOUT_REPLICA_SETS, ROLLOUTS, SERVICES, Resource
 from daemon.model.revision import PodTemplate, RevertState
+from daemon.model.rollout_steps import Enforcement
 from daemon.model.route import PatchOperation
 from daemon.ownership import Actor
 from daemon.parsing.lenient import mapping
@@ -25,6 +25,8 @@ from daemon.rollouts.controllers.argo_rollouts import _END_ROLLBACK_WINDOW, must
 REQUEST_REPEATED = "pullback.dev/request-repeated"
 """Makes Argo Rollouts read the Rollout again. After each pass it overwrites its cache with its own last write, and so
 misses a request that has arrived in between."""
+_PASS_SECONDS = 0.2
+"""The usual time in which Argo Rollouts ends a pass."""
 _PAUSE_ANNOTATIONS = (
     model_annotations.PAUSED,
     model_annotations.PAUSED_BY,
@@ -119,36 +121,38 @@ class ArgoRolloutsAdapter:
             fields |= {name: getattr(rollout.canary, name) for name in _REVISION_FIELDS}
         if rollout is not None and not rollout.rollback_window and current is not None and current.traffic is not None:
             fields["traffic"] = dataclasses.replace(current.traffic, is_in_rollback_window=False)
+        if rollout is not None and (progress := rollout.canary.progress) is not None:
+            is_scaling = current is not None and current.progress is not None and current.progress.is_scaling
+            fields["progress"] = dataclasses.replace(progress, is_scaling=is_scaling)
         return update_known(document, current, **fields)
 
     async def annotate(self, canary: Canary, metadata: Json) -> Json:
-        changes = _read_pause_changes(metadata["annotations"])
-        if changes and not any(changes.values()) and "resourceVersion" not in metadata:
-            return await self._end_pauses(canary, metadata)
-        pause = _plan_pause(canary, metadata["annotations"])
-        document = await self._merge(canary, {"metadata": metadata, **pause})
-        if pause and document["spec"].get("paused"):
-            await release_own_fields(self._client, self._actor, ROLLOUTS, canary.ref, document)
+        return await self._merge(canary, {"metadata": metadata})
+
+    async def restrain(self, canary: Canary, enforcement: Enforcement) -> Json:
+        """A pause is first, so that Argo Rollouts does not leave the step again. Its end is last."""
+        version = canary.resource_version
+        if enforcement.is_paused:
+            version = await self._change(canary, version, {"spec": {"paused": True}})
+        if enforcement.step is not None:
+            version = await self._change(canary, version, {"status": argo_steps.write_step(enforcement.step)})
+        if enforcement.is_paused is False:
+            version = await self._change(canary, version, {"spec": {"paused": None}})
+        await asyncio.sleep(_PASS_SECONDS)
+        document = await self._repeat(canary, version)
+        if enforcement.is_paused:
+            await release_own_fields(self._client, self._actor, ROLLOUTS, canary.ref)
         return document
 
-    async def _end_pauses(self, canary: Canary, metadata: Json) -> Json:
-        """Whether the Rollout continues depends on its other pauses, which another replica can have changed."""
-
-        async def write(observed: Canary) -> Json:
-            current = {**metadata, "resourceVersion": observed.resource_version}
-            return await self._merge(canary, {"metadata": current, **_plan_pause(observed, metadata["annotations"])})
-
-        async def read_and_write() -> Json:
-            document = await self._client.get(ROLLOUTS, canary.ref.namespace, canary.ref.name)
-            observed = self.read_response(document, canary)
-            return await (
-                write(observed) if observed.paused_in_controller else self._merge(canary, {"metadata": metadata})
-            )
-
-        if canary.resource_version:
-            with contextlib.suppress(errors.Conflict):
-                return await write(canary)
-        return await _conflicts.retry(read_and_write)
+    async def _change(self, canary: Canary, version: str, body: Json) -> str:
+        """Returns the next resource version."""
+        guarded = {"metadata": {"resourceVersion": version}, **body}
+        request = self._actor, ROLLOUTS, canary.ref.namespace, canary.ref.name, guarded
+        try:
+            document = await self._client.merge(*request, subresource="status" if "status" in body else "")
+        except errors.NotFound:
+            document = await self._client.merge(*request)
+        return str(document["metadata"]["resourceVersion"])
 
     async def abort(self, canary: Canary) -> Json:
         if must_switch_service(canary):
@@ -243,7 +247,8 @@ class ArgoRolloutsAdapter:
         except errors.NotFound:
             # Argo Rollouts can be installed without the status subresource.
             document = await self._client.patch(*request)
-        return await self._merge(canary, _END_PAUSE) if document["spec"].get("paused") else document
+        is_paused = canary.paused or document["spec"].get("paused")
+        return await self._merge(canary, _END_PAUSE) if is_paused else document
 
     async def _repeat(self, canary: Canary, value: str) -> Json:
         return await self._merge(canary, {"metadata": {"annotations": {REQUEST_REPEATED: value}}})
@@ -256,35 +261,6 @@ def _has_moved_on(rollout: argo_rollouts.Rollout | None, known: Canary) -> bool:
     """Whether Argo Rollouts has promoted the known revision, or has started another one."""
     found = known if rollout is None else rollout.canary
     return (found.revision, found.promoted_revision) != (known.revision, known.promoted_revision)
-
-
-def _read_pause_changes(annotations: Mapping[str, str | None]) -> dict[str, bool]:
-    """For each pause among the changed annotations, whether it stops the Rollout."""
-    changes = {
-        name: one is not None and one.partition(" ")[0] not in {ANY_REVISION, NO_REVISION}
-        for name, one in annotations.items()
-        if name == model_annotations.PAUSED or name.startswith(model_annotations.ALERT_PAUSE_PREFIX)
-    }
-    if model_annotations.HOLD in annotations:
-        hold = read_hold(annotations[model_annotations.HOLD])
-        changes[model_annotations.HOLD] = hold is not None and hold.is_active
-    return changes
-
-
-def _plan_pause(rollout: Canary, annotations: Mapping[str, str | None]) -> Json:
-    """The change of ``spec.paused`` that belongs to a change of annotations. Empty if the field stays as it is.
-
-    The Rollout is paused while Pullback has at least one pause. The end of an alert does not end the pause of another
-    client, and no alert pauses an aborted Rollout. A pause for any revision waits for the next one.
-    """
-    prefix, by_person = model_annotations.ALERT_PAUSE_PREFIX, model_annotations.PAUSED
-    changes = _read_pause_changes(annotations)
-    if any(changes.values()):
-        return {} if rollout.abort_requested and by_person not in changes else {"spec": {"paused": True}}
-    before = {prefix + pause.fingerprint: pause.revision != ANY_REVISION for pause in rollout.active_alert_pauses}
-    before |= {by_person: rollout.paused, model_annotations.HOLD: rollout.is_held}
-    is_kept = any((before | changes).values()) or (rollout.paused_by_other_client and by_person not in changes)
-    return {"spec": {"paused": None}} if changes and not is_kept else {}
 
 
 def _as_stored_in_rollout(template: PodTemplate) -> PodTemplate:

@@ -13,6 +13,7 @@ from daemon.kubernetes.pod_templates import list_templates
 from daemon.model.canary import Canary, SkippedAnalysis
 from daemon.model.resources import CANARIES, DEPLOYMENT, DEPLOYMENTS, Resource
 from daemon.model.revision import RevertState
+from daemon.model.rollout_steps import Enforcement
 from daemon.ownership import Actor
 
 
@@ -36,6 +37,9 @@ class FlaggerAdapter:
     async def annotate(self, canary: Canary, metadata: Json) -> Json:
         ref = canary.ref
         return await self._client.merge(self._actor, CANARIES, ref.namespace, ref.name, {"metadata": metadata})
+
+    async def restrain(self, canary: Canary, _enforcement: Enforcement) -> Json:
+        raise errors.Rejected(f"Canary {canary.ref} has no pause: Flagger asks the gates")
 
     async def abort(self, canary: Canary) -> Json:
         raise errors.Rejected(f"Canary {canary.ref} has no abort: Flagger asks its rollback webhook")

@@ -10,6 +10,7 @@ from daemon.kubernetes.pod_templates import list_templates
 from daemon.model.canary import Canary
 from daemon.model.resources import DEPLOYMENTS, Resource
 from daemon.model.revision import RevertState
+from daemon.model.rollout_steps import Enforcement
 from daemon.ownership import Actor
 from daemon.routing.kinds import ROUTE_KINDS
 
@@ -39,6 +40,9 @@ class NoControllerAdapter:
             raise errors.Rejected(f"{canary.ref} has no route with a weight, so Pullback can only roll it back")
         resource, ref = self.find_resource(canary), canary.ref
         return await self._client.merge(self._actor, resource, ref.namespace, ref.name, {"metadata": metadata})
+
+    async def restrain(self, canary: Canary, _enforcement: Enforcement) -> Json:
+        raise errors.Rejected(f"{canary.ref} has no controller that could pause")
 
     async def abort(self, canary: Canary) -> Json:
         raise errors.Rejected(f"{canary.ref} has no controller that could abort it")

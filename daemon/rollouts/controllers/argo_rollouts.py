@@ -1,5 +1,6 @@
 """Argo Rollouts: it watches its routes and restores their weights at once, so a rollback begins with an abort."""
 
+import dataclasses
 import datetime
 import json
 import shlex
@@ -7,11 +8,14 @@ from collections.abc import Sequence
 
 from daemon.model.canary import Canary, CanaryPhase, Controller
 from daemon.model.decision import CanarySnapshot
+from daemon.model.limit import Cause, TrafficLimit
 from daemon.model.resources import ROLLOUT_REVISION_LABEL, ROLLOUTS
 from daemon.model.revision import CanaryRevision, RevertState, newest
 from daemon.model.rollback_status import Cleanup, CleanupState
+from daemon.model.rollout_steps import Enforcement
 from daemon.model.route import Route, RouteRef, Service
 from daemon.model.steps import ABORT_ROLLOUT_PATCH, Wait
+from daemon.rollouts import argo_hold
 from daemon.rollouts.cleanup_steps import CleanupInput, CleanupStep, finish_cleanup
 from daemon.rollouts.controller import (
     ControllerCommands,
@@ -46,7 +50,7 @@ class ArgoRollouts:
         repeats_analysis=False,
     )
     texts = ControllerTexts(
-        pause_effect="Argo Rollouts stays at the current step",
+        pause_effect="Argo Rollouts stays at its last pause step",
         stop="Argo Rollouts aborts it at its next reconcile",
         stopper="Argo Rollouts, after Pullback aborts it,",
         not_stopped="Argo Rollouts has not moved the traffic: check that it runs, and that all stable pods are ready",
@@ -121,6 +125,14 @@ class ArgoRollouts:
 
     def stable_services(self, canary: Canary) -> frozenset[Service]:
         return frozenset(one.key for one in canary.backends.stable)
+
+    def can_stop(self, canary: Canary) -> bool:
+        return not canary.is_in_rollback_window and (argo_hold.has_pause_step(canary) or canary.paused_in_controller)
+
+    def enforce(self, canary: Canary, limit: TrafficLimit, weight: float, now: datetime.datetime) -> Enforcement:
+        """Argo Rollouts undoes each write of a weight, except 0 for a canary without a ready pod."""
+        is_emptied = limit.find(Cause.NO_READY_POD) is not None and not limit.permits(weight)
+        return dataclasses.replace(argo_hold.plan_hold(canary, limit, now), lower_to=0.0 if is_emptied else None)
 
     def needs_abort(self, canary: Canary, *, is_stable_ready: bool) -> bool:
         """An abort takes no full effect while the Rollout is paused.

@@ -7,9 +7,12 @@ from collections.abc import Sequence
 
 from daemon.model.canary import PRIMARY_CHANGING, Canary, CanaryPhase, Controller
 from daemon.model.decision import CanarySnapshot
+from daemon.model.gate import WebhookType
+from daemon.model.limit import TrafficLimit
 from daemon.model.resources import CANARIES, DEPLOYMENT
 from daemon.model.revision import CanaryRevision, RevertState
 from daemon.model.rollback_status import Cleanup, CleanupPolicy, CleanupState, DeadlineOverride
+from daemon.model.rollout_steps import Enforcement, HeldAt
 from daemon.model.route import Route, Service
 from daemon.model.steps import ScaleCanaryToZero, Wait
 from daemon.rollouts.cleanup_steps import (
@@ -123,6 +126,15 @@ class Flagger:
     def stable_services(self, canary: Canary) -> frozenset[Service]:
         """The Service without a suffix selects the stable pods too. With ingress-nginx, clients use it."""
         return frozenset(one.key for one in canary.backends.stable) | canary.backends.shared
+
+    def can_stop(self, canary: Canary) -> bool:
+        return WebhookType.CONFIRM_TRAFFIC_INCREASE in canary.webhook_types | canary.hold_webhook_types
+
+    def enforce(self, canary: Canary, limit: TrafficLimit, weight: float, _now: datetime.datetime) -> Enforcement:
+        """The closed gates stop Flagger. It reads its route, so from 0% it continues with its first step."""
+        has_begun = canary.revision and canary.phase in {CanaryPhase.PROGRESSING, CanaryPhase.WAITING_PROMOTION}
+        held_at = HeldAt(canary.run) if has_begun and limit.blocker is not None and self.can_stop(canary) else None
+        return Enforcement(held_at, None if limit.permits(weight) else limit.weight)
 
     def needs_abort(self, _canary: Canary, *, is_stable_ready: bool) -> bool:  # noqa: ARG002
         """Flagger learns of a rollback through its webhook."""

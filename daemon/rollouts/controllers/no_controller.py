@@ -6,8 +6,10 @@ from collections.abc import Sequence
 
 from daemon.model.canary import Canary, CanaryPhase, Controller
 from daemon.model.decision import CanarySnapshot
+from daemon.model.limit import TrafficLimit
 from daemon.model.revision import CanaryRevision, RevertState, RevisionPhase
 from daemon.model.rollback_status import Cleanup, CleanupPolicy, CleanupState
+from daemon.model.rollout_steps import Enforcement
 from daemon.model.route import Route, Service
 from daemon.model.steps import ScaleCanaryToZero, Wait
 from daemon.model.weights import FULL_PERCENT, is_same_weight
@@ -95,6 +97,12 @@ class NoController:
 
     def stable_services(self, canary: Canary) -> frozenset[Service]:
         return frozenset(one.key for one in canary.backends.stable)
+
+    def can_stop(self, canary: Canary) -> bool:
+        return not canary.is_by_replicas
+
+    def enforce(self, _canary: Canary, limit: TrafficLimit, weight: float, _now: datetime.datetime) -> Enforcement:
+        return Enforcement(lower_to=None if limit.permits(weight) else limit.weight)
 
     def needs_abort(self, _canary: Canary, *, is_stable_ready: bool) -> bool:  # noqa: ARG002
         return False

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+import datetime
 import functools
 import json
 from typing import Any
@@ -15,6 +16,7 @@ from tests.support.cluster.discovered_canary import RULES, destination_rule, to
 ROLLOUTS = "/apis/argoproj.io/v1alpha1/namespaces/{}/rollouts"
 NAME = "summit-server"
 NEW, OLD = "7bf84f9696", "789746c88d"
+TIMED_STEPS = [{"setWeight": 5}, {"pause": {"duration": 10}}, {"setWeight": 50}]
 BY_SERVICES = {"istio": {"virtualService": {"name": NAME, "routes": ["primary"]}}}
 BY_SUBSETS = {
     "istio": {
@@ -100,6 +102,13 @@ async def create_release(
 async def weights(setup: CanarySetup) -> list[int]:
     (rule_,) = (await setup.get(ROUTES, NAME))["spec"]["http"]
     return [entry["weight"] for entry in rule_["route"]]
+
+
+async def is_held(setup):
+    """Whether a Rollout with ``TIMED_STEPS`` waits for longer than its own pause."""
+    conditions = (await setup.get(ROLLOUTS, NAME))["status"].get("pauseConditions", ())
+    now = datetime.datetime.now(datetime.UTC)
+    return any(datetime.datetime.fromisoformat(one["startTime"]) > now for one in conditions)
 
 
 async def handle_abort(setup: CanarySetup, *, seconds: float = 20.0) -> None:

@@ -9,7 +9,9 @@ from collections.abc import Iterable, Iterator, Mapping, Sequence
 from daemon.core.cluster.policy.discovery import application_key
 from daemon.model.canary import Canary, Workload
 from daemon.model.route import Backend, Role, Route, Service
+from daemon.model.service import ServiceSpec
 from daemon.routing.backends import is_stable_name, role_of
+from daemon.routing.ports import read_port
 
 Labels = Mapping[str, str]
 _MAX_EARLIER_TEMPLATES = 10
@@ -50,13 +52,21 @@ def follow(state: Destinations, backend: Backend) -> Reach | None:
     if workloads is None:
         return None
     labels = _selected_labels(state, backend)
-    answers = [(one, _selects_ready_pod(labels, one)) for one in workloads if _has_pods(one)]
+    selector = state.selectors.get(backend.key, {})
+    running = (one for one in workloads if _has_pods(one) and not _lacks_label(one, selector))
+    answers = [(one, _selects_ready_pod(labels, one)) for one in running]
     ready = tuple(one for one, answer in answers if answer)
     unknown = next((one for one, answer in answers if answer is None), None)
     if unknown is None:
         return Reach(ready)
     names = ", ".join(f"{name}={value}" for name, value in sorted(labels))
     return Reach(ready, f"the {'earlier ' if unknown.earlier_pods else ''}pods of {unknown.name} have {names} too")
+
+
+def _lacks_label(workload: Workload, selector: Labels) -> bool:
+    """Kubernetes and meshes add only the hash of the template, and labels with their own prefix."""
+    plain = (name for name in selector if "/" not in name.removeprefix("app.kubernetes.io/"))
+    return not workload.earlier_pods and any(name not in {*workload.labels, "pod-template-hash"} for name in plain)
 
 
 def _selects_ready_pod(labels: set[tuple[str, str]], workload: Workload) -> bool | None:
@@ -122,11 +132,29 @@ def _describe_empty(route: Route, backend: Backend, reach: Reach) -> str:
 
 
 def is_stable_empty(state: Destinations) -> bool:
-    """Whether it is certain that the stable backends reach no ready pods, or only those of the canary."""
-    reached = [follow(state, one) for one in state.canary.backends.stable]
+    """Whether it is certain that the stable subsets, or the stable Services, reach no ready pod but the canary's."""
+    subsets = {one for one in state.canary.backends.stable if one.subset}
+    return any(_are_empty(state, group) for group in (subsets, state.canary.backends.stable - subsets))
+
+
+def _are_empty(state: Destinations, backends: Iterable[Backend]) -> bool:
+    reached = [follow(state, one) for one in backends]
     certain = [one for one in reached if one is not None and not one.doubt]
     names = {workload.name for one in certain for workload in one.ready}
     return 0 < len(certain) == len(reached) and names <= {state.canary.workload}
+
+
+def lacks_stable_port(state: Destinations, services: Mapping[str, ServiceSpec]) -> bool:
+    """Whether each rule that leads to stable names a port that its Service does not have."""
+    stable, is_lacking = state.canary.backends.stable, False
+    rules = (route.rules[index] for route in state.routes for index in route.find_rules({one.key for one in stable}))
+    for entry in (entry for rule in rules for entry in rule.backends):
+        if entry.backend is not None and entry.backend in stable:
+            port, service = read_port(entry), services.get(entry.backend.service)
+            if port is None or service is None or not service.ports or service.find_port(port) is not None:
+                return False
+            is_lacking = True
+    return is_lacking
 
 
 def find_changing_labels(state: Destinations) -> list[tuple[Backend, str]]:

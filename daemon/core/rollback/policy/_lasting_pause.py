@@ -1,19 +1,13 @@
-"""Passes the pause of a critical alert from a rollback to its fix (invariant 15).
+"""Passes the pause of a critical alert from a rollback to its fix (invariant 15)."""
 
-A pause for any revision does not stop a controller without gates, so that it can start the fix. When the fix has pods,
-the pause gets its revision, and stops the controller.
-"""
-
-import dataclasses
 import datetime
-from collections.abc import Iterable
 
 from daemon.core.correlation import versions
 from daemon.core.rollback.policy._own_pods import _LATE_ALERT
 from daemon.core.rollback.policy.resolved_alerts import _KEEP_SECONDS
 from daemon.model.alert import Alert
 from daemon.model.annotations import ALERT_PAUSE_PREFIX, MAX_ALERT_PAUSES, _write_resolved
-from daemon.model.canary import ANY_REVISION, NO_REVISION, AlertPause, Canary, CanaryPhase, ResolvedAlert
+from daemon.model.canary import ANY_REVISION, AlertPause, Canary, CanaryPhase, ResolvedAlert
 from daemon.model.decision import CanarySnapshot
 from daemon.model.rollback import Rollback
 from daemon.rollouts.controllers import controller_of
@@ -57,27 +51,3 @@ def end_by_hand(canary: Canary, now: datetime.datetime) -> dict[str, str | None]
         if pause.revision == ANY_REVISION or not controller_of(canary).traits.uses_gates:
             changes |= _write_resolved(ResolvedAlert(pause.fingerprint, pause.starts_at, now))
     return changes
-
-
-def find_changes(canary: Canary, records: Iterable[Rollback]) -> tuple[AlertPause, ...]:
-    """The pauses that need another revision, with that revision."""
-    is_released = canary.phase is CanaryPhase.PROGRESSING and not (canary.abort_requested or canary.is_way_back)
-    if not (canary.alert_pauses and is_released) or controller_of(canary).traits.uses_gates:
-        return ()
-    others = (one for one in canary.alert_pauses if one.revision not in {canary.revision, NO_REVISION})
-    firing = [one for one in others if not canary.has_resolved(one)]
-    real = [one for one in records if not one.dry_run]
-    changes = []
-    for pause in firing:
-        if pause.revision == ANY_REVISION and canary.pod_count:
-            changes.append(dataclasses.replace(pause, revision=canary.revision))
-        elif pause.revision != ANY_REVISION and any(_is_left_by(one, pause) for one in real):
-            changes.append(dataclasses.replace(pause, revision=ANY_REVISION))
-    return tuple(changes)
-
-
-def _is_left_by(record: Rollback, pause: AlertPause) -> bool:
-    """A warning from before a revision does not pause it. So an alert that is this old is a critical one."""
-    if record.alert is not None and record.alert.fingerprint == pause.fingerprint:
-        return not versions.names_version(record.alert)
-    return record.revision not in {"", pause.revision} and pause.starts_at <= record.started_at

@@ -76,14 +76,9 @@ def build_pause(canary: Canary, alert: Alert, decision: Decision) -> AlertPause:
     """The entry on the canary object that keeps the traffic-increase gate closed while the alert fires.
 
     The pause of a critical alert (every reason except ALERT_PAUSES) also applies to later revisions, unless the alert
-    names a version. Without gates a pause stops the controller itself, which could not start the next revision. So it
-    applies to one revision, and only a rollback leaves one for the next.
+    names a version.
     """
-    is_for_one_revision = (
-        decision.reason is Reason.ALERT_PAUSES
-        or not (controller_of(canary).traits.uses_gates or decision.verdict is Verdict.ROLL_BACK)
-        or versions.names_version(alert)
-    )
+    is_for_one_revision = decision.reason is Reason.ALERT_PAUSES or versions.names_version(alert)
     revision = canary.revision if is_for_one_revision else ANY_REVISION
     return AlertPause(alert.fingerprint, alert.starts_at, revision, alert.name)
 

@@ -237,6 +237,11 @@ def check_stable_ready(snapshot: CanarySnapshot) -> Decision | None:
         return None  # no other version has traffic that could be moved
     if stable.is_outside_subset:
         detail = f"the stable subset selects no ready pod of {stable.name}, so no traffic is moved; correct its labels"
+        if not canary.subset_label_names:
+            detail = (
+                f"the routes reach no ready pod of {stable.name} through Service {canary.stable_service}, so no "
+                "traffic is moved; correct its selector or its port"
+            )
         return Decision(Verdict.ESCALATE, Reason.STABLE_NOT_READY, detail)
     kind = "Deployment" if canary.own_stable_workload is None else "ReplicaSet"
     return Decision(

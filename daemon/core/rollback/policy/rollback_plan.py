@@ -4,7 +4,7 @@ The steps of one plan do not depend on each other: no route write waits for the 
 only what is missing in the snapshot, so the next pass completes an interrupted plan (invariant 5).
 """
 
-from daemon.core.rollback.policy import _lasting_pause, _succession, fallback_plan, preconditions
+from daemon.core.rollback.policy import _succession, fallback_plan, preconditions
 from daemon.core.rollback.policy.rollback_progress import (
     build_status_patch,
     build_superseded_patch,
@@ -154,9 +154,8 @@ def plan_alert_pauses(snapshot: CanarySnapshot) -> tuple[Step, ...]:
     canary = snapshot.canary
     if canary is None:
         return ()
-    changed = _lasting_pause.find_changes(canary, snapshot.records) if snapshot.request is None else ()
-    steps: list[Step] = [AddAlertPause(canary.ref, pause) for pause in changed]
-    kept = {pause.fingerprint for pause in (*canary.active_alert_pauses, *canary.noted_alerts, *changed)}
+    steps: list[Step] = []
+    kept = {pause.fingerprint for pause in (*canary.active_alert_pauses, *canary.noted_alerts)}
     outdated = tuple(pause.fingerprint for pause in canary.alert_pauses if pause.fingerprint not in kept)
     if outdated:
         steps.append(RemoveAlertPause(canary.ref, outdated))

@@ -10,7 +10,9 @@ from collections.abc import Iterable, Sequence
 
 from daemon.core.rollback.policy.messages import pullback_command
 from daemon.features.gates.policy import approvals, stages
-from daemon.model.canary import AlertPause, Canary
+from daemon.limit.restrictions import LimitFacts
+from daemon.limit.traffic_limit import find_limit
+from daemon.model.canary import Canary
 from daemon.model.decision import (
     MAX_ANSWER_BYTES,
     GateAnswer,
@@ -23,6 +25,7 @@ from daemon.model.decision import (
     open_gate,
 )
 from daemon.model.gate import CheckState, CheckStatus, GateProfile, WebhookType
+from daemon.model.limit import Cause
 from daemon.model.measurements import HOLD_PREFIX
 from daemon.model.resources import DEPLOYMENT
 from daemon.model.revision import CanaryRevision
@@ -33,8 +36,7 @@ from daemon.rollouts.controllers import controller_of
 
 _MIN_WINDOW_SECONDS = 60.0
 _MAX_SOAK_TOLERANCE_SECONDS = 2.0
-_MAX_HOLD_AGE_SECONDS = 300.0
-"""The detection renews its result every minute or two, unless it was turned off."""
+_PAUSES = {Cause.PERSON: Reason.PAUSED, Cause.ALERT: Reason.ALERT_PAUSES}
 _SHOWN_AGE_SECONDS = 60.0
 """A result that is older is shown with its age."""
 _MAX_NAMED_RESULTS = 20
@@ -116,31 +118,27 @@ def promotion(snapshot: GateSnapshot) -> GateAnswer:
 
 def hold_only(snapshot: GateSnapshot) -> GateAnswer:
     """Can a canary without gates get more traffic? It needs no soak time, check or approval."""
-    closed = first_closed(_check_rollback(snapshot), _check_fresh(snapshot), _check_detection(snapshot))
+    closed = first_closed(_check_limit(snapshot), _check_fresh(snapshot), _check_step_weight(snapshot))
     return closed or open_gate(Reason.OPEN, "nothing holds the weight")
 
 
 def find_blocker(snapshot: GateSnapshot) -> GateAnswer | None:
     """A reason against an increase that no check can change. If there is one, the checks need not run."""
     return first_closed(
-        _check_rollback(snapshot),
-        _check_pause(snapshot.canary),
-        _check_alerts(snapshot.canary),
+        _check_limit(snapshot),
         _check_fresh(snapshot),
         _check_checksum(snapshot),
         _check_profile(snapshot),
         _check_step_weight(snapshot),
         _check_approval_webhook(snapshot),
         _check_soak(snapshot),
-        _check_detection(snapshot),
     )
 
 
 def repeat_recorded(snapshot: GateSnapshot, webhook_type: WebhookType) -> GateAnswer:
     """The daemon's last answer, for a reader who does not know its stages, checks and approvals."""
-    blocker = _check_rollback(snapshot)
-    if webhook_type in {WebhookType.CONFIRM_TRAFFIC_INCREASE, WebhookType.CONFIRM_PROMOTION}:
-        blocker = first_closed(blocker, _check_pause(snapshot.canary), _check_alerts(snapshot.canary))
+    is_increase = webhook_type in {WebhookType.CONFIRM_TRAFFIC_INCREASE, WebhookType.CONFIRM_PROMOTION}
+    blocker = _check_limit(snapshot) if is_increase else _check_rollback(snapshot)
     gate = snapshot.record.gate(webhook_type) if snapshot.record is not None else None
     if blocker is not None or gate is None or gate.reason not in set(Reason):
         return blocker or closed_as_unknown("the daemon has recorded no answer of this gate")
@@ -216,36 +214,14 @@ def _check_profile(snapshot: GateSnapshot) -> GateAnswer | None:
     )  # fmt: skip
 
 
-def _check_pause(canary: Canary) -> GateAnswer | None:
-    if not canary.paused:
-        return None
-    person = canary.paused_by or "a person (annotation pullback.dev/paused)"
-    reason = f": {canary.paused_reason}" if canary.paused_reason else ""
-    return closed_gate(Verdict.PAUSE, Reason.PAUSED, f"paused by {person}{reason}")
-
-
-def _check_alerts(canary: Canary) -> GateAnswer | None:
-    if not canary.active_alert_pauses:
-        return None
-    return closed_gate(
-        Verdict.PAUSE, Reason.ALERT_PAUSES, f"waiting for alerts to end: {_describe_alerts(canary.active_alert_pauses)}"
-    )
-
-
-def _check_detection(snapshot: GateSnapshot) -> GateAnswer | None:
-    """A person who advances the release overrules a suspicion."""
-    canary, hold = snapshot.canary, snapshot.canary.current_hold
-    evidence = hold.evidence if hold is not None else None
-    check = snapshot.record.detection if snapshot.record is not None else None
-    if check is not None and check.holds_weight and (snapshot.now - check.at).total_seconds() < _MAX_HOLD_AGE_SECONDS:
-        evidence = check.verdict.describe()
-    if evidence is None or canary.is_hold_ended or _is_soak_skipped(snapshot):
-        return None
-    return closed_gate(Verdict.IGNORE, Reason.CHECK_UNDECIDED, HOLD_PREFIX + evidence)
-
-
-def _describe_alerts(pauses: Iterable[AlertPause]) -> str:
-    return ", ".join(f"{pause.alertname} since {pause.starts_at:%H:%M:%SZ}" for pause in pauses)
+def _check_limit(snapshot: GateSnapshot) -> GateAnswer | None:
+    limit = snapshot.limit or find_limit(LimitFacts(snapshot.canary, snapshot.weight, snapshot.rollback))
+    blocker = limit.blocker
+    if blocker is None or blocker.cause is Cause.ROLLBACK:
+        return _check_rollback(snapshot)
+    if blocker.cause in _PAUSES:
+        return closed_gate(Verdict.PAUSE, _PAUSES[blocker.cause], blocker.detail)
+    return closed_gate(Verdict.IGNORE, Reason.CHECK_UNDECIDED, HOLD_PREFIX + blocker.detail)
 
 
 def _check_step_weight(snapshot: GateSnapshot) -> GateAnswer | None:
@@ -287,18 +263,18 @@ def _check_approval_webhook(snapshot: GateSnapshot) -> GateAnswer | None:
 
 
 def _check_soak(snapshot: GateSnapshot) -> GateAnswer | None:
-    profile_stages = snapshot.profile.stages if snapshot.profile is not None else ()
-    if not any(stage.soak for stage in profile_stages):
+    profile = snapshot.profile
+    if profile is None or not any(stage.soak for stage in profile.stages):
         return None
     if snapshot.weight is None:
         return closed_as_unknown("the weight on the routes is unknown, so the soak time is unknown")
-    if stages.find_stage(profile_stages, snapshot.weight) is None:
+    if stages.find_stage(profile.stages, snapshot.weight) is None:
         return None
     if not snapshot.canary.has_controller and _is_soak_skipped(snapshot):
         return None  # without a controller, the record starts with the first requests
     if snapshot.record is None:
         return closed_as_unknown(_describe_missing_record(snapshot.canary))
-    soak = stages.find_soak(profile_stages, snapshot.record.weights, snapshot.weight, snapshot.now)
+    soak = stages.find_served_soak(snapshot.canary, profile, snapshot.record, snapshot.weight, snapshot.now)
     if soak is None:
         return closed_as_unknown(f"the weight {snapshot.weight:g}% is not recorded yet")
     if soak.left <= _soak_tolerance(snapshot.canary, soak.stage.soak) or _is_soak_skipped(snapshot):

@@ -8,8 +8,10 @@ import dataclasses
 import datetime
 from collections.abc import Sequence
 
-from daemon.model.gate import Stage
-from daemon.model.revision import WeightRecord
+from daemon.limit.restrictions import find_acceptance
+from daemon.model.canary import Canary
+from daemon.model.gate import GateProfile, Stage
+from daemon.model.revision import CanaryRevision, WeightRecord
 from daemon.model.weights import FULL_PERCENT, TOLERANCE_PERCENT, is_same_weight
 
 
@@ -47,6 +49,18 @@ def find_soak(
         since = record.since
     lasted = max(0.0, (now - since).total_seconds())
     return Soak(stage, since, lasted, max(0.0, stage.soak - lasted))
+
+
+def find_served_soak(
+    canary: Canary, profile: GateProfile, record: CanaryRevision, weight: float, now: datetime.datetime
+) -> Soak | None:
+    """Like ``find_soak``. At 0%, only opt-in rules reach the canary, and they open after its first checks."""
+    weights = record.weights
+    if weights and not weight and (profile.confirm_rollout or profile.pre_rollout):
+        accepted_at = weights[-1].since if canary.has_controller else find_acceptance(record)
+        opened_at = now if record.closed_rules or accepted_at is None else accepted_at
+        weights = (dataclasses.replace(weights[-1], since=max(weights[-1].since, opened_at)),)
+    return find_soak(profile.stages, weights, weight, now)
 
 
 def next_step_weight(steps: Sequence[float], weight: float) -> float:

@@ -21,9 +21,12 @@ from daemon.features.history.policy.timeline import PendingEntries
 from daemon.model import verdict
 from daemon.model.canary import Canary, CanaryPhase, Workload
 from daemon.model.decision import Reason
+from daemon.model.gate import CheckState
 from daemon.model.revision import (
+    DETECTION_GATE,
     AnnotationRecord,
     CanaryRevision,
+    CheckRecord,
     EntryKind,
     GateRecord,
     NewRevision,
@@ -357,7 +360,8 @@ def _add_pending(record: CanaryRevision, pending: PendingEntries) -> CanaryRevis
             gates[gate.hook] = _merge_gate(gates.get(gate.hook), gate)
         updated = dataclasses.replace(updated, gates=tuple(gates[hook] for hook in sorted(gates)))
     if pending.checks:
-        checks = {(check.gate, check.name): check for check in (*record.checks, *pending.checks)}
+        newer = (check for check in pending.checks if not _hides_failure(check, record))
+        checks = {(check.gate, check.name): check for check in (*record.checks, *newer)}
         updated = dataclasses.replace(updated, checks=tuple(checks[key] for key in sorted(checks)))
     if pending.missed_alerts:
         missed = missed_alerts.merge(record.missed_alerts, pending.missed_alerts)
@@ -366,6 +370,12 @@ def _add_pending(record: CanaryRevision, pending: PendingEntries) -> CanaryRevis
         digests = {digest.image: digest for digest in (*record.digests, *pending.digests)}
         updated = dataclasses.replace(updated, digests=tuple(digests[image] for image in sorted(digests)))
     return updated
+
+
+def _hides_failure(check: CheckRecord, record: CanaryRevision) -> bool:
+    """A failed check restricts the traffic until it passes. A run without a result ends nothing (invariant 8)."""
+    failed = {(one.gate, one.name) for one in record.checks if one.state is CheckState.FAILED}
+    return check.state is CheckState.UNDECIDED and check.gate != DETECTION_GATE and (check.gate, check.name) in failed
 
 
 def _merge_gate(before: GateRecord | None, gate: GateRecord) -> GateRecord:

@@ -48,7 +48,7 @@ def plan_notice(
 def _can_hold(canary: Canary) -> bool:
     if not controller_of(canary).traits.polls_gates:
         return canary.has_controller or canary.stage_driven
-    return not _HOLDING_GATES.isdisjoint(canary.webhook_types)
+    return not _HOLDING_GATES.isdisjoint(canary.webhook_types | canary.hold_webhook_types)
 
 
 def _is_near_promotion(record: CanaryRevision, canary: Canary) -> bool:

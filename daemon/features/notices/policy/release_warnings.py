@@ -15,6 +15,7 @@ from daemon.features.notices.policy import firing_alert, revision_notices
 from daemon.model import _git_notes, _protection
 from daemon.model.canary import AlertPause, Canary, CanaryRef
 from daemon.model.gate import ENFORCED_STAGE
+from daemon.model.limit import PROMOTED_WHILE_HELD
 from daemon.model.notice import (
     ChannelStyle,
     DeliveryState,
@@ -42,7 +43,6 @@ _MAX_PROBLEMS = 3
 _MAX_AGE = datetime.timedelta(hours=1)
 """A new channel gets no notices about the past."""
 _TITLES = {
-    _git_notes.ENDED_PAUSE: "The pause of {} has ended",
     _git_notes.REVERT: "The revert of {} needs a commit",
     ENFORCED_STAGE: "A deployment of {} has tried to skip a stage",
 }
@@ -156,6 +156,18 @@ def find_needed_commits(facts: ReleaseFacts) -> Iterator[DueNotice]:
                 yield DueNotice(record, _build(then, record, kind, title.format(facts.canary.ref), entry.text))
 
 
+def find_held_promotions(facts: ReleaseFacts) -> Iterator[DueNotice]:
+    """Invariant 18. The person who has checked the version closes the incident."""
+    for record in facts.revisions:
+        entry = _git_notes.find((record,), PROMOTED_WHILE_HELD)
+        if entry is not None and facts.now - entry.at <= _MAX_AGE:
+            key, ref = f"{entry.key}-{record.attempt}", facts.canary.ref
+            summary = _summarize(facts, record, key, f"{ref} was promoted although it was held", entry.text)
+            summary = dataclasses.replace(summary, commands=(*summary.commands, pullback_command("revert", ref)))
+            notice = revision_notices.build_notice(key, summary, facts.style, facts.now)
+            yield DueNotice(record, notice or Notice(key, NoticeAction.OPEN, summary, facts.now, entry.text))
+
+
 def find_empty_routes(facts: ReleaseFacts) -> Iterator[DueNotice]:
     """Invariant 9. An active rollback has its own notices about the canary's rules."""
     canary, record = facts.canary, newest(facts.revisions)
@@ -220,6 +232,7 @@ def _build_incident(facts: ReleaseFacts, record: CanaryRevision, key: str, text:
 def select_finders(style: ChannelStyle) -> Mapping[str, Finder]:
     """By the name of their task."""
     pages: dict[str, Finder] = {"firing-alerts": find_firing_alerts, "further-alerts": find_further_alerts}
+    pages["held-promotions"] = find_held_promotions
     if style is ChannelStyle.INCIDENT:
         return pages | {"outages": find_outage_incidents}
     return pages | {

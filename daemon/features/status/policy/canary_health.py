@@ -11,7 +11,6 @@ from daemon.core.cluster.policy.revisions import is_back_at_stable
 from daemon.core.correlation import missed_alerts
 from daemon.core.rollback.policy import messages
 from daemon.features.notices.policy import rollback_summary
-from daemon.model import _git_notes
 from daemon.model.canary import ANY_REVISION, PRIMARY_CHANGING, Canary, CanaryPhase
 from daemon.model.decision import GateAnswer, Reason, without_reason
 from daemon.model.notice import RollbackState
@@ -49,9 +48,7 @@ NO_PROBLEM = "No problem is known."
 _AT_STABLE = "All requests go to stable."
 _EARLIER_ALERT = "The alert can be about the previous version. Wait for its end, or roll back if this one fails too."
 _FIX = "Deploy a corrected version. The canary gets no requests until then."
-_ENDED_PAUSE = (
-    "Another client has ended the pause, so the weight can rise. Argo CD and Flux do so if Git has spec.paused."
-)
+_LOST_PAUSE = "The Rollout waits in no pause step, and spec.paused is not set, so the weight can rise."
 _STATISTICS = re.compile(r"; (if requests fail independently, )?a false alarm.*")
 """The reason of a detected problem continues with its probability, which people on call do not need."""
 _ENDED = frozenset({CanaryPhase.FAILED, CanaryPhase.AT_ZERO})
@@ -121,7 +118,7 @@ def evaluate(
             _command("rollback", canary, "--reason REASON"),
         )
     health = found or _failure(canary, _last_good_version(canary, revisions))
-    health = health or _release_health(canary, weight, gate, revisions)
+    health = health or _release_health(canary, weight, gate)
     return dataclasses.replace(health, since=_find_start(health, canary, rollback, gate, revisions) or health.since)
 
 
@@ -293,26 +290,20 @@ def _failure(canary: Canary, last_good: str) -> CanaryHealth | None:
 
 
 def _has_lost_pause(canary: Canary) -> bool:
-    """Without gates, a pause is a field of the controller's object. Argo CD and Flux restore it if Git states it."""
-    return canary.is_under_analysis and not (controller_of(canary).traits.uses_gates or canary.paused_in_controller)
+    """A Rollout without a pause step needs ``spec.paused``. Argo CD and Flux restore it if Git states it."""
+    controller = controller_of(canary)
+    return canary.is_under_analysis and not (controller.traits.uses_gates or controller.can_stop(canary))
 
 
-def _describe_lost_pause(canary: Canary, revisions: Sequence[CanaryRevision]) -> str:
-    entry = _git_notes.find((one for one in revisions if one.revision == canary.revision), _git_notes.ENDED_PAUSE)
-    return _sentence(entry.text) if entry is not None else _ENDED_PAUSE
-
-
-def _release_health(
-    canary: Canary, weight: float | None, gate: GateAnswer | None, revisions: Sequence[CanaryRevision]
-) -> CanaryHealth:
-    alerts = canary.active_alert_pauses
+def _release_health(canary: Canary, weight: float | None, gate: GateAnswer | None) -> CanaryHealth:
+    alerts, is_unheard = canary.active_alert_pauses, canary.skips_gates and not canary.hold_webhook_types
     if alerts and canary.is_under_analysis:
         names, since = ", ".join(sorted({one.alertname for one in alerts})), min(one.starts_at for one in alerts)
-        effect = "Without gates, the weight still rises." if canary.skips_gates else "The weight does not rise."
-        effect = _describe_lost_pause(canary, revisions) if _has_lost_pause(canary) else effect
+        effect = "Without gates, the weight still rises." if is_unheard else "The weight does not rise."
+        effect = _LOST_PAUSE if _has_lost_pause(canary) else effect
         if weight:
             why = f"{names} fires, and {weight:g}% of the requests go to the canary. {effect}"
-            is_inherited = all(one.revision == ANY_REVISION for one in alerts) and not canary.skips_gates
+            is_inherited = all(one.revision == ANY_REVISION for one in alerts) and not is_unheard
             return CanaryHealth(
                 HealthState.BLOCKED,
                 why,
@@ -328,10 +319,10 @@ def _release_health(
             "Correct the cause. The analysis continues when the alert ends.",
         )
     if canary.paused and _has_lost_pause(canary):
-        step = "Remove spec.paused from the Rollout in Git. Then resume it, and pause it again."
-        why = _describe_lost_pause(canary, revisions)
-        return CanaryHealth(HealthState.ACTION_REQUIRED, why, None, step, _command("resume", canary))
-    if canary.paused and not canary.skips_gates:
+        step = "Add a pause step, and keep spec.paused out of Git. If the canary harms users, roll it back."
+        command = _command("rollback", canary, "--reason REASON")
+        return CanaryHealth(HealthState.ACTION_REQUIRED, _LOST_PAUSE, None, step, command)
+    if canary.paused and not is_unheard:
         person = f"Paused by {canary.paused_by or 'a person'}"
         why = f"{person}: {canary.paused_reason}" if canary.paused_reason else person
         return CanaryHealth(
@@ -358,7 +349,13 @@ def _analysis_health(canary: Canary, weight: float | None, gate: GateAnswer | No
             HealthState.PROGRESSING, "A revert deploys this version, without an analysis.", since, "Nothing."
         )
     if not controller_of(canary).traits.uses_gates:
+        if canary.paused_by_other_client or (canary.progress is not None and canary.progress.awaits_person):
+            step = f"{canary.controller} controls the next step, and waits for a person:"
+            promote = controller_of(canary).commands(canary).promote
+            return CanaryHealth(HealthState.PROGRESSING, NO_PROBLEM, since, step, promote)
         return CanaryHealth(HealthState.PROGRESSING, NO_PROBLEM, since, f"{canary.controller} controls the next step.")
+    if canary.suspended and not canary.is_drill:
+        return CanaryHealth(HealthState.PAUSED, "The Canary is suspended.", None, "Remove spec.suspend from it.")
     is_blocked = gate is not None and not gate.opened and gate.decision.reason in _BLOCKING
     is_manual = not canary.has_controller and not canary.stage_driven
     has_all = weight is not None and is_same_weight(weight, FULL_PERCENT)
@@ -390,7 +387,9 @@ def _analysis_health(canary: Canary, weight: float | None, gate: GateAnswer | No
                 "Wait, then set the next weight.",
                 _command("promote", canary, "--weight PERCENT"),
             )
-        why = f"The canary is under observation. {detail}" if reason is Reason.SOAKING else detail
+        if reason is not Reason.SOAKING:
+            return CanaryHealth(HealthState.PROGRESSING, detail, since, "The release waits until that changes.")
+        why = f"The canary is under observation. {detail}"
         return CanaryHealth(HealthState.PROGRESSING, why, since, "Nothing. The analysis continues by itself.")
     if is_manual:
         return CanaryHealth(

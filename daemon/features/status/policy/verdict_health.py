@@ -1,41 +1,72 @@
-"""Adds the verdict of the detection, and the hold that follows from it, to the health of a canary. Pure."""
+"""Adds the verdict of the detection, and the traffic limit, to the health of a canary. Pure."""
+
+import dataclasses
 
 from daemon.core.rollback.policy.messages import pullback_command
 from daemon.features.status.policy.canary_health import CanaryHealth, HealthState, without_statistics
+from daemon.limit.restrictions import LimitFacts
+from daemon.limit.traffic_limit import find_limit
 from daemon.model.canary import Canary
-from daemon.model.hold import Hold
+from daemon.model.hold import OVERRULABLE, Hold
+from daemon.model.limit import Cause, Restriction, TrafficLimit
 from daemon.model.revision import CheckRecord
-from daemon.model.verdict import VerdictState, can_hold
+from daemon.model.verdict import VerdictState
+from daemon.rollouts.controllers import controller_of
 
 _LESS_URGENT = frozenset({HealthState.PROGRESSING, HealthState.WAITING_FOR_APPROVAL, HealthState.PAUSED})
+_IF_HARMFUL = "If the canary harms users, roll it back."
+_HOLDS = {
+    Cause.SUSPICION: "The canary differs from stable",
+    Cause.STRIKE: "The canary has a strike",
+    Cause.RETURN: "The canary returns after a strike",
+    Cause.FEW_REQUESTS: "The promotion waits for more requests",
+}
 
 
-def add_verdict(health: CanaryHealth, canary: Canary, weight: float | None, check: CheckRecord | None) -> CanaryHealth:
+def add_verdict(
+    health: CanaryHealth,
+    canary: Canary,
+    weight: float | None,
+    check: CheckRecord | None,
+    limit: TrafficLimit | None = None,
+) -> CanaryHealth:
     """``check`` has the recorded verdict. More urgent states stay as they are."""
     if not canary.is_under_analysis or health.state not in _LESS_URGENT:
         return health
+    limit = limit or find_limit(LimitFacts(canary, weight))
     hold, roll_back = canary.current_hold, pullback_command("rollback", canary.ref, "--reason REASON")
     if check is not None and check.verdict.state is VerdictState.FAILING and weight:
         why = f"The canary fails, and has {weight:g}% of the requests: {_describe(check)}."
         step = "Roll it back to protect the users."
         return CanaryHealth(HealthState.ACTION_REQUIRED, why, check.at, step, roll_back, affects_users=True)
-    if hold is not None and hold.has_no_ready_pod:
+    if hold is not None and limit.find(Cause.NO_READY_POD):
         return _describe_missing_pods(canary, hold, weight)
     suspicion = _describe(check) if check is not None and check.verdict.state is VerdictState.SUSPECT else ""
-    if_harmful = "If the canary harms users, roll it back."
-    if hold is not None and hold.is_active:
-        why = f"The canary differs from stable: {suspicion or hold.evidence}."
-        if not can_hold(canary) or not (canary.has_gates or canary.paused_in_controller):
-            why = f"Nothing holds the weight. {why}"
-            return CanaryHealth(HealthState.ACTION_REQUIRED, why, hold.since, if_harmful, roll_back)
-        resume = "If the difference is expected, let the release continue:", pullback_command("resume", canary.ref)
-        step = f"The hold ends when the difference ends. {if_harmful}"
-        return CanaryHealth(HealthState.BLOCKED, f"The weight is held. {why}", hold.since, step, roll_back, resume)
-    if suspicion and health.state is HealthState.PROGRESSING:
-        cause = f"{hold.ended_by} has ended the hold" if hold is not None else "Nothing holds the weight"
+    if (held := limit.find(*OVERRULABLE)) is not None:
+        return _describe_hold(canary, limit, held, weight, suspicion or held.detail)
+    if health.state is not HealthState.PROGRESSING:
+        return health
+    if suspicion:
+        cause = f"{hold.ended_by} has ended the hold" if hold and hold.ended_by else "Nothing holds the weight"
         why = f"The canary differs from stable: {suspicion}. {cause}."
-        return CanaryHealth(HealthState.PROGRESSING, why, health.since, if_harmful, roll_back)
+        return CanaryHealth(HealthState.PROGRESSING, why, health.since, _IF_HARMFUL, roll_back)
+    if (waiting := limit.find(Cause.FAILED_CHECK, Cause.PENDING_CHECK)) is not None:
+        step = f"Wait, because {waiting.detail}. The release continues {waiting.ends}."
+        return dataclasses.replace(health, next_step=step, command="")
     return health
+
+
+def _describe_hold(
+    canary: Canary, limit: TrafficLimit, held: Restriction, weight: float | None, evidence: str
+) -> CanaryHealth:
+    why, roll_back = f"{_HOLDS[held.cause]}: {evidence}.", pullback_command("rollback", canary.ref, "--reason REASON")
+    if weight and not controller_of(canary).can_stop(canary):
+        why = f"Nothing holds the weight. {why}"
+        return CanaryHealth(HealthState.ACTION_REQUIRED, why, held.since, _IF_HARMFUL, roll_back)
+    effect = "The traffic is taken away." if held.cause is Cause.STRIKE and not weight else "The weight is held."
+    step = f"The release continues {(limit.find(Cause.PERSON) or held).ends}. To roll it back now:"
+    resume = "If the difference is expected, let the release continue:", pullback_command("resume", canary.ref)
+    return CanaryHealth(HealthState.BLOCKED, f"{effect} {why}", held.since, step, roll_back, resume)
 
 
 def _describe(check: CheckRecord) -> str:

@@ -14,6 +14,7 @@ from daemon.kubernetes import argo_rollouts
 from daemon.kubernetes.adapters.argo_rollouts import ArgoRolloutsAdapter
 from daemon.kubernetes.client import KubernetesClient
 from daemon.model.annotations import ALERT_PAUSE_PREFIX
+from daemon.model.rollout_steps import Enforcement, StepChange
 from daemon.ownership import Actor
 from tests.support.builders import objects as builders
 from tests.support.cluster.api import Cluster
@@ -23,8 +24,10 @@ from tests.support.cluster.argo_rollout_setup import (
     NAME,
     NEW,
     ROLLOUTS,
+    TIMED_STEPS,
     create_release,
     handle_abort,
+    is_held,
     status,
     virtual_service,
     weights,
@@ -187,22 +190,19 @@ async def test_the_rollback_command_aborts_a_rollout(
 async def test_a_rollout_stays_paused_until_alert_and_user_have_ended_their_pauses(
     cluster: Cluster, setup: CanarySetup, tmp_path: Path, pullback: Pullback
 ) -> None:
-    await create_release(setup, BY_SERVICES)
-
-    async def is_paused() -> bool:
-        return bool((await setup.get(ROLLOUTS, NAME))["spec"].get("paused"))
+    await create_release(setup, BY_SERVICES, steps=TIMED_STEPS)
 
     async with running(cluster, tmp_path) as daemon:
         warning = alert_by_hash(setup, severity="warning")
         assert (await fire(daemon, warning))[0] == "PAUSE alert-pauses"
-        assert await is_paused()
+        await eventually(lambda: is_held(setup))
         code, _, _ = await pullback("pause", NAME, "-n", setup.namespace)
         assert code == 0
         assert (await fire(daemon, {**warning, "status": "resolved"}))[0] == "RESUME alert-resolved"
-        assert await is_paused()  # the pause of the user is still active
+        assert await is_held(setup)  # the pause of the user is still active
         code, _, _ = await pullback("resume", NAME, "-n", setup.namespace)
         assert code == 0
-        assert not await is_paused()
+        assert not await is_held(setup)
         for command in (["promote", NAME, "--weight", "50"], ["approve", NAME, "--reason", "x", "--yes"]):
             code, _, err = await pullback(*command, "-n", setup.namespace)
             assert (code, "kubectl argo rollouts promote" in err) == (1, True), err
@@ -238,23 +238,14 @@ async def test_an_instruction_reaches_only_the_release_for_which_it_was_planned(
     assert await setup.get(ROLLOUTS, NAME) == before
 
 
-@pytest.mark.parametrize("is_added", [True, False], ids=["another pause has begun", "another pause has ended"])
-async def test_the_end_of_a_pause_depends_on_the_present_pauses(cluster, setup, is_added):
-    """Another replica has written the Rollout since this one has observed it."""
-    ended, other = (ALERT_PAUSE_PREFIX + name for name in ("aaaa", "bbbb"))
-    pause = f"{NEW} 2030-01-01T00:00:00Z Errors"
-
-    async def observe():
-        return argo_rollouts.parse_rollout(await setup.get(ROLLOUTS, NAME)).canary
-
+@pytest.mark.parametrize("end", [Enforcement(is_paused=False), Enforcement(step=StepChange(1, resumes=True))])
+async def test_the_end_of_a_pause_fails_if_another_replica_has_added_one(cluster, setup, end):
     await create_release(setup, BY_SERVICES)
+    outdated = argo_rollouts.parse_rollout(await setup.get(ROLLOUTS, NAME)).canary
     async with await KubernetesClient.connect(kubeconfig=cluster.kubeconfig, context=None, timeout=5.0) as client:
         adapter = ArgoRolloutsAdapter(client, Actor(setup.namespace))
-        await adapter.annotate(await observe(), {"annotations": {ended: pause} | ({} if is_added else {other: pause})})
-        outdated = await observe()
-        await adapter.annotate(outdated, {"annotations": {other: pause if is_added else None}})
+        pause = {ALERT_PAUSE_PREFIX + "aaaa": f"{NEW} 2030-01-01T00:00:00Z Errors"}
+        await adapter.annotate(outdated, {"annotations": pause})
 
-        written = await adapter.annotate(outdated, {"annotations": {ended: None}})
-
-    assert ended not in written["metadata"].get("annotations", {})
-    assert written["spec"].get("paused", False) is is_added
+        with pytest.raises(errors.Conflict):
+            await adapter.restrain(outdated, end)

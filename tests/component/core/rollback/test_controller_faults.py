@@ -243,7 +243,7 @@ async def test_the_end_of_a_warning_ends_only_its_own_pause_and_a_rollback_ends_
         assert await is_running() is not by_person
 
         await fire(daemon, setup, severity="warning", fingerprint="b")
-        assert "ends the pause" in (await fire(daemon, setup))["detail"]
+        assert ("ends the pause" in (await fire(daemon, setup))["detail"]) is by_person
         await eventually(is_running)
         await fire(daemon, setup, severity="warning", fingerprint="c")
         assert await is_running()

@@ -4,6 +4,7 @@ import asyncio
 
 import pytest
 
+from tests.support.builders import objects as builders
 from tests.support.cluster import discovered_canary, documented_release
 from tests.support.cluster.canary_setup import DEPLOYMENTS, ROLLBACKS
 from tests.support.cluster.daemon_runner import eventually, running
@@ -99,3 +100,30 @@ async def test_a_failed_check_leaves_the_rules(cluster, setup, tmp_path, dry_run
         await eventually(has_failed, within=20)
         await asyncio.sleep(0.5)
         assert (await weights_by_rule(setup))["x-canary"] == {"canary": 100}
+
+
+@pytest.mark.parametrize("is_staged", [False, True], ids=["pipeline", "stage driver"])
+async def test_the_end_of_a_rollback_opens_no_rule_to_an_unchecked_fix(cluster, setup, tmp_path, is_staged):
+    await discovered_canary.create_release(setup, stage_driver=str(is_staged))
+    await setup.create(HTTP_ROUTES, documented_release.rendered()[-1])
+
+    async def read_generation():
+        return (await setup.get(HTTP_ROUTES, "summit-internal-canary"))["metadata"]["generation"]
+
+    async def has_failed():
+        return "smoke failed" in str(await setup.get(REVISIONS, ""))
+
+    async with (
+        check_servers() as stub,
+        kubelet(cluster, setup),
+        running(cluster, tmp_path, **configured(stub)) as daemon,
+    ):
+        await daemon.deliver(builders.alert(setup.namespace, NAME))
+        await setup.record("Proved")
+        closed, stub.smoke_status = await read_generation(), 500
+        spec = discovered_canary.workload(setup.namespace, "canary", "v5")["spec"]
+        await setup.merge(DEPLOYMENTS, CANARY, {"spec": spec})
+        await eventually(has_failed, within=20)
+        assert await read_generation() == closed
+        stub.smoke_status = 200
+        await wait_for_staff(setup, CANARY)

@@ -217,16 +217,18 @@ async def notice(channel, title):
     return await eventually(find)
 
 
-async def test_status_and_a_notice_name_the_owner_that_ends_a_pause(cluster, setup, tmp_path, command, channel):
-    await argo_rollout_setup.create_release(setup, argo_rollout_setup.BY_SERVICES)
+async def test_a_pause_that_its_owner_ends_begins_again(cluster, setup, tmp_path):
+    async def is_paused():
+        return (await setup.get(argo_rollout_setup.ROLLOUTS, NAME))["spec"].get("paused")
+
+    steps = [{"setWeight": 5}, {"analysis": {}}]
+    await argo_rollout_setup.create_release(setup, argo_rollout_setup.BY_SERVICES, steps=steps)
     await gitops_setup.adopt(setup, argo_rollout_setup.ROLLOUTS, NAME)
-    async with running(cluster, tmp_path, notices=notices(channel)) as daemon:
-        _, answer = await daemon.alert(builders.webhook(builders.alert(setup.namespace, NAME, severity="warning")))
-        assert answer["alerts"][0]["reason"] == "alert-pauses"
+    async with running(cluster, tmp_path) as daemon:
+        await daemon.alert(builders.webhook(builders.alert(setup.namespace, NAME, severity="warning")))
+        await eventually(is_paused)
         await setup.merge(argo_rollout_setup.ROLLOUTS, NAME, {"spec": {"paused": False}}, manager=KUSTOMIZATION.manager)
-        advice = f"Kustomization {setup.namespace}/{OWNER} deploys spec.paused; remove spec.paused from Rollout"
-        assert advice in await notice(channel, "The pause of")
-        assert advice in (await command("status"))[1]
+        await eventually(is_paused)
 
 
 @pytest.mark.parametrize(

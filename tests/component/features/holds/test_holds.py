@@ -95,14 +95,15 @@ async def test_a_canary_without_a_ready_pod_loses_its_weight_only_to_a_ready_sta
 async def test_a_rollout_is_paused_for_as_long_as_its_hold_lasts(cluster, setup, tmp_path, end):
     canary, stable = RequestPod(25), RequestPod(475)
     async with served(canary, stable):
-        await argo.create_release(setup, argo.BY_SERVICES)
+        await argo.create_release(setup, argo.BY_SERVICES, steps=argo.TIMED_STEPS)
         for revision, pod in ((argo.NEW, canary), (argo.OLD, stable)):
             await add_pod(setup, f"{NAME}-{revision}", {"rollouts-pod-template-hash": revision}, pod)
         async with running(cluster, tmp_path, detection=ACT) as daemon:
             await wait_for(daemon, setup, NAME, is_healthy)
             canary.status = 503
             await wait_for(daemon, setup, NAME, lambda shown: shown["hold"])
-            assert (await setup.get(argo.ROLLOUTS, NAME))["spec"]["paused"]
+            await eventually(lambda: argo.is_held(setup))
+            assert "paused" not in (await setup.get(argo.ROLLOUTS, NAME))["spec"]
             if end == "fix":
                 await setup.merge(argo.ROLLOUTS, f"{NAME}/status", {"status": argo.status(revision="fix", updated=0)})
             elif end == "rollback":
@@ -113,10 +114,10 @@ async def test_a_rollout_is_paused_for_as_long_as_its_hold_lasts(cluster, setup,
 
             async def continues():
                 rollout = await setup.get(argo.ROLLOUTS, NAME)
-                return not rollout["spec"].get("paused") and rollout
+                is_free = rollout["status"].get("abort") or not await argo.is_held(setup)
+                return is_free and HOLD not in rollout["metadata"].get("annotations", {}) and rollout
 
             rollout = await eventually(continues)
-            assert HOLD not in rollout["metadata"].get("annotations", {})
             assert rollout["status"].get("abort", False) is (end == "rollback")
 
 

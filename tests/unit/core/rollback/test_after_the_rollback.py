@@ -30,7 +30,7 @@ from daemon.model.canary import (
 from daemon.model.revision import EntryKind, RevisionPhase, TimelineEntry
 from daemon.model.rollback import RollbackPhase, Timeline, Trigger
 from daemon.model.snapshot_parts import AlertEvidence, TrafficFacts
-from daemon.model.steps import AddAlertPause, RemoveAlertPause
+from daemon.model.steps import RemoveAlertPause
 from daemon.rollouts.controllers import controller_of
 from tests.support.builders import revision_samples, samples
 from tests.support.cluster.observed_cluster import ObservedCluster
@@ -281,25 +281,11 @@ def pause(revision):
     return samples.pause(FINGERPRINT, revision=revision)
 
 
-@pytest.mark.parametrize(
-    ("revision", "changes", "steps"),
-    [
-        (ANY_REVISION, {}, [AddAlertPause(samples.REF, pause("rev4"))]),
-        (ANY_REVISION, {"pod_count": 0}, []),
-        (ANY_REVISION, {"abort_requested": True}, []),
-        (ANY_REVISION, {"phase": CanaryPhase.SUCCEEDED}, []),
-        (ANY_REVISION, {"controller": Controller.FLAGGER}, []),
-        (ANY_REVISION, {"is_way_back": True}, [RemoveAlertPause(samples.REF, (FINGERPRINT,))]),
-        ("rev4", {}, []),
-        ("rev3", {}, [AddAlertPause(samples.REF, pause(ANY_REVISION))]),
-        ("rev3", {"resolved_alerts": (ResolvedAlert(FINGERPRINT, samples.after(60), samples.after(70)),)},
-         [RemoveAlertPause(samples.REF, (FINGERPRINT,))]),
-    ],
-)  # fmt: skip
-def test_the_alert_of_a_rollback_pauses_each_fix_of_a_rollout_that_has_pods(revision, changes, steps):
-    fields = {"controller": Controller.ARGO, "revision": "rev4", "pod_count": 1, "alert_pauses": (pause(revision),)}
-    snapshot = samples.snapshot(canary=samples.canary(**fields | changes), records=(rolled_back(""),))
-    assert list(rollback_plan.plan_alert_pauses(snapshot)) == steps
+@pytest.mark.parametrize("revision", ["rev3", "rev4"])
+def test_the_alert_of_a_rollback_pauses_each_fix_of_a_rollout(revision):
+    canary = samples.canary(controller=Controller.ARGO, revision=revision, alert_pauses=(pause(ANY_REVISION),))
+    assert rollback_plan.plan_alert_pauses(samples.snapshot(canary=canary, records=(rolled_back(""),))) == ()
+    assert canary.active_alert_pauses == (pause(ANY_REVISION),)
 
 
 @pytest.mark.parametrize(
@@ -335,13 +321,6 @@ def test_a_canary_without_room_for_another_pause_is_not_said_to_hold_the_fix():
     canary = samples.canary(CanaryPhase.FAILED, alert_pauses=pauses)
     snapshot = samples.snapshot(canary=canary, traffic=TrafficFacts(ended_at=samples.after(30)))
     assert _lasting_pause.find_after_failure(snapshot, samples.alert()) is None
-
-
-@pytest.mark.parametrize(("failed_at", "is_kept"), [(100, True), (30, False)])
-def test_only_an_alert_from_before_a_failure_without_an_alert_outlasts_the_first_fix(failed_at, is_kept):
-    record = rolled_back("", alert=None, timeline=Timeline(started_at=samples.after(failed_at)))
-    canary = samples.canary(controller=Controller.ARGO, revision="rev4", pod_count=1, alert_pauses=(pause("rev3"),))
-    assert _lasting_pause.find_changes(canary, [record]) == ((pause(ANY_REVISION),) if is_kept else ())
 
 
 @pytest.mark.parametrize(("started_at", "is_way_back"), [(800, True), (950, False)])

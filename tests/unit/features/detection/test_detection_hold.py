@@ -1,29 +1,17 @@
 """How long a suspicion of the detection closes a gate, and when people hear of it."""
 
 import dataclasses
-import datetime
 
 import pytest
 
-from daemon.features.gates.policy import gate_rules
 from daemon.features.notices.policy import revision_notices
 from daemon.model.decision import Reason
 from daemon.model.gate import CheckState
-from daemon.model.measurements import HOLD_PREFIX
 from daemon.model.notice import ChannelStyle, Severity
 from daemon.model.revision import DETECTION_GATE, CheckRecord, GateRecord
 from daemon.model.verdict import CanaryVerdict, VerdictState, write_verdict
 from tests.support.builders import samples
 from tests.support.builders.revision_samples import gate_snapshot
-
-
-@pytest.mark.parametrize(("minutes", "is_open"), [(2, False), (6, True)])
-def test_a_hold_that_is_not_renewed_ends(minutes, is_open):
-    snapshot = gate_snapshot()
-    at = snapshot.now - datetime.timedelta(minutes=minutes)
-    hold = CheckRecord(DETECTION_GATE, "requests", CheckState.UNDECIDED, f"{HOLD_PREFIX}slow", at)
-    held = dataclasses.replace(snapshot, record=dataclasses.replace(snapshot.record, checks=(hold,)))
-    assert gate_rules.traffic_increase(held).opened is is_open
 
 
 @pytest.mark.parametrize(

@@ -9,7 +9,8 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from daemon.features.gates.policy import stages
-from daemon.model.gate import Stage
+from daemon.model.gate import ACCEPTANCE_GATES, GateProfile, Stage
+from daemon.model.revision import GateRecord
 from tests.support.builders import revision_samples, samples
 from tests.support.builders.revision_samples import STAGES
 
@@ -111,3 +112,13 @@ def test_another_weight_never_makes_a_soak_longer(
     assert before is not None
     assert after is not None
     assert after.since >= before.since
+
+
+@pytest.mark.parametrize(("accepted_at", "left"), [(None, 20), (95, 15), (60, 0)])
+def test_the_stage_at_zero_begins_when_the_first_checks_have_passed(accepted_at, left):
+    profile = GateProfile(confirm_rollout=("ci",), stages=(Stage(0, 20), Stage(5, 60)))
+    gates = tuple(
+        GateRecord(one, bool(accepted_at), "", "", samples.after(accepted_at or 0)) for one in ACCEPTANCE_GATES
+    )
+    record = revision_samples.record(weights=revision_samples.weights((0, 0)), gates=gates)
+    assert stages.find_served_soak(samples.discovered(), profile, record, 0, samples.after(100)).left == left

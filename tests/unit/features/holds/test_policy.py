@@ -3,8 +3,8 @@
 import dataclasses
 
 import pytest
-
 from daemon.features.holds.policy import HoldInput, HoldPlan, end_by_hand, plan_hold
+
 from daemon.features.status.policy import canary_health
 from daemon.features.status.policy.verdict_health import add_verdict
 from daemon.model.canary import AdvanceRequest, Controller, Workload
@@ -69,7 +69,7 @@ def test_a_person_overrules_a_suspicion_but_not_a_lack_of_pods():
     assert not play((HEALTHY, 20), (SUSPECT, 50), canary=resumed).hold.is_active
     assert play((EMPTY, 20), canary=resumed).lower_to == 0
     advanced = dataclasses.replace(MANUAL, advance_request=AdvanceRequest(50, MANUAL.revision, "admin", "50"))
-    assert play((SUSPECT, 20), (SUSPECT, 50), canary=advanced).lower_to is None
+    assert play((SUSPECT, 20), (SUSPECT, 50), canary=advanced).lower_to == 20  # the request is older than the hold
     assert play((SUSPECT, 20), is_overruled=True) == HoldPlan(None)
 
 

@@ -1,1 +1,0 @@
-"""Holds the weight of a suspect canary, and takes it from one without ready pods. Start with ``policy``."""

@@ -1,0 +1,1 @@
+"""Enforces the traffic limit of each canary, and stores the hold of the detection. Start with ``task``."""

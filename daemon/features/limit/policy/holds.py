@@ -1,0 +1,149 @@
+"""Derives the hold of a canary from the verdict. The hold is the stored restriction of the detection."""
+
+import dataclasses
+import datetime
+
+from daemon.limit.traffic_limit import can_take_requests
+from daemon.model import annotations
+from daemon.model.canary import Canary, Workload
+from daemon.model.hold import Hold
+from daemon.model.limit import Cause
+from daemon.model.revision import WeightRecord
+from daemon.model.verdict import CanaryVerdict, VerdictState
+from daemon.model.weights import FULL_PERCENT, exceeds, is_same_weight
+
+REQUESTED_BY = "pullback hold"
+_EVIDENCE_TIME = datetime.timedelta(minutes=5)
+_RETURN_TIME = datetime.timedelta(minutes=1)
+
+
+@dataclasses.dataclass(frozen=True, slots=True)
+class HoldFacts:
+    now: datetime.datetime
+    canary: Canary
+    verdict: CanaryVerdict
+    weight: float
+    stable: Workload | None
+    _: dataclasses.KW_ONLY
+    is_overruled: bool = False
+    """A person has ended a rollback of the detection, or has reverted to this revision."""
+    is_taken_over: bool = False
+    """Without a controller: the stable Deployment runs the revision too."""
+    weights: tuple[WeightRecord, ...] = ()
+    """Those of this analysis, oldest first."""
+    steps: tuple[float, ...] = ()
+    """The weights that the controller or the stage driver sets."""
+
+
+@dataclasses.dataclass(frozen=True, slots=True)
+class NextHold:
+    hold: Hold | None
+    request: float | None = None
+    """The weight to ask the gates for."""
+
+
+def derive_hold(facts: HoldFacts) -> NextHold:
+    canary, verdict, old = facts.canary, facts.verdict, facts.canary.current_hold
+    cause = _find_cause(facts, old)
+    if cause is None and not verdict.has_no_ready_pod:
+        return _end(facts, old)
+    hold = old or Hold(canary.release, facts.now, verdict.evidence)
+    if cause is Cause.RETURN and hold.cause is Cause.STRIKE:
+        first = _find_first_weight(facts)
+        return NextHold(dataclasses.replace(hold, cause=cause, since=facts.now, limit=first), request=first)
+    if cause is not None and cause is not hold.cause:
+        hold = dataclasses.replace(hold, cause=cause, since=facts.now, evidence=verdict.evidence, ended_by="")
+    if hold.has_no_ready_pod != verdict.has_no_ready_pod:
+        hold = dataclasses.replace(hold, evidence=verdict.evidence, has_no_ready_pod=verdict.has_no_ready_pod)
+    return NextHold(hold if canary.has_controller else _follow_weight(facts, hold))
+
+
+def _find_cause(facts: HoldFacts, old: Hold | None) -> Cause | None:
+    """A person who has ended a hold has accepted a difference. Only a new strike holds that release again."""
+    verdict = facts.verdict
+    is_only_copy = facts.stable is not None and not facts.stable.can_serve
+    if is_only_copy or facts.is_overruled or facts.is_taken_over:
+        return None
+    if old is not None and old.ended_by:
+        return Cause.STRIKE if verdict.is_struck and old.cause is not Cause.STRIKE else None
+    if verdict.state is VerdictState.FAILING:
+        return old.cause if old is not None else None  # the rollback follows at once
+    if verdict.state is VerdictState.SUSPECT:
+        return Cause.STRIKE if verdict.is_struck else Cause.SUSPICION
+    if old is not None and _returns(facts, old):
+        return Cause.RETURN
+    return Cause.FEW_REQUESTS if verdict.awaits_evidence and _is_new_at_last_step(facts) else None
+
+
+def _returns(facts: HoldFacts, old: Hold) -> bool:
+    """A pipeline does not repeat its steps after a strike, so the hold stands in for the first one."""
+    if old.cause is Cause.RETURN:
+        return facts.now - old.since < _RETURN_TIME
+    return old.cause is Cause.STRIKE and exceeds(old.requested or 0.0, _find_first_weight(facts))
+
+
+def _find_first_weight(facts: HoldFacts) -> float:
+    return next((one.weight for one in facts.weights if one.weight), FULL_PERCENT)
+
+
+def _is_new_at_last_step(facts: HoldFacts) -> bool:
+    last = max((one for one in facts.steps if one < FULL_PERCENT), default=0.0)
+    reached = [one.since for one in facts.weights if one.weight and not exceeds(last, one.weight)]
+    is_known = bool(facts.steps) or facts.canary.has_controller
+    return is_known and bool(reached) and not exceeds(last, facts.weight) and facts.now - reached[0] < _EVIDENCE_TIME
+
+
+def _follow_weight(facts: HoldFacts, hold: Hold) -> Hold:
+    """Without a controller, a hold keeps its lowest weight, and remembers the one to give back."""
+    canary, can_move = facts.canary, can_take_requests(facts.canary, facts.stable)
+    if hold.cause is Cause.RETURN and not facts.weight and canary.advance_request is not None:
+        return hold  # the gates have not given it the first weight yet
+    lowest = facts.weight if hold.limit is None else min(hold.limit, facts.weight)
+    limit = 0.0 if hold.takes_traffic and can_move else lowest
+    requested = _find_requested(hold, facts.weight)
+    if requested is None and can_move and exceeds(facts.weight, limit):
+        requested = facts.weight
+    if canary.stage_driven and requested:
+        # A request skips soak times, so it must not exceed the stage that the driver has reached.
+        reached = hold.requested or min(requested, canary.reached_stage)
+        requested = None if hold.cause is Cause.STRIKE else reached or None
+    return dataclasses.replace(hold, limit=limit, requested=requested)
+
+
+def _end(facts: HoldFacts, old: Hold | None) -> NextHold:
+    """The decision of a person stays until the release ends."""
+    if old is None:
+        return NextHold(None)
+    canary, advance = facts.canary, facts.canary.advance_request
+    cause = old.cause if facts.verdict.is_struck else Cause.SUSPICION
+    rest = Hold(old.release, old.since, old.evidence, ended_by=old.ended_by, cause=cause) if old.ended_by else None
+    is_advanced = advance is not None and advance.by not in {"", REQUESTED_BY} and advance.revision == canary.revision
+    is_decided = facts.is_taken_over or canary.has_controller or is_advanced
+    requested = None if is_decided else _find_requested(old, facts.weight)
+    return NextHold(rest, requested if requested and exceeds(requested, facts.weight) else None)
+
+
+def _find_requested(hold: Hold, weight: float) -> float | None:
+    """The last weight that another client has set counts. After a lower one, nothing is left to give back."""
+    if hold.limit is None or is_same_weight(weight, hold.limit):
+        return hold.requested
+    return weight if weight > hold.limit else None
+
+
+def write_hold(canary: Canary, planned: NextHold) -> dict[str, str | None]:
+    """The annotations that the canary lacks."""
+    changes: dict[str, str | None] = {}
+    if planned.hold != canary.hold:
+        changes[annotations.HOLD] = planned.hold.dump() if planned.hold is not None else None
+    if planned.request is not None:
+        changes[annotations.ADVANCE_TO] = f"{planned.request:g}"
+        changes |= {annotations.ADVANCE_BY: REQUESTED_BY, annotations.ADVANCE_REVISION: canary.revision}
+    return changes
+
+
+def end_by_hand(canary: Canary, person: str) -> dict[str, str | None]:
+    """The annotations with which a person lets a held release continue. Empty if there is nothing to end."""
+    hold = canary.current_hold
+    if hold is None or hold.ended_by or hold.has_no_ready_pod:
+        return {}
+    return {annotations.HOLD: dataclasses.replace(hold, ended_by=person or "a person").dump()}

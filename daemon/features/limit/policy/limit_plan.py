@@ -1,0 +1,79 @@
+"""Plans the writes that bring a canary within its limit, and those that follow the end of a restriction."""
+
+import dataclasses
+import datetime
+from collections.abc import Iterable, Mapping
+
+from daemon.features.limit.policy.holds import NextHold, write_hold
+from daemon.model import annotations
+from daemon.model.canary import PRIMARY_CHANGING, Canary, CanaryPhase, Workload
+from daemon.model.limit import Cause, TrafficLimit
+from daemon.model.revision import CanaryRevision
+from daemon.model.rollout_steps import Enforcement
+from daemon.rollouts.controllers import controller_of
+
+
+@dataclasses.dataclass(frozen=True, slots=True)
+class LimitPlan:
+    limit: TrafficLimit
+    enforcement: Enforcement
+    annotations: Mapping[str, str | None]
+
+    @property
+    def has_writes(self) -> bool:
+        return bool(self.annotations) or self.enforcement.changes_controller or self.enforcement.lower_to is not None
+
+    @property
+    def needs_live_read(self) -> bool:
+        """Whether it ends something, gives a weight back, or stores a weight as the permitted one (invariant 17)."""
+        if self.enforcement.lower_to == 0:
+            return False
+        ends = self.limit.blocker is None and self.enforcement.lower_to is None
+        stores_weight = not self.annotations.keys().isdisjoint({annotations.PAUSED_WEIGHT, annotations.ADVANCE_TO})
+        return (ends and self.has_writes) or stores_weight or None in self.annotations.values()
+
+
+def plan_limit(
+    canary: Canary, hold: NextHold, limit: TrafficLimit, weight: float | None, now: datetime.datetime
+) -> LimitPlan:
+    """``limit`` includes the next ``hold``. A rollback writes the routes and stops the controller itself."""
+    changes = write_hold(canary, hold)
+    if limit.find(Cause.ROLLBACK) is not None:
+        return LimitPlan(limit, Enforcement(canary.held_at), changes)
+    enforcement = controller_of(canary).enforce(canary, limit, weight or 0.0, now)
+    if enforcement.held_at != canary.held_at:
+        changes[annotations.HELD_AT] = enforcement.held_at.dump() if enforcement.held_at is not None else None
+    if not canary.has_controller and limit.kept_weight != canary.paused_weight:
+        changes[annotations.PAUSED_WEIGHT] = None if limit.kept_weight is None else f"{limit.kept_weight:g}"
+    return LimitPlan(limit, enforcement, changes)
+
+
+def find_reopened(
+    canary: Canary, limit: TrafficLimit, workload: Workload | None, records: Iterable[CanaryRevision]
+) -> CanaryRevision | None:
+    """A record whose closed opt-in rules can lead to the canary again."""
+    has_pods = workload is not None and workload.can_serve and not workload.earlier_pods
+    if not has_pods or limit.keeps_opt_in_closed or canary.phase is CanaryPhase.FAILED:
+        return None
+    return next((one for one in records if one.closed_rules), None)
+
+
+def record_opening(record: CanaryRevision, now: datetime.datetime) -> CanaryRevision:
+    """The stage at 0% begins when the opt-in rules reach the canary."""
+    weights = record.weights
+    if len(weights) == 1 and not weights[0].weight:
+        weights = (dataclasses.replace(weights[0], since=now),)
+    return dataclasses.replace(record, closed_rules=(), weights=weights)
+
+
+def describe_breach(canary: Canary, stored: TrafficLimit, *, is_taken_over: bool) -> str:
+    """What held a release that is promoted all the same. ``stored`` has the hold that the canary still has."""
+    if canary.has_controller:
+        was_stopped = canary.current_held_at is not None and canary.current_held_at.step is not None
+        is_breached = was_stopped and canary.phase in {*PRIMARY_CHANGING, CanaryPhase.SUCCEEDED}
+    else:
+        is_breached = is_taken_over and canary.is_held
+    held = stored.find(Cause.STRIKE, Cause.PERSON, Cause.ALERT, Cause.SUSPICION)
+    if held is None or not is_breached or canary.analysis_skipped is not None:
+        return ""
+    return f"The release was promoted although it was held: {held.detail}"

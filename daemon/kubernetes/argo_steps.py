@@ -1,0 +1,51 @@
+"""Reads and changes the position of a Rollout in its steps."""
+
+import datetime
+from collections.abc import Iterator
+
+from daemon.kubernetes.adapter import Json
+from daemon.kubernetes.argo_traffic import read_count, read_max_weight
+from daemon.model.rollout_steps import RolloutProgress, RolloutStep, StepChange
+from daemon.parsing import formats
+from daemon.parsing.lenient import mapping, sequence, text
+
+_PAUSE_REASON = "CanaryPauseStep"
+_MAX_PAUSE_SECONDS = 365 * 86400
+
+
+def read_progress(document: Json, *, has_own_pause: bool) -> RolloutProgress:
+    status = mapping(document.get("status"))
+    strategy = mapping(mapping(mapping(document.get("spec")).get("strategy")).get("canary"))
+    conditions = [mapping(one) for one in sequence(status.get("pauseConditions"))]
+    start = next((one.get("startTime") for one in conditions if one.get("reason") == _PAUSE_REASON), None)
+    return RolloutProgress(
+        steps=tuple(_read_steps(strategy)),
+        index=read_count(status.get("currentStepIndex")),
+        steps_hash=text(status.get("currentStepHash")),
+        paused_at=formats.parse_time(start),
+        is_resumed=bool(status.get("controllerPause")) and not conditions,
+        skips_steps=bool(status.get("promoteFull")),
+        has_own_pause=has_own_pause,
+    )
+
+
+def _read_steps(strategy: Json) -> Iterator[RolloutStep]:
+    weight, maximum = 0.0, read_max_weight(strategy)
+    for step in map(mapping, sequence(strategy.get("steps"))):
+        if "setWeight" in step:
+            weight = 100 * read_count(step["setWeight"]) / maximum
+        duration = mapping(step.get("pause")).get("duration")
+        if duration is not None:
+            seconds = max(0.0, min(_MAX_PAUSE_SECONDS, formats.duration_or_default(duration, 0.0)))
+            duration = datetime.timedelta(seconds=seconds)
+        yield RolloutStep(weight, step.get("pause") is not None, duration)
+
+
+def write_step(change: StepChange) -> Json:
+    """The merge patch of the status. ``controllerPause`` without a condition tells Argo Rollouts to continue."""
+    conditions = None
+    if change.paused_at is not None:
+        start = formats.format_time(change.paused_at.replace(microsecond=0))
+        conditions = [{"reason": _PAUSE_REASON, "startTime": start}]
+    is_pause = change.resumes or conditions is not None
+    return {"currentStepIndex": change.index, "controllerPause": is_pause or None, "pauseConditions": conditions}

@@ -1,0 +1,145 @@
+"""The restriction that each feature states. All follow from stored objects, so every replica and command agrees."""
+
+import dataclasses
+import datetime
+import functools
+from collections.abc import Iterator
+
+from daemon.model.canary import Canary, Workload
+from daemon.model.gate import ACCEPTANCE_GATES, CheckState, GateProfile, WebhookType
+from daemon.model.limit import Cause, Restriction
+from daemon.model.revision import DETECTION_GATE, CanaryRevision
+from daemon.model.weights import FULL_PERCENT
+
+_HOLD_ENDS = {
+    Cause.NO_READY_POD: "when a pod is ready, and is rolled back if the pods stay unready",
+    Cause.STRIKE: "from its first step after a minute. More harm rolls it back",
+    Cause.SUSPICION: "by itself, or is rolled back if the canary harms users",
+    Cause.FEW_REQUESTS: "after more requests, or after five minutes at this weight",
+    Cause.RETURN: "after a minute without harm",
+}
+
+
+@dataclasses.dataclass(frozen=True, slots=True)
+class LimitFacts:
+    canary: Canary
+    weight: float | None = None
+    rollback: str | None = None
+    """The name of the active rollback."""
+    profile: GateProfile | None = None
+    record: CanaryRevision | None = None
+    """That of the canary's pod template."""
+    stable: Workload | None = None
+    """With only those ready pods that its routes reach."""
+    is_new_version: bool = False
+    is_finishing: bool = False
+    """Without a controller: the stable Deployment takes over the revision."""
+    dry_run: bool = False
+
+
+def state_all(facts: LimitFacts) -> Iterator[Restriction]:
+    for state in (_of_rollback, _of_person, _of_alerts, _of_hold, _of_checks, _of_stage):
+        yield from state(facts)
+
+
+def _of_rollback(facts: LimitFacts) -> Iterator[Restriction]:
+    if facts.rollback is not None:
+        detail = f"Rollback {facts.rollback} of revision {facts.canary.revision} is active"
+        yield Restriction(Cause.ROLLBACK, facts.canary.release, detail, "with a fix", 0.0, closes_opt_in=True)
+
+
+def _of_person(facts: LimitFacts) -> Iterator[Restriction]:
+    canary = facts.canary
+    if canary.paused:
+        person = canary.paused_by or "a person (annotation pullback.dev/paused)"
+        reason = f": {canary.paused_reason}" if canary.paused_reason else ""
+        yield Restriction(Cause.PERSON, canary.release, f"paused by {person}{reason}", "when a person resumes it")
+
+
+def _of_alerts(facts: LimitFacts) -> Iterator[Restriction]:
+    """An alert that has outlived its rollback undoes no weight of a pipeline: a person can have found it wrong."""
+    canary, alerts = facts.canary, facts.canary.active_alert_pauses
+    if not alerts:
+        return
+    names = ", ".join(f"{one.alertname} since {one.starts_at:%H:%M:%SZ}" for one in alerts)
+    is_own = any(one.revision == canary.revision for one in alerts)
+    yield Restriction(
+        Cause.ALERT,
+        canary.release,
+        f"waiting for alerts to end: {names}",
+        "when the alert ends",
+        max_weight=None if is_own or canary.has_controller or canary.stage_driven else FULL_PERCENT,
+        since=min(one.starts_at for one in alerts),
+    )
+
+
+def _of_hold(facts: LimitFacts) -> Iterator[Restriction]:
+    hold = facts.canary.hold
+    if hold is None:
+        return
+    cause = Cause.NO_READY_POD if hold.has_no_ready_pod else hold.cause
+    max_weight = 0.0 if hold.takes_traffic else hold.limit
+    if cause is Cause.STRIKE and facts.canary.progress is not None:
+        # A Rollout leaves 0% only after an abort, which pipelines take for its end.
+        max_weight = min(filter(None, facts.canary.weight_steps), default=None)
+    yield Restriction(
+        cause,
+        hold.release,
+        hold.evidence,
+        _HOLD_ENDS[cause],
+        max_weight=max_weight,
+        closes_opt_in=hold.takes_traffic,
+        closes_gates=cause is not Cause.RETURN,
+        since=hold.since,
+    )
+
+
+def _of_checks(facts: LimitFacts) -> Iterator[Restriction]:
+    """Opt-in rules reach a revision as soon as it has pods, so they stay closed until its first checks have passed."""
+    canary, profile, record = facts.canary, facts.profile, facts.record
+    if profile is None or (record is not None and record.is_ended):
+        return
+    checks = record.checks if record is not None else ()
+    failed = {one.name for one in checks if one.state is CheckState.FAILED and one.gate in ACCEPTANCE_GATES}
+    restrict = functools.partial(Restriction, release=canary.release, ends="when the check passes", closes_gates=False)
+    closes = not facts.weight or (record is not None and bool(record.closed_rules))
+    asks_gates = WebhookType.CONFIRM_TRAFFIC_INCREASE in canary.webhook_types and bool(canary.weight_steps)
+    runs_checks = not canary.has_controller or (asks_gates and not facts.weight)
+    for name in _find_unpassed(canary, profile, record):
+        if name in failed:
+            yield restrict(Cause.FAILED_CHECK, detail=f"the check {name} has failed", closes_opt_in=closes)
+        elif closes and runs_checks and facts.is_new_version:
+            detail = f"the check {name} has not passed yet"
+            yield restrict(Cause.PENDING_CHECK, detail=detail, max_weight=FULL_PERCENT, closes_opt_in=True)
+    decided = (one for one in checks if one.gate != DETECTION_GATE and one.state is not CheckState.UNDECIDED)
+    latest = {one.name: one for one in sorted(decided, key=lambda one: one.at)}
+    for check in filter(None, map(latest.get, profile.rollout)):
+        if check.state is CheckState.FAILED and facts.weight:
+            yield restrict(Cause.FAILED_CHECK, detail=f"the check {check.name} has failed")
+
+
+def _find_unpassed(canary: Canary, profile: GateProfile, record: CanaryRevision | None) -> list[str]:
+    """Flagger's ``pre-rollout`` also opens for checks without a result, so its answer proves nothing."""
+    names = [*profile.confirm_rollout, *profile.pre_rollout]
+    if record is None:
+        return names
+    if find_acceptance(record) is not None and not canary.has_controller:
+        return []
+    passed = {one.name for one in record.checks if one.state is CheckState.PASSED}
+    return [name for name in names if name not in passed]
+
+
+def find_acceptance(record: CanaryRevision) -> datetime.datetime | None:
+    """When the gates before the first weight had all opened."""
+    opened = [one.at for one in map(record.gate, ACCEPTANCE_GATES) if one is not None and one.opened]
+    return max(opened) if len(opened) == len(ACCEPTANCE_GATES) else None
+
+
+def _of_stage(facts: LimitFacts) -> Iterator[Restriction]:
+    canary = facts.canary
+    is_enforced = canary.stage_driven and facts.profile is not None and facts.profile.enforce
+    if is_enforced and canary.revision and not canary.is_way_back:
+        detail = "the profile enforces its soak times and its approval"
+        yield Restriction(
+            Cause.STAGE, canary.release, detail, "when its gate opens", canary.reached_stage, closes_gates=False
+        )

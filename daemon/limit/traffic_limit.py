@@ -1,0 +1,47 @@
+"""Combines the restrictions of a canary into its limit."""
+
+from daemon.limit.restrictions import LimitFacts, state_all
+from daemon.model.canary import Canary, Workload
+from daemon.model.hold import OVERRULABLE
+from daemon.model.limit import Cause, Restriction, TrafficLimit
+from daemon.model.weights import FULL_PERCENT
+
+_ORDER = tuple(Cause)
+_OF_PEOPLE = frozenset({Cause.ROLLBACK, Cause.PERSON})
+"""These also apply in a dry run, in which only a person starts a real rollback, and between two releases."""
+
+
+def find_limit(facts: LimitFacts) -> TrafficLimit:
+    """The strictest of all restrictions. If stable cannot take the requests, they only close the gates."""
+    stated = (one for one in state_all(facts) if _applies(one, facts))
+    restrictions = tuple(sorted(stated, key=lambda one: _ORDER.index(one.cause)))
+    if not restrictions or not can_take_requests(facts.canary, facts.stable):
+        return TrafficLimit(restrictions)
+    is_released = facts.canary.is_under_analysis and not facts.is_finishing
+    demanded = [one.max_weight for one in restrictions if is_released or one.cause in _OF_PEOPLE]
+    kept = _find_kept_weight(facts) if None in demanded else None
+    weight = min((one for one in (*demanded, kept) if one is not None and one < FULL_PERCENT), default=None)
+    return TrafficLimit(restrictions, weight, any(one.closes_opt_in for one in restrictions), kept)
+
+
+def can_take_requests(canary: Canary, stable: Workload | None) -> bool:
+    """Invariant 9. If the controller has scaled stable down, it needs half of its pods."""
+    if stable is None:
+        return True
+    has_enough = not canary.dynamic_stable_scale or 2 * stable.ready_replicas >= stable.replicas
+    return stable.can_serve and has_enough
+
+
+def _applies(restriction: Restriction, facts: LimitFacts) -> bool:
+    canary, cause = facts.canary, restriction.cause
+    if restriction.release != canary.release or (facts.dry_run and cause not in _OF_PEOPLE):
+        return False
+    if canary.progress is not None and canary.progress.skips_steps:
+        return cause is Cause.ROLLBACK
+    return not (cause in OVERRULABLE and canary.is_hold_ended)
+
+
+def _find_kept_weight(facts: LimitFacts) -> float | None:
+    """A controller stops by itself. Without one, any client can raise the weight, so an annotation stores it."""
+    canary = facts.canary
+    return facts.weight if canary.has_controller or canary.paused_weight is None else canary.paused_weight

@@ -1,0 +1,85 @@
+"""Where a controller is in the steps of a release, and where Pullback keeps it."""
+
+import dataclasses
+import datetime
+import re
+
+
+@dataclasses.dataclass(frozen=True, slots=True)
+class RolloutStep:
+    """``weight`` is the canary's percentage when the step is complete."""
+
+    weight: float
+    is_pause: bool = False
+    duration: datetime.timedelta | None = None
+    """A pause without a duration waits for a person."""
+
+
+@dataclasses.dataclass(frozen=True, slots=True)
+class RolloutProgress:
+    """``index`` is that of the present step. After the last step, it is the number of steps."""
+
+    steps: tuple[RolloutStep, ...] = ()
+    index: int = 0
+    steps_hash: str = ""
+    paused_at: datetime.datetime | None = None
+    """The start of the present pause step."""
+    is_resumed: bool = False
+    """A person has ended the present pause step."""
+    skips_steps: bool = False
+    """A person has requested the full promotion."""
+    is_scaling: bool = False
+    """The ReplicaSets do not follow a change of ``spec.replicas`` yet."""
+    has_own_pause: bool = False
+    """Pullback has set ``spec.paused``."""
+
+    @property
+    def awaits_person(self) -> bool:
+        return self.paused_at is not None and self.index < len(self.steps) and self.steps[self.index].duration is None
+
+
+@dataclasses.dataclass(frozen=True, slots=True)
+class HeldAt:
+    """The annotation ``pullback.dev/held-at``: the limit has stopped the controller in this run of its steps."""
+
+    run: str
+    step: int | None = 0
+    """None after the end of the limit."""
+    reached: int = 0
+    """The furthest step. No person has to end an earlier pause a second time."""
+
+    def dump(self) -> str:
+        return f"{self.run} {'-' if self.step is None else self.step} {self.reached}"
+
+
+def read_held_at(value: str | None) -> HeldAt | None:
+    found = re.fullmatch(r"(\S{1,200}) (-|[0-9]{1,6}) ([0-9]{1,6})", str(value or ""))
+    if found is None:
+        return None
+    run, step, reached = found.groups()
+    return HeldAt(run, None if step == "-" else int(step), int(reached))
+
+
+@dataclasses.dataclass(frozen=True, slots=True)
+class StepChange:
+    """Puts the controller into a step. ``paused_at`` starts its pause, and ``resumes`` ends it."""
+
+    index: int
+    paused_at: datetime.datetime | None = None
+    resumes: bool = False
+
+
+@dataclasses.dataclass(frozen=True, slots=True)
+class Enforcement:
+    """What a controller needs to keep a limit. Except for ``held_at``, None means that nothing changes."""
+
+    held_at: HeldAt | None = None
+    lower_to: float | None = None
+    """The weight to write into the routes."""
+    step: StepChange | None = None
+    is_paused: bool | None = None
+    """``spec.paused`` of a Rollout."""
+
+    @property
+    def changes_controller(self) -> bool:
+        return self.step is not None or self.is_paused is not None

@@ -1,0 +1,205 @@
+"""The traffic limit under real Flagger and Argo Rollouts. No pod serves requests, so the tests set the verdict."""
+
+import asyncio
+
+import pytest
+
+from daemon.protect import webhooks
+from daemon.server.authentication import webhook_password
+from tests.controllers.drivers import ANALYSED_STEPS, ROLLOUT, ROUTE, Argo, Flagger, template, virtual_service
+from tests.controllers.real_release import NAME
+from tests.support.cluster.daemon_runner import WEBHOOK_SECRET
+from tests.support.cluster.scripted_verdicts import HEALTHY, STRUCK, SUSPECT, ScriptedVerdicts
+
+PAUSE_SECONDS = 8
+TIMED, MANUAL = {"pause": {"duration": PAUSE_SECONDS}}, {"pause": {}}
+CANARY_OBJECT = f"Canary/{NAME}"
+
+
+@pytest.fixture
+def judge(monkeypatch, setup):
+    verdicts = ScriptedVerdicts(monkeypatch)
+    return lambda verdict: verdicts.set(setup.namespace, verdict)
+
+
+def steps(*listed):
+    return [{"setWeight": one} if isinstance(one, int) else one for one in listed]
+
+
+def is_held(release, key=ROLLOUT):
+    return "pullback.dev/held-at" in release.objects[key]["metadata"].get("annotations", {})
+
+
+def is_promoted(release, version="v2"):
+    return release.revision(version).get("phase") == "Promoted"
+
+
+async def assert_stays(release, percent, seconds=PAUSE_SECONDS + 4):
+    await release.until(lambda: release.percent("v2") == percent)
+    before = len(list(release.history("v2")))
+    await asyncio.sleep(seconds)
+    assert {one for one, _ in list(release.history("v2"))[before - 1 :]} == {percent}
+
+
+@pytest.mark.parametrize("router", ["istio", "replicas"])
+async def test_stable_scales_during_a_hold_and_a_fix_starts(start, judge, router):
+    release = await start(Argo(router, steps=steps(25, TIMED)))
+    judge(SUSPECT)
+    await release.deploy("v2")
+
+    await release.patch(ROLLOUT, spec={"replicas": 12})
+
+    await release.until(lambda: (release.ready("v1"), release.ready("v2")) == (12 if router == "istio" else 9, 3))
+    await assert_stays(release, 25)
+    await release.deploy("v3")
+    judge(HEALTHY)
+    await release.until(lambda: is_promoted(release, "v3"))
+    assert not any(one["spec"].get("paused") for _, _, one in release.events if one["kind"] == "Rollout")
+
+
+@pytest.mark.parametrize("rest", [(), (75, TIMED)], ids=["promotion", "next step"])
+async def test_a_hold_stops_a_step_whose_pods_are_starting(start, judge, rest):
+    release = await start(Argo(steps=steps(25, TIMED, *rest)))
+    await release.deploy("v2")
+    release.starts_pods = False
+    await release.until(lambda: len(release.pods("v2")) > 1)
+
+    judge(SUSPECT)
+    await release.until(lambda: release.status(ROLLOUT)["currentStepIndex"] == 1)
+    release.starts_pods = True
+
+    await assert_stays(release, 25)
+    judge(HEALTHY)
+    await release.until(lambda: is_promoted(release))
+
+
+async def test_a_hold_outlasts_a_promotion_by_one_step_and_a_route_at_zero(start, judge):
+    release = await start(Argo(steps=steps(25, MANUAL, 50, TIMED)))
+    await release.deploy("v2")
+    judge(SUSPECT)
+    await release.until(lambda: is_held(release))
+
+    await release.patch(ROLLOUT, "kubectl-argo-rollouts", status={"pauseConditions": None})
+    await release.patch(ROUTE, spec=virtual_service(0))
+    await asyncio.sleep(3)
+
+    await assert_stays(release, 25)
+    assert "is held" in await release.command("status")
+    judge(HEALTHY)
+    await release.until(lambda: is_promoted(release))
+
+
+@pytest.mark.parametrize("strategy", [{}, {"dynamicStableScale": True}], ids=str)
+async def test_a_strike_returns_a_rollout_to_its_first_step(start, judge, strategy):
+    release = await start(Argo(steps=steps(25, TIMED, 75, MANUAL), **strategy))
+    await release.deploy("v2")
+    await release.until(lambda: release.percent("v2") == 75)
+
+    judge(STRUCK)
+
+    await assert_stays(release, 25)
+    judge(HEALTHY)
+    await release.until(lambda: release.percent("v2") == 75)
+
+
+@pytest.mark.parametrize("by_person", [True, False])
+async def test_only_a_pause_outlasts_pullback(start, judge, by_person):
+    release = await start(Argo(steps=steps(25, TIMED)))
+    judge(SUSPECT)
+    await release.deploy("v2")
+    await assert_stays(release, 25)
+    await release.stop_daemon()
+
+    if by_person:
+        await release.command("pause")
+        await assert_stays(release, 25, seconds=70)
+        await release.command("resume")
+    else:
+        await assert_stays(release, 25, seconds=25)
+
+    await release.until(lambda: release.driver.is_settled(release) and release.percent("v2") == 100)
+    await release.restart_daemon()
+    await release.until(lambda: not is_held(release))
+    assert ("promoted although it was held" in str(release.revision("v2"))) is not by_person
+
+
+async def test_a_rollout_without_a_pause_step_is_paused_and_still_scales(start, judge):
+    release = await start(Argo(steps=ANALYSED_STEPS))
+    judge(SUSPECT)
+    await release.deploy("v2")
+
+    await release.patch(ROLLOUT, spec={"replicas": 8})
+
+    await release.until(lambda: release.ready("v1") == 8 and release.objects[ROLLOUT]["spec"].get("paused"))
+    await assert_stays(release, 25)
+    judge(HEALTHY)
+    await release.until(lambda: not release.objects[ROLLOUT]["spec"].get("paused"))
+
+
+async def test_blue_green_is_not_switched_during_a_pause_and_still_scales(start):
+    release = await start(Argo("blue-green"))
+    await release.command("pause")
+    release.starts_pods = False
+    await release.driver.deploy(release, "v2")
+    await release.until(lambda: release.objects[ROLLOUT]["spec"].get("paused"))
+    release.starts_pods = True
+
+    await release.patch(ROLLOUT, spec={"replicas": 6})
+
+    await release.until(lambda: release.ready("v1") == 6)
+    await assert_stays(release, 0)
+    await release.command("resume")
+    await release.until(lambda: release.percent("v2") == 100)
+
+
+async def start_protected(start):
+    """With the webhooks of plain `protect`, at the second of three steps."""
+    release = await start(Flagger(stepWeights=[10, 25, 50]))
+    password, url = webhook_password(WEBHOOK_SECRET, release.namespace), f"http://127.0.0.1:{release.port}"
+    hooks = webhooks.add([], "pullback.pullback", url, release.namespace, password, gates=False)
+    await release.patch(CANARY_OBJECT, spec={"analysis": {"webhooks": hooks}})
+    await release.patch(release.driver.scaled, spec={"template": template("v2")})
+    await release.until(lambda: release.percent("v2") == 25)
+    return release
+
+
+async def test_flagger_waits_for_a_warning_for_a_person_and_at_a_weight_that_is_no_step(start):
+    release = await start_protected(start)
+    assert await release.alert("warning") == "alert-pauses"
+    await assert_stays(release, 25)
+    await release.command("pause")
+    await release.alert("warning", status="resolved")
+    await assert_stays(release, 25)
+
+    (rule,) = release.objects[ROUTE]["spec"]["http"]
+    route = [one | {"weight": weight} for one, weight in zip(rule["route"], (93, 7), strict=True)]
+    await release.patch(ROUTE, spec={"http": [rule | {"route": route}]})
+    await release.command("resume")
+
+    await assert_stays(release, 7)
+    assert "not in stepWeights" in await release.command("status")
+
+
+async def test_flagger_begins_with_its_first_step_after_a_strike(start, judge):
+    release = await start_protected(start)
+
+    judge(STRUCK)
+
+    await assert_stays(release, 0, seconds=22)
+    judge(HEALTHY)
+    await release.until(lambda: release.percent("v2"))
+    assert release.percent("v2") == 10
+    await release.until(lambda: is_promoted(release))
+    assert not release.of_kind("Rollback")
+
+
+async def test_a_hold_stops_flagger_after_a_person_has_skipped_the_soak_times(start, judge):
+    release = await start(Flagger(stepWeights=[25, 50]))
+    await release.deploy("v2")
+    await release.command("promote", "--weight", "50")
+
+    judge(SUSPECT)
+    await release.until(lambda: "pullback.dev/hold" in release.objects[CANARY_OBJECT]["metadata"]["annotations"])
+    await release.driver.promote(release)
+
+    await assert_stays(release, 25)

@@ -1,0 +1,35 @@
+"""Gives the limit task the verdicts of a test, where no pod serves requests."""
+
+import contextvars
+
+from daemon.features.limit.task import LimitTask
+from daemon.model.verdict import CanaryVerdict, VerdictState
+
+HEALTHY = CanaryVerdict(VerdictState.HEALTHY)
+SUSPECT = CanaryVerdict(VerdictState.SUSPECT, "slow")
+STRUCK = CanaryVerdict(VerdictState.SUSPECT, "403 for /cart", is_struck=True)
+
+
+class ScriptedVerdicts:
+    """Stands in for the monitor of each daemon that starts later. A verdict applies to a whole namespace."""
+
+    def __init__(self, monkeypatch):
+        self._verdicts, self._stores = {}, []
+        monkeypatch.setattr("daemon.app.runtime.LimitTask", self._build_task)
+
+    def _build_task(self, **parts):
+        self._stores.append((parts["store"], contextvars.copy_context()))
+        return LimitTask(**parts | {"monitor": self})
+
+    def set(self, namespace, verdict):
+        self._verdicts[namespace] = verdict
+        for store, context in self._stores:
+            for canary in store.canaries():
+                if canary.ref.namespace == namespace:
+                    context.copy().run(store.notify, canary.ref)
+
+    def acts_on(self, canary):
+        return canary.ref.namespace in self._verdicts
+
+    def verdict(self, canary):
+        return self._verdicts[canary.ref.namespace]
