@@ -36,6 +36,7 @@ def _read_steps(strategy: Json) -> Iterator[RolloutStep]:
             weight = 100 * read_count(step["setWeight"]) / maximum
         duration = mapping(step.get("pause")).get("duration")
         if duration is not None:
+            duration = f"{duration}s" if str(duration).isdigit() else duration
             seconds = max(0.0, min(_MAX_PAUSE_SECONDS, formats.duration_or_default(duration, 0.0)))
             duration = datetime.timedelta(seconds=seconds)
         yield RolloutStep(weight, step.get("pause") is not None, duration)

@@ -24,7 +24,10 @@ NOW = samples.after(1000)
 PAUSE = datetime.timedelta(seconds=30)
 STEPS = tuple(step for weight in (10, 30) for step in (RolloutStep(weight), RolloutStep(weight, True, PAUSE)))
 CONTROLLERS = {
-    "flagger": {"webhook_types": frozenset({"confirm-traffic-increase"}), "weight_steps": (10, 30)},
+    "flagger": {
+        "webhook_types": frozenset({"confirm-traffic-increase", "confirm-promotion"}),
+        "weight_steps": (10, 30),
+    },
     "argo": {"controller": Controller.ARGO, "weight_steps": (10, 30), "progress": RolloutProgress(STEPS, 4)},
     "pipeline": {"controller": Controller.NONE, "paused_weight": 20},
     "staged": {"controller": Controller.NONE, "paused_weight": 20, "stage_driven": True, "staged_weight": ("rev2", 25)},

@@ -4,7 +4,10 @@ import asyncio
 
 import pytest
 
+from daemon.core.rollback.policy.rollback_records import next_record_name
+from daemon.model.canary import CanaryRef
 from daemon.model.hold import Hold
+from tests.support.builders import samples
 from tests.support.simulation import simulated_release
 from tests.support.simulation.simulated_release import NAMESPACE
 
@@ -121,5 +124,29 @@ def test_a_pause_closes_the_gate_although_no_watch_has_delivered_it(run, holder,
             annotate(release, holder, "paused", "true")
             await asyncio.sleep(25)
             assert release.weight == 5
+
+    run(scenario, tmp_path, seed=0)
+
+
+@pytest.mark.parametrize("run", [simulated_release.run, simulated_release.run_staged])
+def test_the_rollback_of_another_replica_closes_the_gate_although_no_watch_has_delivered_it(run, tmp_path):
+    async def scenario(release):
+        async with release.daemon():
+            release.deploy("2")
+            await release.wait_for(lambda: release.weight == 5, within=120)
+            await asyncio.sleep(55)
+            release.api.faults.freeze_watches("rollbacks", include_new=True)
+            (record,) = (
+                one for one in release.api.list("canaryrevisions", NAMESPACE) if one["status"]["phase"] == "Analysing"
+            )
+            revision = record["status"]["revision"]
+            canary = samples.canary(ref=CanaryRef(NAMESPACE, release.name), revision=revision)
+            metadata = {"namespace": NAMESPACE, "name": next_record_name(canary, ())}
+            spec = {"canaryRef": {"name": release.name}, "revision": revision, "reason": "errors"}
+            release.api.create(
+                {"apiVersion": "pullback.dev/v1alpha1", "kind": "Rollback", "metadata": metadata, "spec": spec}
+            )
+            await release.wait_for(lambda: release.weight != 5, within=25, every=0.01)
+            assert release.weight == 0
 
     run(scenario, tmp_path, seed=0)
