@@ -1,5 +1,5 @@
 # Alerts about canaries in an Istio mesh. The metrics come from the sidecar of the canary, or from its waypoint in
-# ambient mode. Requests that reach no pod are missing in them.
+# ambient mode. The proxies of its callers add the requests that do not reach it.
 #
 # The windows fit scrapes every 15 s. With longer intervals, the rules stay safe but take longer. `pullback protect`
 # generates rules for the metrics and the scrape interval of one canary. docs/how-to/alerts.md explains them.
@@ -32,6 +32,14 @@ groups:
             or increase(istio_requests_total{reporter=~"destination|waypoint", response_code!~"5|5..|0", grpc_response_status!~"2|4|12|13|14|15"}[1m])
             or istio_requests_total{reporter=~"destination|waypoint", response_code!~"5|5..|0", grpc_response_status!~"2|4|12|13|14|15"}
               - istio_requests_total{reporter=~"destination|waypoint"} offset 1m >= 0
+            or (
+              istio_requests_total{reporter=~"destination|waypoint", response_code="0", response_flags=~".*DC.*"}
+              unless istio_requests_total{reporter=~"destination|waypoint"} offset 1m
+              and on (job, instance, destination_workload, destination_workload_namespace, namespace, pod) istio_requests_total{reporter=~"destination|waypoint"} offset 1m
+            )
+            or increase(istio_requests_total{reporter=~"destination|waypoint", response_code="0", response_flags=~".*DC.*"}[1m])
+            or istio_requests_total{reporter=~"destination|waypoint", response_code="0", response_flags=~".*DC.*"}
+              - istio_requests_total{reporter=~"destination|waypoint"} offset 1m >= 0
           )
       - record: pullback:errors:slow
         expr: |-
@@ -60,6 +68,14 @@ groups:
             or increase(istio_requests_total{reporter=~"destination|waypoint", response_code!~"5|5..|0", grpc_response_status!~"2|4|12|13|14|15"}[40s])
             or istio_requests_total{reporter=~"destination|waypoint", response_code!~"5|5..|0", grpc_response_status!~"2|4|12|13|14|15"}
               - istio_requests_total{reporter=~"destination|waypoint"} offset 40s >= 0
+            or (
+              istio_requests_total{reporter=~"destination|waypoint", response_code="0", response_flags=~".*DC.*"}
+              unless istio_requests_total{reporter=~"destination|waypoint"} offset 40s
+              and on (job, instance, destination_workload, destination_workload_namespace, namespace, pod) istio_requests_total{reporter=~"destination|waypoint"} offset 40s
+            )
+            or increase(istio_requests_total{reporter=~"destination|waypoint", response_code="0", response_flags=~".*DC.*"}[40s])
+            or istio_requests_total{reporter=~"destination|waypoint", response_code="0", response_flags=~".*DC.*"}
+              - istio_requests_total{reporter=~"destination|waypoint"} offset 40s >= 0
           )
       - record: pullback:errors:fast
         expr: |-
@@ -87,6 +103,14 @@ groups:
             )
             or increase(istio_requests_total{reporter=~"destination|waypoint", response_code!~"5|5..|0", grpc_response_status!~"2|4|12|13|14|15"}[3m])
             or istio_requests_total{reporter=~"destination|waypoint", response_code!~"5|5..|0", grpc_response_status!~"2|4|12|13|14|15"}
+              - istio_requests_total{reporter=~"destination|waypoint"} offset 3m >= 0
+            or (
+              istio_requests_total{reporter=~"destination|waypoint", response_code="0", response_flags=~".*DC.*"}
+              unless istio_requests_total{reporter=~"destination|waypoint"} offset 3m
+              and on (job, instance, destination_workload, destination_workload_namespace, namespace, pod) istio_requests_total{reporter=~"destination|waypoint"} offset 3m
+            )
+            or increase(istio_requests_total{reporter=~"destination|waypoint", response_code="0", response_flags=~".*DC.*"}[3m])
+            or istio_requests_total{reporter=~"destination|waypoint", response_code="0", response_flags=~".*DC.*"}
               - istio_requests_total{reporter=~"destination|waypoint"} offset 3m >= 0
           )
       - record: pullback:errors:long
@@ -254,6 +278,75 @@ groups:
           or pullback:certain_error_ratio:long offset 30s > on (destination_workload_namespace, destination_workload) group_left () pullback:explained_error_ratio:long
             and pullback:scraped_at:newest offset 30s <= on (destination_workload_namespace, destination_workload) group_left () pullback:stable_scraped_at
           or pullback:certain_error_ratio:long offset 1m > on (destination_workload_namespace, destination_workload) group_left () pullback:explained_error_ratio:long
+      - record: pullback:abandoned_ratio
+        expr: |-
+          (sum by (destination_workload_namespace, destination_workload, destination_version, rollouts_pod_template_hash) (increase(istio_requests_total{reporter=~"destination|waypoint", response_code="0", response_flags=~".*DC.*"}[40s])) >= 5
+            or sum by (destination_workload_namespace, destination_workload, destination_version, rollouts_pod_template_hash) (increase(istio_requests_total{reporter=~"destination|waypoint"}[40s])) * 0)
+          / (sum by (destination_workload_namespace, destination_workload, destination_version, rollouts_pod_template_hash) (increase(istio_requests_total{reporter=~"destination|waypoint"}[40s])) > 0)
+      - record: pullback:unreached_ratio
+        expr: |-
+          (sum by (destination_workload_namespace, destination_workload) (increase(istio_requests_total{reporter="source", response_code=~"50[34]", response_flags=~".*(UF|UC|UT).*"}[40s])) >= 5
+            or sum by (destination_workload_namespace, destination_workload) (increase(istio_requests_total{reporter="source"}[40s])) * 0)
+          / (sum by (destination_workload_namespace, destination_workload) (increase(istio_requests_total{reporter="source"}[40s])) > 0)
+          or group by (destination_workload_namespace, destination_workload) (
+            sum by (destination_workload_namespace, destination_workload, source_workload_namespace, source_workload, destination_service) (increase(istio_requests_total{reporter="source"}[5m])) > 0
+            and on (source_workload_namespace, source_workload, destination_service) sum by (source_workload_namespace, source_workload, destination_service) (increase(istio_requests_total{reporter="source", response_flags="UH"}[40s])) >= 5
+            unless on (destination_workload_namespace, destination_workload) (max_over_time(pullback:scraped_at:oldest[6m])
+              unless on (destination_workload_namespace, destination_workload) pullback:scraped_at:oldest)
+          )
+      - record: pullback:stable_abandoned_ratio
+        expr: |-
+          min by (destination_workload_namespace, destination_workload) (
+            label_replace(pullback:abandoned_ratio{destination_workload=~".+-primary"},
+              "destination_workload", "$1", "destination_workload", "(.+)-primary")
+          )
+          or min by (destination_workload_namespace, destination_workload) (
+            label_replace(pullback:abandoned_ratio{destination_workload=~".+-stable"},
+              "destination_workload", "$1-canary", "destination_workload", "(.+)-stable")
+          )
+          or min by (destination_workload_namespace, destination_workload) (pullback:abandoned_ratio{rollouts_pod_template_hash!=""})
+          or min by (destination_workload_namespace, destination_workload) (label_join(
+            min by (destination_workload_namespace, destination_workload) (pullback:abandoned_ratio)
+              * on (destination_workload_namespace, destination_workload) group_right () pullback:releases,
+            "destination_workload", "", "canary_workload"
+          ))
+      - record: pullback:stable_unreached_ratio
+        expr: |-
+          min by (destination_workload_namespace, destination_workload) (
+            label_replace(pullback:unreached_ratio{destination_workload=~".+-primary"},
+              "destination_workload", "$1", "destination_workload", "(.+)-primary")
+          )
+          or min by (destination_workload_namespace, destination_workload) (
+            label_replace(pullback:unreached_ratio{destination_workload=~".+-stable"},
+              "destination_workload", "$1-canary", "destination_workload", "(.+)-stable")
+          )
+          or min by (destination_workload_namespace, destination_workload) (pullback:unreached_ratio{rollouts_pod_template_hash!=""})
+          or min by (destination_workload_namespace, destination_workload) (label_join(
+            min by (destination_workload_namespace, destination_workload) (pullback:unreached_ratio)
+              * on (destination_workload_namespace, destination_workload) group_right () pullback:releases,
+            "destination_workload", "", "canary_workload"
+          ))
+      - alert: CanaryHighErrorRate
+        expr: |-
+          pullback:abandoned_ratio
+            > on (destination_workload_namespace, destination_workload) group_left () 2 * pullback:stable_abandoned_ratio + 0.05
+            unless pullback:stable_pods
+          or on (destination_workload_namespace, destination_workload) pullback:unreached_ratio
+            > on (destination_workload_namespace, destination_workload) group_left () 2 * pullback:stable_unreached_ratio + 0.05
+        for: 75s
+        labels:
+          severity: "critical"
+          namespace: "{{ $labels.destination_workload_namespace }}"
+          workload: "{{ $labels.destination_workload }}"
+          version: "{{ if ne $labels.destination_version \"unknown\" }}{{ $labels.destination_version }}{{ end }}"
+          counted_by: "mesh"
+        annotations:
+          summary: "Canary {{ $labels.destination_workload }} in {{ $labels.destination_workload_namespace }} does not answer {{ $value | humanizePercentage }} of its requests"
+          description: "{{ $value | humanizePercentage }} of the requests do not reach the canary, or their callers give up."
+          value: "{{ $value | humanizePercentage }}"
+          threshold: "5 percentage points above 2 times stable"
+          pullback_window: "70s"
+          runbook: "docs/runbook.md#canaryhigherrorrate"
       - alert: CanaryHighErrorRate
         expr: |-
           pullback:errors:slow / pullback:requests:slow

@@ -16,6 +16,7 @@ from daemon.doctor.promql import Expression
 from daemon.doctor.promql_analysis import Labels
 from daemon.model.alert import CANARY_ALERT_PREFIX, AlertAction, DefaultMode
 from daemon.parsing.formats import duration_or_default, format_duration
+from daemon.request_metrics import unanswered
 
 RULE_KINDS = ("PrometheusRule", "VMRule")
 
@@ -301,7 +302,8 @@ def _examine_duration(
         threshold, window = condition.threshold, condition.window
         filling = window * min(1.0, threshold / 0.05 if threshold < 0.05 else threshold)
     total = rule.hold + filling
-    if total > context.budget:
+    waits_for_bursts = unanswered.LABELS.items() <= rule.fixed_labels.items()
+    if total > context.budget and not waits_for_bursts:
         yield fail(
             "rules/over-budget", rule.locate("for"), f"{rule.name} fires {format_duration(round(total, 1))} after the "
             f"first failed request, without scrapes and evaluations: `for` is {format_duration(rule.hold)}, and the "

@@ -10,7 +10,7 @@ import yarl
 from daemon import errors
 from daemon.clients import request_series
 from daemon.core.cluster.store import Store
-from daemon.features.detection.gateway_reader import separate_services
+from daemon.features.detection.gateway_reader import find_namesake, separate_services
 from daemon.kubernetes.status_fields import read_list
 from daemon.model.measurements import MeasuredPod
 from daemon.model.resources import PODS, SERVICES
@@ -70,8 +70,13 @@ class RulePlanner:
             # Of the same counters, further rules add only the alert about latency.
             description = leave_unanswered(description) if description.histogram else None
         kept = {*self.prometheus.cluster_labels, self.operator.enforced_label} - {"", "namespace"}
-        options = alert_rules.RuleOptions(self.installation.settings.rule_thresholds(self.canary), tuple(sorted(kept)))
-        rules = [alert_rules.share(description, options)] if description is not None else []
+        settings, rules = self.installation.settings, []
+        options = alert_rules.RuleOptions(settings.rule_thresholds(self.canary), tuple(sorted(kept)))
+        if description is not None:
+            gateways = [one.entry.namespace for one in self.subject.gateways]
+            callers = {*settings.correlation.infrastructure_namespaces, *gateways}
+            is_chosen = "latency_ratio" in settings.gates.profile_of(self.canary).rules.model_fields_set
+            rules.append(alert_rules.share(description, options, callers=callers, bounds_latency=not is_chosen))
         if counted:
             stable = " or ".join(selector for one in counted for selector in one.select(stable=True))
             intervals = [one for _, one in await self._query(discovery.select_scrape_seconds(stable)) if one < 3600]
@@ -98,6 +103,9 @@ class RulePlanner:
                 self.subject.warnings.append(f"with enforcedNamespaceLabel, alert rules cannot read {gateway}")
                 continue
             series = GatewaySeries(scraping.METRICS[gateway.pod.program], new, old, (gateway.entry.namespace,))
+            if series.metric is gateway_series.TRAEFIK and (namesake := find_namesake(self.store, self.canary)):
+                self.subject.warnings.append(namesake)
+                continue
             if not await scraping.tells_versions_apart(self.prometheus, gateway, old):
                 continue
             try:
@@ -190,16 +198,18 @@ class RulePlanner:
 
     async def _plan_scraping(self, pod: MeasuredPod, url: yarl.URL, *, with_stable: bool) -> list[Change]:
         """The versions have different labels, so the names of the pods select them."""
-        spec = (await self.installation.client.get(PODS, pod.namespace, pod.name))["spec"]
-        containers = (*read_list(spec, "containers"), *read_list(spec, "initContainers"))
-        if not any(one.get("containerPort") == url.port for each in containers for one in read_list(each, "ports")):
+        document = await self.installation.client.get(PODS, pod.namespace, pod.name)
+        containers = (*read_list(document["spec"], "containers"), *read_list(document["spec"], "initContainers"))
+        serving = [each for each in containers for one in read_list(each, "ports") if one["containerPort"] == url.port]
+        serving += [one for one in containers if one["name"] == "istio-proxy"]  # it does not declare its port 15020
+        if not serving:
             raise MissingError(f"Prometheus does not scrape the pods, and they have no containerPort {url.port}")
         versions = find_names(self.canary, Naming.POD) or ()
         names = "|".join(dict.fromkeys(versions if with_stable else versions[:1]))
-        endpoint = {
-            "targetPort": url.port, "path": url.path, "interval": f"{_SCRAPE_SECONDS}s",
-            "relabelings": [{"action": "keep", "sourceLabels": ["__meta_kubernetes_pod_name"], "regex": names}],
-        }  # fmt: skip
+        port = scraping.select_port(document, serving[0], url.port or 0)
+        keep = {"action": "keep", "sourceLabels": ["__meta_kubernetes_pod_name"], "regex": names}
+        relabelings = [keep, *port.get("relabelings", ())]
+        endpoint = {**port, "path": url.path, "interval": f"{_SCRAPE_SECONDS}s", "relabelings": relabelings}
         monitor = {
             "namespaceSelector": {"matchNames": [pod.namespace]},
             "selector": {},

@@ -7,14 +7,14 @@ ratio that the canary certainly has with the ratio that stable explains, once st
 
 import dataclasses
 import textwrap
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Collection, Iterator, Mapping, Sequence
 from typing import Any, NamedTuple
 
 from daemon.model.alert import WINDOW_ANNOTATION
 from daemon.model.gate import RuleThresholds
 from daemon.parsing import promql
-from daemon.request_metrics import shared_rules
-from daemon.request_metrics.description import RequestDescription, count_requests, join, select_requests
+from daemon.request_metrics import shared_rules, unanswered
+from daemon.request_metrics.description import SIDECAR, RequestDescription, count_requests, join, select_requests
 from daemon.request_metrics.rule_subjects import OneCanary, Subject
 
 Rule = dict[str, Any]
@@ -24,6 +24,8 @@ INTERVAL = 15
 _UNKNOWN_SCRAPE_SECONDS = 30
 _INLINED = ("successes:", "twin_error_ratio:", "stable_error_ratio:long", "stable_pods")
 """Records that few rules use, and whose earlier values none needs."""
+_PAUSE_SECONDS, _PAUSE_AGAIN_SECONDS = 120, 1800
+"""A bounded latency alert fires for less than the first time within the second."""
 CHANCE = 3
 """Subtracted from the square root of the errors. This is 6 standard deviations of independent errors, and 3.5 of
 errors that come in threes."""
@@ -60,36 +62,55 @@ class RuleOptions(NamedTuple):
 DEFAULT_OPTIONS = RuleOptions()
 
 
-def share(description: RequestDescription, options: RuleOptions = DEFAULT_OPTIONS) -> shared_rules.Membership:
+def share(
+    description: RequestDescription,
+    options: RuleOptions = DEFAULT_OPTIONS,
+    *,
+    callers: Collection[str] = (),
+    bounds_latency: bool = True,
+) -> shared_rules.Membership:
     stem = shared_rules.find_stem(description.name, (description.canary, description.stable))
     name, new, old = (
         shared_rules.generalise(one, stem) for one in (description.name, description.canary, description.stable)
     )
     template = dataclasses.replace(description, name=name, canary=new, stable=old)
-    return shared_rules.Membership.build(rule_groups(template, options), stem)
+    return shared_rules.Membership.build(
+        rule_groups(template, options, callers=callers, bounds_latency=bounds_latency), stem
+    )
 
 
-def rule_groups(description: RequestDescription, options: RuleOptions = DEFAULT_OPTIONS) -> list[dict[str, Any]]:
+def rule_groups(
+    description: RequestDescription,
+    options: RuleOptions = DEFAULT_OPTIONS,
+    *,
+    callers: Collection[str] = (),
+    bounds_latency: bool = True,
+) -> list[dict[str, Any]]:
     """The rules of one canary, as ``groups`` of a rule file or a PrometheusRule.
 
     Mimir allows 20 rules in a group, and only those of one group run in order. So all that a rollback needs is in one.
+    ``callers`` are the other namespaces whose proxies count.
     """
     subject, name = OneCanary(description, options.kept), f"pullback-canary-{description.namespace}-{description.name}"
     timing = _Timing(max(INTERVAL, round(description.scrape_seconds) or _UNKNOWN_SCRAPE_SECONDS))
     errors = _errors(subject, timing, options.thresholds)
     latency = list(_latency(subject, timing, options.thresholds.latency_ratio, excuses_warm_up=True))
-    rules = _inline(subject, [*errors, *latency])
-    first = len(rules) - len(latency)
-    return [
-        _group(f"{name}-{part}", one) for part, one in (("errors", rules[:first]), ("latency", rules[first:])) if one
-    ]
+    if latency and bounds_latency:
+        latency[-1:] = _bound(subject, latency[-1], 4 * timing.scrape)
+    parts = {"errors": errors, "latency": latency}
+    if description.place == SIDECAR:
+        parts["unanswered"] = _unanswered(subject, timing, unanswered.select_callers(description, callers))
+    inlined = dict[str, str]()
+    return [_group(f"{name}-{part}", _inline(subject, rules, inlined)) for part, rules in parts.items() if rules]
 
 
 def build_group(name: str, subject: Subject, scrape_seconds: int) -> dict[str, Any]:
     """With all records, for the shipped files."""
     timing, thresholds = _Timing(max(INTERVAL, scrape_seconds)), RuleThresholds()
     latency = _latency(subject, timing, thresholds.latency_ratio, excuses_warm_up=False)
-    return _group(name, [*_errors(subject, timing, thresholds), *latency])
+    of_mesh = _unanswered(subject, timing, 'reporter="source"') if unanswered.applies_to(subject) else []
+    *records, slow, fast = _errors(subject, timing, thresholds)
+    return _group(name, [*records, *of_mesh, slow, fast, *latency])
 
 
 def _group(name: str, rules: Sequence[Rule]) -> dict[str, Any]:
@@ -108,9 +129,9 @@ def _errors(subject: Subject, timing: _Timing, thresholds: RuleThresholds) -> li
     ]
 
 
-def _inline(subject: Subject, rules: Sequence[Rule]) -> list[Rule]:
-    """Replaces the records ``_INLINED`` by their expressions."""
-    kept, inlined = [], dict[str, str]()
+def _inline(subject: Subject, rules: Sequence[Rule], inlined: dict[str, str]) -> list[Rule]:
+    """Replaces the records ``_INLINED`` by their expressions, which it adds to ``inlined``."""
+    kept = []
     for rule in rules:
         expression, name = rule["expr"], rule.get("record", "").removeprefix(subject.prefix)
         for selector, replacement in inlined.items():
@@ -123,11 +144,10 @@ def _inline(subject: Subject, rules: Sequence[Rule]) -> list[Rule]:
 
 
 def _count(subject: Subject, timing: _Timing) -> Iterator[Rule]:
+    counters = unanswered.excuse_disconnects(subject)
     for window, seconds in timing.windows.items():
         for name in ("requests", "successes"):
-            counted = count_requests(
-                subject.counters, subject.matchers, _duration(seconds), successes=name != "requests"
-            )
+            counted = count_requests(counters, subject.matchers, _duration(seconds), successes=name != "requests")
             yield _record(subject, f"{name}:{window}", _by_revision(subject, "sum", counted))
         requests, successes = subject.series(f"requests:{window}"), subject.series(f"successes:{window}")
         yield _record(subject, f"errors:{window}", f"{requests}\n- ({successes} or {requests} * 0)")
@@ -194,6 +214,30 @@ def _error_alert(
         WINDOW_ANNOTATION: _duration(timing.windows[window] + timing.scrape + INTERVAL),
     }
     return _alert(subject, name, expression, "critical", annotations)
+
+
+def _unanswered(subject: Subject, timing: _Timing, callers: str) -> list[Rule]:
+    """The alert waits for longer than a burst of half a minute stays in its window."""
+    window, wait = timing.windows["fast"], 3 * timing.scrape + 30
+    records, expression = unanswered.compare(subject, callers, _duration(window))
+    value = "{{ $value | humanizePercentage }}"
+    annotations = {
+        "summary": f"{subject.title} does not answer {value} of its requests",
+        "description": f"{value} of the requests do not reach the canary, or their callers give up.",
+        "value": value,
+        "threshold": unanswered.THRESHOLD,
+        WINDOW_ANNOTATION: _duration(window + timing.scrape + INTERVAL),
+    }
+    alert = _alert(subject, "CanaryHighErrorRate", expression, "critical", annotations)
+    alert["labels"] |= unanswered.LABELS
+    return [*(_record(subject, *one) for one in records.items()), alert | {"for": _duration(wait)}]
+
+
+def _bound(subject: Subject, alert: Rule, pending_seconds: int) -> list[Rule]:
+    """A firing warning pauses the release, and a canary that is only somewhat slower must ship."""
+    slower, evaluations = subject.series("slower"), (pending_seconds + _PAUSE_SECONDS) // INTERVAL
+    expression = f"{slower}\nunless count_over_time({slower}[{_duration(_PAUSE_AGAIN_SECONDS)}]) >= {evaluations}"
+    return [_record(subject, "slower", alert["expr"]), alert | {"expr": expression}]
 
 
 def _latency(subject: Subject, timing: _Timing, ratio: float, *, excuses_warm_up: bool) -> Iterator[Rule]:

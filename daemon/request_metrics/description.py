@@ -182,6 +182,8 @@ def describe_counter(
         label: families.failure_pattern(label, {one[label] for one in series if one.get(label)}, is_grpc=is_grpc)
         for label in labels
     }
+    if family == families.LINKERD and "classification" in present:
+        failures["grpc_status"] = failures["grpc_status"].removeprefix(families.UNCLEAR_PATTERN)
     good = join(*(match(label, pattern, negated=True) for label, pattern in failures.items()))
     successes: tuple[str, ...] = (good,)
     if families.ERROR_TYPE in present or "http_response_status_code" in present:

@@ -181,6 +181,8 @@ _WORDS = {
 
 _REFUSALS = frozenset({"notfound", "unauthorized", "unauthenticated", "5", "16"})
 ERROR_TYPE = "error_type"
+UNCLEAR_PATTERN = "2|"
+"""Begins the ``failure_pattern`` of gRPC codes. See ``is_unclear``."""
 
 
 def find_outcome(labels: Mapping[str, str], names: tuple[str, ...], *, is_grpc: bool = False) -> Outcome:

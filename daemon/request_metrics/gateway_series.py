@@ -73,7 +73,10 @@ def _name_port(version: Version) -> str:
 
 def _select_traefik(version: Version) -> list[Form]:
     """A ServiceMonitor renames the label ``service``."""
-    name = f"(.+-svc-)?{_name_service(version)}(-http|-grpc)?-{_name_port(version)}@kubernetes.*"
+    owners = _any_of({version.namespace, *(one.split("/")[1] for one in version.clusters)})
+    route = f"((http|grpc)route-({owners})-.+-[0-9a-f]{{20}}-svc-)?"
+    # The provider "kubernetes" serves plain Ingresses, which have no weights.
+    name = f"{route}{_name_service(version)}(-http|-grpc)?-{_name_port(version)}@kubernetes.+"
     return [Form(label, name) for label in ("service", "exported_service")]
 
 
@@ -90,7 +93,9 @@ def _select_nginx(version: Version) -> list[Form]:
 
 
 def _select_istio(version: Version) -> list[Form]:
-    namespace = match_exactly("destination_service_namespace", version.namespace)
+    """If a request finds no pod, only the host can name the namespace."""
+    host = match("destination_service", f"|[^.]+[.]{version.namespace}[.]svc.*")
+    namespace = join(match("destination_service_namespace", f"{version.namespace}|unknown"), host)
     return [Form("destination_service_name", _any_of(version.services), join('reporter="source"', namespace))]
 
 
@@ -104,7 +109,10 @@ def _select_envoy(version: Version) -> list[Form]:
 
 
 TRAEFIK = GatewayMetric(
-    "traefik_service_requests_total", _select_traefik, (match("code", f"5..|{_GRPC_FAILURES}"),), ('code="499"',)
+    "traefik_service_requests_total",
+    _select_traefik,
+    (match("code", f"5..|{_GRPC_FAILURES.removeprefix(families.UNCLEAR_PATTERN)}"),),
+    ('code="499"',),
 )
 NGINX = GatewayMetric("nginx_ingress_controller_requests", _select_nginx, ('status=~"5.."',), ('status="499"',))
 ISTIO = GatewayMetric(

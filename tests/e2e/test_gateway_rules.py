@@ -104,3 +104,20 @@ def test_each_gateway_alerts(metric, name, alerting_binaries, tmp_path):
 def test_the_series_of_a_tenant_do_not_count(alerting_binaries, tmp_path):
     name = PLAIN.replace("edge", "tenant").format
     assert first_alerts(alerting_binaries, tmp_path, (503, 1, FOREVER), name=name, runs=1) == []
+
+
+@pytest.mark.parametrize(
+    ("service", "status", "alerts"),
+    [
+        (f"httproute-NS-web-gw-a-b-ep-web-0-{'a' * 20}-svc-NS-web-canary-1@kubernetesgateway", 503, 1),
+        (f"httproute-guest-{'a' * 20}-svc-guest-{'a' * 20}-svc-NS-web-canary-1@kubernetesgateway", 503, 0),
+        ("guest-svc-NS-web-canary-80@kubernetescrd", 503, 0),
+        ("NS-web-canary-8080@kubernetes", 503, 0),
+        ("NS-web-canary-80@kubernetescrd", 2, 0),
+    ],
+)
+def test_only_failures_of_the_own_service_count_at_traefik(service, status, alerts, alerting_binaries, tmp_path):
+    def name(version, code):
+        return f'namespace="edge",service="{service}",code="{code}"' if code == status else PLAIN.format(version, code)
+
+    assert len(first_alerts(alerting_binaries, tmp_path, (status, 1, FOREVER), name=name, runs=1)) == alerts

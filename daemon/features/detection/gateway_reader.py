@@ -7,7 +7,7 @@ from collections.abc import Awaitable, Callable, Iterable, Mapping, Sequence
 
 from daemon import errors
 from daemon.core.cluster.store import Store
-from daemon.features.detection.route_coverage import Coverage, as_bypassed, as_unclear
+from daemon.features.detection.route_coverage import Coverage, as_bypassed, as_unclear, find_coverage
 from daemon.features.detection.subset_counters import CANARY, NO_POD, STABLE, Subsets, find_podless
 from daemon.model.canary import Canary
 from daemon.model.measurements import GatewayInterval, MeasuredPod, RequestCounters, add_up
@@ -145,9 +145,16 @@ class GatewayIntervals:
 
     def find_sources(self, canary: Canary) -> set[str]:
         """The metrics in which the gateways have counted requests of stable, apart from those of the canary."""
+        return {one.source for one in self._count_stable(canary) if one.requests}
+
+    def hides_status(self, canary: Canary) -> bool:
+        """Whether the gateways cannot tell success from failure for most requests."""
+        total = add_up(self._count_stable(canary))
+        return find_coverage(self.routes, canary.backends).hides_grpc_status or total.unclear > total.requests / 2
+
+    def _count_stable(self, canary: Canary) -> list[RequestCounters]:
         keys = self._sort_keys(canary)[STABLE]
-        found = (counters.get(key) for counters in self._gateways.counters_for(canary).values() for key in keys)
-        return {one.source for one in found if one is not None and one.requests}
+        return [one[key] for one in self._gateways.counters_for(canary).values() for key in keys if key in one]
 
     def explain_absence(self, canary: Canary) -> str:
         """Why there are no sources."""

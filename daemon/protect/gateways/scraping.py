@@ -1,7 +1,7 @@
 """Finds the series of a canary's gateways in Prometheus, or the monitor that provides them."""
 
 import re
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from typing import Any
 
 import yarl
@@ -68,21 +68,19 @@ def build_monitor(gateway: Gateway, scrape_seconds: int) -> dict[str, Any]:
         "interval": f"{scrape_seconds}s",
         "metricRelabelings": [{"action": "keep", "sourceLabels": ["__name__"], "regex": METRICS[pod.program].counter}],
     }
-    if any(at(one, "containerPort") == entry.port for one in sequence(pod.container.get("ports"))):
-        endpoint["targetPort"] = entry.port
-    else:
-        host = "[$1]" if ":" in text(at(pod.document, "status", "podIP")) else "$1"
-        address = {"targetLabel": "__address__", "replacement": f"{host}:{entry.port}"}
-        endpoint["relabelings"] = [
-            {
-                "action": "keep",
-                "sourceLabels": ["__meta_kubernetes_pod_container_name"],
-                "regex": pod.container["name"],
-            },
-            {"action": "replace", "sourceLabels": ["__meta_kubernetes_pod_ip"], **address},
-        ]
+    endpoint |= select_port(pod.document, pod.container, entry.port)
     return {
         "namespaceSelector": {"matchNames": [entry.namespace]},
         "selector": {"matchLabels": entry.labels},
         "podMetricsEndpoints": [endpoint],
     }
+
+
+def select_port(pod: Mapping[str, Any], container: Mapping[str, Any], port: int) -> dict[str, Any]:
+    """Fields of a PodMonitor's endpoint. Prometheus discovers only the ports that a container declares."""
+    if any(at(one, "containerPort") == port for one in sequence(container.get("ports"))):
+        return {"targetPort": port}
+    host = "[$1]" if ":" in text(at(pod, "status", "podIP")) else "$1"
+    address = {"targetLabel": "__address__", "replacement": f"{host}:{port}"}
+    keep = {"action": "keep", "sourceLabels": ["__meta_kubernetes_pod_container_name"], "regex": container["name"]}
+    return {"relabelings": [keep, {"action": "replace", "sourceLabels": ["__meta_kubernetes_pod_ip"], **address}]}

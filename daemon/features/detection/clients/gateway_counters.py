@@ -206,7 +206,9 @@ def _find_traefik_service(labels: Mapping[str, str]) -> Service | None:
     Traefik 3.7.6. Nothing tells where the namespace ends, so the name of the result is NAMESPACE-SERVICE."""
     name, _, provider = labels.get("service", "").partition("@")
     # Streams have no status: Traefik reports the code 0 for them.
-    if not provider.startswith("kubernetes") or (labels.get("code") == "0" and not _has_grpc_code(labels)):
+    is_stream = labels.get("code") == "0" and not _has_grpc_code(labels)
+    # The provider "kubernetes" serves plain Ingresses, which have no weights.
+    if is_stream or provider == "kubernetes" or not provider.startswith("kubernetes"):
         return None
     name = name.rpartition("-")[0]
     if provider != "kubernetesgateway":

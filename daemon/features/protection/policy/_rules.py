@@ -17,7 +17,15 @@ from daemon.model.canary import Canary
 from daemon.parsing import promql, promql_syntax, query_limit
 from daemon.parsing.matchers import Matcher
 from daemon.parsing.promql_syntax import Aggregation, Binary, Call, Expression, LabelMatcher, Selector, Subquery
-from daemon.request_metrics import blind_spots, description, families, gateway_series, shared_rules, spellings
+from daemon.request_metrics import (
+    blind_spots,
+    description,
+    families,
+    gateway_series,
+    shared_rules,
+    spellings,
+    unanswered,
+)
 
 Series = tuple[Mapping[str, str], float]
 
@@ -70,6 +78,8 @@ def read_rules(data: Mapping[str, Any], policy: tuple[PolicyRule, ...]) -> Loade
             labels = {key: str(value) for key, value in (rule.get("labels") or {}).items() if "{{" not in str(value)}
             if rule.get("type") == "recording":
                 records[name].append(Rule(number, labels, query))
+            elif unanswered.LABELS.items() <= labels.items():
+                continue  # it does not see the errors that a canary answers with
             elif (found := find_rule(policy, {**labels, "alertname": name})) and found.action is AlertAction.ROLLBACK:
                 alerts.append(Rule(number, {**labels, "alertname": name}, query, rule.get("health") != "unknown"))
     return LoadedRules(alerts, dict(records), failed)

@@ -2,6 +2,7 @@
 
 import asyncio
 import dataclasses
+import types
 from collections import Counter
 
 import pytest
@@ -10,7 +11,7 @@ from daemon import errors
 from daemon.features.detection import application_reader
 from daemon.features.detection.clients.pod_client import read_pod
 from daemon.features.detection.clients.pod_metrics import PodMetricsClient, read_counters, read_services
-from daemon.features.detection.gateway_reader import GatewayIntervals, GatewayReader
+from daemon.features.detection.gateway_reader import GatewayIntervals, GatewayReader, find_namesake
 from daemon.features.detection.request_readers import PodReader
 from daemon.features.detection.route_coverage import Coverage, find_coverage
 from daemon.features.detection.subset_counters import find_subsets
@@ -205,3 +206,9 @@ def test_a_histogram_without_labels_keeps_its_sum():
 def test_only_an_eviction_for_its_own_use_counts_against_a_pod(message, is_own):
     pod = read_pod({"metadata": {"name": "a"}, "status": {"phase": "Failed", "reason": "Evicted", "message": message}})
     assert (pod is not None and pod.is_evicted) is is_own
+
+
+@pytest.mark.parametrize(("namespace", "is_namesake"), [("shop-podinfo", True), ("guest", False)])
+def test_a_service_of_another_tenant_can_have_the_same_name_at_traefik(namespace, is_namesake):
+    store = types.SimpleNamespace(services=lambda one: {"canary": None} if one == namespace else {})
+    assert bool(find_namesake(store, samples.canary())) is is_namesake
