@@ -11,6 +11,7 @@ from daemon.request_metrics import discovery, families
 
 _ROUNDS, _READS = 4, 4
 _SECONDS = 15.0
+_UNFINISHED = "a pod answers too slowly to show whether its workers share their counters; run this command again"
 
 
 class SeveralWorkersError(MissingError):
@@ -24,13 +25,18 @@ class SeveralWorkersError(MissingError):
 
 
 async def has_falling_counter(endpoints: Sequence[Endpoint], counter: str) -> bool:
-    """``endpoints``: where one pod can have its metrics. False if it cannot be read."""
-    with contextlib.suppress(TimeoutError):
+    """``endpoints``: where one pod can have its metrics. False if none has the counter.
+
+    Raises MissingError if the reads do not finish.
+    """
+    try:
         async with asyncio.timeout(_SECONDS):
             for endpoint in endpoints:
                 with contextlib.suppress(errors.ExternalError):
                     if counter in await endpoint.read_text():
                         return await _falls(endpoint, counter)
+    except TimeoutError:
+        raise MissingError(_UNFINISHED) from None
     return False
 
 
@@ -42,5 +48,7 @@ async def _falls(pod: Endpoint, counter: str) -> bool:
         totals = [discovery.add_up(one, counter) for one in answers if isinstance(one, str)]
         if any(one < highest for one in totals):
             return True
-        highest = max(totals, default=highest)
+        if not totals:
+            raise MissingError(_UNFINISHED)
+        highest = max(totals)
     return False

@@ -23,6 +23,7 @@ _CHEAP_SECONDS = 0.02
 _METRICS_FIX = "expose request metrics on the pods and send some requests; see docs/reference/request-metrics.md"
 _CONNECTION_FIX = "check that the pod serves metrics there, and that network and mesh policies let Pullback connect"
 _GATEWAYS_FIX = "check detection.gateways"
+_WITHOUT_STATUS = Link(True, "the gateways count its gRPC calls, but cannot tell whether they succeed")
 _UNSEEN = "without a proxy, it cannot see closed connections or requests that reach no pod, and can miss hangs"
 
 
@@ -59,6 +60,8 @@ class RequestSignal:
         if not acts:
             return Link(False, f"{reports.text}; {pods.text}", remedy) if remedy else reports
         proxy = await self._examine_gateways(canary, reader if has_traffic else None)
+        if proxy is _WITHOUT_STATUS and not pods.holds:
+            return Link(pods.holds, _join(proxy.text, pods.text), pods.fix or _METRICS_FIX)
         if proxy.holds:
             return Link(True, _join(proxy.text, pods.text), remedy)
         if pods.holds:
@@ -86,7 +89,9 @@ class RequestSignal:
             return Link(False, "only a waypoint is read, and the requests of the ingress gateway can bypass it")
         if measuring is not None and not (measuring.uses_gateways and reader.gateways.has_counted_canary):
             return Link(None, "the gateways have counted too few requests of this release")
-        return Link(True, "the gateways count its requests")
+        return (
+            _WITHOUT_STATUS if reader.gateways.hides_status(canary) else Link(True, "the gateways count its requests")
+        )
 
     async def _examine_pods(self, canary: Canary, reader: PodReader | None, *, has_traffic: bool) -> tuple[Link, bool]:
         """Also returns whether the counters are those of sidecars."""
@@ -108,6 +113,8 @@ class RequestSignal:
             self._split[canary.ref] = frozenset(counter.split(SOURCE_SEPARATOR))
             text = f"its pods have {families.SEVERAL_WORKERS}, and each keeps its own {counter}"
             return Link(False, text, families.find_workers_remedy(counter)), False
+        if self._survey.has_failed(canary.ref):
+            return Link(None, "a pod stopped answering while Pullback counted its workers", _CONNECTION_FIX), False
         self._split.pop(canary.ref, None)
         return _compare_versions(new, old), not any(one.is_from_application for one in new.answers.values())
 

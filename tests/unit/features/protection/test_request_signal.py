@@ -86,6 +86,7 @@ async def test_several_workers_need_a_gateway(difference, gateway, mode):
         (ENVOY.format("httproute/shop/web/rule/0/backend/0"), "no request of stable"),
         (ENVOY.format("httproute/shop/web/rule/0"), "counts both versions together"),
         (ISTIO.format("source"), ""),
+        (TRAEFIK.replace('code="200"', 'code="2",protocol="grpc"'), "cannot tell whether they succeed"),
         (ISTIO.format("waypoint"), "can bypass it"),
     ],
 )
@@ -103,3 +104,10 @@ async def test_during_a_release_only_the_reader_of_the_detection_counts():
     assert (link.holds, cluster.reads) == (False, 0)
     assert "no answer within 1 s" in link.text
     assert "policies" in link.fix
+
+
+async def test_a_survey_of_workers_that_times_out_is_repeated():
+    cluster = Cluster(*[FLASK] * 6, errors.Unavailable("no answer within 1 s"))
+    assert (await cluster.examine()).holds is None
+    cluster.answers = itertools.repeat(FLASK)
+    assert (await cluster.examine()).holds
