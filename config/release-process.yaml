@@ -16,7 +16,9 @@ config:
   gates:
     profiles:
       default:
-        enforce: true  # under the stage driver, `helm upgrade` can skip neither a stage nor the approval
+        # Under the stage driver, `helm upgrade` cannot raise the weight. It can still put the canary's version into the
+        # stable Deployment. Pullback reports this as a promotion without an approval.
+        enforce: true
         confirm_rollout: [ci, images, signature, migrations]
         pre_rollout: [smoke]
         rollout: [errors, successes, latency, policies, audit, sessions]

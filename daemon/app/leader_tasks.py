@@ -296,7 +296,7 @@ def _build_notice_tasks(
         tasks += [
             PromotionNoticeTask(
                 delivery_queue=delivery_queue, store=view.store, recorder=revisions, clock=dependencies.clock,
-                severity=severity,
+                severity=severity, profiles=settings.profiles,
             ),
         ]  # fmt: skip
         has_buttons = bool(settings.notices.channels[name].get("buttons"))

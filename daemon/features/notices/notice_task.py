@@ -10,7 +10,7 @@ import dataclasses
 import datetime
 import functools
 from collections import defaultdict
-from collections.abc import Awaitable, Callable, Sequence
+from collections.abc import Awaitable, Callable, Mapping, Sequence
 
 from daemon import errors, protocols
 from daemon.concurrency import fencing
@@ -20,11 +20,12 @@ from daemon.core.leader.election import Leadership
 from daemon.core.rollback.policy import messages
 from daemon.core.rollback.reconcile_state import ReconcileState
 from daemon.core.rollback.snapshot import SnapshotBuilder
-from daemon.features.notices.policy import notice_plan, revision_notices, rollback_summary
+from daemon.features.notices.policy import notice_plan, revision_notices, rollback_summary, unapproved
 from daemon.features.notices.selection import is_selected
 from daemon.features.notices.unstored_deliveries import UnstoredDeliveries
 from daemon.model.canary import Canary, CanaryRef
 from daemon.model.channel_selector import EVERYTHING, ChannelSelector
+from daemon.model.gate import GateProfile
 from daemon.model.notice import DeliveryState, Notice, NoticeSummary, Severity
 from daemon.model.revision import CanaryRevision, GateRecord
 from daemon.model.rollback import Rollback, StatusPatch
@@ -344,7 +345,9 @@ class PromotionNoticeTask:
         recorder: RevisionUpdater,
         clock: protocols.Clock,
         severity: Severity,
+        profiles: Mapping[str, GateProfile] | None = None,
     ) -> None:
+        self._profiles = profiles or {}
         self.name = f"promotions {delivery_queue.name}"
         self._style = delivery_queue.channel.style
         self._selector = delivery_queue.selector
@@ -369,6 +372,10 @@ class PromotionNoticeTask:
                 notice = revision_notices.build_promotion_notice(
                     record, self._store.revisions(ref), canary, self._style, self._severity
                 )
+                if notice and unapproved.lacks_approval(
+                    record, canary, self._profiles.get(canary.profile or "default")
+                ):
+                    notice = unapproved.mark_unapproved(notice)
             if notice is not None:
                 await self._notices.send(record, notice, leadership)
         return None

@@ -1,0 +1,28 @@
+"""Reports a version that a deployment has made stable without the approval that its profile demands. Pure."""
+
+import dataclasses
+
+from daemon.model.canary import Canary
+from daemon.model.gate import GateProfile, WebhookType
+from daemon.model.notice import Notice, RollbackState
+from daemon.model.revision import CanaryRevision
+from daemon.model.weights import FULL_PERCENT
+
+
+def lacks_approval(record: CanaryRevision, canary: Canary, profile: GateProfile | None) -> bool:
+    if canary.has_controller or profile is None or not (profile.enforce and profile.promotion.approvals):
+        return False
+    gate, approval = record.gate(WebhookType.CONFIRM_PROMOTION), canary.approval
+    has_passed = canary.staged_weight == (record.revision, FULL_PERCENT) or (gate is not None and gate.opened)
+    people = approval.by if approval is not None and approval.revision == record.revision else ()
+    return not has_passed and len(people) < profile.promotion.approvals
+
+
+def mark_unapproved(promotion: Notice) -> Notice:
+    summary = dataclasses.replace(
+        promotion.summary,
+        state=RollbackState.ACTION_REQUIRED,
+        title=f"{promotion.summary.title} without an approval",
+        description=f"A deployment has put this unapproved version into stable. {promotion.summary.description}",
+    )
+    return dataclasses.replace(promotion, summary=summary, text=summary.title)
