@@ -47,6 +47,7 @@ def refused(
     create: bool = False,
     resource: str = "canaries.flagger.app",
     values: Mapping[str, Any] = POLICY,
+    object_spec=None,
 ) -> str:
     """Return the message of the policy, or an empty text if it allows the request.
 
@@ -72,7 +73,7 @@ def refused(
             # The API server omits an empty field, and an expression that reads it refuses the request.
             **({"subResource": subresource} if subresource else {}),
         },
-        "object": _canary(after),
+        "object": _canary(after) | {"spec": object_spec or {}},
         "oldObject": None if create else _canary(before),
     }
 
@@ -331,3 +332,11 @@ def test_only_pullback_writes_the_status_of_records(resource: str) -> None:
     assert "only Pullback can change" in refused(drill, {}, {}, resource=resource)
     drilling = {"drill": {"enabled": True, "alertmanagerUrls": ["http://a:9093"]}}
     assert refused(drill, {}, {}, resource=resource, values={**POLICY, **drilling}) == ""
+
+
+@pytest.mark.parametrize(
+    ("name", "dry_run", "passes"), [("pullback-drill", False, True), ("web", True, True), ("web", False, False)]
+)
+def test_everybody_can_store_the_result_of_a_drill(name, dry_run, passes):
+    spec = {"drill": True, "dryRun": dry_run, "canaryRef": {"name": name}}
+    assert (refused(EVE, {}, {}, resource="rollbacks/status.pullback.dev", object_spec=spec) == "") is passes

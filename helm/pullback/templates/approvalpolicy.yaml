@@ -69,6 +69,11 @@ spec:
     - name: records
       expression: >-
         request.resource.group == "pullback.dev" && has(request.subResource) && request.subResource == "status"
+    # `pullback drill` stores its result in a Rollback that moves no real traffic. The spec is immutable.
+    - name: drills
+      expression: >-
+        request.resource.resource == "rollbacks" && has(object.spec.drill) && object.spec.drill &&
+        (object.spec.canaryRef.name == "pullback-drill" || (has(object.spec.dryRun) && object.spec.dryRun))
     - name: approves
       expression: >-
         "pullback.dev/approved" in variables.after && variables.after["pullback.dev/approved"] != "" &&
@@ -131,7 +136,7 @@ spec:
       messageExpression: >-
         "pullback.dev/released-by: expected " + request.userInfo.username
     - expression: >-
-        !variables.records || variables.listed
+        !variables.records || variables.listed || variables.drills
         {{- if .Values.drill.enabled }} || request.userInfo.username == {{ printf "system:serviceaccount:%s:%s-drill" .Release.Namespace $name | toJson }}{{ end }}
       reason: Forbidden
       message: "only Pullback can change the status of its objects"
