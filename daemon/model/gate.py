@@ -48,6 +48,12 @@ class CheckTarget:
     """Seconds before now over which rates and ratios are calculated."""
     version: str = ""
     """The version label of the pods, else the image tag. Empty if neither is known."""
+    own_service: str = ""
+    """A Service that selects only the canary pods, although no route names it."""
+
+    @property
+    def canary_service(self) -> str:
+        return self.canary.canary_service or self.own_service
 
 
 @dataclasses.dataclass(frozen=True, slots=True)

@@ -182,6 +182,7 @@ class CanaryDiscovery:
                 # One deployment can remove the canary and make its version the stable one.
                 route = dataclasses.replace(route, annotations={**route.annotations, **revision.route_annotations})
                 declared = discovery.declared_backends(route)
+            declared = declared or discovery.expected_backends(route)
         backends, refusal = discovery.filter_backends(route, declared, self._store.grants)
         if refusal:
             self.refusals[route.ref] = refusal
@@ -454,6 +455,8 @@ class CanaryDiscovery:
         )
         if canary.is_held or (canary.current_hold is not None and canary.current_hold.requested):
             canary = dataclasses.replace(canary, phase=CanaryPhase.PROGRESSING)  # a hold at 0% does not end a release
+        if canary.detection_acts and at_zero and workload is None:
+            canary = dataclasses.replace(canary, workload=primary.workload)  # alert rules need its future name
         return discovery.keep_known_revision(canary, known, recorded)
 
     def _has_weight(self, backends: CanaryBackends) -> bool:

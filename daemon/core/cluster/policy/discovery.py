@@ -9,10 +9,12 @@ import dataclasses
 from collections.abc import Collection, Iterable, Mapping, Sequence
 
 from daemon import ownership
+from daemon.model import annotations
 from daemon.model.canary import Canary, CanaryPhase, CanaryRef, Controller, Workload
 from daemon.model.resources import ObjectKind
 from daemon.model.revision import CanaryRevision, RevisionPhase, newest
 from daemon.model.route import Backend, CanaryBackends, Route, RouteRef, Service, ServiceSubsets, used_backends
+from daemon.model.service import ServiceSpec
 from daemon.ownership import Grants
 from daemon.routing.backends import CANARY_ANNOTATION, STABLE_ANNOTATION, base_name, infer_backends, is_stable_name
 from daemon.routing.kinds import ROUTE_KINDS
@@ -107,6 +109,23 @@ def _services(backends: CanaryBackends) -> set[Service]:
 def declared_backends(route: Route) -> CanaryBackends | None:
     """The canary that the object describes. ``None`` if a controller created the object and manages the canary."""
     return None if route.controller_owner else infer_backends(route)
+
+
+def expected_backends(route: Route) -> CanaryBackends | None:
+    """For a protected object that names only stable: the canary of its next release, by the usual names."""
+    # The canary of an Ingress is another object.
+    if route.annotations.get(annotations.DETECTION) != annotations.DETECTION_ACTS or route.ref.kind == "Ingress":
+        return None
+    used = set(used_backends(route.rules))
+    candidates = {one for one in used if is_stable_name(one.subset or one.service)} or used
+    stable = candidates.pop() if len(candidates) == 1 else None
+    if stable is None or (stable.subset and not is_stable_name(stable.subset)):
+        return None
+    if stable.subset:
+        canary, shared = dataclasses.replace(stable, subset="canary"), {stable.key}
+    else:
+        canary, shared = Backend(stable.namespace, f"{base_name(stable.service)}-canary"), set()
+    return CanaryBackends(route.ref.namespace, frozenset({canary}), frozenset({stable}), frozenset(shared))
 
 
 def has_same_declaration(before: Route, after: Route) -> bool:
@@ -315,6 +334,15 @@ def find_workload(
         if labels.items() <= one.labels.items() and _application(one) in applications
     ]  # fmt: skip
     return matching[0] if len(matching) == 1 else None
+
+
+def find_own_service(canary: Workload | None, workloads: Iterable[Workload], services: Iterable[ServiceSpec]) -> str:
+    """A Service that selects the pods of no other workload. Empty if there is none."""
+    if canary is None:
+        return ""
+    others = [one.labels for one in workloads if one.name != canary.name]
+    own = (one.name for one in services if one.selects(canary.labels) and not any(map(one.selects, others)))
+    return min(own, key=lambda name: (len(name), name), default="")
 
 
 def expected_workload(named: str, backends: Iterable[Backend]) -> str:

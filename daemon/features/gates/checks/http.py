@@ -258,7 +258,7 @@ class HttpCheck:
 
 
 def _is_canary(url: yarl.URL, target: CheckTarget) -> bool:
-    return f"{url.host}.".startswith(f"{target.canary.canary_service}.")
+    return f"{url.host}.".startswith(f"{target.canary_service}.")
 
 
 class _OtherHostError(aiohttp.ClientError):

@@ -106,7 +106,7 @@ def _read_unchecked(target: CheckTarget) -> dict[str, str]:
         "workload": canary.workload,
         "primary": canary.stable_workload,
         "service": canary.service,
-        "canary_service": canary.canary_service,
+        "canary_service": target.canary_service,
         "stable_service": canary.stable_service,
         "revision": canary.revision,
         "template": target.template_hash,
