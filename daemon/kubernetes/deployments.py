@@ -14,7 +14,7 @@ from daemon.model.canary import CanaryRef, Revert, Workload
 from daemon.model.resources import DEPLOYMENTS
 from daemon.ownership import Actor
 from daemon.parsing import formats
-from daemon.parsing.lenient import mapping, string_map
+from daemon.parsing.lenient import at, mapping, sequence, string_map
 
 REVISION_NUMBER = "deployment.kubernetes.io/revision"
 """Written by the Deployment controller. ``kubectl rollout undo --to-revision`` takes this number."""
@@ -35,6 +35,7 @@ def read_deployment(document: Mapping[str, Any]) -> Workload:
     pod_spec = template.get("spec") or {}
     replicas, hash_ = spec.get("replicas"), template_hash(template)
     revert = _read_revert(metadata)
+    updates = (formats.parse_time(at(one, "lastUpdateTime")) for one in sequence(status.get("conditions")))
     return Workload(
         namespace=metadata.get("namespace", ""),
         name=metadata["name"],
@@ -57,6 +58,7 @@ def read_deployment(document: Mapping[str, Any]) -> Workload:
         selector=dict((spec.get("selector") or {}).get("matchLabels") or {}),
         content_hash=_hash_content(template),
         declared_workloads=read_declared_workloads(string_map(metadata.get("annotations")), metadata["name"]),
+        settled_at=max(filter(None, updates), default=None),
     )
 
 

@@ -218,6 +218,8 @@ class Workload:
     """Equal for a canary and a stable Deployment whose pods differ only by their role."""
     declared_workloads: tuple[str, str] | None = None
     """See ``annotations.read_declared_workloads``."""
+    settled_at: datetime.datetime | None = dataclasses.field(default=None, compare=False)
+    """The last update of its conditions, as when its pods become available."""
 
     @property
     def all_images(self) -> tuple[str, ...]:

@@ -6,6 +6,7 @@ from typing import Any
 
 from daemon import protocols
 from daemon.core.cluster.policy import revisions
+from daemon.core.cluster.policy.discovery import find_own_service
 from daemon.core.cluster.store import Store
 from daemon.core.rollback.policy import preconditions
 from daemon.core.rollback.reconcile_state import ReconcileState, ReconcileStates
@@ -17,6 +18,7 @@ from daemon.model.decision import CanarySnapshot, Decision, GateSnapshot
 from daemon.model.gate import CheckResult, CheckState, CheckStatus, CheckTarget, GateProfile, WebhookType
 from daemon.model.limit import TrafficLimit
 from daemon.model.revision import CanaryRevision
+from daemon.model.webhook_silence import WebhookSilence, find_silence
 from daemon.rollouts.controllers import controller_of
 
 INCREASES = frozenset({WebhookType.CONFIRM_TRAFFIC_INCREASE, WebhookType.CONFIRM_PROMOTION})
@@ -168,7 +170,21 @@ class GateContext:
         run = max(1, record.attempt) if record is not None else 1
         is_replaced = workload is None or workload.template_hash != template
         version = record.version if record is not None and is_replaced else self._store.version_label(workload)
-        return CheckTarget(canary, template, images, weight, run, window, version)
+        return CheckTarget(canary, template, images, weight, run, window, version, self._find_own_service(canary))
+
+    def find_silence(self, canary: Canary) -> WebhookSilence | None:
+        """``None`` while Flagger reaches the gates."""
+        workloads = self._store.workloads(canary.workload_namespace)
+        return find_silence(canary, workloads, self._store.revisions(canary.ref), self._clock.now())
+
+    def _find_own_service(self, canary: Canary) -> str:
+        if canary.canary_service or canary.has_controller:
+            return ""
+        workloads, services = (
+            self._store.workloads(canary.workload_namespace),
+            self._store.services(canary.workload_namespace),
+        )
+        return find_own_service(self._store.workload(canary), workloads.values(), services.values())
 
     def known_results(
         self, webhook_type: WebhookType, names: tuple[str, ...], target: CheckTarget

@@ -35,6 +35,7 @@ from daemon.model.revision import (
 )
 from daemon.model.rollback import Rollback, RollbackPhase
 from daemon.model.route import OriginalValue, RouteStatus
+from daemon.model.webhook_silence import needs_sign
 from daemon.protocols import Observer
 
 _BATCH_SECONDS = 0.02
@@ -333,7 +334,9 @@ class TimelineObserver(Observer):
         if decision.reason is Reason.RECORDED:
             text = f"{hook.type}, phase {hook.phase}"
         elif decision.reason in _REPEATED_REASONS:
-            return
+            canary = self._store.canary(hook.canary)
+            if canary is None or not needs_sign(canary, self._store.revisions(hook.canary), now):
+                return
         entry = TimelineEntry(now, EntryKind.HOOK, f"{hook.type} {code} {decision.reason}", text)
         gate = GateRecord(hook.type.value, opened, decision.reason.value, decision.detail, now)
         gates = (gate,) if hook.type not in {WebhookType.ROLLBACK, WebhookType.POST_ROLLOUT} else ()

@@ -13,6 +13,7 @@ from daemon.core.rollback.snapshot import SnapshotBuilder
 from daemon.model import _protection, annotations
 from daemon.model._protection import Evidence, Link, State
 from daemon.model.canary import Canary, CanaryRef
+from daemon.model.webhook_silence import find_silence
 
 _TICK_SECONDS = 2.0
 _CONCURRENCY = 4
@@ -115,6 +116,8 @@ class ProtectionChecker:
         canary, last.at = self._store.canary(ref), _now()
         if canary is None:
             return
+        if canary.webhook_types and canary.is_under_analysis:
+            self._notify_of_silence(canary)
         found, stored = await self._collect(canary, last), _protection.read_evidence(canary.protection)
         state = _protection.evaluate(dataclasses.replace(canary, protection=found.dump()), found.at).state
         was_protected = state is State.PROTECTED or (stored is not None and stored.was_protected)
@@ -133,6 +136,12 @@ class ProtectionChecker:
             return
         if _protection.is_expected(current) or state is State.PROTECTED:
             await self._annotate(current, {annotations.PROTECTION: value})
+
+    def _notify_of_silence(self, canary: Canary) -> None:
+        """No object changes when webhooks stay away, so nothing else starts the task of their notice."""
+        workloads = self._store.workloads(canary.workload_namespace)
+        if find_silence(canary, workloads, self._store.revisions(canary.ref), self._clock.now()):
+            self._store.notify(canary.ref)
 
     async def _collect(self, canary: Canary, last: _Checks) -> Evidence:
         if not (canary.is_under_analysis and self._snapshots.weight(canary)):

@@ -20,6 +20,7 @@ from daemon.features.status.policy import canary_health, revert_health
 from daemon.features.status.policy._lost_protection import add_protection
 from daemon.features.status.policy.canary_health import CanaryHealth
 from daemon.features.status.policy.verdict_health import add_verdict
+from daemon.features.status.policy.webhook_health import add_silence
 from daemon.features.status.query_service import timestamp
 from daemon.model import _protection
 from daemon.model.canary import Canary, CanaryPhase, CanaryRef
@@ -144,6 +145,7 @@ class HealthReader:
         record = self._gates.context.record(canary)
         limit = self._gates.context.limit(canary) if canary.is_under_analysis else None
         health = add_verdict(health, canary, weight, record.detection if record is not None else None, limit)
+        health = add_silence(health, self._gates.context.find_silence(canary))
         health = canary_health.add_empty_routes(health, find_empty(self._store.destinations(canary)))
         return health if self._protection is None else add_protection(health, canary, weight, self._protection(canary))
 

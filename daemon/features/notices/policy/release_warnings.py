@@ -12,7 +12,7 @@ from daemon.core.correlation import missed_alerts
 from daemon.core.rollback.policy.application_alerts import is_page_after_promotion
 from daemon.core.rollback.policy.messages import pullback_command
 from daemon.features.notices.policy import firing_alert, revision_notices
-from daemon.model import _git_notes, _protection
+from daemon.model import _git_notes, _protection, webhook_silence
 from daemon.model.canary import AlertPause, Canary, CanaryRef
 from daemon.model.gate import ENFORCED_STAGE
 from daemon.model.limit import PROMOTED_WHILE_HELD
@@ -147,6 +147,18 @@ def find_lost_protection(facts: ReleaseFacts) -> Iterator[DueNotice]:
         yield DueNotice(record, notice and dataclasses.replace(notice, text=notice.summary.description))
 
 
+def find_unreached_webhooks(facts: ReleaseFacts) -> Iterator[DueNotice]:
+    """After a downtime of Pullback, Flagger needs one interval to call again."""
+    canary, record = facts.canary, newest(facts.revisions)
+    if record is None or not (canary.webhook_types and canary.is_under_analysis):
+        return
+    if found := webhook_silence.find_silence(canary, facts.destinations(canary).workloads, facts.revisions, facts.now):
+        title, text = f"Flagger does not reach Pullback for {canary.ref}", f"{found.problem}. {found.remedy}"
+        notice = _build(facts, record, "unreached", title, text)
+        patience = 1.5 * webhook_silence.read_interval(canary)
+        yield DueNotice(record, notice and dataclasses.replace(notice, text=text), patience)
+
+
 def find_needed_commits(facts: ReleaseFacts) -> Iterator[DueNotice]:
     for record in facts.revisions:
         for kind, title in _TITLES.items():
@@ -239,6 +251,7 @@ def select_finders(style: ChannelStyle) -> Mapping[str, Finder]:
         "missed-alerts": find_missed_alerts,
         "differences": find_differences,
         "protection": find_lost_protection,
+        "webhooks": find_unreached_webhooks,
         "commits": find_needed_commits,
         "empty routes": find_empty_routes,
     }
