@@ -8,6 +8,7 @@ from daemon.core.cluster.store import Store
 from daemon.doctor.examination import Finding, FindingSeverity, fail, not_checked, ok, warn
 from daemon.model import _protection
 from daemon.model.canary import Canary
+from daemon.model.webhook_silence import find_silence
 from daemon.settings import Settings
 
 
@@ -37,6 +38,13 @@ def examine_recipients(settings: Settings, store: Store) -> Iterator[Finding]:
         more = f" and {len(silent) - 3} more" if silent[3:] else ""
         observed = f"nobody would be notified of a rollback of {', '.join(map(str, silent[:3]))}{more}"
         yield warn("channels/nobody", "notices.channels", observed, "", "add a channel that selects each canary")
+
+
+def examine_webhook_calls(store: Store, now: datetime.datetime) -> Iterator[Finding]:
+    for canary in store.canaries():
+        workloads = store.workloads(canary.workload_namespace)
+        if found := find_silence(canary, workloads, store.revisions(canary.ref), now):
+            yield fail("hooks/unreached", f"cluster {canary.ref}", found.problem, "a call per interval", found.remedy)
 
 
 def relax_budget(findings: Sequence[Finding]) -> list[Finding]:

@@ -9,7 +9,7 @@ from daemon import errors
 from daemon.app._downtime import read_downtime
 from daemon.app.cluster_view import ClusterView, build_cluster_view, load_objects
 from daemon.app.dependencies import Dependencies
-from daemon.doctor import _protection
+from daemon.doctor import _protection, mutual_tls
 from daemon.doctor.documents import Document
 from daemon.doctor.examination import Finding, fail, not_checked, ok, warn
 from daemon.kubernetes import event_recorder
@@ -319,7 +319,14 @@ async def examine_objects(settings: Settings, client: KubernetesClient) -> list[
     await load_objects(view, settings, client, permitted=False)
     is_running = not await read_downtime(settings, client)
     protection = _protection.examine(view.store.canaries(), Dependencies().clock.now(), is_running=is_running)
-    return [*_examine_readability(view), *protection, *_protection.examine_recipients(settings, view.store)]
+    urls = (*settings.alert_polling.alertmanager_urls, settings.gates.prometheus_url, settings.proof.prometheus_url)
+    return [
+        *_examine_readability(view),
+        *protection,
+        *_protection.examine_recipients(settings, view.store),
+        *_protection.examine_webhook_calls(view.store, Dependencies().clock.now()),
+        *await mutual_tls.examine(settings, client, view.store, list(view.store.canaries()), urls),
+    ]
 
 
 def _examine_readability(view: ClusterView) -> list[Finding]:

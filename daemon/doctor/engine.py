@@ -30,6 +30,7 @@ from daemon.doctor import (
     flagger_config,
     installation,
     live_endpoints,
+    quoted_numbers,
     route_config,
     runbook_scripts,
     scope,
@@ -120,7 +121,7 @@ def examine_documents(
     found: Sequence[Document], scripts: Sequence[Script], context: DoctorContext, *, is_complete: bool = False
 ) -> Report:
     """The content of a document decides which examinations apply. ``is_complete``: see ``DocumentStore``."""
-    found = _add_namespace(embedded_config.unwrap(found))
+    found, quoted = quoted_numbers.unquote(_add_namespace(embedded_config.unwrap(found)))
     context = scope.add_facts(context, found)
     rules, findings = scope.select_rules(alert_rules.read_rules(found), found, context)
     flagger_canaries = canaries.read_canaries(found)
@@ -128,7 +129,7 @@ def examine_documents(
     store = DocumentStore(found, context, is_complete=is_complete)
     time_paths = time_budget.build_time_paths(rules, found, context)
 
-    findings += analysis.examine_queries(context)
+    findings += quoted + analysis.examine_queries(context)
     for canary in flagger_canaries:
         findings += flagger_config.examine_webhooks(canary, context)
         findings += flagger_config.examine_analysis(canary, context, templates)
@@ -223,7 +224,12 @@ def _format_text(report: Report) -> str:
 
 
 def _format_line(finding: Finding) -> str:
-    return f"{finding.severity.value.replace('-', ' '):<4}  {finding.id}  {finding.where}: {finding.observed}"
+    return _wrap(f"{finding.severity.value.replace('-', ' '):<4}  {finding.id}  {finding.where}: {finding.observed}")
+
+
+def _wrap(line: str, indent: int = 6) -> str:
+    """Paths, URLs and names stay whole, so that they can be copied."""
+    return textwrap.fill(line, _WIDTH, subsequent_indent=" " * indent, break_long_words=False, break_on_hyphens=False)
 
 
 def _summarize(found: Sequence[Finding]) -> list[str]:
@@ -245,11 +251,10 @@ def _count(found: Sequence[Finding]) -> dict[FindingSeverity, int]:
 
 
 def _format_finding(finding: Finding) -> str:
-    lines = [f"{finding.severity.value.replace('-', ' '):<4}  {finding.id}  {finding.where}"]
+    lines = [_wrap(f"{finding.severity.value.replace('-', ' '):<4}  {finding.id}  {finding.where}")]
     for name, value in (("observed", finding.observed), ("expected", finding.expected), ("fix", finding.fix)):
         if value:
-            lines += textwrap.wrap(value, _WIDTH, initial_indent=f"      {name:<9} ", subsequent_indent=" " * 16,
-                                   break_long_words=False, break_on_hyphens=False)  # fmt: skip
+            lines.append(_wrap(f"      {name:<9} {value}", 16))
     return "\n".join(lines)
 
 
@@ -263,4 +268,4 @@ def _format_time_path(path: TimePath) -> str:
     best = path.best_improvement
     if best is not None:
         lines.append(f"  best improvement: {best.change} (saves {format_duration(round(best.saves, 1))})")
-    return "\n".join(lines)
+    return "\n".join(map(_wrap, lines))
