@@ -355,7 +355,7 @@ def _add_protect(commands: Commands) -> None:
         "--timeout", type=_parse_drill_timeout, default=180.0, metavar="DURATION",
         help="how long to wait for the test alert, and for the check of the daemon (default 3m)",
     )  # fmt: skip
-    _add_change_options(parser)
+    _add_change_options(parser, ("yaml", "rules"), "the objects for Git, or a rule file for Prometheus")
     parser.set_defaults(run=_run("protect.run_protect"))
 
 
@@ -365,7 +365,7 @@ def _add_unprotect(commands: Commands) -> None:
         "Run it with --all before you uninstall Pullback. Exits with 1 if Pullback must still restore something.",
     )  # fmt: skip
     _add_selection(parser)
-    _add_change_options(parser)
+    _add_change_options(parser, ("yaml",), "the objects for Git")
     parser.set_defaults(run=_run("protect.run_unprotect"))
 
 
@@ -374,9 +374,9 @@ def _add_selection(parser: argparse.ArgumentParser) -> None:
     parser.add_argument("--all", action="store_true", help="all canaries; with --namespace, those of this namespace")
 
 
-def _add_change_options(parser: argparse.ArgumentParser) -> None:
+def _add_change_options(parser: argparse.ArgumentParser, outputs: tuple[str, ...], printed: str) -> None:
     arguments.add_namespace(parser, "namespace of the canary")
-    parser.add_argument("-o", "--output", choices=("yaml",), help="change nothing, and print the objects for Git")
+    parser.add_argument("-o", "--output", choices=outputs, help=f"change nothing, and print {printed}")
     _add_yes(parser)
     arguments.add_installation(parser)
     arguments.add_kubeconfig(parser)

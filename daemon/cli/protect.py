@@ -2,6 +2,7 @@
 
 import argparse
 import asyncio
+import dataclasses
 import sys
 import textwrap
 from collections.abc import Sequence
@@ -14,9 +15,13 @@ from daemon.app.dependencies import Dependencies
 from daemon.cli import arguments, cluster, protect_report, terminal
 from daemon.cli.status_reader import Selection
 from daemon.clients.access import Access
+from daemon.core.cluster.store import Store
+from daemon.doctor import mutual_tls
 from daemon.kubernetes.client import KubernetesClient
+from daemon.model import annotations
 from daemon.model.canary import Canary, CanaryRef
 from daemon.model.resources import CONFIG_MAPS, FLAGGER_CANARY, SERVICES, Resource
+from daemon.model.route import RouteRef
 from daemon.parsing import _yaml_writer
 from daemon.protect import changes, monitoring, removal, verification
 from daemon.protect.additions import Additions
@@ -24,6 +29,7 @@ from daemon.protect.changes import Change, MissingError
 from daemon.protect.fleet import Fleet
 from daemon.protect.installation import Installation
 from daemon.protect.monitoring import Endpoint
+from daemon.routing.kinds import ROUTE_KINDS
 from daemon.settings import Settings
 
 
@@ -57,7 +63,21 @@ async def _protect(settings: Settings, selection: Selection, options: argparse.N
             installation.settings.model_copy(update={"kubernetes": settings.kubernetes})
         ) as connection:
             fleet = await _read_fleet(installation, connection, selection, options)
+            if selection.name:
+                await _expect_first_canary(fleet.store, CanaryRef(selection.namespace or "", selection.name))
             return await _protect_fleet(fleet, _select_canaries(fleet, selection, options), options)
+
+
+async def _expect_first_canary(store: Store, ref: CanaryRef) -> None:
+    """Before the first release, only its protection makes a route a canary. Puts that canary into the local store."""
+    if (known := store.canary(ref)) is not None and (known.workload or known.detection_acts):
+        return
+    for route in filter(None, (store.route(RouteRef(kind, ref.namespace, ref.name)) for kind in ROUTE_KINDS)):
+        marked = {**route.annotations, annotations.DETECTION: annotations.DETECTION_ACTS}
+        store.put_route(dataclasses.replace(route, annotations=marked, resource_version=""))
+    await store.wait_for_updates(ref)
+    if (expected := store.canary(ref)) is not None:
+        store.put_canary(dataclasses.replace(expected, detection_acts=False))
 
 
 async def _protect_fleet(fleet: Fleet, canaries: Sequence[Canary], options: argparse.Namespace) -> int:
@@ -67,10 +87,14 @@ async def _protect_fleet(fleet: Fleet, canaries: Sequence[Canary], options: argp
         raise MissingError(fleet.plans[0].missing)
     for warning in protect_report.list_warnings(fleet.plans):
         terminal.print_warning(warning)
+    installation, urls = fleet.installation, [str(one) for one in (fleet.alertmanager, fleet.prometheus) if one]
+    for one in await mutual_tls.examine(installation.settings, installation.client, fleet.store, canaries, urls):
+        terminal.print_warning(f"{one.observed}; {one.fix}")
+    if options.output == "rules":
+        return _print_rules(fleet)
     if options.output:
         if fleet.unloaded_groups:
-            rules = _yaml_writer.dump({"groups": fleet.unloaded_groups}, sort_keys=False)
-            sys.stdout.write("# Add to the rule_files of Prometheus:\n" + textwrap.indent(rules, "#   "))
+            sys.stdout.write("# Add the file that -o rules prints to the rule_files of Prometheus.\n")
         _print_for_git(planned)
         return 0
     terminal.print_text(protect_report.describe_found(fleet))
@@ -186,6 +210,18 @@ async def _apply(planned: Sequence[Change], command: str, options: argparse.Name
     return True
 
 
+def _print_rules(fleet: Fleet) -> int:
+    namespaces = sorted({one.canary.ref.namespace for one in fleet.possible})
+    groups = [group for namespace in namespaces for group in fleet.render_rules(namespace)]
+    if not groups:
+        terminal.print_text(
+            "There are no rules: they need Prometheus, Alertmanager and metrics of requests.", sys.stderr
+        )
+        return 1
+    sys.stdout.write(_yaml_writer.dump_with_blocks({"groups": groups}))
+    return 0
+
+
 def _print_for_git(planned: Sequence[Change]) -> None:
     """Values of the chart are a comment, so that kubectl accepts the output."""
     for change in planned:
@@ -202,18 +238,33 @@ def run_unprotect(options: argparse.Namespace) -> int:
     return asyncio.run(_unprotect(*_read_selection(options), options))
 
 
+async def _read_widest(settings: Settings, client: KubernetesClient, namespace: str | None) -> tuple[Store, bool]:
+    """All watched namespaces if the user may read them, else only ``namespace``. Also returns which it was."""
+    if namespace and (watched := settings.kubernetes.namespaces):
+        settings = cluster.with_namespaces(settings, sorted({*watched, namespace}))
+    refused: list[Resource] = []
+    try:
+        store = (await cluster.read_cluster(settings, client, on_refusal=refused.append)).store
+        if not (refused and namespace):
+            return store, not refused
+    except errors.Rejected:
+        if not namespace:
+            raise
+    return (await cluster.read_cluster(cluster.with_namespaces(settings, [namespace]), client)).store, False
+
+
 async def _unprotect(settings: Settings, selection: Selection, options: argparse.Namespace) -> int:
     async with cluster.connect(settings) as client:
         installation = await _find_installation(client, options)
         scope = settings if installation is None else installation.settings
-        if selection.namespace:
-            scope = cluster.with_namespaces(scope, [selection.namespace])
-        store = (await cluster.read_cluster(scope, client)).store
+        store, is_complete = await _read_widest(scope, client, selection.namespace)
         known = {one.ref for one in store.canaries()} | (installation.protected if installation else set())
         selected = set(filter(selection.includes, known))
         if selection.name and not selected:
             raise cluster.no_canary(CanaryRef(selection.namespace or "", selection.name))
-        planned = await removal.plan(client, store, installation, _daemon(options), selection.includes)
+        planned = await removal.plan(
+            client, store, installation, _daemon(options), selection.includes, is_complete=is_complete
+        )
         if options.output:
             _print_for_git(planned.changes)
             return 0

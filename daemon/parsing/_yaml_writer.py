@@ -25,6 +25,16 @@ for _type, _pattern, _first in (
     Dumper.add_implicit_resolver(f"tag:yaml.org,2002:{_type}", re.compile(_pattern), list(_first))
 
 
+class _BlockDumper(Dumper):
+    def represent_scalar(self, tag: str, value: Any, style: str | None = None) -> yaml.ScalarNode:
+        return super().represent_scalar(tag, value, "|" if "\n" in value else style)
+
+
+def dump_with_blocks(document: object) -> str:
+    """A text of several lines keeps its lines."""
+    return str(yaml.dump(document, Dumper=_BlockDumper, sort_keys=False, width=1000))
+
+
 def dump(document: object, **options: Any) -> str:
     return dump_all([document], **options)
 

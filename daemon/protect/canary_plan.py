@@ -156,7 +156,9 @@ class CanaryPlan:
 
     def _plan_detection(self) -> list[Change]:
         canary = self.canary
-        if canary.detection_acts or self.installation.settings.detection_of(canary).mode is not DetectionMode.REPORT:
+        only_reports = self.installation.settings.detection_of(canary).mode is DetectionMode.REPORT
+        # A route that names no canary needs the annotation to count as one.
+        if canary.detection_acts or not (only_reports or canary.is_removed):
             return []
         subject, (name, value) = (
             f"{canary.object_kind.kind} {canary.ref}",

@@ -68,12 +68,22 @@ class Fleet:
         planned += await self._plan_connections()
         planned += await self._plan_rule_objects()
         needed = {gateway.entry.key for one in self.possible for gateway in one.gateways}
-        unused, namespaces = removal.find_unused_gateways(installation, self.deleted, needed)
+        known = installation.protected | {one.canary.ref for one in self.possible}
+        leaving = set() if removal.has_others(self.store, known.__contains__) else self.deleted
+        unused, namespaces = removal.find_unused_gateways(installation, leaving, needed)
         planned += await self._plan_settings(unused)
         if self.deleted:
             planned += self.additions.plan_access_removal(self.deleted) + self.additions.plan_common_removal(namespaces)
             planned += await access.plan_removal(installation.client, installation.namespace, namespaces)
         return list({one.description: one for one in planned}.values())
+
+    def render_rules(self, namespace: str) -> shared_rules.Groups:
+        """For a rule file."""
+        wanted = {
+            one.canary.ref.name: one.rules or () for one in self.possible if one.canary.ref.namespace == namespace
+        }
+        sets = shared_rules.arrange({}, wanted)
+        return [group for key, rules in sets.items() for group in rules.render(f"{namespace}-{key}")]
 
     async def mark(self) -> None:
         """Notes which canaries need the additions."""
@@ -166,9 +176,8 @@ class Fleet:
                 self.installation.client, str(self.installation), namespace, place, labels
             ).plan(wanted)
         except errors.NotFound:
-            for key, rules in shared_rules.arrange({}, wanted).items():
-                self.unloaded_groups += rules.render(f"{namespace}-{key}")
-            raise MissingError(f"no operator loads rules into {self.prometheus}; -o yaml prints a rule file") from None
+            self.unloaded_groups += self.render_rules(namespace)
+            raise MissingError(f"no operator loads rules into {self.prometheus}; -o rules prints a rule file") from None
         return planned + await self.additions.plan_rule_removal(refs, place)
 
     async def _plan_settings(self, unused_gateways: Set[str]) -> list[Change]:

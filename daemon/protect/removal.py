@@ -33,8 +33,11 @@ async def plan(
     installation: Installation | None,
     daemon: str,
     is_selected: Callable[[CanaryRef], bool],
+    *,
+    is_complete: bool = True,
 ) -> Removal:
-    """``daemon`` is NAMESPACE/NAME of the installation, also if it no longer exists."""
+    """``daemon`` is NAMESPACE/NAME of the installation, also if it no longer exists. ``is_complete``: the store
+    has all watched namespaces. Otherwise, what canaries share stays."""
     namespace, name = daemon.split("/")
     removal = Removal()
     for canary in (one for one in store.canaries() if is_selected(one.ref)):
@@ -52,11 +55,13 @@ async def plan(
             removal.changes += webhooks.plan(client, document, kept)
         removal.changes += _plan_annotations(client, canary)
     is_last = installation is None or all(map(is_selected, installation.protected))
-    is_last = is_last and all(is_selected(one.ref) for one in store.canaries() if one.detection_acts)
+    is_last = is_last and is_complete and not has_others(store, is_selected)
+    marked = installation.protected if installation is not None else set()
+    are_needs_known = is_complete and not has_others(store, lambda ref: is_selected(ref) or ref in marked)
     namespaces: set[str] | None = None if is_last else set()
     if installation is not None and is_last:
         removal.changes += await installation.plan_removal()
-    elif installation is not None:
+    elif installation is not None and are_needs_known:
         unused, namespaces = find_unused_gateways(installation, set(filter(is_selected, installation.protected)))
         if unused:
             removal.changes += await installation.plan_update(
@@ -68,6 +73,11 @@ async def plan(
     removal.changes += await additions.plan_rule_removal(refs)
     removal.changes += additions.plan_access_removal(refs) + additions.plan_common_removal(namespaces)
     return removal
+
+
+def has_others(store: Store, is_known: Callable[[CanaryRef], bool]) -> bool:
+    """Whether a further canary is protected. If that was done through Git, no mark says which gateways it needs."""
+    return any(one.detection_acts and not is_known(one.ref) for one in store.canaries())
 
 
 def find_unused_gateways(

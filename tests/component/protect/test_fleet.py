@@ -169,7 +169,8 @@ async def test_rules_follow_the_profile_and_an_enforced_namespace(fleet):
 
 async def test_without_a_place_for_rules_a_person_gets_a_file(fleet, cluster):
     cluster.emulator.faults.fail(404, resource="prometheusrules", times=None)
-    assert "#     - alert: CanaryHighErrorRate" in await fleet.run(*PROTECT, "red/web", "-o", "yaml")
+    assert "-o rules" in await fleet.run(*PROTECT, "red/web", "-o", "yaml")
+    assert "\n  - alert: CanaryHighErrorRate" in await fleet.run(*PROTECT, "red/web", "-o", "rules")
 
 
 async def test_a_shared_store_is_used_only_with_the_labels_of_this_cluster(fleet):
@@ -222,3 +223,10 @@ async def test_only_a_namespace_with_a_default_deny_gets_a_policy(fleet):
     assert added["spec"]["podSelector"]["matchExpressions"][0]["values"] == ["web", "web-primary"]
     assert "Nothing to change" in await fleet.run(*PROTECT, "red/web")
     assert f"{added['metadata']['name']}: delete" in await fleet.run("unprotect", "red/web", "--yes")
+
+
+async def test_the_rule_file_has_the_rules_that_an_operator_would_get(fleet):
+    printed = await fleet.run(*PROTECT, "red/cart", "-o", "rules")
+    assert ("\\n" in printed, await fleet.members()) == (False, [])
+    await fleet.run(*PROTECT, "red/cart")
+    assert [one["spec"] for one in await fleet.read("prometheusrules")] == [yaml.safe_load(printed)]

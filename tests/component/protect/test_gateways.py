@@ -123,3 +123,18 @@ async def test_a_pod_from_before_the_change_is_outdated(shop, setup, cluster):
         assert not await installation.has_outdated_pods(now)
         await shop.run("protect", "cart")
         assert await installation.has_outdated_pods(now)
+
+
+async def test_unprotect_leaves_the_gateway_of_another_namespace_that_git_protects(shop, setup, cluster, pullback):
+    async with new_namespace(cluster) as other:
+        config = yaml.safe_load((await setup.get(CONFIG_MAPS, "own"))["data"]["pullback.yaml"])
+        config["kubernetes"]["namespaces"].append(other)
+        await setup.merge(CONFIG_MAPS, "own", {"data": {"pullback.yaml": yaml.dump(config)}})
+        await add_canary(CanarySetup(setup.http, other), "trial", shop.outer)
+        canary, *_ = yaml.safe_load_all((await shop.run("protect", "cart", "-o", "yaml"))[0])
+        await setup.merge(CANARIES, "cart", canary)
+        for command in (["protect", "--url=http://pullback.invalid"], ["unprotect"]):
+            assert (await pullback(*command, f"{other}/trial", f"--installation={setup.namespace}/own", "--yes"))[
+                0
+            ] == 0
+        assert await shop.read_gateways() == {shop.outer}
