@@ -29,6 +29,7 @@ PEOPLE: dict[str, Permissions] = {
         "canaries.flagger.app": READ | {"patch"},
         **dict.fromkeys(ROUTES, READ),
         "rollouts.argoproj.io": READ | {"patch"},  # `pullback pause`
+        "rollouts/status.argoproj.io": {"patch"},
         "destinationrules.networking.istio.io": READ,
         "referencegrants.gateway.networking.k8s.io": READ,
         "deployments.apps": READ,
@@ -41,6 +42,7 @@ PEOPLE: dict[str, Permissions] = {
         "canaryrevisions.pullback.dev": READ,
         "canaries.flagger.app": READ | {"patch"},
         **dict.fromkeys(ANNOTATED, READ | {"patch"}),
+        "rollouts/status.argoproj.io": {"patch"},
         "destinationrules.networking.istio.io": READ | {"patch"},  # `pullback finish` and `revert`
         "referencegrants.gateway.networking.k8s.io": READ,
         "deployments.apps": READ,
