@@ -14,7 +14,8 @@ LABELS = {"counted_by": "mesh"}
 _TIMES_STABLE, _MARGIN, _MIN_REQUESTS = 2, 0.05, 5
 THRESHOLD = f"{_MARGIN * 100:g} percentage points above {_TIMES_STABLE} times stable"
 _DISCONNECTED = 'response_code="0", response_flags=~".*DC.*"'
-_UNREACHED = 'response_code=~"50[34]", response_flags=~".*(UF|UC|UT).*"'
+_UNREACHED = 'response_flags=~".*(UF|UC|UT).*"'
+"""Without a status, which is 200 for gRPC."""
 
 
 def applies_to(subject: Subject) -> bool:

@@ -65,6 +65,7 @@ def firing_seconds(binaries, folder, groups, inputs):
     ("canary", "stable", "alerts"),
     [
         pytest.param(during(NO_TLS), during(SERVED), True, id="mTLS fails"),
+        pytest.param(during([("source", 200, "UF")]), during(SERVED), True, id="mTLS fails for gRPC"),
         pytest.param(during(EJECTED), during(SERVED), True, id="ejected"),
         pytest.param(during(GIVEN_UP), during(SERVED), True, id="a deadlock"),
         pytest.param(during(GIVEN_UP, 4), during(SERVED), False, id="a slow start"),

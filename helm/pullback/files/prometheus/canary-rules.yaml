@@ -285,7 +285,7 @@ groups:
           / (sum by (destination_workload_namespace, destination_workload, destination_version, rollouts_pod_template_hash) (increase(istio_requests_total{reporter=~"destination|waypoint"}[40s])) > 0)
       - record: pullback:unreached_ratio
         expr: |-
-          (sum by (destination_workload_namespace, destination_workload) (increase(istio_requests_total{reporter="source", response_code=~"50[34]", response_flags=~".*(UF|UC|UT).*"}[40s])) >= 5
+          (sum by (destination_workload_namespace, destination_workload) (increase(istio_requests_total{reporter="source", response_flags=~".*(UF|UC|UT).*"}[40s])) >= 5
             or sum by (destination_workload_namespace, destination_workload) (increase(istio_requests_total{reporter="source"}[40s])) * 0)
           / (sum by (destination_workload_namespace, destination_workload) (increase(istio_requests_total{reporter="source"}[40s])) > 0)
           or group by (destination_workload_namespace, destination_workload) (
