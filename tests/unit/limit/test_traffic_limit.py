@@ -131,6 +131,8 @@ def test_skipped_soak_times_open_no_gate_during_a_hold():
 def test_flagger_does_not_continue_from_a_weight_that_is_no_step():
     answer = ask(gate_rules.hold_only, build_facts("flagger", weight=7, uses_step_weights=True))
     assert answer.decision.reason is Reason.WEIGHT_IS_NO_STEP
+    with_iterations = build_facts("flagger", weight=100, uses_step_weights=True, weight_steps=())
+    assert ask(gate_rules.hold_only, with_iterations).opened
 
 
 def test_two_files_write_routes():

@@ -227,7 +227,7 @@ def _check_limit(snapshot: GateSnapshot) -> GateAnswer | None:
 def _check_step_weight(snapshot: GateSnapshot) -> GateAnswer | None:
     """From a weight that is not in ``stepWeights``, Flagger continues with 100%, and asks no promotion gate before."""
     canary, weight = snapshot.canary, snapshot.weight
-    if not canary.uses_step_weights or weight is None or is_same_weight(weight, 0):
+    if not (canary.uses_step_weights and canary.weight_steps) or weight is None or is_same_weight(weight, 0):
         return None
     if any(is_same_weight(weight, step) for step in canary.weight_steps):
         return None
