@@ -79,7 +79,8 @@ detection:
   latency_tolerance: 0.05           # the same for slow requests
   warm_up: 5s                       # after its first request a canary pod can fail more requests
   warm_up_tolerance: 0.02           # this additional fraction at first
-  latency_warm_up: 60s              # until slow requests of a canary pod count
+  latency_warm_up: 60s              # slowness holds a release for twice this time
+  strike_duration: 60s              # without traffic, at the first clear evidence of harm
   interval: 330ms                   # shortest time between two measurements of a canary
   cpu_share: 0.15                   # of a CPU core, for all measurements together
   timeout: 1s                       # for the metrics of one pod

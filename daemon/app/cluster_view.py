@@ -62,6 +62,7 @@ class ClusterView:
     snapshots: SnapshotBuilder
     cluster_domain: str
     unreadable: UnreadableObjects
+    clock: protocols.Clock | None = None
 
 
 def build_cluster_view(settings: Settings, client: KubernetesClient, dependencies: Dependencies) -> ClusterView:
@@ -83,7 +84,7 @@ def build_cluster_view(settings: Settings, client: KubernetesClient, dependencie
     client.grants = lambda: store.grants
     cluster_domain = settings.kubernetes.cluster_domain
     routes = KubernetesRouteClient(client, store, cluster_domain)
-    return ClusterView(store, routes, ReconcileStates(), snapshots, cluster_domain, unreadable)
+    return ClusterView(store, routes, ReconcileStates(), snapshots, cluster_domain, unreadable, dependencies.clock)
 
 
 def build_live_reader(view: ClusterView, client: KubernetesClient) -> LiveReader:

@@ -193,6 +193,7 @@ def build_monitor(
         },
         dry_run=settings.rollback.dry_run,
         burst=view.store.burst,
+        clock=view.clock,
     )
 
 

@@ -102,6 +102,12 @@ def accept_old_fields(cls: type, old_order: Iterable[str], setters: Mapping[str,
     cls.__init__ = call  # type: ignore[misc]
 
 
+def ignore_removed_fields(cls: type, old_order: Sequence[str]) -> None:
+    """For fields with the state of a computation that no longer takes place."""
+    removed = set(old_order) - inspect.signature(cls).parameters.keys()
+    accept_old_fields(cls, old_order, dict.fromkeys(removed, lambda _instance, _value: None))
+
+
 def with_flat_fields(old_fields: Mapping[str, str | None]) -> Callable[[_Class], _Class]:
     """For a frozen dataclass whose fields have moved into parts. ``old_fields`` has the new path of each moved one."""
 

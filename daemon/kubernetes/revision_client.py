@@ -6,7 +6,7 @@ from typing import Any
 
 from daemon import errors
 from daemon.compat import names, stored
-from daemon.kubernetes import rollback_client, status_fields
+from daemon.kubernetes import rollback_client, status_fields, verdict_fields
 from daemon.kubernetes.client import KubernetesClient
 from daemon.kubernetes.object_parser import object_parser
 from daemon.model.canary import CanaryRef
@@ -116,6 +116,7 @@ def _write_check(record: CheckRecord) -> dict[str, Any]:
         "state": record.state.value,
         "detail": record.detail[: status_fields.MAX_TEXT_LENGTH],
         "at": formats.format_time(record.at),
+        **({"verdict": verdict_fields.write(record.stored_verdict)} if record.stored_verdict else {}),
     }
 
 
@@ -301,6 +302,7 @@ def _read_check(item: Mapping[str, Any], at: datetime.datetime) -> CheckRecord:
         state=status_fields.read_enum(CheckState, item.get("state"), CheckState.UNDECIDED),
         detail=status_fields.read_text(item, "detail"),
         at=at,
+        stored_verdict=verdict_fields.read(status_fields.read_mapping(item, "verdict")),
     )
 
 

@@ -297,8 +297,8 @@ class MeasurementState:
 class DetectionLimits:
     """``false_alarm``: the highest probability of a false alarm for one revision. The tolerances are the parts of
     requests by which the canary can exceed stable. For the first ``warm_up`` seconds in which a canary
-    pod serves requests, ``warm_up_tolerance`` is added, and decreases to 0. Its slow requests do not count for
-    ``latency_warm_up`` seconds."""
+    pod serves requests, ``warm_up_tolerance`` is added, and decreases to 0. The times for slowness are multiples
+    of ``latency_warm_up``."""
 
     false_alarm: float = 0.001
     tolerance: float = 0.003
@@ -308,6 +308,20 @@ class DetectionLimits:
     latency_warm_up: float = 60.0
     min_share: float = 0.6
     """Of the requests of its weight, which the canary must complete to pass a check. 0: the share is not compared."""
+    strike_duration: float = 60.0
+    intended_changes: tuple[str, ...] = ()
+    """As in ``Canary``."""
+
+    def intends(self, endpoint: str) -> bool:
+        """A pattern without a method matches every method."""
+        names = endpoint, endpoint.rpartition(" ")[2], f"GET {endpoint}"
+        prefixes = tuple(one[:-1] for one in self.intended_changes if one.endswith("*"))
+        return any(name in self.intended_changes or name.startswith(prefixes) for name in names)
+
+    @property
+    def longest_hold(self) -> float:
+        """Seconds for which differences without harm hold a release, in all."""
+        return 2 * self.latency_warm_up
 
     @property
     def longest_warm_up(self) -> float:

@@ -99,6 +99,7 @@ class CheckRecord:
     state: CheckState
     detail: str
     at: datetime.datetime
+    stored_verdict: CanaryVerdict | None = None
 
     @property
     def holds_weight(self) -> bool:
@@ -108,7 +109,7 @@ class CheckRecord:
     @property
     def verdict(self) -> CanaryVerdict:
         """Only for the result of the detection."""
-        return read_verdict(self.state, self.detail)
+        return self.stored_verdict or read_verdict(self.state, self.detail)
 
 
 @dataclasses.dataclass(frozen=True, slots=True)

@@ -4,7 +4,9 @@ The leader records the verdict as the result of a check. Gates, notices and comm
 """
 
 import dataclasses
+import datetime
 import enum
+from typing import NamedTuple
 
 from daemon.model.canary import Canary
 from daemon.model.gate import CheckResult, CheckState, WebhookType
@@ -18,12 +20,20 @@ _LASTING = "a lasting difference that causes no rollback: "
 
 class VerdictState(enum.StrEnum):
     HEALTHY = "healthy"
-    """The canary has served requests, and no source shows a difference."""
+    """The canary has served enough requests, and no source shows harm."""
     UNKNOWN = "unknown"
     SUSPECT = "suspect"
     """The weight must not rise."""
     FAILING = "failing"
     """The revision must be rolled back."""
+
+
+class Strike(NamedTuple):
+    """Clear evidence of harm, and the weight that the canary had."""
+
+    at: datetime.datetime
+    evidence: str
+    weight: float
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
@@ -33,14 +43,23 @@ class CanaryVerdict:
     state: VerdictState
     evidence: str = ""
     is_lasting: bool = False
-    """A person must decide about the suspicion."""
+    """People must hear of the difference."""
     has_no_ready_pod: bool = False
-    """Every request to the canary fails. The record does not keep this field, or the next one."""
+    """Every request to the canary fails."""
     is_latency: bool = False
     is_struck: bool = False
     """The canary has harmed users. It loses its traffic for a minute, and then starts again from the first step."""
     awaits_evidence: bool = False
     """It has failed more often than stable, on too few requests for a decision. Only the promotion waits."""
+    strikes: tuple[Strike, ...] = ()
+    different_seconds: float = 0.0
+    suspected_seconds: float = 0.0
+    """How long differences without harm, and suspicions of harm, have held the release."""
+
+    @property
+    def effect(self) -> tuple[object, ...]:
+        """What does not change with the numbers of requests."""
+        return self.state, self.is_lasting, self.has_no_ready_pod, self.is_struck, self.awaits_evidence
 
     def describe(self) -> str:
         return (_LASTING if self.is_lasting else "") + self.evidence
@@ -52,18 +71,25 @@ def can_hold(canary: Canary) -> bool:
     return asks or not (canary.has_controller and canary.has_gates)
 
 
+@dataclasses.dataclass(frozen=True, slots=True)
+class VerdictResult(CheckResult):
+    """``detail`` is a sentence for people, and for replicas of an earlier version."""
+
+    verdict: CanaryVerdict | None = None
+
+
 def write_verdict(verdict: CanaryVerdict, canary: Canary, *, holds: bool) -> CheckResult:
     """``holds``: a suspicion closes the gates of this canary."""
-    if verdict.state is VerdictState.FAILING:
-        return CheckResult(CheckState.FAILED, verdict.evidence)
-    prefix = HEALTHY_PREFIX if verdict.state is VerdictState.HEALTHY else ""
+    detail = (HEALTHY_PREFIX if verdict.state is VerdictState.HEALTHY else "") + verdict.evidence
     if verdict.state is VerdictState.SUSPECT:
         effect = HOLD_PREFIX if can_hold(canary) else _NO_GATE
-        return CheckResult(CheckState.UNDECIDED, effect + verdict.describe() if holds else _REPORTED + verdict.evidence)
-    return CheckResult(CheckState.UNDECIDED, prefix + verdict.evidence)
+        detail = effect + verdict.describe() if holds else _REPORTED + verdict.evidence
+    state = CheckState.FAILED if verdict.state is VerdictState.FAILING else CheckState.UNDECIDED
+    return VerdictResult(state, detail, verdict=verdict)
 
 
 def read_verdict(state: CheckState, detail: str) -> CanaryVerdict:
+    """For a record of schema version 5 or older, which has only the sentence."""
     if state is CheckState.FAILED:
         return CanaryVerdict(VerdictState.FAILING, detail)
     prefix = find_prefix(detail)

@@ -183,6 +183,8 @@ class ProfileDetectionSettings(Group):
     """Replaces ``detection.latency_warm_up``."""
     min_share: _Fraction | None = None
     """Replaces ``detection.min_share``."""
+    strike_duration: Seconds | None = None
+    """Replaces ``detection.strike_duration``."""
 
     def apply_to(self, common: "DetectionSettings") -> "DetectionSettings":
         return common.model_copy(update=self.model_dump(exclude_none=True))
@@ -368,16 +370,18 @@ class DetectionSettings(Group):
     tolerance: _Tolerance = 0.003
     """The canary can fail this fraction of its requests more than stable."""
     latency_tolerance: _Tolerance = 0.05
-    """The same for requests that are slower than about 95% of stable's."""
+    """The same for slow requests, in a check of kind ``requests``."""
     warm_up: Annotated[Seconds, pydantic.Field(gt=0)] = 5.0
     """How long after its first request a canary pod can fail more requests, because its caches are empty. Below 10
     requests per second to the pod, this time is longer: twice as long at 5, and at most ten times as long."""
     warm_up_tolerance: _Fraction = 0.02
     """The additional tolerance at the first request. It decreases to 0 during ``warm_up``."""
     latency_warm_up: Seconds = 60.0
-    """How long after its first request a canary pod can be slightly slower. With few requests, it grows as ``warm_up``
-    does. For four times as long, such a difference is not confirmed. Extreme slowness is a finding after 40% of this
-    time, or after 60% if it began with the first requests."""
+    """Slowness holds a release for twice this time. Answers that take seconds longer are lasting harm after 60% of it.
+    Raise it if your pods start slowly."""
+    strike_duration: Seconds = 60.0
+    """How long a canary loses its traffic at the first clear evidence of harm. With 0, it keeps its traffic until the
+    harm has lasted, and is then rolled back."""
     interval: Annotated[Seconds, pydantic.Field(ge=0.2, le=60)] = 0.33
     """The shortest time between two measurements of a canary."""
     cpu_share: Annotated[float, pydantic.Field(gt=0, le=1)] = 0.15
@@ -428,5 +432,6 @@ class DetectionSettings(Group):
             warm_up=self.warm_up,
             warm_up_tolerance=self.warm_up_tolerance,
             latency_warm_up=self.latency_warm_up,
+            strike_duration=self.strike_duration,
             min_share=self.min_share,
         )

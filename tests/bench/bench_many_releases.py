@@ -92,7 +92,9 @@ async def _run(folder, releases, source):
             await _add_release(setup, name, server.port)
         gateway = {"namespace": NAMESPACE, "labels": {"app": "traefik"}, "port": server.port, "path": "/metrics"}
         await _add_pod(setup, "traefik", gateway["labels"], {})
-        daemon = await launcher.daemon(detection={"mode": "act", "source": source, "gateways": [gateway]})
+        daemon = await launcher.daemon(
+            detection={"mode": "act", "strike_duration": 0, "source": source, "gateways": [gateway]}
+        )
         await asyncio.sleep(_HEALTHY_SECONDS)
         assert await setup.weights(_BROKEN) == [100 - _WEIGHT, _WEIGHT]
         traffic.breaks_at, cpu = time.monotonic(), daemon.cpu_seconds()

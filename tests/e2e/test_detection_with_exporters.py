@@ -88,8 +88,8 @@ async def assert_only_users_count(session, port):
     ("name", "fault", "reason"),
     [
         ("express", "hang", None),  # it reports neither requests in progress nor connections
-        ("fastapi", "hang", "requests hang"),
-        ("starlette", 401, "got a client error"),
+        ("fastapi", "hang", "the canary completed"),
+        ("starlette", 401, "were refused"),
         ("flask", 500, "requests failed on the canary"),
         ("django", 500, "requests failed on the canary"),
         ("opentelemetry", 503, "requests failed on the canary"),
@@ -106,7 +106,7 @@ async def test_a_healthy_canary_passes_and_a_broken_one_is_rolled_back(
         pod = build_pod(port, is_canary=port != stable)
         await setup.create(PODS, pod)
         await setup.merge(PODS, f"pod-{port}/status", {"status": pod["status"]})
-    detection = {"mode": "act", "timeout": 10}
+    detection = {"mode": "act", "timeout": 10, "strike_duration": 0}
     async with (
         traffic(canary, stable) as answer,
         running(cluster, tmp_path, detection=detection, gates=GATES) as daemon,
@@ -122,7 +122,7 @@ async def test_a_healthy_canary_passes_and_a_broken_one_is_rolled_back(
 
             async def is_held():
                 _, text = await daemon.hook("confirm-traffic-increase", builders.hook(setup.namespace))
-                return "a lasting difference that causes no rollback" in text
+                return "the canary completed" in text
 
             await eventually(is_held, within=90, every=0.2)
             assert await setup.records() == []

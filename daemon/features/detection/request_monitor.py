@@ -6,6 +6,7 @@ waits for a measurement.
 
 import asyncio
 import dataclasses
+import datetime
 import math
 from collections.abc import Callable, Iterable, Mapping
 
@@ -14,18 +15,30 @@ from daemon.concurrency.time_slices import iterate_in_slices
 from daemon.core.cluster.burst import AlertBurst
 from daemon.core.cluster.policy.revisions import find_current
 from daemon.core.cluster.store import Store
+from daemon.core.rollback.policy.application_alerts import is_page_after_promotion
 from daemon.core.rollback.reconcile_state import ReconcileStates
 from daemon.core.rollback.snapshot import SnapshotBuilder
-from daemon.features.detection.policy import detection, read_cost
+from daemon.features.detection.clients.endpoint_names import limit_endpoints
+from daemon.features.detection.policy import detection, probation, read_cost
 from daemon.features.detection.policy._sampling import Candidate, CpuBudget, choose_canaries
 from daemon.features.detection.policy.detection import Comparison, NoDifference
 from daemon.features.detection.policy.pods import PodHistory, PodObservation, find_crashes_since, observe_pods
-from daemon.features.detection.policy.verdict import Sources, judge
+from daemon.features.detection.policy.verdict import Sources
 from daemon.features.detection.request_readers import GatewayReader, Measurement, PodReader
 from daemon.model.canary import Canary, CanaryPhase, CanaryRef
 from daemon.model.gate import CheckResult, CheckState
-from daemon.model.measurements import DetectionLimits, MeasurementState, RequestFinding, TrafficSplit
-from daemon.model.verdict import CanaryVerdict, VerdictState, find_prefix, write_verdict
+from daemon.model.limit import Cause
+from daemon.model.measurements import (
+    NO_COUNTERS,
+    DetectionLimits,
+    MeasurementState,
+    PodInterval,
+    RequestCounters,
+    RequestFinding,
+    TrafficSplit,
+    add_up,
+)
+from daemon.model.verdict import CanaryVerdict, VerdictState, can_hold, write_verdict
 
 _FIND_CANARIES_SECONDS = 1.0
 _MANY_CANARIES = 1_000
@@ -40,10 +53,11 @@ _IDLE_INTERVAL_SECONDS = 5.0
 _REPORT_SECONDS = 60.0
 _CHANGE_REPORT_SECONDS = 5.0
 """The same if the reason why nothing can be measured has changed, for example because the first pods run now."""
-_LASTING_SECONDS = 60.0
-"""After this time, people hear of any suspicion."""
-_INHERITED_SECONDS = 60.0
-"""How long a new leader keeps a hold without evidence of its own."""
+_INHERITED_SECONDS, _RESET_SECONDS = 60.0, 20.0
+"""How long a suspicion stays without evidence: under a new leader, and after a moment at 0%."""
+_ENDED_SECONDS = 30.0
+"""How long the results of a measurement are kept after its end."""
+_NO_VERDICT = CanaryVerdict(VerdictState.UNKNOWN)
 _CHECK_MEMORY_SECONDS = 300.0
 """How long another replica than the leader measures after a check has asked."""
 _MAX_MARGINS = 20
@@ -84,8 +98,11 @@ class _Measured:
     pods: PodHistory = dataclasses.field(default_factory=PodHistory)
     inherited: tuple[str, float] = ("", 0.0)
     """The evidence of a hold from before this measurement, and until when it counts."""
-    suspected_since: float = 0.0
-    """The beginning of the present suspicion."""
+    recalled: CanaryVerdict = _NO_VERDICT
+    """The strikes and holds from before this measurement."""
+    judged_at: float = math.inf
+    is_fix: bool = False
+    totals: tuple[RequestCounters, RequestCounters] = (NO_COUNTERS, NO_COUNTERS)
     measured_at: float = float("-inf")
     has_read: bool = False
     has_signs: bool = False
@@ -95,7 +112,7 @@ class _Measured:
     is_watched: bool = False
     """The detection acts on the canary, and it has traffic or is held. The states of its pods must be fresh."""
     reported_at: float = float("-inf")
-    reported: CheckResult | None = None
+    reported: CanaryVerdict | None = None
     task: asyncio.Task[None] | None = None
     idle_until: float = float("-inf")
     """Before this time, it is certain that no measurement is due."""
@@ -133,12 +150,15 @@ class RequestMonitor:
         dry_run: bool = False,
         pod_states: protocols.PodClient | None = None,
         profiles: Mapping[str, DetectionProfile] | None = None,
+        clock: protocols.Clock | None = None,
     ) -> None:
         """``pods`` is None if only gateways are read. ``cpu_time`` returns the CPU seconds that the event loop's thread
         has used. With ``holds_weight``, a suspicion closes the gates of every canary. Otherwise, it closes those
         of canaries with the annotation ``pullback.dev/detection``, except in a ``dry_run``. Without ``pods``,
         ``pod_states`` lists the pods for their readiness and crashes. ``profiles`` replace ``limits`` and
-        ``holds_weight``."""
+        ``holds_weight``. Strikes are stored with their time, so there are none without a ``clock``."""
+        self._clock = clock
+        self._ended: dict[CanaryRef, _Measured] = {}
         self._pod_states = pod_states
         self._dry_run = dry_run
         self._profiles = profiles or {"default": DetectionProfile(limits, holds_weight)}
@@ -164,6 +184,16 @@ class RequestMonitor:
         """None if this replica has not judged the revision."""
         measured = self._measured.get(canary.ref)
         return measured.verdict if measured is not None and measured.release == canary.release else None
+
+    def totals(self, canary: Canary) -> tuple[RequestCounters, RequestCounters] | None:
+        """All requests of canary and stable that this replica has compared, until shortly after the release."""
+        measured = self._measured.get(canary.ref) or self._ended.get(canary.ref)
+        return measured.totals if measured is not None and measured.release == canary.release else None
+
+    def limits(self, canary: Canary) -> DetectionLimits:
+        """An undo takes back whatever the stable version has changed."""
+        limits, intended = self.profile(canary).limits, ("*",) if canary.is_way_back else canary.intended_changes
+        return dataclasses.replace(limits, intended_changes=intended) if intended else limits
 
     def reader(self, canary: Canary) -> PodReader | None:
         """None if this replica does not measure the revision."""
@@ -295,12 +325,12 @@ class RequestMonitor:
             found: set[CanaryRef] = set()
             now = asyncio.get_running_loop().time()
             self._asked_at = {ref: at for ref, at in self._asked_at.items() if now - at < _CHECK_MEMORY_SECONDS}
+            self._ended = {ref: one for ref, one in self._ended.items() if now - one.measured_at < _ENDED_SECONDS}
             watched = sum(one.is_watched for one in self._measured.values())
             async for canary in iterate_in_slices(self._wanted()):
                 # After a hold at 0%, a canary without a controller waits for its weight.
-                continues = (
-                    canary.ref in self._measured and canary.phase is CanaryPhase.AT_ZERO and canary.advance_request
-                )
+                waits = canary.advance_request or canary.current_hold
+                continues = canary.ref in self._measured and canary.phase is CanaryPhase.AT_ZERO and waits
                 if not ((canary.is_under_analysis or continues) and canary.revision) or self.profile(canary).is_off:
                     continue
                 if self._snapshots.active_rollback(canary, self._states.get(canary.ref)) is not None:
@@ -322,7 +352,12 @@ class RequestMonitor:
     def _begin(self, canary: Canary, now: float) -> _Measured:
         reader = PodReader(self._pods, self._metrics, self._gateways, pod_states=self._pod_states)
         measured = _Measured(canary.release, reader)
-        if (hold := canary.current_hold) is not None and not hold.has_no_ready_pod and hold.is_active:
+        hold = canary.current_hold
+        if self._clock is not None:
+            measured.recalled = probation.recall(find_current(self._store.revisions(canary.ref), canary), hold)
+            pages = filter(is_page_after_promotion, self._store.records(canary.ref))
+            measured.is_fix = any(one.revision == canary.promoted_revision for one in pages)
+        if hold is not None and hold.cause is Cause.SUSPICION and hold.is_active and not hold.has_no_ready_pod:
             measured.inherited = hold.evidence, now + _INHERITED_SECONDS
         return measured
 
@@ -346,7 +381,14 @@ class RequestMonitor:
             status.at_zero for status in self._snapshots.route_statuses(canary)
         )
         if measured.has_traffic != had_traffic or (measured.weight != 0) != had_weight:
-            measured.comparison = Comparison()
+            verdict = measured.verdict or _NO_VERDICT
+            if (
+                had_weight
+                and verdict.state is VerdictState.SUSPECT
+                and not (verdict.is_struck or verdict.has_no_ready_pod)
+            ):
+                measured.inherited = verdict.evidence, now + _RESET_SECONDS
+            measured.comparison = measured.comparison.restart(is_after_strike=bool(verdict.strikes))
             measured.reader.begin_traffic()
 
     def _interval(self, measured: _Measured) -> float:
@@ -369,6 +411,7 @@ class RequestMonitor:
         measured = self._measured.pop(ref, None)
         if measured is None:
             return
+        self._ended[ref] = measured
         if measured.task is not None:
             measured.task.cancel()
             await asyncio.gather(measured.task, return_exceptions=True)
@@ -417,7 +460,7 @@ class RequestMonitor:
     def _add(self, measured: _Measured, found: Measurement, limits: DetectionLimits) -> None:
         ready = [sum(pod.is_ready for pod in pods) for pods in measured.reader.pods]
         is_known = all(ready) or found.gateway is not None
-        split = TrafficSplit(measured.weight, *ready) if measured.weight and is_known else None
+        split = TrafficSplit(measured.weight, *ready) if measured.weight is not None and is_known else None
         measured.comparison = detection.add_interval(
             measured.comparison,
             found.canary,
@@ -429,9 +472,15 @@ class RequestMonitor:
             pod_seconds=found.pod_seconds,
         )
         measured.has_signs = measured.comparison.is_suspicious
+        gateway = found.gateway if measured.comparison.is_by_gateway else None
+        if measured.has_traffic:
+            measured.totals = (
+                _add_to_total(measured.totals[0], found.canary, gateway.canary if gateway else None),
+                _add_to_total(measured.totals[1], found.stable, gateway.stable if gateway else None),
+            )
         for key, known in measured.margins.items():
             measured.margins[key] = detection.add_to_no_difference(
-                known, found.canary, found.stable, found.seconds, key[1], found.gateway
+                known, found.canary, found.stable, found.seconds, key[1], gateway
             )
 
     # -- the verdict
@@ -453,55 +502,70 @@ class RequestMonitor:
         is_in_use = measured.has_traffic or (canary.is_held and seen.wanted > 0)
         measured.pods = measured.pods.add(seen, now, has_traffic=is_in_use)
         rises_by_gates = not canary.has_controller or (canary.has_gates and bool(canary.weight_steps))
+        measured.is_fix |= canary.is_way_back or bool(canary.noted_alerts)
+        new, old = reader.versions
         sources = Sources(
             pods=measured.pods,
             requests=measured.comparison,
             has_traffic=measured.has_traffic,
             awaits_weight=measured.weight == 0 and rises_by_gates,
             problem=reader.problem(),
-            is_silent=reader.has_lost_canary,
+            is_silent=reader.has_lost_canary or bool(new.unreadable and old.counters and not new.counters),
+            is_fix=measured.is_fix,
             inherited=measured.inherited[0] if now < measured.inherited[1] else "",
         )
-        verdict = judge(sources, self.profile(canary).limits, now)
-        if before is not None and before.state is VerdictState.FAILING:
-            verdict = dataclasses.replace(before, has_no_ready_pod=verdict.has_no_ready_pod)
-        elif before is None or before.state is not verdict.state:
-            measured.suspected_since = now
-        elif verdict.state is VerdictState.SUSPECT:
-            has_lasted = before.is_lasting or now - measured.suspected_since >= _LASTING_SECONDS
-            verdict = dataclasses.replace(verdict, is_lasting=verdict.is_lasting or has_lasted)
+        moment = probation.Moment(
+            at=self._clock.now() if self._clock else datetime.datetime.fromtimestamp(now, datetime.UTC),
+            now=now,
+            seconds=max(0.0, now - measured.judged_at),
+            weight=measured.weight or 0.0,
+            acts=self.acts_on(canary) and self._clock is not None,
+            can_cut=canary.has_gates and can_hold(canary) and not canary.is_by_replicas,
+        )
+        verdict = probation.decide(before or measured.recalled, sources, self.limits(canary), moment)
+        verdict = verdict if self.acts_on(canary) else dataclasses.replace(verdict, is_lasting=False)
+        measured.judged_at = now
         was_failing, measured.verdict = self.finding(canary) is not None, verdict
         if not was_failing and (finding := self.finding(canary)):
             self._observer.canary_found_worse(canary.ref, finding)
         if _effect(before) != _effect(verdict):
-            measured.reported = None  # the gates read the record, so this report does not wait
+            measured.reported = None  # a new leader reads the record, so this report does not wait
         self._report(canary, measured, verdict)
         if _effect(before) != _effect(verdict) or (before is None and canary.hold is not None):
             self._store.notify(canary.ref)  # starts the leader tasks that hold and roll back
 
     def _report(self, canary: Canary, measured: _Measured, verdict: CanaryVerdict) -> None:
-        """For ``pullback status``, and for the gates of all replicas, which read the record of the revision."""
+        """For ``pullback status``, notices and the next leader, which read the record of the revision."""
         now, last = asyncio.get_running_loop().time(), measured.reported
         result = write_verdict(verdict, canary, holds=self.acts_on(canary) and not canary.is_hold_ended)
         is_early = verdict.state is VerdictState.UNKNOWN and not measured.has_read
         if is_early or not verdict.evidence or not self._leader.is_leading:
             return
         if last is not None:
-            is_new = (last.state, find_prefix(last.detail)) != (result.state, find_prefix(result.detail))
-            if verdict.state is VerdictState.UNKNOWN:
-                interval = math.inf if result == last else _CHANGE_REPORT_SECONDS
-            elif verdict.state is VerdictState.HEALTHY:
+            is_new = last.effect != verdict.effect
+            if verdict.state is VerdictState.UNKNOWN and not (verdict.is_lasting or verdict.awaits_evidence or is_new):
+                interval = math.inf if verdict.evidence == last.evidence else _CHANGE_REPORT_SECONDS
+            elif verdict.state in {VerdictState.HEALTHY, VerdictState.UNKNOWN}:
                 interval = _CHANGE_REPORT_SECONDS if is_new else _REPORT_SECONDS
             else:
                 interval = 0.0 if is_new else _REPORT_SECONDS
             if now - measured.reported_at < interval:
                 return
-        measured.reported_at, measured.reported = now, result
+        measured.reported_at, measured.reported = now, verdict
         self._observer.requests_compared(canary.ref, result)
 
 
-def _effect(verdict: CanaryVerdict | None) -> tuple[VerdictState, bool] | None:
+def _add_to_total(total: RequestCounters, pods: Iterable[PodInterval], sent: RequestCounters | None) -> RequestCounters:
+    """``sent`` replaces the counters of the pods, except for the endpoints."""
+    served = add_up(pod.counters for pod in pods)
+    total = add_up((total, served if sent is None else dataclasses.replace(sent, endpoints=served.endpoints)))
+    return dataclasses.replace(total, endpoints=limit_endpoints(total.endpoints))
+
+
+def _effect(verdict: CanaryVerdict | None) -> tuple[object, ...] | None:
     """What leader tasks act on."""
-    if verdict is None or verdict.state in {VerdictState.HEALTHY, VerdictState.UNKNOWN}:
+    if verdict is None or not (
+        verdict.state in {VerdictState.SUSPECT, VerdictState.FAILING} or verdict.awaits_evidence
+    ):
         return None
-    return verdict.state, verdict.has_no_ready_pod
+    return verdict.effect

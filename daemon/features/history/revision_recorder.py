@@ -35,6 +35,7 @@ from daemon.model.revision import (
 )
 from daemon.model.rollback import Rollback, RollbackPhase
 from daemon.model.route import OriginalValue, RouteStatus
+from daemon.model.verdict import VerdictResult
 from daemon.model.webhook_silence import needs_sign
 from daemon.protocols import Observer
 
@@ -379,7 +380,8 @@ class TimelineObserver(Observer):
         self._revision_recorder.add_entries(canary, template, PendingEntries(entries=(entry,)))
 
     def requests_compared(self, canary: CanaryRef, result: CheckResult) -> None:
-        check = CheckRecord(DETECTION_GATE, "requests", result.state, result.detail, self._clock.now())
+        verdict = result.verdict if isinstance(result, VerdictResult) else None
+        check = CheckRecord(DETECTION_GATE, "requests", result.state, result.detail, self._clock.now(), verdict)
         self._revision_recorder.add_entries(canary, CURRENT_REVISION, PendingEntries(checks=(check,)))
 
     def canary_found_worse(self, canary: CanaryRef, finding: RequestFinding) -> None:

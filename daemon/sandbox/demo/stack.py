@@ -296,7 +296,7 @@ def _configure(stack: Stack) -> None:
         },
         "kubernetes": {"kubeconfig": str(stack.kubeconfig)},
         "proof": proof,
-        "detection": {"mode": stack.load_profile.detection},
+        "detection": {"mode": stack.load_profile.detection, "strike_duration": 0},
         # No stage or approval delays the increase of the weight.
         "policy": {"stages": [], "promotion": {"approval": "none"}},
         "gates": {

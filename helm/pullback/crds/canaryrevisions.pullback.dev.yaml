@@ -49,7 +49,7 @@ spec:
           description: Time since the start of the analysis.
       schema:
         openAPIV3Schema:
-          description: The history of one revision of a canary. Only Pullback writes it. Schema version 5.
+          description: The history of one revision of a canary. Only Pullback writes it. Schema version 6.
           type: object
           required: [spec]
           properties:
@@ -195,6 +195,55 @@ spec:
                       detail:
                         description: What was expected and what was observed.
                         type: string
+                      verdict:
+                        description: The verdict on the canary. Only the result of the detection has it.
+                        type: object
+                        properties:
+                          state:
+                            description: The worst result of all sources.
+                            type: string
+                            enum: [healthy, unknown, suspect, failing]
+                          evidence:
+                            description: What was seen, or why nothing is known.
+                            type: string
+                          lasting:
+                            description: People are told of the difference.
+                            type: boolean
+                          noReadyPod:
+                            description: No pod of the canary is ready.
+                            type: boolean
+                          latency:
+                            description: The evidence is about durations.
+                            type: boolean
+                          struck:
+                            description: A strike limits the traffic now.
+                            type: boolean
+                          awaitsEvidence:
+                            description: The promotion waits for more requests.
+                            type: boolean
+                          strikes:
+                            description: The strikes of this analysis, oldest first.
+                            type: array
+                            items:
+                              description: Clear evidence of harm.
+                              type: object
+                              properties:
+                                at:
+                                  description: When it began.
+                                  type: string
+                                  format: date-time
+                                evidence:
+                                  description: What was seen.
+                                  type: string
+                                weight:
+                                  description: The weight that the canary had, in percent.
+                                  type: number
+                          differentSeconds:
+                            description: How long differences without harm have held the release.
+                            type: integer
+                          suspectedSeconds:
+                            description: How long suspicions of harm have recently held it.
+                            type: integer
                       at:
                         description: When the check ended.
                         type: string

@@ -4,23 +4,27 @@ The weight is 20, 30 and 50% for 30 seconds each, and then the canary is promote
 """
 
 import dataclasses
+import functools
 import heapq
 import math
 import random
+from collections import Counter
 from typing import NamedTuple
 
+from daemon.features.detection.clients.status_names import name_status
 from daemon.features.detection.policy import detection
 from daemon.model.measurements import (
-    DetectionLimits,
     EndpointCounters,
     GatewayInterval,
     PodInterval,
     RequestCounters,
     TrafficSplit,
 )
+from daemon.request_metrics import families
+from tests.support.traffic.controller import Controller
 
-_LIMITS = DetectionLimits()
-_RATE, _WEIGHTS, _STEP_SECONDS, _INTERVAL, _LONGEST_SECONDS = 25, (20, 30, 50), 30, 0.33, 400
+_WEIGHTS, _STEP_SECONDS, _INTERVAL, _LONGEST_SECONDS = (20, 30, 50), 30, 0.33, 900
+_PATHS = {"/checkout": 0.01, "/cart": 0.1, "/": 0.89}
 _POD_BUCKETS, _GATEWAY_BUCKETS = (0.005, 0.025, 0.1, 0.25, 1, 2.5, 5, math.inf), (0.1, 0.3, 1.2, 5, math.inf)
 _STABLE = ("stable-0", "stable-1")
 
@@ -45,6 +49,8 @@ class Result:
     finding: str = ""
     is_promoted: bool = False
     seconds: float = 0.0
+    strikes: int = 0
+    report: str = ""
 
     @property
     def seconds_to_hold(self):
@@ -55,20 +61,42 @@ class Result:
         return self.seconds - self.harmed[0] if self.finding else math.inf
 
 
+@functools.cache
+def _name(code):
+    labels = {"code": str(code)}
+    return name_status(labels, ("code",), families.find_outcome(labels, ("code",)), is_grpc=False)
+
+
+def _count_endpoint(name, requests):
+    statuses = Counter(filter(None, (_name(one.status) for one in requests)))
+    failed, seconds = sum(one.status >= 500 for one in requests), sum(one.seconds for one in requests)
+    return EndpointCounters(name, len(requests), failed, tuple(statuses.items()), seconds)
+
+
 def _count(requests, buckets):
-    abandoned = sum(one.status == 499 for one in requests)
-    failed = [one.path for one in requests if one.status >= 500]
-    paths = [one.path for one in requests] if buckets is _POD_BUCKETS else []
+    total, rejected = _count_endpoint("", requests), [one.status for one in requests if 400 <= one.status < 500]
+    paths = sorted({one.path for one in requests if one.path}) if buckets is _POD_BUCKETS else []
     return RequestCounters(
-        len(requests),
-        len(failed),
+        total.requests,
+        total.failed,
         tuple((limit, sum(one.seconds <= limit for one in requests)) for limit in buckets),
-        duration=sum(one.seconds for one in requests),
-        rejected=abandoned,
-        other_rejected=abandoned,
-        abandoned=abandoned,
-        endpoints=tuple(EndpointCounters(one, paths.count(one), failed.count(one)) for one in sorted(set(paths))),
+        duration=total.duration,
+        rejected=len(rejected),
+        other_rejected=sum(one not in {401, 404} for one in rejected),
+        abandoned=rejected.count(499),
+        endpoints=tuple(_count_endpoint(path, [one for one in requests if one.path == path]) for path in paths),
+        statuses=total.statuses,
     )
+
+
+def ordinary(source):
+    """Most requests take 40 ms, one in twenty takes 0.4 s, and 0.3% fail."""
+    seconds = (0.4 if source.random() < 0.05 else 0.04) * source.lognormvariate(0, 0.5)
+    return seconds, 500 if source.random() < 0.003 else 200
+
+
+def _flawless(source):
+    return 0.005 * source.lognormvariate(0, 0.5), 200
 
 
 def _take(waiting, now):
@@ -78,9 +106,27 @@ def _take(waiting, now):
 class SmallService:
     """``fault`` and ``event`` return the changed fields of a request. A fault reaches each canary pod ``after`` so many
     requests, an event all pods. ``ready`` gives the number of ready canary pods at a time. ``read_every``: seconds
-    between two reads of the pods."""
+    between two reads of the pods. ``usual`` draws the duration and status of a request. Nothing counts status 0.
+    ``control`` is for the ``Controller``."""
 
-    def __init__(self, seed, *, fault=None, event=None, pods=1, ready=None, after=40, timeout=5, read_every=0):
+    def __init__(
+        self,
+        seed,
+        *,
+        fault=None,
+        event=None,
+        pods=1,
+        ready=None,
+        after=40,
+        timeout=5,
+        read_every=0,
+        rate=25,
+        usual=_flawless,
+        can_cut=False,
+        **control,
+    ):
+        self._controller = Controller(_WEIGHTS, _STEP_SECONDS, can_cut=can_cut, **control)
+        self._rate, self._usual, self._measured_at = rate, usual, 0.0
         self._source, self._fault, self._event = random.Random(seed), fault, event
         self._ready, self._after, self._timeout = ready or (lambda _: pods), after, timeout
         self._read_every, self._read_at, self._next_at = read_every, 0.0, 0.0
@@ -88,32 +134,36 @@ class SmallService:
         self._result = Result()
 
     def release(self):
-        comparison, result, step, step_at = detection.Comparison(), self._result, 0, 0.0
-        while result.seconds < _LONGEST_SECONDS and not (result.finding or result.is_promoted):
-            now = result.seconds = result.seconds + _INTERVAL
+        controller, result, now = self._controller, self._result, 0.0
+        while now < _LONGEST_SECONDS and not controller.has_ended:
+            now += _INTERVAL
             while self._next_at < now:
-                self._send(self._next_at, _WEIGHTS[step])
-                self._next_at += self._source.expovariate(_RATE)
-            comparison = self._measure(comparison, now, _WEIGHTS[step])
-            if detection.find_suspicion(comparison, _LIMITS):
+                self._send(self._next_at, controller.routed)
+                self._next_at += self._source.expovariate(self._rate)
+            controller.comparison = self._measure(controller.comparison, now, controller.weight)
+            controller.advance(now)
+            verdict = controller.verdict
+            if not result.finding:
+                result.seconds, result.finding = now, controller.finding
+            if verdict.state in {"suspect", "failing"}:
                 result.held.append(now)
-                found = detection.find_fault(comparison, _LIMITS)
-                result.finding = found.text if found else ""
-            elif now - step_at >= _STEP_SECONDS:
-                step, step_at, result.is_promoted = step + 1, now, step + 1 == len(_WEIGHTS)
+            result.report = verdict.evidence if verdict.is_lasting else result.report
+        result.is_promoted, result.strikes = controller.is_promoted, len(controller.verdict.strikes)
         return result
 
     def _send(self, at, weight):
         source = self._source
         is_canary = source.random() < weight / 100
         pod = f"canary-{source.randrange(max(1, self._ready(at)))}" if is_canary else source.choice(_STABLE)
-        path = "/checkout" if source.random() < 0.01 else "/"
-        request = Request(at, pod, path, source.random(), 0.005 * source.lognormvariate(0, 0.5))
+        path = source.choices(list(_PATHS), _PATHS.values())[0]
+        request = Request(at, pod, path, source.random(), *self._usual(source))
         self._served[pod] = self._served.get(pod, 0) + 1
         is_faulty = self._fault and is_canary and self._served[pod] > self._after
         if changes := (is_faulty and self._fault(request)) or (self._event and self._event(request)):
             request = request._replace(**changes)
             self._result.harmed.append(at)
+        if not request.status:
+            return
         if request.seconds == math.inf:
             self._blocked.add(pod)
         elif request.status not in {502, 503}:
@@ -126,16 +176,16 @@ class SmallService:
     def _measure(self, comparison, now, weight):
         """As in the daemon, an interval goes on until both versions have a request, or stable has 20."""
         on_stable = [one.pod in _STABLE for end, one in self._at_gateway if end <= now]
-        if len(set(on_stable)) < 2 and sum(on_stable) < 20 and now - comparison.seconds < 10:
+        if len(set(on_stable)) < 2 and sum(on_stable) < 20 and now - self._measured_at < 10:
             return comparison
         sent = _take(self._at_gateway, now)
         sides = [[one for one in sent if (one.pod in _STABLE) is side] for side in (False, True)]
         gateway = GatewayInterval(*(_count(side, _GATEWAY_BUCKETS) for side in sides), now)
         pod_seconds, split = now - self._read_at, TrafficSplit(weight, self._ready(now), len(_STABLE))
         pods = self._read_pods(now) if pod_seconds >= self._read_every else ((), ())
-        seconds = now - comparison.seconds
+        seconds, self._measured_at = now - self._measured_at, now
         return detection.add_interval(
-            comparison, *pods, seconds, _LIMITS, gateway, split=split, pod_seconds=pod_seconds
+            comparison, *pods, seconds, self._controller.limits, gateway, split=split, pod_seconds=pod_seconds
         )
 
     def _read_pods(self, now):
@@ -159,6 +209,12 @@ FAULTS = {
     "One pod deadlocks": lambda one: one.pod == "canary-0" and {"seconds": math.inf},
     "Requests take 3 s": lambda _: {"seconds": 3.0},
     "An endpoint with 1% of the requests fails": lambda one: one.path == "/checkout" and {"status": 500},
+    "All get 403": lambda _: {"status": 403},
+    "All are redirected": lambda _: {"status": 302},
+    "An endpoint with 10% of the requests gets 404": lambda one: one.path == "/cart" and {"status": 404},
+    "15% take 6 s": lambda one: one.chance < 0.15 and {"seconds": 6.0},
+    "Requests take 0.9 s": lambda _: {"seconds": 0.9},
+    "3% get status 500": lambda one: one.chance < 0.03 and {"status": 500},
 }
 
 
@@ -189,4 +245,33 @@ HEALTHY = {
     "An endpoint of both versions fails half of the time": {
         "event": lambda one: one.path == "/checkout" and one.chance < 0.5 and {"status": 500}
     },
+}
+
+
+def _on_canary(change):
+    return lambda one: one.pod not in _STABLE and change(one)
+
+
+def _renamed_assets(one):
+    """Most requests are for assets, and each version has only those that its own pages name."""
+    if one.path != "/":
+        return None
+    is_new = one.chance < _WEIGHTS[min(int(one.at / _STEP_SECONDS), 2)] / 100
+    return {"path": f"/index-{'new' if is_new else 'old'}.js", "status": 404 if is_new is (one.pod in _STABLE) else 200}
+
+
+HARMLESS = {
+    "Most get 304": _on_canary(lambda one: one.chance < 0.8 and {"status": 304}),
+    "Most get 429": _on_canary(lambda one: one.chance < 0.8 and {"status": 429}),
+    "A stricter validation": _on_canary(lambda one: one.path == "/cart" and one.chance < 0.3 and {"status": 422}),
+    "The names of assets change": _renamed_assets,
+    "Requests take 4 times as long": _on_canary(lambda one: {"seconds": 4 * one.seconds}),
+    "A JVM warms up": _on_canary(lambda one: {"seconds": one.seconds * (3 + 100 * math.exp(-one.at / 4))}),
+}
+
+PASSING_TROUBLE = {
+    "No database for 10 s": _on_canary(lambda one: 40 <= one.at < 50 and {"status": 500}),
+    "Half fail in the first 20 s": _on_canary(lambda one: one.at < 20 and one.chance < 0.5 and {"status": 500}),
+    "Requests take 3 s in the first 45 s": _on_canary(lambda one: one.at < 45 and {"seconds": 3.0}),
+    "The pod stalls for 15 s": _on_canary(lambda one: 40 <= one.at < 55 and {"seconds": 55 - one.at}),
 }

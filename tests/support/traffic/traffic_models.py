@@ -18,6 +18,7 @@ from daemon.model.measurements import (
     TrafficSplit,
     add_up,
 )
+from tests.support.traffic.controller import Controller
 from tests.support.traffic.release_simulation import poisson
 
 SECONDS = 300.0
@@ -120,7 +121,7 @@ class Traffic:
         )
 
     def times(self, every):
-        return [self.source.uniform(0, SECONDS) for _ in range(poisson(self.source, SECONDS / every))]
+        return [self.source.uniform(0, 2 * SECONDS) for _ in range(poisson(self.source, 2 * SECONDS / every))]
 
     def _during(self, periods, at):
         if not periods:
@@ -169,14 +170,32 @@ class Traffic:
             buckets.append((limit, requests - left))
         return (*buckets, (math.inf, requests))
 
+    def _add(self, comparison, at, weight):
+        split = TrafficSplit(weight, len(self.canary), len(self.stable))
+        canary, stable = ([self._count(pod, at) for pod in pods] for pods in (self.canary, self.stable))
+        gateway = self.gateway and GatewayInterval(*map(self._count_at_gateway, (canary, stable)), at)
+        return detection.add_interval(comparison, canary, stable, self.interval, LIMITS, gateway, split=split)
+
     def comparisons(self, seconds=SECONDS):
-        comparison, split = detection.Comparison(), TrafficSplit(self.weight, len(self.canary), len(self.stable))
+        comparison = detection.Comparison()
         for number in range(round(seconds / self.interval)):
-            at = number * self.interval
-            canary, stable = ([self._count(pod, at) for pod in pods] for pods in (self.canary, self.stable))
-            gateway = self.gateway and GatewayInterval(*map(self._count_at_gateway, (canary, stable)), at)
-            comparison = detection.add_interval(comparison, canary, stable, self.interval, LIMITS, gateway, split=split)
+            comparison = self._add(comparison, number * self.interval, self.weight)
             yield comparison
+
+    def release(self, *, can_cut):
+        """The controller after a release with one step, and the seconds for which it was held."""
+        controller, at, held = Controller((self.weight,), SECONDS, can_cut=can_cut), 0.0, 0.0
+        rates = [pod.rate for pod in self.pods]
+        moved = sum(pod.rate for pod in self.canary) / len(self.stable)
+        at_zero = [0.0] * len(self.canary) + [pod.rate + moved for pod in self.stable]
+        while at < 4 * SECONDS and not controller.has_ended:
+            for pod, rate in zip(self.pods, rates if controller.routed else at_zero, strict=True):
+                pod.rate = rate
+            controller.comparison = self._add(controller.comparison, at, controller.weight)
+            at += self.interval
+            controller.advance(at)
+            held += self.interval * (controller.verdict.state == "suspect")
+        return controller, held
 
     def find(self, seconds=SECONDS, find=detection.find_fault):
         """The time and the text of the finding. Infinite if there is none."""
@@ -287,26 +306,22 @@ MODELS = {
 
 
 def observe_healthy(model, seed, **options):
-    """The finding about a healthy release, or an empty text, and the seconds for which it is held. Every second
-    release has a gateway."""
-    traffic, held = Traffic(seed, **options), 0.0
+    """As ``Traffic.release``. Half of the releases have a gateway, and half can return from 0%."""
+    traffic = Traffic(seed, **options)
     traffic.routes = Routes(seed)
     if seed % 2 == 0:
         traffic.add_gateway(seed)
     MODELS[model](traffic)
     if traffic.durations:
         traffic.interval = 1.0  # histograms are expensive, and these models change slowly
-    for comparison in traffic.comparisons():
-        if detection.find_suspicion(comparison, LIMITS):
-            held += traffic.interval
-            if found := detection.find_fault(comparison, LIMITS):
-                return found.text, held
-    return "", held
+    return traffic.release(can_cut=seed % 4 < 2)
 
 
 def false_rollback(model, seed):
     """The finding about a healthy release. Empty if there is none."""
-    return observe_healthy(model, seed)[0]
+    controller, _ = observe_healthy(model, seed)
+    assert controller.has_ended, "the release needs a person"
+    return controller.finding
 
 
 # -- broken releases
@@ -320,20 +335,12 @@ def _all_pods(periods, share):
     return add
 
 
-def _slower(traffic, began):
-    traffic.add_histograms()
-    traffic.interval = 1.0
-    for pod in traffic.canary:
-        pod.slowdown = lambda at: 1.3 if at >= began else 1.0
-
-
 FAULTS = {
     "5% fail": _all_pods("failures", 0.05),
     "all fail": _all_pods("failures", 1.0),
     "all hang": _all_pods("hangs", 1.0),
     "half hang": _all_pods("hangs", 0.5),
     "all get 404": _all_pods("rejections", 1.0),
-    "30% slower (notice only)": _slower,
 }
 
 
@@ -342,5 +349,4 @@ def delay(fault, seed, *, model="independent", pods=2, began=30.0, weight=10):
     traffic = Traffic(seed, canary_rate=50, weight=weight, canary_pods=pods, stable_pods=5, errors=0.001)
     MODELS[model](traffic)
     FAULTS[fault](traffic, began)
-    find = detection.find_lasting_difference if FAULTS[fault] is _slower else detection.find_fault
-    return traffic.find(began + SECONDS, find)[0] - began
+    return traffic.find(began + SECONDS)[0] - began

@@ -94,6 +94,12 @@ class Completions:
         ratio = persistence.log_ratio((recent.stable + least, least), (recent.stable + recent.canary, recent.canary))
         return ratio >= _SIGNIFICANT
 
+    def lacks_share(self, share: float) -> bool:
+        """As ``is_below``, but by many requests without a test."""
+        recent = self.earlier.add(self.gap)
+        is_enough = min(recent.expected, recent.stable) >= _CONFIRMED_REQUESTS and recent.seconds >= _CONFIRMED_SECONDS
+        return is_enough and recent.canary < share * recent.expected
+
     def is_above(self, share: float) -> bool:
         """Whether the latest requests show that the canary completes more than this part of those of its weight."""
         latest, least = self.latest, share * self.latest.expected
@@ -104,7 +110,7 @@ class Completions:
         period = self.gap if self.is_suspected else self.latest
         return (
             f"the canary completed {period.canary:,.0f} requests in {describe_duration(period.seconds)}, and its "
-            f"weight of {self.weight:g}% means about {period.expected:,.0f}: requests hang, or do not reach it"
+            f"weight of {self.weight:g}% means about {period.expected:,.0f}"
         )
 
 
@@ -178,7 +184,7 @@ def compare_crashes(canary: Crashes, stable: Crashes, now: float) -> tuple[str, 
     if not is_recent and not any(pod.is_down for pod in canary.pods):
         return "", False
     looping = sum(len(times) >= _LOOP_CRASHES for times in canary.times.values())
-    is_stable_well = 2 * sum(pod.is_ready for pod in stable.pods) > len(stable.pods)
+    is_stable_well = 2 * sum(pod.is_ready for pod in stable.pods) >= max(1, len(stable.pods))
     text = (
         f"crashes of containers: {canary.count} in {len(canary.times)} of {len(canary.pods)} canary pods, "
         f"{stable.count} on stable"

@@ -1,32 +1,31 @@
 """Compares the requests of a canary with those of stable, and finds a canary that is worse.
 
-Tests of failed, rejected and slow requests run side by side, and share the probability of a false alarm. First evidence
-is a suspicion, which holds the weight. Evidence that persists is a finding if the release is certainly the cause:
-server errors, a 401 or 404 for most requests, requests that hang, or extreme slowness. Identical code can be somewhat
-slower, get other client errors, or get few requests, so a person decides about these.
+``harm`` and ``silence`` find large faults in a few requests, the sequential test finds a small excess of failures, and
+``slowness`` compares the mean durations. Each of them reports *signs*, and ``probation`` decides what follows.
 """
 
 import dataclasses
-import enum
 import math
 from collections.abc import Iterator, Sequence
 
-from daemon.features.detection.policy import latency, outcome_test, persistence, recent_load, sequential_test
+from daemon.compat import _old_calls, names
+from daemon.features.detection.policy import durations, outcome_test, persistence, recent_load, sequential_test
 from daemon.features.detection.policy.availability import Backlog, Completions
-from daemon.features.detection.policy.endpoints import Endpoints
-from daemon.features.detection.policy.hangs import Hangs, count_answers
-from daemon.features.detection.policy.latency import LatencyTest
+from daemon.features.detection.policy.harm import Harms, Sign, build_rules, describe_counts
+from daemon.features.detection.policy.harm_run import Context, Level
 from daemon.features.detection.policy.lost_pods import LostPods
 from daemon.features.detection.policy.outcome_test import OutcomeTest
 from daemon.features.detection.policy.persistence import Allowance, Tallies
 from daemon.features.detection.policy.recent_load import ByPod, Load
 from daemon.features.detection.policy.sequential_test import NO_REQUESTS, Counts, SequentialTest
+from daemon.features.detection.policy.silence import Silence
 from daemon.features.detection.policy.slowness import Slowness
 from daemon.model.gate import CheckResult, CheckState
 from daemon.model.measurements import (
     NO_COUNTERS,
     DetectionLimits,
     GatewayInterval,
+    Harm,
     PodInterval,
     RequestCounters,
     RequestFinding,
@@ -36,28 +35,28 @@ from daemon.model.measurements import (
 from daemon.parsing.formats import describe_duration
 
 _FAILURES_PART, _GATEWAY_PART, _OTHER_PART = 0.7, 0.2, 0.02
-"""How the tests share the probability of a false alarm. There are five other tests."""
-_BURST_SECONDS, _LONG_BURST_SECONDS, _DRIFT_SECONDS = 5.0, 10.0, 45.0
-"""How long a healthy pod can fail; be lost or reject requests; be a little slower."""
+"""How the tests share the probability of a false alarm. Each kind of harm has the last part."""
+_BURST_SECONDS, _LONG_BURST_SECONDS = 5.0, 10.0
+"""How long a healthy pod can fail; be lost."""
 _EVICTION_SECONDS = 15.0
 """How long a gateway can count errors for a pod that has gone, including the time for which clients wait."""
-_FAILS_MORE, _FAILS_FAR_MORE = 0.05, 0.25
-"""Errors are fast. If stable has this many more, they explain a small or a large difference in the durations."""
-_SLOW_SPELL_SECONDS = 36.0
-"""How long a healthy pod can be slow if others are not, or if stable's pods have slow spells, too."""
+_FAILS_FAR_MORE = 0.25
+"""Errors are fast. If stable has this many more, they explain a difference in the durations."""
 _WARM_UP_RATE, _MAX_STRETCH = 10.0, 10.0
 """Requests fill caches, time does not. Below so many requests per second, a warm-up takes longer, up to so many times
 as long."""
 _TIMES_MEAN, _MIN_MEAN_SECONDS = 2.0, 0.005
 """A check does not pass if requests take so many times as long on average, and so much longer."""
 _RELATIVE_TOLERANCE = 0.5
-_REJECTED = Allowance(0.1, _LONG_BURST_SECONDS, is_burst_shared=True)
-"""Clients cause most rejections, so only a large difference counts."""
+_MORE_REJECTED, _SIGNIFICANT = 0.1, 12.0
+"""Clients cause most rejections, so only a large difference is reported."""
+_FEW_REQUESTS, _MANY_REQUESTS, _NOTABLE = 300, 3000, 2.0
+"""Below the first number, any excess of failures delays the promotion. Below the second, this likelihood does."""
+_GOES_ON = 0.1
 _MIN_TIMED = 0.25
 """The part of the requests that must be in the histogram. Envoy adds them only every 5 seconds."""
 _MIN_EXPECTED = 50
 """With fewer requests, not even a healthy canary can show that it completes its share."""
-_CHANCE_DEVIATIONS = 4.0
 _MIN_SECONDS, _MIN_SECONDS_OF_ONE_POD = 2.0, 8.0
 """The median times to a finding with very many requests."""
 _MAX_GROWTH_OF_NO_DIFFERENCE = 7.0
@@ -65,7 +64,6 @@ _MAX_GROWTH_OF_NO_DIFFERENCE = 7.0
 _MAX_NO_DIFFERENCE = 1e18
 _FEW_FAILURES, _MOST = 0.15, 0.6
 _HISTOGRAM_MEMORY_SECONDS = 300.0
-_MAX_TIMED_SECONDS = 10.0
 _UNREAD_SECONDS = 60.0
 """How long a difference between pods stands while only gateways are read."""
 _RATE_MEMORY_SECONDS = 30.0
@@ -74,44 +72,19 @@ _DAY_SECONDS = 86_400.0
 _SUSPICIOUS_RISE = 1.0
 
 
-class _Level(enum.Enum):
-    SUSPECTED = enum.auto()
-    LASTING = enum.auto()
-    FAULT = enum.auto()
-
-
-_Differences = Iterator[tuple[RequestFinding, _Level]]
-
-
-@dataclasses.dataclass(frozen=True, slots=True)
-class _Timed:
-    """Histograms that are not compared yet. Envoy updates the histograms of each pod at another time, so the
-    comparison waits until both versions have requests."""
-
-    canary: tuple[PodInterval, ...] = ()
-    stable: tuple[PodInterval, ...] = ()
-    seconds: float = 0.0
-
-
 @dataclasses.dataclass(frozen=True, slots=True)
 class Comparison:
     """All that is known of the requests of one revision. ``histogram`` is stable's, of the last minutes."""
 
     failures: OutcomeTest = dataclasses.field(default_factory=OutcomeTest)
-    latency: LatencyTest = dataclasses.field(default_factory=lambda: LatencyTest(_BURST_SECONDS))
-    timed: _Timed = _Timed()
     total: Counts = NO_REQUESTS
     seconds: float = 0.0
     failed_by_pod: ByPod = ()
-    slow_by_pod: ByPod = ()
     """Requests of the canary pods, in the last seconds."""
     histogram: RequestCounters = NO_COUNTERS
-    slow_limit: float | None = None
     rates: tuple[float, float] = (0.0, 0.0)
     """Requests per second of canary and stable in the last seconds."""
-    typical_latency: LatencyTest = dataclasses.field(default_factory=lambda: LatencyTest(_DRIFT_SECONDS))
     gateway_failures: OutcomeTest = dataclasses.field(default_factory=OutcomeTest)
-    rejections: OutcomeTest = dataclasses.field(default_factory=OutcomeTest)
     completions: Completions = dataclasses.field(default_factory=Completions)
     loads: tuple[Load, Load] = (Load(), Load())
     interval: float = 0.0
@@ -126,29 +99,40 @@ class Comparison:
     """All requests of the canary pods."""
     counted: tuple[Load, Load] = (Load(), Load())
     """As ``loads``, but from the gateways if they are used."""
-    endpoints: Endpoints = dataclasses.field(default_factory=Endpoints)
-    hangs: Hangs = dataclasses.field(default_factory=Hangs)
     slowness: Slowness = dataclasses.field(default_factory=Slowness)
     gateway_slowness: Slowness = dataclasses.field(default_factory=Slowness)
     lost_pods: LostPods = dataclasses.field(default_factory=LostPods)
     pods_read_at: float = 0.0
-    """In ``seconds``."""
+    gateway_read_at: float = 0.0
+    """Both in ``seconds``."""
+    harms: Harms = dataclasses.field(default_factory=Harms)
+    gateway_harms: Harms = dataclasses.field(default_factory=Harms)
+    silence: Silence = dataclasses.field(default_factory=Silence)
+    rejected: Counts = NO_REQUESTS
+    clear_requests: tuple[float, float] = (0.0, 0.0)
+    """The requests of the canary whose outcome the pods and the gateways know."""
+    is_by_gateway: bool = False
+    """The gateways count most requests of the canary, so the sums are theirs."""
+    is_after_strike: bool = False
+
+    def restart(self, *, is_after_strike: bool) -> "Comparison":
+        """For a canary that gets its traffic, or loses it."""
+        return Comparison(silence=self.silence.restart(), is_after_strike=is_after_strike)
 
     @property
     def is_suspicious(self) -> bool:
         """Whether evidence rises now."""
-        return self.completions.is_suspected or any(test.rise > _SUSPICIOUS_RISE for test, _ in self._tests())
+        has_run = any(one.level for harms in (self.harms, self.gateway_harms) for one in harms.total.watches.values())
+        rise = max(self.failures.rise, self.gateway_failures.rise)
+        return has_run or self.completions.is_suspected or rise > _SUSPICIOUS_RISE
 
     @property
     def evidence(self) -> float:
-        """The strongest evidence of all tests. Independent requests reach 1000 in 1 of 1000 healthy revisions."""
-        return max(test.evidence.value * part for test, part in self._tests())
+        """That of the sequential tests. Independent requests reach 1000 in 1 of 1000 healthy revisions."""
+        return max(self.failures.evidence.value * _FAILURES_PART, self.gateway_failures.evidence.value * _GATEWAY_PART)
 
-    def _tests(self) -> tuple[tuple[OutcomeTest, float], ...]:
-        return (
-            (self.failures, _FAILURES_PART), (self.gateway_failures, _GATEWAY_PART), (self.rejections, _OTHER_PART),
-            (self.latency.test, _OTHER_PART), (self.typical_latency.test, _OTHER_PART), (self.hangs.test, _OTHER_PART),
-        )  # fmt: skip
+
+_old_calls.ignore_removed_fields(Comparison, names.COMPARISON_FIELDS)
 
 
 def add_interval(
@@ -169,48 +153,95 @@ def add_interval(
     their counters cover.
     """
     of_pods, now = (_total(canary), _total(stable)), before.seconds + seconds
-    served, baseline = of_pods if gateway is None else (gateway.canary, gateway.stable)
-    answers = count_answers(served), count_answers(baseline)
-    completions, lost_pods, scales = Completions(), LostPods(), (1.0, 1.0)
-    if split is not None and gateway is not None:
-        lost_pods = before.lost_pods.add(split, len(canary), answers, seconds)
-    # A gateway that has never counted a canary without known pods may use another name for it.
-    is_counted = (canary and stable) or (gateway and (before.total.canary or lost_pods.ready))
-    if split is not None and 0 < split.weight < 100 and limits.min_share and is_counted:
-        scales = scales if gateway else (split.canary_pods / len(canary), split.stable_pods / len(stable))
-        completions = before.completions.add(answers[0] * scales[0], answers[1] * scales[1], seconds, split.weight)
-    added = before
-    if canary or stable or now - before.pods_read_at > _UNREAD_SECONDS:
+    added = dataclasses.replace(before, seconds=now, is_by_gateway=_is_by_gateway(before, of_pods[0], gateway))
+    if canary or stable or (gateway and now - before.pods_read_at > _UNREAD_SECONDS):
         covered = (pod_seconds or seconds) if canary or stable else now - before.pods_read_at
-        added = _add_pods(before, canary, stable, of_pods, covered, limits, now=now)
-    burst_seconds = _burst_seconds(lost_pods, gateway)
-    hangs = before.hangs.add(served, baseline, seconds, burst_seconds, _threshold(limits, _OTHER_PART))
-    if before.slowness.is_slow_start(limits) or before.gateway_slowness.is_slow_start(limits):
-        hangs = Hangs()
-    elif lost_pods.is_loss_recent:
-        hangs = Hangs(hangs.test)  # Traefik counts nothing for a Service without pods, so that silence is no hang
+        added = _add_pods(added, canary, stable, of_pods, covered, limits, split=split)
+    served, baseline = sums = (gateway.canary, gateway.stable) if gateway and added.is_by_gateway else of_pods
+    added = _add_answers(added, sums, (len(canary), len(stable)), seconds, split, limits=limits)
     kept = min(math.exp(-seconds / _RATE_MEMORY_SECONDS), before.seconds / now)
     recent = math.exp(-seconds / recent_load.MEMORY_SECONDS)
+    rejected = (round(count) for one in sums for count in (one.requests, max(0.0, one.rejected - one.abandoned)))
     return dataclasses.replace(
-        added,
-        gateway_failures=_add_gateway(added, gateway, seconds, limits, burst_seconds),
-        gateway_slowness=before.gateway_slowness.add(served, baseline, seconds) if gateway else Slowness(),
-        rejections=_add_rejections(before.rejections, served, baseline, seconds, limits),
-        hangs=hangs,
-        completions=completions,
-        lost_pods=lost_pods,
+        _add_gateway(added, gateway, seconds, limits, split),
         total=before.total + _to_counts(served, baseline),
-        seconds=now,
+        rejected=before.rejected + Counts(*rejected),
         rates=(
             before.rates[0] * kept + served.requests / seconds * (1 - kept),
             before.rates[1] * kept + baseline.requests / seconds * (1 - kept),
         ),
         counted=(before.counted[0].add(served, 1, recent), before.counted[1].add(baseline, 1, recent))
-        if gateway
+        if added.is_by_gateway
         else added.loads,
         interval=before.interval * kept + seconds * (1 - kept),
-        read_ratio=scales[1] / scales[0],
     )
+
+
+def _is_by_gateway(before: Comparison, of_pods: RequestCounters, gateway: GatewayInterval | None) -> bool:
+    if gateway is None:
+        return False
+    sent = before.gateway_harms.total.canary.requests + gateway.canary.requests
+    return 2 * sent >= before.harms.total.canary.requests + of_pods.requests or not before.pods_read_at
+
+
+def _add_answers(
+    before: Comparison,
+    sums: tuple[RequestCounters, RequestCounters],
+    read: tuple[int, int],
+    seconds: float,
+    split: TrafficSplit | None,
+    *,
+    limits: DetectionLimits,
+) -> Comparison:
+    """Compares the number of answers with the weight. ``read``: the numbers of pods in this interval."""
+    if split is None:
+        return dataclasses.replace(before, completions=Completions(), lost_pods=LostPods(), silence=Silence())
+    if not (before.is_by_gateway or all(read)):
+        return before
+    new, old = (
+        max(0.0, sums[0].requests - sums[0].abandoned),
+        max(0.0, sums[1].requests - sums[1].abandoned - sums[1].bypassed),
+    )
+    lost_pods = before.lost_pods.add(split, read[0], (new, old), seconds)
+    scales = (1.0, 1.0) if before.is_by_gateway else (split.canary_pods / read[0], split.stable_pods / read[1])
+    completions, silence = Completions(), Silence()
+    # A gateway that has never counted a canary without known pods may use another name for it.
+    if (
+        split.weight < 100
+        and limits.min_share
+        and all(scales)
+        and (all(read) or before.total.canary or lost_pods.ready)
+    ):
+        if split.weight:
+            completions = before.completions.add(new * scales[0], old * scales[1], seconds, split.weight)
+        if not lost_pods.is_loss_recent:  # Traefik counts nothing for a Service without pods
+            silence = before.silence.add(*sums, seconds, split.weight)
+    ratio = scales[1] / (scales[0] or math.inf)
+    return dataclasses.replace(before, completions=completions, lost_pods=lost_pods, silence=silence, read_ratio=ratio)
+
+
+def _add_harms(
+    harms: Harms,
+    known: Comparison,
+    sums: tuple[RequestCounters, RequestCounters],
+    limits: DetectionLimits,
+    ratio: float,
+) -> Harms:
+    rules = dict(build_rules(limits, _EVICTION_SECONDS * known.lost_pods.is_loss_recent))
+    if _is_slow_start(known, limits):
+        rules[Harm.ABANDONED] = rules[Harm.ABANDONED]._replace(seconds=rules[Harm.SLOW].seconds)
+    cluster = max(known.failures.clusters.size, known.gateway_failures.clusters.size)
+    needed = math.log(_threshold(limits, _OTHER_PART))
+    return harms.add(*sums, rules, Context(known.seconds, ratio, cluster, needed, known.is_after_strike))
+
+
+def _find_ratio(split: TrafficSplit | None) -> float:
+    """The requests of the canary for each one of stable. Infinite if it is unknown."""
+    return split.weight / (100 - split.weight) if split is not None and 0 < split.weight < 100 else math.inf
+
+
+def _is_slow_start(known: Comparison, limits: DetectionLimits) -> bool:
+    return known.slowness.is_slow_start(limits) or known.gateway_slowness.is_slow_start(limits)
 
 
 def _add_pods(
@@ -221,7 +252,7 @@ def _add_pods(
     seconds: float,
     limits: DetectionLimits,
     *,
-    now: float,
+    split: TrafficSplit | None,
 ) -> Comparison:
     so_far = dict(before.served_by_pod)
     so_far |= {pod.pod: so_far.get(pod.pod, 0.0) + pod.counters.requests for pod in canary}
@@ -231,10 +262,14 @@ def _add_pods(
         failed, _failures(stable), seconds, _failure_allowance(canary, limits), _threshold(limits, _FAILURES_PART)
     )
     recent = math.exp(-seconds / recent_load.MEMORY_SECONDS)
+    ratio = _find_ratio(split)
+    if split is not None and split.canary_pods and split.stable_pods and canary and stable:
+        ratio *= len(canary) / split.canary_pods * split.stable_pods / len(stable)
     return dataclasses.replace(
-        _add_durations(before, canary, stable, seconds, limits) if sums[1].buckets else before,
+        before,
         failures=failures,
-        endpoints=before.endpoints.add(*sums, now),
+        harms=_add_harms(before.harms, before, sums, limits, ratio),
+        clear_requests=(before.clear_requests[0] + sums[0].requests - sums[0].unclear, before.clear_requests[1]),
         slowness=before.slowness.add(*sums, seconds),
         failed_by_pod=recent_load.add_by_pod(
             before.failed_by_pod, {pod.pod: pod.counters.failed for pod in canary}, seconds
@@ -245,7 +280,7 @@ def _add_pods(
         is_idle=not backlog.requests,
         backlog=backlog,
         served_by_pod=tuple(so_far.items()),
-        pods_read_at=now,
+        pods_read_at=before.seconds,
     )
 
 
@@ -273,68 +308,87 @@ def _failures(pods: Sequence[PodInterval]) -> Tallies:
     return {pod.pod: (pod.counters.requests, _failed(pod.counters)) for pod in pods}
 
 
-def _add_rejections(
-    test: OutcomeTest, served: RequestCounters, baseline: RequestCounters, seconds: float, limits: DetectionLimits
-) -> OutcomeTest:
-    tallies = [
-        {"": (one.requests, min(max(0.0, one.rejected - one.abandoned), one.requests))} for one in (served, baseline)
-    ]
-    if not (test.evidence.seconds or any(one[""][1] for one in tallies)):
-        return test
-    return test.add(tallies[0], tallies[1], seconds, _REJECTED, _threshold(limits, _OTHER_PART))
-
-
 def _add_gateway(
-    before: Comparison, gateway: GatewayInterval | None, seconds: float, limits: DetectionLimits, burst_seconds: float
-) -> OutcomeTest:
+    before: Comparison,
+    gateway: GatewayInterval | None,
+    seconds: float,
+    limits: DetectionLimits,
+    split: TrafficSplit | None,
+) -> Comparison:
     """Gateways do not tell which pod has failed, so each version counts as one pod."""
     test = before.gateway_failures
     if gateway is None:
-        return dataclasses.replace(test, difference=None) if test.difference else test
+        return before
     canary, stable = [PodInterval("", gateway.canary, gateway.seconds_serving)], [PodInterval("", gateway.stable)]
-    allowance = _failure_allowance(canary, limits, burst_seconds)
+    allowance = _failure_allowance(canary, limits, _burst_seconds(before.lost_pods, gateway))
     by_pods = before.failures.lifetime
     if by_pods.canary and not (by_pods.canary_failed or test.lifetime.stable_failed):
         # The application refuses no request, so a client has none that fails again and again. Connections break.
         allowance = dataclasses.replace(allowance, has_retries=False)
-    return test.add(_failures(canary), _failures(stable), seconds, allowance, _threshold(limits, _GATEWAY_PART))
-
-
-def _add_durations(
-    before: Comparison, canary: Sequence[PodInterval], stable: Sequence[PodInterval], seconds: float,
-    limits: DetectionLimits,
-) -> Comparison:  # fmt: skip
-    waiting = before.timed if before.timed.seconds <= _MAX_TIMED_SECONDS else _Timed()
-    canary, stable, seconds = (*waiting.canary, *canary), (*waiting.stable, *stable), waiting.seconds + seconds
-    if not all(any(recent_load.timed_requests(pod.counters) for pod in pods) for pods in (canary, stable)):
-        timed = [tuple(pod for pod in pods if recent_load.timed_requests(pod.counters)) for pods in (canary, stable)]
-        return dataclasses.replace(before, timed=_Timed(timed[0], timed[1], seconds))
-    shares, threshold = latency.find_shares(before.histogram), _threshold(limits, _OTHER_PART)
-    tail, typical = (
-        test.add(canary, stable, seconds, shares=shares, limits=limits, threshold=threshold)
-        .with_limit(choose(shares, test.limit))
-        for test, choose in ((before.latency, latency.tail_limit), (before.typical_latency, latency.typical_limit))
-    )  # fmt: skip
-    slow = {pod: tally[1] for pod, tally in latency.count_slow(canary, tail.limit).items()}
+    sums, threshold = (gateway.canary, gateway.stable), _threshold(limits, _GATEWAY_PART)
     return dataclasses.replace(
-        before, latency=tail, typical_latency=typical, timed=_Timed(), slow_limit=tail.limit,
-        slow_by_pod=recent_load.add_by_pod(before.slow_by_pod, slow, seconds),
-    )  # fmt: skip
+        before,
+        gateway_failures=test.add(_failures(canary), _failures(stable), seconds, allowance, threshold),
+        gateway_harms=_add_harms(before.gateway_harms, before, sums, limits, _find_ratio(split)),
+        gateway_slowness=before.gateway_slowness.add(*sums, seconds),
+        clear_requests=(before.clear_requests[0], before.clear_requests[1] + sums[0].requests - sums[0].unclear),
+        gateway_read_at=before.seconds,
+    )
+
+
+def find_signs(comparison: Comparison, limits: DetectionLimits) -> list[Sign]:
+    """The strongest first."""
+    signs = [*_find_errors(comparison, limits), *_find_hangs(comparison, limits), *_find_slowness(comparison, limits)]
+    for harms in (comparison.harms, comparison.gateway_harms):
+        signs += harms.find(comparison.seconds, limits, comparison.harms)
+    if comparison.counted[1].error_share - comparison.counted[0].error_share >= _FAILS_FAR_MORE:
+        signs = [one for one in signs if not one.is_latency]
+    return sorted(signs, key=lambda one: -one.level)
+
+
+def _find_first(comparison: Comparison, limits: DetectionLimits, level: Level) -> RequestFinding | None:
+    signs = (one for one in find_signs(comparison, limits) if one.level is level)
+    return next((RequestFinding(one.text, one.is_latency) for one in signs), None)
 
 
 def find_fault(comparison: Comparison, limits: DetectionLimits) -> RequestFinding | None:
     """The finding, if the evidence suffices and persists."""
-    return next((found for found, level in _find_differences(comparison, limits) if level is _Level.FAULT), None)
+    return _find_first(comparison, limits, Level.LASTING)
 
 
 def find_lasting_difference(comparison: Comparison, limits: DetectionLimits) -> RequestFinding | None:
-    """A confirmed difference that a healthy canary can have too."""
-    return next((found for found, level in _find_differences(comparison, limits) if level is _Level.LASTING), None)
+    """A difference that a healthy canary can have too."""
+    note = describe_harmless(comparison, limits)
+    return _find_first(comparison, limits, Level.DIFFERENT) or (RequestFinding(note) if note else None)
 
 
 def find_suspicion(comparison: Comparison, limits: DetectionLimits) -> str:
     """Why the weight should not rise now. Empty if there is no reason."""
-    return next((found.text for found, _ in _find_differences(comparison, limits)), "")
+    return next((one.text for one in find_signs(comparison, limits)), "")
+
+
+def needs_more_requests(comparison: Comparison, limits: DetectionLimits) -> bool:
+    """Whether the canary has failed more often than stable, on too few requests for a decision."""
+    total = comparison.total
+    allowed = total.stable, total.stable_failed + limits.tolerance * total.stable
+    excess = persistence.log_ratio((total.canary, total.canary_failed), allowed)
+    if total.canary < _FEW_REQUESTS:
+        return excess > 0
+    recent = comparison.counted[0]
+    goes_on = recent.failed * total.canary > _GOES_ON * total.canary_failed * recent.requests
+    return total.canary < _MANY_REQUESTS and excess > _NOTABLE and goes_on
+
+
+def describe_harmless(comparison: Comparison, limits: DetectionLimits) -> str:
+    """A difference that holds nothing, and that people should know. Empty if there is none."""
+    counts = comparison.rejected
+    allowed = counts.stable, counts.stable_failed + _MORE_REJECTED * counts.stable
+    if persistence.log_ratio((counts.canary, min(counts.canary, counts.canary_failed)), allowed) >= _SIGNIFICANT:
+        return describe_counts(counts, "got a client error")
+    if not limits.intended_changes:
+        return ""
+    signs = find_signs(comparison, dataclasses.replace(limits, intended_changes=()))
+    return next((f"{one.text}; this change is intended" for one in signs if one.level >= Level.CLEAR), "")
 
 
 def find_doubt(comparison: Comparison, limits: DetectionLimits) -> str:
@@ -346,43 +400,30 @@ def find_doubt(comparison: Comparison, limits: DetectionLimits) -> str:
     if any(one.histogram.buckets and one.timed < _MIN_TIMED * one.requests for one in (canary, stable)):
         return "the durations of the requests are not known yet"
     # A warm-up is no excuse here: it only delays the check.
-    limit = latency.find_slow_limit(canary.histogram, stable.histogram, limits.latency_tolerance)
+    limit = durations.find_slow_limit(canary.histogram, stable.histogram, limits.latency_tolerance)
     if limit is not None and not recent_load.has_same_mean(canary, stable):
         return f"more requests take longer than {_milliseconds(limit)} on the canary than on stable"
     if stable.mean and canary.mean > max(_TIMES_MEAN * stable.mean, stable.mean + _MIN_MEAN_SECONDS):
         return f"requests take {canary.mean * 1000:.0f} ms on the canary, and {stable.mean * 1000:.0f} ms on stable"
-    if comparison.rejections.rise > _SUSPICIOUS_RISE:
-        return describe_counts(comparison.rejections.lifetime, "got a client error")
-    return ""
+    return "most requests get 401 or 404 on the canary" if recent_load.refuses_most(*comparison.counted) else ""
 
 
-def _find_differences(comparison: Comparison, limits: DetectionLimits) -> _Differences:
-    for find in (_find_errors, _find_hangs, _find_slowness):
-        yield from find(comparison, limits)
-
-
-def _find_errors(comparison: Comparison, limits: DetectionLimits) -> _Differences:
-    for test in (comparison.failures, comparison.gateway_failures):
+def _find_errors(comparison: Comparison, limits: DetectionLimits) -> Iterator[Sign]:
+    for test, harms in (
+        (comparison.failures, comparison.harms),
+        (comparison.gateway_failures, comparison.gateway_harms),
+    ):
         if (found := test.difference) is not None:
             if test is comparison.gateway_failures and _is_left_to_pods(found.counts, comparison):
                 found = found._replace(is_confirmed=False)
-            notes = recent_load.describe_pod(comparison.failed_by_pod) + recent_load.describe_overload(
-                *comparison.loads
-            )
+            notes = recent_load.describe_pod(comparison.failed_by_pod)
             if found.is_confirmed and not (notes or found.is_clustered or test.clusters.has_bursts):
                 notes = (
                     "; if requests fail independently, a false alarm this strong happens once in "
                     f"{1 / limits.false_alarm:,.0f} revisions at most"
                 )
-            text = describe_counts(found.counts) + comparison.endpoints.describe_main_cause(found.counts) + notes
-            yield RequestFinding(text), _level(found.is_confirmed, is_fault=True)
-    for endpoint in comparison.endpoints.find_failing(comparison.seconds, _threshold(limits, _OTHER_PART)):
-        text = describe_counts(endpoint.counts, f"to {endpoint.name} failed")
-        yield RequestFinding(text), _level(endpoint.is_confirmed, is_fault=True)
-    if (found := comparison.rejections.difference) is not None:
-        text = describe_counts(found.counts, "got a client error")
-        is_fault = recent_load.refuses_most(*comparison.counted) and not _are_additional(found.counts, comparison)
-        yield RequestFinding(text), _level(found.is_confirmed, is_fault=is_fault)
+            notes = harms.describe_failures() + comparison.harms.describe_endpoint(Harm.FAILED, found.counts) + notes
+            yield Sign(describe_counts(found.counts) + notes, Level.LASTING if found.is_confirmed else Level.SUSPECTED)
 
 
 def _is_left_to_pods(at_gateway: Counts, comparison: Comparison) -> bool:
@@ -391,79 +432,40 @@ def _is_left_to_pods(at_gateway: Counts, comparison: Comparison) -> bool:
     return are_few and comparison.loads[0].failed > _MOST * comparison.counted[0].failed
 
 
-def _find_hangs(comparison: Comparison, limits: DetectionLimits) -> _Differences:
-    hangs, completions, usual = comparison.hangs, comparison.completions, _request_seconds(comparison.histogram)
-    outcome = "hung until the client gave up"
-    if completions.is_suspected and hangs.is_stuck(_BURST_SECONDS + usual):
-        yield RequestFinding(describe_counts(hangs.silence, outcome)), _Level.FAULT
-    if (found := hangs.test.difference) is not None:
-        level = _level(found.is_confirmed, is_fault=hangs.is_only_on_canary(found.counts))
-        yield RequestFinding(describe_counts(found.counts, outcome)), level
-    if comparison.backlog.shows_hang(completions, usual, limits.min_share):
-        yield (
-            RequestFinding(f"{completions.describe()}; {comparison.backlog.requests:,.0f} are in progress"),
-            _Level.FAULT,
-        )
-    elif completions.is_suspected:
-        yield RequestFinding(completions.describe()), _level(completions.is_confirmed(usual), is_fault=False)
-    if limits.min_share and (text := comparison.lost_pods.describe_silence()):
-        yield RequestFinding(text), _Level.SUSPECTED
+def _find_hangs(comparison: Comparison, limits: DetectionLimits) -> Iterator[Sign]:
+    completions, backlog = comparison.completions, comparison.backlog
+    usual = max(_request_seconds(comparison.histogram), comparison.counted[1].mean)
+    if silence := comparison.silence.find(usual, comparison.read_ratio, has_backlog=bool(backlog.requests)):
+        yield silence._replace(level=Level.CLEAR) if _is_slow_start(comparison, limits) else silence
+    if backlog.shows_hang(completions, usual, limits.min_share):
+        yield Sign(f"{completions.describe()}; {backlog.requests:,.0f} are in progress", Level.LASTING)
+    elif completions.is_suspected or (comparison.is_by_gateway and completions.lacks_share(limits.min_share)):
+        yield Sign(completions.describe(), Level.DIFFERENT)
+    if limits.min_share and comparison.is_by_gateway and (text := comparison.lost_pods.describe_silence()):
+        yield Sign(text, Level.SUSPECTED)
 
 
-def _find_slowness(comparison: Comparison, limits: DetectionLimits) -> _Differences:
-    more_errors_on_stable = comparison.counted[1].error_share - comparison.counted[0].error_share
-    overload = recent_load.describe_overload(*comparison.loads)
+def _find_slowness(comparison: Comparison, limits: DetectionLimits) -> Iterator[Sign]:
     for source in (comparison.slowness, comparison.gateway_slowness):
-        if more_errors_on_stable < _FAILS_FAR_MORE and (text := source.describe()):
-            is_extreme = source.is_extreme(limits, is_overloaded=bool(overload))
-            text += "; the canary does not improve" if is_extreme else overload
-            yield RequestFinding(text, is_latency=True), _level(is_extreme, is_fault=True)
-    if more_errors_on_stable >= _FAILS_MORE:
-        return
-    for slow in (comparison.latency, comparison.typical_latency):
-        if (found := slow.test.difference) is not None and not recent_load.has_same_mean(*comparison.loads):
-            text = describe_counts(found.counts, f"took longer than {_milliseconds(slow.limit)}")
-            text += recent_load.describe_pod(comparison.slow_by_pod) + overload
-            if slow.is_warming_up and not overload and not found.is_confirmed:
-                text += "; its pods may still warm up"
-            is_uneven = (
-                slow.test.clusters.has_bursts or found.is_clustered or recent_load.is_one_pod(comparison.slow_by_pod)
-            )
-            may_end = is_uneven and found.seconds < _SLOW_SPELL_SECONDS
-            yield (
-                RequestFinding(text, is_latency=True),
-                _level(found.is_confirmed and not overload and not may_end, is_fault=False),
-            )
+        if (text := source.describe()) and not comparison.harms.is_slow_by_intent(limits):
+            is_extreme = source.is_extreme(limits, is_overloaded=bool(recent_load.describe_overload(*comparison.loads)))
+            text += "; the canary does not improve" if is_extreme else ""
+            yield Sign(text, Level.LASTING if is_extreme else Level.DIFFERENT, is_latency=True)
 
 
-def _level(is_confirmed: bool, *, is_fault: bool) -> _Level:
-    return _Level.SUSPECTED if not is_confirmed else _Level.FAULT if is_fault else _Level.LASTING
-
-
-def _are_additional(rejected: Counts, comparison: Comparison) -> bool:
-    """Whether the canary accepts the requests of its weight, and rejects others, such as those of a scanner."""
-    weight = comparison.completions.weight
-    if not weight:
-        return False
-    expected = rejected.stable * weight / (100 - weight) * comparison.read_ratio
-    if_healthy = expected * (1 - rejected.stable_failed / rejected.stable)
-    if_broken = expected * (1 - rejected.canary_failed / rejected.canary)
-    by_chance = if_healthy - _CHANCE_DEVIATIONS * math.sqrt(if_healthy * (1 + expected / rejected.stable))
-    return rejected.canary - rejected.canary_failed > min(by_chance, (if_healthy + if_broken) / 2)
+def find_far_slower(comparison: Comparison, limits: DetectionLimits) -> Iterator[Sign]:
+    """Slowness that is harm, once the canary has had its time to warm up."""
+    sources = (comparison.slowness, comparison.pods_read_at), (comparison.gateway_slowness, comparison.gateway_read_at)
+    for source, read_at in sources:
+        if source.is_far_slower and read_at == comparison.seconds:
+            text = f"{source.describe()}, after {describe_duration(limits.longest_hold)} to warm up"
+            yield Sign(text, Level.LASTING if source.stays_far_slower else Level.SUSPECTED, is_latency=True)
 
 
 def _request_seconds(histogram: RequestCounters) -> float:
     """The time in which stable completes half of its requests. 0 without a histogram."""
     half = recent_load.timed_requests(histogram) / 2
     return min(next((limit for limit, count in histogram.buckets if count >= half), 0.0), _LONGEST_REQUEST_SECONDS)
-
-
-def describe_counts(counts: Counts, outcome: str = "failed") -> str:
-    """The numbers of both versions in words."""
-    return (
-        f"{counts.canary_failed:,} of {counts.canary:,} requests {outcome} on the canary, "
-        f"{counts.stable_failed:,} of {counts.stable:,} on stable"
-    )
 
 
 def seconds_to_detection(
@@ -556,6 +558,10 @@ def evaluate_no_difference(known: NoDifference, margin: float, certainty: float)
 
 
 def summarize(comparison: Comparison, limits: DetectionLimits) -> str:
+    return f"no finding: {describe_health(comparison, limits)}"
+
+
+def describe_health(comparison: Comparison, limits: DetectionLimits) -> str:
     """What is known while nothing is found, and how fast a fault would be found."""
     expected = seconds_to_detection(
         *comparison.rates, limits, interval=comparison.interval, canary_pods=comparison.independent_pods
@@ -563,4 +569,4 @@ def summarize(comparison: Comparison, limits: DetectionLimits) -> str:
     speed = "there are too few requests to find a fault"
     if expected < _DAY_SECONDS:
         speed = f"a canary that fails 5% of its requests is found in about {describe_duration(expected)}"
-    return f"no finding: {describe_counts(comparison.total)}; at this rate {speed}"
+    return f"{describe_counts(comparison.total)}; at this rate {speed}"

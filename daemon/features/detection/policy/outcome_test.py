@@ -60,17 +60,17 @@ class _Clusters:
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
-class _Peak:
+class Peak:
     """The highest bad fraction that stable certainly had in the last seconds."""
 
     recent: Tally = (0.0, 0.0)
     rate: float = 0.0
 
-    def add(self, stable: Tally, seconds: float) -> "_Peak":
+    def add(self, stable: Tally, seconds: float) -> "Peak":
         kept = math.exp(-seconds / _RECENT_SECONDS)
         requests, bad = self.recent[0] * kept + stable[0], self.recent[1] * kept + stable[1]
         at_least = (bad - 1.5 * math.sqrt(bad)) / requests if requests else 0.0
-        return _Peak((requests, bad), max(at_least, self.rate * math.exp(-seconds / _PEAK_SECONDS)))
+        return Peak((requests, bad), max(at_least, self.rate * math.exp(-seconds / _PEAK_SECONDS)))
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
@@ -83,7 +83,7 @@ class OutcomeTest:
     steps: tuple[Step, ...] = ()
     lifetime: Counts = NO_REQUESTS
     clusters: _Clusters = dataclasses.field(default_factory=_Clusters)
-    peak: _Peak = _Peak()
+    peak: Peak = dataclasses.field(default_factory=Peak)
     difference: Difference | None = None
     suspected_at: float = 0.0
     review_at: float = 0.0

@@ -38,7 +38,7 @@ class PodObservation(NamedTuple):
     """Of the canary. None if it is unknown."""
     wanted: int = 0
     is_stable_well: bool = False
-    """Most of its pods are ready."""
+    """At least half of its pods are ready."""
     crashes_since: datetime.datetime | None = None
     """A crash after this time counts although this replica has not observed it."""
 
@@ -49,13 +49,18 @@ def observe_pods(
     pods: tuple[Sequence[MeasuredPod], Sequence[MeasuredPod]],
 ) -> PodObservation:
     """Both pairs are those of canary and stable."""
-    (ready, wanted), (stable_ready, stable_wanted) = map(_count_ready, workloads, pods)
+    running = [_running(one) for one in pods]
+    (ready, wanted), (stable_ready, stable_wanted) = map(_count_ready, workloads, running)
     if canary.ready_pod_count is not None:
         # A paused Rollout starts no pods, so a hold must not wait for pods that do not exist.
         ready, wanted = (canary.ready_pod_count, canary.pod_count) if canary.pod_count else (None, 0)
     # A controller can scale stable down on purpose, so only the pods that run count.
-    is_stable_well = 2 * (stable_ready or 0) > (len(pods[1]) or stable_wanted)
+    is_stable_well = 2 * (stable_ready or 0) >= (len(running[1]) or stable_wanted or 1)
     return PodObservation(*pods, ready, wanted, is_stable_well)
+
+
+def _running(pods: Sequence[MeasuredPod]) -> list[MeasuredPod]:
+    return [pod for pod in pods if not pod.is_evicted]
 
 
 def find_crashes_since(record: CanaryRevision | None) -> datetime.datetime | None:
@@ -95,17 +100,28 @@ class PodHistory:
     stable_unwell_at: float = float("-inf")
     """What the canary did before this time does not count."""
     has_served: bool = False
+    ready_at: Mapping[str, float] = dataclasses.field(default_factory=dict)
+    """When each pod of both versions was last known to have been ready. Other pods have harmed no user."""
+    evictions: Mapping[str, float] = dataclasses.field(default_factory=dict)
+    """When canary pods were evicted for their own use of memory or disk, since this last happened to stable."""
+    recalled: frozenset[str] = frozenset()
+    """Pods that crashed before the first observation, perhaps before they were ever ready."""
 
     def add(self, seen: PodObservation, now: float, *, has_traffic: bool) -> "PodHistory":
         """A canary that has served is also judged at a weight of 0, because it loses its weight with its pods."""
         if not (has_traffic or (self.has_served and seen.wanted)):
             return PodHistory()
+        evictions = self._find_evictions(seen, now)
+        seen = seen._replace(canary=_running(seen.canary), stable=_running(seen.stable))
+        ready_at = {name: at for name, at in self.ready_at.items() if now - at < _LAPSE_MEMORY_SECONDS}
+        ready_at |= {pod.name: now for pod in (*seen.canary, *seen.stable) if pod.is_ready or pod.has_lapsed}
+        crashes = self._count_crashes(seen, now)
         followed = {pod.name: _follow(self.readiness.get(pod.name), pod, now) for pod in seen.canary}
         empty_since = now if self.empty_since is None else self.empty_since
         return PodHistory(
             latest=seen,
             crashes=(
-                _recall(self.crashes[0], seen.canary, seen.crashes_since).observe(seen.canary, now),
+                crashes,
                 _recall(self.crashes[1], seen.stable, seen.crashes_since).observe(seen.stable, now),
             ),
             readiness={name: one for name, one in followed.items() if one is not None},
@@ -113,7 +129,27 @@ class PodHistory:
             empty_since=empty_since if seen.ready == 0 else None,
             stable_unwell_at=self.stable_unwell_at if seen.is_stable_well else now,
             has_served=self.has_served or bool(seen.ready),
+            ready_at=ready_at,
+            evictions=evictions,
+            recalled=self.recalled if self.ready_at else frozenset(crashes.times),
         )
+
+    def _count_crashes(self, seen: PodObservation, now: float) -> Crashes:
+        """Those of canary pods that have been ready, while stable was well."""
+        before = self.crashes[0]
+        found = _recall(before, seen.canary, seen.crashes_since).observe(seen.canary, now)
+        times = {}
+        for pod in seen.canary:
+            has_served = pod.name in self.ready_at or not self.ready_at
+            counts = has_served and pod.last_exit != _NODE_RESTART
+            own = [at for at in found.times.get(pod.name, ()) if counts or at in before.times.get(pod.name, ())]
+            times[pod.name] = tuple(at for at in own if seen.is_stable_well or now - at > _PROBE_SECONDS)
+        return Crashes(found.pods, {name: own for name, own in times.items() if own})
+
+    def _find_evictions(self, seen: PodObservation, now: float) -> dict[str, float]:
+        new, old = ({pod.name for pod in pods if pod.is_evicted} & self.ready_at.keys() for pods in seen[:2])
+        known = dict.fromkeys(new, now) | dict(self.evictions)
+        return {name: at for name, at in known.items() if now - at < _LAPSE_MEMORY_SECONDS and not old}
 
     def _find_stall(self, pod: MeasuredPod, now: float) -> float | None:
         known = self.readiness.get(pod.name)
@@ -173,7 +209,9 @@ def _have_most_crashed(history: PodHistory, now: float) -> bool:
 
     def counts(pod: MeasuredPod) -> bool:
         first = times[pod.name][0]
-        is_certain = pod.last_exit == _OUT_OF_MEMORY or now - first >= _PROBE_SECONDS
+        is_certain = pod.last_exit == _OUT_OF_MEMORY or (
+            now - first >= _PROBE_SECONDS and pod.name not in history.recalled
+        )
         return is_certain and pod.last_exit != _NODE_RESTART and first > history.stable_unwell_at + _PROBE_SECONDS
 
     crashed = sum(map(counts, _crashed_pods(history)))
@@ -186,6 +224,8 @@ def _find_unready_fault(history: PodHistory, now: float) -> str:
     def has_lasted(since: float | None, seconds: float) -> bool:
         return since is not None and now - max(since, history.stable_unwell_at) >= seconds
 
+    if (times := history.evictions.values()) and max(times) - min(times) >= _PROBE_SECONDS:
+        return f"{len(times)} canary pods were evicted for their own use of memory or disk, and none of stable"
     if 2 * (stuck := sum(has_lasted(one.unready_since, _UNREADY_SECONDS) for one in known)) > len(pods):
         duration = describe_duration(_UNREADY_SECONDS)
         return f"{stuck} of {len(pods)} canary pods have been unready for {duration}, while stable is ready"

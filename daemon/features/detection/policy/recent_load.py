@@ -74,10 +74,7 @@ def has_same_mean(canary: Load, stable: Load) -> bool:
 def describe_overload(canary: Load, stable: Load) -> str:
     if not 0 < _OVERLOAD * stable.per_pod < canary.per_pod:
         return ""
-    return (
-        f"; the canary may be overloaded and need more pods: each serves {canary.per_pod / stable.per_pod:.1f} times "
-        "as many requests as a stable pod"
-    )
+    return f"; each canary pod serves {canary.per_pod / stable.per_pod:.1f} times as many requests as a stable pod"
 
 
 def add_by_pod(before: ByPod, new: Mapping[str, float], seconds: float) -> ByPod:

@@ -1,7 +1,6 @@
 """Finds a canary that takes several times as long as stable, from its first requests on. Pure.
 
-``latency`` finds small differences, and needs minutes for it. A large one shows in the mean durations of a few *blocks*
-of requests.
+It compares the mean durations of *blocks* of requests.
 """
 
 import dataclasses
@@ -34,6 +33,7 @@ _IMPROVING = 0.85
 """The canary improves if the last third of a spell takes less than this part of the time of its first third."""
 _START_PART, _LATER_PART = 0.6, 0.4
 """How long a spell can last, as parts of ``latency_warm_up``: from the first requests on, and if it begins later."""
+_RECENT_BLOCKS = 10
 _FAST_SHARE = 0.25
 _SHORTEST_MEAN = 1e-6
 
@@ -133,6 +133,7 @@ class Slowness:
     slow_in_a_row: int = 0
     suspected: _Means | None = None
     spell: _Spell | None = None
+    recent: tuple[_Means, ...] = ()
 
     def add(self, canary: RequestCounters, stable: RequestCounters, seconds: float) -> "Slowness":
         """Adds one interval."""
@@ -143,7 +144,7 @@ class Slowness:
         if block.seconds > _STALE_SECONDS:
             return Slowness()
         if block.seconds < _BLOCK_SECONDS or min(_timed(block.canary), _timed(block.stable)) < _BLOCK_REQUESTS:
-            return Slowness(block, self.latest, self.slow_in_a_row, self.suspected, self.spell)
+            return Slowness(block, self.latest, self.slow_in_a_row, self.suspected, self.spell, self.recent)
         return self._add_block(block)
 
     def _add_block(self, block: _Block) -> "Slowness":
@@ -158,7 +159,20 @@ class Slowness:
         spell = self.spell.add(means) if self.spell else None
         if spell is None and means.shows(_NEARLY_EXTREME):
             spell = _Spell(len(self.latest) <= 1, (means,))
-        return Slowness(_Block(), latest, in_a_row, slow[-1].means if is_suspected else None, spell)
+        recent = (*self.recent, means)[-_RECENT_BLOCKS:]
+        return Slowness(_Block(), latest, in_a_row, slow[-1].means if is_suspected else None, spell, recent)
+
+    @property
+    def is_far_slower(self) -> bool:
+        """Whether the canary is five times and half a second slower now."""
+        return self.suspected is not None and _join(self.latest).means.shows(_NEARLY_EXTREME)
+
+    @property
+    def stays_far_slower(self) -> bool:
+        half = len(self.recent) // 2
+        return half > 1 and all(
+            _average(part).shows(_NEARLY_EXTREME) for part in (self.recent[:half], self.recent[half:])
+        )
 
     def is_extreme(self, limits: DetectionLimits, *, is_overloaded: bool) -> bool:
         """Whether the canary stays ten times and a second slower, and does not improve."""

@@ -4,11 +4,13 @@ import dataclasses
 
 from daemon.features.detection.policy import detection
 from daemon.features.detection.policy.detection import Comparison
+from daemon.features.detection.policy.harm import Sign, describe_counts
+from daemon.features.detection.policy.harm_run import Level
 from daemon.features.detection.policy.pods import PodHistory, judge_pods
 from daemon.model.measurements import DetectionLimits
-from daemon.model.verdict import HEALTHY_PREFIX, CanaryVerdict, VerdictState
+from daemon.model.verdict import CanaryVerdict, VerdictState
 
-_WORST_FIRST = (VerdictState.FAILING, VerdictState.SUSPECT, VerdictState.UNKNOWN, VerdictState.HEALTHY)
+_MIN_REQUESTS = 20
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
@@ -24,31 +26,60 @@ class Sources:
     problem: str = ""
     """Why the requests cannot be compared now."""
     is_silent: bool = False
-    """The canary has stopped answering the reads of its counters, and stable has not."""
+    """The counters of stable can be read, and those of the canary cannot."""
     inherited: str = ""
     """The suspicion of the previous leader, while this one has not measured for long enough to repeat it."""
+    is_fix: bool = False
+    """Stable is known to be broken, so its speed is no standard (invariant 15)."""
+    other_signs: tuple[Sign, ...] = ()
+    """From a comparison of the whole service with its past."""
 
 
 def judge(sources: Sources, limits: DetectionLimits, now: float) -> CanaryVerdict:
-    """The worst result of all sources. No source can excuse what another one shows."""
+    """The verdict of this moment, without the strikes and time bounds of ``probation``."""
     by_pods = judge_pods(sources.pods, now, awaits_weight=sources.awaits_weight)
-    inherited = CanaryVerdict(VerdictState.SUSPECT, sources.inherited) if sources.inherited else None
-    found = filter(None, (by_pods, _judge_requests(sources, limits), inherited))
-    worst = min(found, key=lambda one: _WORST_FIRST.index(one.state))
-    return dataclasses.replace(worst, has_no_ready_pod=by_pods is not None and by_pods.has_no_ready_pod)
+    return combine(by_pods, find_signs(sources, limits), sources, limits)
 
 
-def _judge_requests(sources: Sources, limits: DetectionLimits) -> CanaryVerdict:
+def find_signs(sources: Sources, limits: DetectionLimits) -> list[Sign]:
+    """The strongest first. A failed read ends none of them."""
+    signs = []
+    if sources.has_traffic:
+        signs = [*detection.find_signs(sources.requests, limits), *sources.other_signs]
+        signs += [Sign(sources.problem, Level.SUSPECTED)] if sources.problem and sources.is_silent else []
+    signs += [Sign(sources.inherited, Level.DIFFERENT)] if sources.inherited else []
+    return sorted((one for one in signs if not (one.is_latency and sources.is_fix)), key=lambda one: -one.level)
+
+
+def combine(
+    by_pods: CanaryVerdict | None, signs: list[Sign], sources: Sources, limits: DetectionLimits
+) -> CanaryVerdict:
+    """The worst result of all sources. No source can excuse what another one shows."""
+    is_lasting = bool(signs) and signs[0].level is Level.LASTING
+    if by_pods is not None and (by_pods.state is VerdictState.FAILING or not is_lasting):
+        return by_pods
+    if signs:
+        state = VerdictState.FAILING if is_lasting else VerdictState.SUSPECT
+        is_empty = by_pods is not None and by_pods.has_no_ready_pod
+        return CanaryVerdict(state, signs[0].text, has_no_ready_pod=is_empty, is_latency=signs[0].is_latency)
     requests = sources.requests
     if not sources.has_traffic:
         return CanaryVerdict(VerdictState.UNKNOWN, sources.problem or "no route sends requests to the canary")
-    if fault := detection.find_fault(requests, limits):
-        return CanaryVerdict(VerdictState.FAILING, fault.text, is_latency=fault.is_latency)
-    if sources.problem:
-        return CanaryVerdict(VerdictState.SUSPECT if sources.is_silent else VerdictState.UNKNOWN, sources.problem)
-    if suspicion := detection.find_suspicion(requests, limits):
-        lasting = detection.find_lasting_difference(requests, limits)
-        return CanaryVerdict(VerdictState.SUSPECT, lasting.text if lasting else suspicion, lasting is not None)
-    if not requests.total.canary:
-        return CanaryVerdict(VerdictState.UNKNOWN, "the canary has completed no request" if requests.seconds else "")
-    return CanaryVerdict(VerdictState.HEALTHY, detection.summarize(requests, limits).removeprefix(HEALTHY_PREFIX))
+    awaits = detection.needs_more_requests(requests, limits)
+    if (reason := sources.problem or _explain_ignorance(requests)) or not requests.seconds:
+        return CanaryVerdict(VerdictState.UNKNOWN, reason, awaits_evidence=awaits)
+    if awaits:
+        evidence = f"{describe_counts(requests.total)}; these are too few requests for a decision"
+        return CanaryVerdict(VerdictState.UNKNOWN, evidence, awaits_evidence=True)
+    return CanaryVerdict(VerdictState.HEALTHY, detection.describe_health(requests, limits))
+
+
+def _explain_ignorance(requests: Comparison) -> str:
+    if requests.total.canary < _MIN_REQUESTS and requests.seconds:
+        count = f"fewer than {_MIN_REQUESTS} requests" if requests.total.canary else "no request"
+        return f"the canary has completed {count}"
+    if 2 * max(requests.clear_requests) < requests.total.canary:
+        return "the request metrics do not tell a successful gRPC call from a failed one"
+    if 2 * requests.total.canary_failed > requests.total.canary:
+        return "most requests have failed, also on stable"
+    return ""

@@ -18,7 +18,6 @@ from daemon.core.correlation import missed_alerts
 from daemon.features.history.policy import timeline
 from daemon.features.history.policy.annotations import advance_value, record_annotations, unbound_advance
 from daemon.features.history.policy.timeline import PendingEntries
-from daemon.model import verdict
 from daemon.model.canary import Canary, CanaryPhase, Workload
 from daemon.model.decision import Reason
 from daemon.model.gate import CheckState
@@ -390,7 +389,8 @@ def _merge_gate(before: GateRecord | None, gate: GateRecord) -> GateRecord:
 
 def is_same_status(before: CanaryRevision, after: CanaryRevision) -> bool:
     """Whether two records differ only in details, times and counts."""
-    return _without_details(before) == _without_details(after)
+    old, new = (one.detection.verdict.effect if one.detection else None for one in (before, after))
+    return old == new and _without_details(before) == _without_details(after)
 
 
 def _without_details(record: CanaryRevision) -> CanaryRevision:
@@ -399,7 +399,5 @@ def _without_details(record: CanaryRevision) -> CanaryRevision:
         record,
         timeline=tuple(dataclasses.replace(one, text="", count=1, last_at=None) for one in record.timeline),
         gates=tuple(dataclasses.replace(one, detail="", at=time) for one in record.gates),
-        checks=tuple(
-            dataclasses.replace(one, detail=verdict.find_prefix(one.detail), at=time) for one in record.checks
-        ),
+        checks=tuple(dataclasses.replace(one, detail="", at=time, stored_verdict=None) for one in record.checks),
     )

@@ -13,6 +13,7 @@ from collections.abc import Iterable, Iterator
 from daemon.core.cluster.policy.revisions import has_changed_only_config
 from daemon.core.correlation import missed_alerts, versions
 from daemon.core.rollback.policy.messages import pullback_command
+from daemon.model.annotations import INTENDED_CHANGE
 from daemon.model.canary import Canary, CanaryPhase
 from daemon.model.decision import Reason
 from daemon.model.gate import ACCEPTANCE_GATES, WebhookType
@@ -28,7 +29,7 @@ from daemon.model.notice import (
     Severity,
 )
 from daemon.model.revision import CanaryRevision, EntryKind, GateRecord, MissedAlert, RevisionPhase, TimelineEntry
-from daemon.model.verdict import can_hold
+from daemon.model.verdict import CanaryVerdict, VerdictState, can_hold
 from daemon.model.weights import FULL_PERCENT, is_same_weight
 from daemon.parsing import formats
 from daemon.parsing.formats import describe_duration
@@ -140,15 +141,16 @@ def build_gate_notice(
 def build_difference_notice(
     record: CanaryRevision, canary: Canary, style: ChannelStyle, severity: Severity
 ) -> Notice | None:
-    """``None`` if the revision under analysis has no lasting difference, and for an incident service."""
+    """``None`` if the revision under analysis has no strike and no lasting difference, and for an incident service."""
     check = record.detection
-    if check is None or not check.verdict.is_lasting or canary.is_hold_ended:
+    if check is None or not (check.verdict.is_struck or (check.verdict.is_lasting and not canary.is_hold_ended)):
         return None
     if record.is_ended or record.revision != canary.revision or not canary.is_under_analysis:
         return None
-    key = f"difference-{record.attempt}"
-    effect = "its weight is held" if can_hold(canary) else "nothing holds its weight"
-    can_resume = can_hold(canary) and canary.current_hold is not None and not canary.current_hold.has_no_ready_pod
+    kind, title, outlook = _describe_difference(check.verdict, canary)
+    key = f"{kind}-{record.attempt}"
+    can_resume = kind == "difference" and can_hold(canary) and canary.is_held and not check.verdict.has_no_ready_pod
+    intended = ", ".join(canary.intended_changes)
     commands = (
         pullback_command("rollback", canary.ref, "--reason ..."),
         *([pullback_command("resume", canary.ref)] if can_resume else []),
@@ -156,15 +158,28 @@ def build_difference_notice(
     )
     summary = build_summary(
         record, canary, key, severity,
-        state=RollbackState.ACTION_REQUIRED,
-        title=f"{canary.ref} differs from stable, and {effect}",
-        summary=f"{versions.describe_revision(record.version, record.revision)}: {check.verdict.evidence}",
-        facts=(),
+        state=RollbackState.IN_PROGRESS,
+        title=f"{canary.ref} {title}",
+        summary=f"{versions.describe_revision(record.version, record.revision)}: {check.verdict.evidence}. {outlook}",
+        facts=(Fact("Intended changes", intended),) if intended else (),
         commands=commands,
         received_at=check.at,
     )  # fmt: skip
     notice = build_notice(key, summary, style, check.at)
     return notice and dataclasses.replace(notice, text=f"{summary.title}. {summary.description}")
+
+
+def _describe_difference(verdict: CanaryVerdict, canary: Canary) -> tuple[str, str, str]:
+    """The kind of the notice, its title, and what happens next."""
+    if verdict.is_struck:
+        outlook = "Pullback limits its traffic for a while, and rolls it back if the harm goes on or returns."
+        if not canary.intended_changes:
+            outlook += f" If an endpoint is meant to refuse or to be slow, name it in the annotation {INTENDED_CHANGE}."
+        return f"strike-{len(verdict.strikes)}", "has harmed users: first strike", outlook
+    if verdict.state is VerdictState.SUSPECT:
+        effect = "its weight is held" if can_hold(canary) else "nothing holds its weight"
+        return "difference", f"differs from stable, and {effect}", "Pullback decides without a person."
+    return "continues", "differs from stable, and its release continues", "If the difference harms users, roll it back."
 
 
 # -- alerts without a match

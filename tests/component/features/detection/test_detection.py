@@ -12,6 +12,7 @@ from daemon.doctor import analysis
 from daemon.doctor.examination import FindingSeverity
 from daemon.features.detection import request_monitor
 from daemon.kubernetes.client import KubernetesClient
+from daemon.protect import webhooks
 from tests.support.builders import objects as builders
 from tests.support.cluster.api import Cluster
 from tests.support.cluster.canary_setup import CANARIES, CanarySetup
@@ -19,7 +20,7 @@ from tests.support.cluster.daemon_runner import Daemon, configuration, eventuall
 from tests.support.servers.handler_server import HandlerServer
 from tests.support.servers.request_pods import PODS, RequestPod, add_pods, served
 
-_QUICK = {"warm_up": 0.1, "interval": 0.2}
+_QUICK = {"warm_up": 0.1, "interval": 0.2, "strike_duration": 0}
 
 
 async def _status(daemon: Daemon, setup: CanarySetup) -> Any:
@@ -30,7 +31,8 @@ async def _status(daemon: Daemon, setup: CanarySetup) -> Any:
 
 async def _until_measured(daemon: Daemon, setup: CanarySetup) -> str:
     async def known() -> Any:
-        return (await _status(daemon, setup))["requests"]
+        text = (await _status(daemon, setup))["requests"]
+        return text if "has completed" not in str(text) else None
 
     text: str = await eventually(known)
     return text
@@ -212,3 +214,32 @@ async def test_the_profile_of_a_canary_sets_its_tolerance_and_its_mode(cluster, 
             assert "no finding" in await _until_measured(daemon, setup)
             await setup.merge(CANARIES, "podinfo", {"metadata": {"annotations": {"pullback.dev/profile": "strict"}}})
             assert (await setup.record())["spec"]["trigger"] == "Detection"
+
+
+async def test_a_strike_is_stored_and_the_next_leader_rolls_back_at_the_second(cluster, setup, tmp_path):
+    canary, stable = RequestPod(50, errors=0.5), RequestPod(450)
+    detection = {**_QUICK, "mode": "act", "strike_duration": 4}
+
+    async def stored():
+        records = await setup.get("/apis/pullback.dev/v1alpha1/namespaces/{}", "canaryrevisions")
+        checks = (one for record in records["items"] for one in record.get("status", {}).get("checks", ()))
+        return next((one["verdict"].get("strikes") for one in checks), None)
+
+    async def is_open():
+        return (await daemon.hook("confirm-traffic-increase", builders.hook(setup.namespace)))[0] == 200
+
+    async with served(canary, stable):
+        await setup.add_canary()
+        await add_pods(setup, [canary], [stable])
+        hooks = webhooks.add([], "pullback.pullback", "http://pullback.pullback", setup.namespace, "x", gates=False)
+        await setup.merge(CANARIES, "podinfo", {"spec": {"analysis": {"webhooks": hooks}}})
+        async with running(cluster, tmp_path, detection=detection):
+            await setup.wait_for_zero()
+            (strike,) = await eventually(stored)
+        assert "(status 500)" in strike["evidence"]
+        async with running(cluster, tmp_path, detection=detection) as daemon:
+            await eventually(is_open)
+            assert await setup.records() == []
+            await setup.set_weight(10, manager="flagger")
+            (record,) = await eventually(setup.records)
+        assert f"its first strike was at {strike['at'][11:19]}" in record["spec"]["reason"]

@@ -80,7 +80,7 @@ async def test_requests_to_a_crashed_canary_are_failures_and_pods_that_pretend_t
         await _add_gateway_pod(setup, infrastructure, _GATEWAY)
         await _add_gateway_pod(setup, setup.namespace, _PRETENDER)
         configured = {
-            "warm_up": 0.1, "interval": 0.2, "mode": "act",
+            "warm_up": 0.1, "interval": 0.2, "mode": "act", "strike_duration": 0,
             "gateways": [{"namespace": infrastructure, "labels": _LABELS, "port": gateway.port}],
         }  # fmt: skip
         async with running(cluster, tmp_path, detection=configured) as daemon:

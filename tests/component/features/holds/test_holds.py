@@ -19,7 +19,7 @@ from tests.support.servers.request_pods import PODS, RequestPod, add_pod, add_po
 
 __all__ = ["pullback"]
 
-ACT = {"mode": "act", "interval": 0.2}
+ACT = {"mode": "act", "interval": 0.2, "strike_duration": 0}
 HOLD = "pullback.dev/hold"
 
 

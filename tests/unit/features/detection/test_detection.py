@@ -80,15 +80,12 @@ def test_a_broken_pod_among_healthy_ones_takes_longer() -> None:
     assert 40 < seconds_to_finding(release, 90.0)[0] < 60
 
 
-@pytest.mark.parametrize(
-    ("histogram_seconds", "pods", "longest"), [(0.0, 1, 7.0), (0.0, 4, 6.0), (5.0, 1, 26.0), (5.0, 4, 26.0)]
-)
-def test_slow_requests_are_found_in_histograms_that_envoy_updates_every_5_seconds(
-    histogram_seconds: float, pods: int, longest: float
-) -> None:
+@pytest.mark.parametrize("histogram_seconds", [0.0, 5.0])
+@pytest.mark.parametrize("pods", [1, 4])
+def test_slow_requests_are_found_in_histograms_that_envoy_updates_every_5_seconds(histogram_seconds, pods):
     release = Release(random.Random(2), canary_pods=pods, histogram_seconds=histogram_seconds)
-    release.disturbances = [Disturbance(70.0, 110.0, 0.3, f"canary-{pod}", is_slow=True) for pod in range(pods)]
-    assert 70 < seconds_to_finding(release, 110.0, find=detection.find_lasting_difference)[0] <= 70 + longest
+    release.disturbances = [Disturbance(20.0, 60.0, 0.8, f"canary-{pod}", is_slow=True) for pod in range(pods)]
+    assert 20 < seconds_to_finding(release, 60.0, find=detection.find_lasting_difference)[0] <= 46
 
 
 @pytest.mark.parametrize(("has_lost_pod", "shortest", "longest"), [(False, 5, 8), (True, 9, 20)])
@@ -108,27 +105,13 @@ def test_requests_that_reach_no_pod_are_found_at_the_gateway(
     pytest.fail("not found")
 
 
-def test_a_slow_pod_among_fast_ones_takes_longer() -> None:
-    release = Release(random.Random(1), canary_pods=4)
-    release.disturbances = [Disturbance(70.0, 120.0, 1.0, "canary-0", is_slow=True)]
-    assert 80 < seconds_to_finding(release, 120.0, find=detection.find_lasting_difference)[0] < 110
-
-
-def test_slow_requests_are_found_after_the_warm_up() -> None:
+def test_slight_slowness_holds_nothing_but_passes_no_check():
     comparison = Comparison()
     for second in range(120):
-        slow = 0.3 if second >= 80 else 0.02
-        comparison = detection.add_interval(
-            comparison, [_pod("canary", 50, slow, second)], [_pod("stable", 450, 0.02, math.inf)], 1.0, _LIMITS
-        )
-        assert detection.find_fault(comparison, _LIMITS) is None
-        found = detection.find_lasting_difference(comparison, _LIMITS)
-        if found is not None:
-            assert 80 <= second < 90
-            assert found.is_latency
-            assert "requests took longer than 100 ms on the canary" in found.text
-            return
-    pytest.fail("not found")
+        pods = [_pod("canary", 50, 0.3, second)], [_pod("stable", 450, 0.02, math.inf)]
+        comparison = detection.add_interval(comparison, *pods, 1.0, _LIMITS)
+    assert detection.find_suspicion(comparison, _LIMITS) == ""
+    assert "longer than 100 ms" in detection.find_doubt(comparison, _LIMITS)
 
 
 def _pod(name: str, requests: int, slow_share: float, serving: float) -> PodInterval:

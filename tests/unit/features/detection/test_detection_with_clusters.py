@@ -6,15 +6,20 @@ import statistics
 import pytest
 
 from daemon.features.detection.policy import detection
-from daemon.model.measurements import GatewayInterval, RequestCounters, RequestFinding, TrafficSplit
-from tests.support.traffic.traffic_models import FAULTS, LIMITS, MODELS, Traffic, delay, false_rollback
+from daemon.model.measurements import GatewayInterval, RequestCounters, TrafficSplit
+from tests.support.traffic.traffic_models import FAULTS, LIMITS, MODELS, Traffic, delay, false_rollback, observe_healthy
 
 
 @pytest.mark.parametrize("model", MODELS)
 @pytest.mark.parametrize("seeds", [range(1), pytest.param(range(1, 70), marks=pytest.mark.slow)], ids=["few", "many"])
 def test_healthy_releases_are_not_found_worse(model, seeds):
     seeds = seeds[:17] if model in {"cold_cache", "rate_limit", "sticky_clients"} else seeds  # they need no rare seed
-    assert [text for seed in seeds if (text := false_rollback(model, seed))] == []
+    for seed in seeds:
+        controller, _ = observe_healthy(model, seed)
+        # These models include canaries that stay five times and half a second slower, which is harm.
+        is_harm = model in {"cold_cache", "overload", "warm_up"} and controller.verdict.is_latency
+        new, old = controller.means
+        assert controller.is_promoted or (controller.finding and is_harm and new > max(4 * old, old + 0.4)), seed
 
 
 @pytest.mark.parametrize(
@@ -26,7 +31,6 @@ def test_healthy_releases_are_not_found_worse(model, seeds):
         ("all hang", 2, 30, 3, 15),
         ("all get 404", 1, 0, 3, 15),
         ("half hang", 2, 30, 3, 20),
-        ("30% slower (notice only)", 2, 0, 3, 300),
     ],
 )
 def test_median_delay(fault, pods, began, runs, seconds):
@@ -55,11 +59,11 @@ def test_bursts_that_keep_coming_are_a_finding():
     assert 40 < traffic.find(120)[0] < math.inf
 
 
-def test_an_overloaded_canary_is_reported_as_that():
+def test_an_overloaded_canary_is_reported_without_a_guess():
     traffic = Traffic(1, canary_rate=50, weight=50, stable_pods=4)
     MODELS["overload"](traffic)
     *_, last = traffic.comparisons(130)
-    assert "may be overloaded and need more pods" in detection.find_suspicion(last, LIMITS)
+    assert detection.find_suspicion(last, LIMITS).endswith("ms on stable")
     assert detection.find_fault(last, LIMITS) is None
 
 
@@ -90,24 +94,13 @@ def test_a_gateway_alone_shows_missing_requests_only_if_it_has_counted_the_canar
 
 
 @pytest.mark.parametrize("model", ["cold_cache", "rate_limit"])
-def test_differences_of_identical_code_only_hold_the_weight(model):
+def test_differences_of_identical_code_are_no_fault(model):
     traffic = Traffic(1, canary_rate=30, weight=5, canary_pods=1)
     MODELS[model](traffic)
     traffic.interval = 1.0
-    *_, last = comparisons = list(traffic.comparisons())
+    *_, last = comparisons = list(traffic.comparisons(500))
     assert detection.find_lasting_difference(last, LIMITS)
     assert not any(detection.find_fault(one, LIMITS) for one in comparisons)
-
-
-def test_the_warm_up_lasts_longer_with_few_requests():
-    def seconds_to_suspicion(rate):
-        traffic = Traffic(1, canary_rate=rate, weight=5, canary_pods=1)
-        MODELS["cold_cache"](traffic)
-        traffic.interval = 1.0
-        return traffic.find(find=lambda one, _: one.latency.test.difference and RequestFinding(""))[0]
-
-    assert 60 <= seconds_to_suspicion(30) < 80
-    assert 190 <= seconds_to_suspicion(3) < 240
 
 
 @pytest.mark.parametrize("began", [0, 30])

@@ -55,7 +55,7 @@ class Replay(protocols.Observer):
         canary = samples.canary(ref=CanaryRef(namespace, name), explicit_backends=CanaryBackends(namespace, new, old))
         self.canaries, self.canary, self.weight = lambda: [canary], lambda _: canary, lambda _: self.frame["weight"]
         self.stable_workload = self.active_rollback = self.notify = lambda *_: None
-        self.route_statuses = self.routes = self.own_routes = lambda _: ()
+        self.route_statuses = self.routes = self.own_routes = self.routes_to = self.services = lambda _: ()
         run_in_virtual_time(self.play(canary))
         assert self.errors == []
 

@@ -55,14 +55,14 @@ class Pod:
 class Release(protocols.Observer):
     """Everything around a monitor."""
 
-    is_leading = True
+    is_leading, lists_fail, unreadable = True, False, ()
 
     def __init__(self):
         self.new, self.old = [Pod("new", 50)], [Pod(f"old-{one}", 12.5) for one in range(4)]
         self.percent, self.lists, self.reports, self.errors = 50, 0, [], []
         self.canaries, self.canary, self.weight = lambda: [CANARY], lambda _: CANARY, lambda _: self.percent
         self.workload = self.stable_workload = self.active_rollback = self.notify = lambda *_: None
-        self.route_statuses = lambda _: ()
+        self.route_statuses = self.routes_to = lambda _: ()
         self.monitor = RequestMonitor(
             store=self, states=ReconcileStates(), snapshots=self, leader=self, pods=self, metrics=self, observer=self,
             cpu_time=lambda: 0.0, limits=DetectionLimits(), timing=MonitorTiming(), holds_weight=True,
@@ -76,11 +76,13 @@ class Release(protocols.Observer):
 
     async def find_pods(self, canary, workload, *, stable):
         self.lists += 1
+        if self.lists_fail:
+            raise errors.Unavailable("timeout")
         return tuple(read_pod(pod.document()) for pod in (self.old if stable else self.new))
 
     async def read(self, measured):
         pod = next(one for one in self.new + self.old if one.name == measured.name)
-        if pod.is_down:
+        if pod.is_down or pod.name.startswith(self.unreadable):
             raise errors.Unavailable("connection refused")
         return read_counters(pod.gauges + pod.metrics(asyncio.get_running_loop().time()))
 
@@ -114,7 +116,9 @@ def monitored(test):
     return functools.wraps(test)(lambda **arguments: run_in_virtual_time(run(**arguments)))
 
 
-@pytest.mark.parametrize(("answer", "text"), [(None, "completed 0 requests"), (404, "client error"), (500, "failed")])
+@pytest.mark.parametrize(
+    ("answer", "text"), [(None, "completed 0 requests"), (404, "refused"), (403, "status 403"), (500, "failed")]
+)
 @monitored
 async def test_a_broken_canary_never_passes_and_is_found_in_15_seconds(release, answer, text):
     release.new[0].answer, release.new[0].gauges = answer, "" if answer else "http_requests_in_flight 40\n"
@@ -135,12 +139,43 @@ async def test_connections_that_pile_up_show_a_hang_without_a_gauge(release, ope
     assert (release.check().state is CheckState.FAILED) is is_found
 
 
-@pytest.mark.parametrize("answer", [None, 429, 400])
+@pytest.mark.parametrize(("answer", "seconds"), [(None, 130), (429, 15)])
 @monitored
-async def test_a_difference_that_clients_can_cause_only_needs_a_person(release, answer):
+async def test_a_difference_that_clients_can_cause_is_reported_and_ships(release, answer, seconds):
     release.new[0].answer = answer
-    assert await release.states(30) == {CheckState.UNDECIDED}
-    assert release.reports[-1].startswith(f"{HOLD_PREFIX}a lasting difference that causes no rollback")
+    await asyncio.sleep(seconds)
+    verdict = release.monitor.verdict(CANARY)
+    assert verdict.state in {"healthy", "unknown"}
+    assert verdict.is_lasting
+
+
+@monitored
+async def test_a_failed_read_of_stable_neither_ends_a_suspicion_nor_confirms_it(release):
+    release.new[0].answer = 403
+    await asyncio.sleep(5)
+    release.unreadable = "old"
+    await asyncio.sleep(90)
+    assert release.monitor.verdict(CANARY).state == "suspect"
+
+
+@monitored
+async def test_a_canary_that_could_never_be_read_is_suspect_for_five_minutes(release):
+    release.unreadable, release.old = "new", release.old[:1]
+    await asyncio.sleep(290)
+    assert release.monitor.verdict(CANARY).state == "suspect"
+    await asyncio.sleep(20)
+    assert release.monitor.verdict(CANARY).state == "unknown"
+
+
+@pytest.mark.parametrize(("lists_fail", "state"), [(False, "failing"), (True, "suspect")])
+@monitored
+async def test_a_failed_list_is_no_evidence_that_a_pod_stays_unready(release, lists_fail, state):
+    await asyncio.sleep(5)
+    release.new[0].is_ready = False
+    await asyncio.sleep(5)
+    release.lists_fail = lists_fail
+    await asyncio.sleep(45)
+    assert release.monitor.verdict(CANARY).state == state
 
 
 @monitored

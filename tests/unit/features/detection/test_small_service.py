@@ -4,7 +4,8 @@ import math
 
 import pytest
 
-from tests.support.traffic.small_service import FAULTS, HEALTHY, SmallService
+from daemon.model.measurements import DetectionLimits
+from tests.support.traffic.small_service import FAULTS, HARMLESS, HEALTHY, PASSING_TROUBLE, SmallService, ordinary
 
 _SETUPS = pytest.mark.parametrize(
     "setup",
@@ -21,7 +22,7 @@ _SETUPS = pytest.mark.parametrize(
         ("The same, but the gateway retries: 11% get 502", 25, 30, "requests failed on the canary"),
         ("All pods deadlock", 8, 17, "hung until the client gave up"),
         ("One pod deadlocks", 10, 23, "hung until the client gave up"),
-        ("Requests take 3 s", 10, 45, "about 3,000 ms on the canary"),
+        ("Requests take 3 s", 10, 45, "on the canary"),
     ],
 )
 def test_a_fault_is_held_and_then_found(fault, hold, finding, text, setup):
@@ -45,7 +46,7 @@ def test_a_healthy_release_is_promoted(event, timeout):
     result = SmallService(timeout, timeout=timeout, **HEALTHY[event]).release()
     assert result.harmed
     assert result.is_promoted
-    assert result.seconds < 130
+    assert result.seconds < (240 if result.strikes else 130)
 
 
 def test_a_release_without_events_is_not_held():
@@ -74,10 +75,69 @@ def test_a_fix_is_not_slower_than_a_stable_version_that_fails_fast():
     assert result.held == []
 
 
-def test_clients_that_also_leave_stable_only_hold():
+def test_clients_that_also_leave_stable_are_no_harm():
     def leave(one):
         return one.at < 60 and one.chance < (0.08 if "stable" in one.pod else 0.4) and {"status": 499}
 
     result = SmallService(1, event=leave).release()
-    assert result.held
     assert result.is_promoted
+
+
+@pytest.mark.parametrize("can_cut", [True, False])
+@pytest.mark.parametrize(
+    ("fault", "harmed", "text"),
+    [
+        ("All get 403", 100, "(status 403)"),
+        ("All are redirected", 100, "(status 302)"),
+        ("An endpoint with 10% of the requests gets 404", 30, "to /cart were refused"),
+        ("15% take 6 s", 50, "took seconds longer"),
+    ],
+)
+def test_harm_without_a_server_error_is_rolled_back(fault, harmed, text, can_cut):
+    result = SmallService(1, fault=FAULTS[fault], usual=ordinary, timeout=30, can_cut=can_cut).release()
+    assert text in result.finding
+    assert len(result.harmed) <= harmed
+
+
+def test_a_lost_route_is_found_although_the_framework_does_not_name_it():
+    result = SmallService(1, fault=lambda one: one.path == "/cart" and {"status": 404, "path": ""}, after=0).release()
+    assert "to /cart were refused" in result.finding
+
+
+@pytest.mark.parametrize("is_fix", [False, True])
+def test_a_far_slower_canary_is_rolled_back_after_two_minutes_unless_stable_is_broken(is_fix):
+    result = SmallService(1, fault=FAULTS["Requests take 0.9 s"], usual=ordinary, is_fix=is_fix).release()
+    assert result.is_promoted is is_fix
+    assert result.held == [] if is_fix else 120 < result.seconds_to_finding < 150
+
+
+@pytest.mark.parametrize("event", HARMLESS | PASSING_TROUBLE)
+def test_harmless_differences_and_passing_trouble_ship(event):
+    result = SmallService(1, event=(HARMLESS | PASSING_TROUBLE)[event], usual=ordinary, can_cut=True).release()
+    assert result.is_promoted
+    assert result.seconds < 270
+    assert result.strikes == (event in PASSING_TROUBLE or "JVM" in event)
+
+
+@pytest.mark.parametrize(("path", "status", "ships"), [("/cart", 410, True), ("/", 301, True), ("/cart", 500, False)])
+def test_an_intended_change_ships_and_is_reported_unless_it_fails(path, status, ships):
+    limits = DetectionLimits(intended_changes=("/car*", "/"))
+    result = SmallService(1, fault=lambda one: one.path == path and {"status": status}, limits=limits).release()
+    assert result.is_promoted is ships
+    assert bool(result.report) is ships
+
+
+def test_a_canary_that_nothing_counts_is_rolled_back_because_stable_has_lost_its_share():
+    result = SmallService(1, fault=lambda _: {"status": 0}, after=0, can_cut=True).release()
+    assert "completed 0 requests" in result.finding
+
+
+def test_requests_that_bypass_the_route_fail_no_release():
+    assert SmallService(1, fault=lambda _: {"pod": "stable-0"}, after=0, can_cut=True).release().is_promoted
+
+
+@pytest.mark.parametrize("seed", range(3))
+def test_the_promotion_of_a_quiet_canary_waits_for_evidence(seed):
+    assert (
+        SmallService(seed, fault=lambda one: one.chance < 0.11 and {"status": 500}, after=0, rate=2).release().finding
+    )

@@ -50,7 +50,7 @@ def test_a_pod_that_is_stuck_until_its_restart_fails_unless_stable_is_unready_to
     changes = find_changes(
         lambda at: [pod(unready=10 <= at < 20, crashes=at >= 18)], lambda at: both(unready=is_shared and 20 <= at < 23)
     )
-    assert changes == {10: "suspect"} | ({78: "unknown"} if is_shared else {25: "failing"})
+    assert changes == {10: "suspect"} | ({20: "unknown"} if is_shared else {25: "failing"})
 
 
 def test_after_one_crash_the_canary_gets_its_weight_back_and_is_held_there():
@@ -94,14 +94,46 @@ def test_an_outage_that_restarts_stable_a_probe_later_fails_nothing():
     assert changes == {10: "suspect", 20: "unknown"}
 
 
-@pytest.mark.parametrize(
-    ("reason", "end"), [("OOMKilled", {20: "failing"}), ("Error", {35: "failing"}), ("Unknown", {80: "unknown"})]
-)
+@pytest.mark.parametrize(("reason", "end"), [("OOMKilled", {20: "failing"}), ("Error", {35: "failing"})])
 def test_the_first_crash_holds_and_that_of_the_second_pod_fails(reason, end):
     def pods(at):
         return [pod(name, crashes=at >= when, last_exit=reason) for name, when in (("a", 10), ("b", 20))]
 
     assert find_changes(pods) == {10: "suspect", **end}
+
+
+@pytest.mark.parametrize("containers", [1, 2])
+def test_a_restart_of_the_node_is_no_crash(containers):
+    assert find_changes(lambda at: both(crashes=containers * (at >= 10), last_exit="Unknown")) == {}
+
+
+def test_exits_before_the_first_readiness_are_no_crashes():
+    def pods(at):
+        return [pod("first"), *(both(unready=at < 20, crashes=(at >= 12) + (at >= 20)) if at >= 10 else ())]
+
+    assert find_changes(pods, lambda _: [pod("old")]) == {}
+
+
+def test_crashes_during_an_outage_of_both_versions_do_not_count_afterwards():
+    changes = find_changes(
+        lambda at: [pod("new", unready=15 <= at < 50, crashes=(at >= 20) + (at >= 35))],
+        lambda at: both(unready=10 <= at < 50),
+    )
+    assert "failing" not in changes.values()
+
+
+def test_one_unready_stable_pod_of_two_excuses_no_crash_loop():
+    changes = find_changes(lambda at: [pod("new", crashes=at // 30)], lambda _: [pod("a"), pod("b", unready=True)])
+    assert changes == {30: "suspect", 60: "failing"}
+
+
+@pytest.mark.parametrize(("first", "last", "changes"), [(0, 9, {120: "failing"}), (0, 1, {}), (5, 6, {})])
+def test_repeated_evictions_during_the_release_fail(first, last, changes):
+    def pods(at):
+        evicted = min(first + at // 60, last)
+        return [*(pod(str(one), unready=True, is_evicted=True) for one in range(evicted)), pod(str(evicted))]
+
+    assert find_changes(pods) == changes
 
 
 def test_a_rollout_that_has_not_created_its_pods_is_not_held():

@@ -2,34 +2,25 @@
 
 import dataclasses
 import math
-import statistics
 from collections.abc import Mapping, Sequence
 from typing import NamedTuple
 
 from daemon.features.detection.policy import persistence
+from daemon.features.detection.policy.durations import Shares, allowed_excess
 from daemon.features.detection.policy.outcome_test import OutcomeTest
 from daemon.features.detection.policy.persistence import Allowance, Tallies, Tally
 from daemon.features.detection.policy.sequential_test import SequentialTest
 from daemon.model.measurements import DetectionLimits, PodInterval, RequestCounters
 
-MAX_SLOWDOWN = 1.2
-"""A canary can take this many times as long as stable."""
-
 _TAIL_SHARE, _TYPICAL_SHARE, _MAX_TYPICAL_SHARE = 0.05, 0.35, 0.9
 """Fractions of stable's requests above a limit."""
 _HYSTERESIS = 0.02
 _MIN_REQUESTS = 200
-_MIN_SHARE = 1e-5
-_SIGNIFICANT = 3.0
 _RECENT_SECONDS = 20.0
 _IMPROVING = 0.75
 """A pod still warms up if its recent excess of slow requests is less than this part of its average one."""
 _MAX_WARM_UPS = 3
 """After this many times the longest warm-up, a pod counts even if it still improves."""
-_NORMAL = statistics.NormalDist()
-
-Shares = Mapping[float, float]
-"""By limit in seconds, the fraction of requests that took longer."""
 
 
 def find_shares(histogram: RequestCounters) -> Shares:
@@ -52,31 +43,6 @@ def typical_limit(shares: Shares, current: float | None) -> float | None:
     return min(
         fitting, key=lambda one: abs(shares[one] - _TYPICAL_SHARE) - _HYSTERESIS * (one == current), default=None
     )
-
-
-def _allowed_excess(shares: Shares, limit: float) -> float:
-    """How many more of its requests stable would have above the limit with ``MAX_SLOWDOWN``. Between two limits,
-    durations are taken as log-normal."""
-    lower = max((one for one in shares if one <= limit / MAX_SLOWDOWN), default=None)
-    other = lower or min((one for one in shares if one > limit), default=None)
-    if other is None or limit not in shares:
-        return 0.0
-    here, there = (_NORMAL.inv_cdf(min(max(shares[one], _MIN_SHARE), 1 - _MIN_SHARE)) for one in (limit, other))
-    return _NORMAL.cdf(here + (there - here) * math.log(MAX_SLOWDOWN) / math.log(limit / other)) - shares[limit]
-
-
-def find_slow_limit(canary: RequestCounters, stable: RequestCounters, tolerance: float) -> float | None:
-    """A limit that significantly more requests exceed on the canary, beyond ``MAX_SLOWDOWN`` and the ``tolerance``."""
-    new, old = dict(canary.buckets), dict(stable.buckets)
-    if not new.get(math.inf) or not old.get(math.inf):
-        return None
-    shares = {limit: 1 - count / old[math.inf] for limit, count in old.items() if 0 < limit < math.inf}
-    for limit in sorted(shares.keys() & new.keys(), reverse=True):
-        allowed = min(1.0, shares[limit] + max(tolerance, _allowed_excess(shares, limit)))
-        slow = new[math.inf], new[math.inf] - new[limit]
-        if persistence.log_ratio(slow, (old[math.inf], allowed * old[math.inf])) >= _SIGNIFICANT:
-            return limit
-    return None
 
 
 def count_slow(pods: Sequence[PodInterval], limit: float | None) -> Tallies:
@@ -149,7 +115,7 @@ class LatencyTest:
         requests, slow = persistence.total(baseline.values())
         if self.limit is None or not requests:
             return self
-        tolerance = max(limits.latency_tolerance, _allowed_excess(shares, self.limit))
+        tolerance = max(limits.latency_tolerance, allowed_excess(shares, self.limit))
         ages, kept = {pod.pod: pod.seconds_serving for pod in canary}, math.exp(-seconds / _RECENT_SECONDS)
         counted = {pod: tally for pod, tally in served.items() if ages[pod] >= limits.latency_warm_up}
         pods, test = {pod: self.pods.get(pod, _WarmUp()) for pod in served}, self.test

@@ -1,0 +1,207 @@
+"""Finds out whether users get something worse from the canary than from stable, in total and by endpoint. Pure."""
+
+import dataclasses
+import math
+import re
+from collections.abc import Iterator, Mapping
+from typing import NamedTuple
+
+from daemon.features.detection.policy.durations import count_slow_answers
+from daemon.features.detection.policy.harm_run import Context, Level, Rule, Run, Watch, rate
+from daemon.features.detection.policy.persistence import Tally
+from daemon.features.detection.policy.sequential_test import Counts
+from daemon.model.measurements import (
+    MAX_ENDPOINTS,
+    DetectionLimits,
+    EndpointCounters,
+    Harm,
+    RequestCounters,
+    add_statuses,
+    count_harmed,
+)
+
+_FAILED_SECONDS, _ABANDONED_SECONDS, _SLOW_PART = 10.5, 6.0, 0.6
+"""How long a healthy canary can fail or refuse; hang; be slow, as a part of ``latency_warm_up``."""
+_TOLERANCE, _MOST = 0.02, 0.5
+_ASSET = re.compile(r"/(assets|static|_next|_nuxt)/|\.(m?js|css|map|woff2?|ttf|png|jpe?g|gif|svg|webp|avif|wasm)$")
+_ALL = ""
+_NO_REQUESTS = EndpointCounters(_ALL, 0.0, 0.0)
+
+Rules = Mapping[Harm, Rule]
+
+
+class Sign(NamedTuple):
+    """A difference between canary and stable. ``is_from_start``: it began with the first requests."""
+
+    text: str
+    level: Level
+    is_latency: bool = False
+    is_from_start: bool = False
+    is_unproved: bool = False
+    """If it is harm, all requests fail. But they may never go to the canary."""
+
+
+def build_rules(limits: DetectionLimits, burst_seconds: float = 0.0) -> Rules:
+    """``burst_seconds``: how long a lost pod explains errors."""
+    return {
+        Harm.FAILED: Rule(2.0, limits.tolerance, max(_FAILED_SECONDS, burst_seconds), has_retries=True),
+        # Some clients always leave early, and more of them leave a version that is a little slower.
+        Harm.ABANDONED: Rule(10.0, _TOLERANCE, max(_ABANDONED_SECONDS, burst_seconds)),
+        Harm.REFUSED: Rule(2.0, _TOLERANCE, _FAILED_SECONDS, least=_MOST),
+        Harm.SLOW: Rule(2.0, _TOLERANCE, _SLOW_PART * limits.latency_warm_up),
+    }
+
+
+def describe_counts(counts: Counts, outcome: str = "failed") -> str:
+    """The numbers of both versions in words."""
+    return (
+        f"{counts.canary_failed:,} of {counts.canary:,} requests {outcome} on the canary, "
+        f"{counts.stable_failed:,} of {counts.stable:,} on stable"
+    )
+
+
+def count_refused(counters: RequestCounters) -> float:
+    return max(count_harmed(counters.statuses, Harm.REFUSED), counters.rejected - counters.other_rejected)
+
+
+def _tally(counters: RequestCounters, usual_seconds: float, *, is_stable: bool) -> dict[Harm, Tally]:
+    counts = {Harm.FAILED: counters.failed, Harm.ABANDONED: counters.abandoned, Harm.REFUSED: count_refused(counters)}
+    found = {harm: (counters.requests, min(count, counters.requests)) for harm, count in counts.items()}
+    return found | {Harm.SLOW: count_slow_answers(counters, usual_seconds, at_most=is_stable)}
+
+
+def _widen(one: EndpointCounters) -> RequestCounters:
+    abandoned = count_harmed(one.statuses, Harm.ABANDONED)
+    return RequestCounters(one.requests, one.failed, duration=one.duration, abandoned=abandoned, statuses=one.statuses)
+
+
+def _narrow(one: RequestCounters) -> EndpointCounters:
+    return EndpointCounters(_ALL, one.requests, one.failed, one.statuses, one.duration)
+
+
+def _find_unmatched(counters: RequestCounters) -> EndpointCounters:
+    """The refusals without an endpoint. Frameworks count the requests to a lost route in this way."""
+    statuses = counters.statuses
+    for one in counters.endpoints:
+        statuses = statuses if one.name in {"/_", "/__"} else add_statuses(statuses, one.statuses, -1)  # /* and /**
+    refusals = tuple(one for one in statuses if one[0].harm is Harm.REFUSED)
+    return EndpointCounters(_ALL, count_harmed(refusals, Harm.REFUSED), 0.0, refusals)
+
+
+@dataclasses.dataclass(frozen=True, slots=True)
+class _Scope:
+    """All requests, or those of one endpoint."""
+
+    canary: EndpointCounters = _NO_REQUESTS
+    stable: EndpointCounters = _NO_REQUESTS
+    watches: Mapping[Harm, Watch] = dataclasses.field(default_factory=dict)
+
+    def add(self, canary: RequestCounters, stable: RequestCounters, rules: Rules, context: Context) -> "_Scope":
+        all_stable, watches = self.stable.add(_narrow(stable)), {}
+        usual = all_stable.duration / (all_stable.requests or math.inf)
+        new, old = _tally(canary, usual, is_stable=False), _tally(stable, usual, is_stable=True)
+        for harm, rule in rules.items():
+            if harm in self.watches or new[harm][1] or old[harm][1]:
+                watch = self.watches.get(harm) or Watch((self.canary.requests, 0.0), (self.stable.requests, 0.0))
+                watches[harm] = watch.add(new[harm], old[harm], rule, context)
+        return _Scope(self.canary.add(_narrow(canary)), all_stable, watches)
+
+    def count_harmed(self, harm: Harm) -> float:
+        """In the present run."""
+        watch = self.watches.get(harm)
+        return watch.run.canary[1] if watch and watch.run else 0.0
+
+    def name_status(self, harm: Harm) -> str:
+        counts = {status.name: count for status, count in self.canary.statuses if status.harm is harm}
+        return max(counts, key=counts.__getitem__, default="")
+
+    @property
+    def works_on_stable(self) -> bool:
+        return self.stable.failed + count_harmed(self.stable.statuses, Harm.REFUSED) < _MOST * self.stable.requests
+
+    @property
+    def is_missing(self) -> bool:
+        return self.works_on_stable and count_harmed(self.canary.statuses, Harm.REFUSED) >= self.canary.requests
+
+
+@dataclasses.dataclass(frozen=True, slots=True)
+class Harms:
+    """What one source has counted. ``endpoints`` are at most ``MAX_ENDPOINTS``."""
+
+    total: _Scope = _Scope()
+    endpoints: Mapping[str, _Scope] = dataclasses.field(default_factory=dict)
+    has_unmatched: bool = False
+
+    def add(self, canary: RequestCounters, stable: RequestCounters, rules: Rules, context: Context) -> "Harms":
+        """Adds one interval. An endpoint that fails takes the place of one that does not."""
+        seen = self.total.canary.requests + canary.requests, self.total.stable.requests + stable.requests
+        context = context._replace(ratio=min(context.ratio, seen[0] / max(1.0, seen[1])))
+        new, old = ({one.name: one for one in version.endpoints} for version in (canary, stable))
+        known, unmatched = dict(self.endpoints), (_find_unmatched(canary), _find_unmatched(stable))
+        if has_unmatched := self.has_unmatched or unmatched[0].requests > 0:
+            for name in [name for name, one in known.items() if name not in new and one.is_missing]:
+                new[name], old[name] = unmatched[0], old.get(name, _NO_REQUESTS).add(unmatched[1])
+        # All endpoints share one probability of a false alarm.
+        shared = context._replace(needed=context.needed + math.log(len(known) or 1))
+        for name in new | old:
+            served, baseline = _widen(new.get(name, _NO_REQUESTS)), _widen(old.get(name, _NO_REQUESTS))
+            is_real = served.failed or count_refused(baseline) < baseline.requests
+            if name not in known and served.failed and len(known) >= MAX_ENDPOINTS:
+                del known[min(reversed(known), key=lambda one: known[one].count_harmed(Harm.FAILED))]
+            if name in known or (is_real and len(known) < MAX_ENDPOINTS):
+                known[name] = known.get(name, _Scope()).add(served, baseline, rules, shared)
+        return Harms(self.total.add(canary, stable, rules, context), known, has_unmatched)
+
+    def find(self, now: float, limits: DetectionLimits, application: "Harms") -> Iterator[Sign]:
+        """``application`` is the source that knows the endpoints."""
+        for name, scope in ((_ALL, self.total), *self.endpoints.items()):
+            for harm, watch in scope.watches.items():
+                if watch.run is None or watch.level is None or not watch.is_current(now):
+                    continue
+                run = watch.run
+                if _is_harmless(name, scope, harm, run, limits):
+                    continue
+                if not name and (watch.level < Level.CLEAR or application.excuses(harm, run, limits)):
+                    continue
+                counts = Counts(*(round(number) for number in (*run.canary, *run.stable)))
+                text = describe_counts(counts, f"to {name} {harm}" if name else harm)
+                text += _describe_status(scope, harm) + ("" if name else application.describe_endpoint(harm, counts))
+                yield Sign(text, watch.level, harm is Harm.SLOW, run.is_from_start)
+
+    def excuses(self, harm: Harm, run: Run, limits: DetectionLimits) -> bool:
+        """Whether endpoints that may change have most of the requests of this run."""
+        excused = (one for name, one in self.endpoints.items() if _may_change(name, one, harm, limits))
+        return sum(one.count_harmed(harm) for one in excused) > _MOST * run.canary[1]
+
+    def is_slow_by_intent(self, limits: DetectionLimits) -> bool:
+        intended = sum(one.canary.duration for name, one in self.endpoints.items() if limits.intends(name))
+        return limits.intends(_ALL) or intended > _MOST * self.total.canary.duration
+
+    def describe_endpoint(self, harm: Harm, counts: Counts) -> str:
+        """A note on the endpoint that has most of this harm, but not most of the requests. Empty if none has."""
+        for name, one in self.endpoints.items():
+            is_minor = one.canary.requests < _MOST * self.total.canary.requests
+            if is_minor and one.count_harmed(harm) > _MOST * counts.canary_failed:
+                return f"; mostly requests to {name}"
+        return ""
+
+    def describe_failures(self) -> str:
+        return _describe_status(self.total, Harm.FAILED)
+
+
+def _describe_status(scope: _Scope, harm: Harm) -> str:
+    return f" (status {status})" if (status := scope.name_status(harm)) else ""
+
+
+def _may_change(name: str, scope: _Scope, harm: Harm, limits: DetectionLimits) -> bool:
+    if harm is Harm.REFUSED and scope.name_status(harm) in {"404", "4xx"} and _ASSET.search(name):
+        return True
+    return harm in {Harm.REFUSED, Harm.SLOW} and limits.intends(name)
+
+
+def _is_harmless(name: str, scope: _Scope, harm: Harm, run: Run, limits: DetectionLimits) -> bool:
+    if harm in {Harm.REFUSED, Harm.SLOW} and not scope.works_on_stable:
+        return True
+    # If the names of assets change, each version lacks those of the other, and both refuse equally many requests.
+    is_mutual = run.stable[1] >= _MOST**2 * run.canary[1] and rate(scope.watches[harm].canary) < 1 - _TOLERANCE
+    return (is_mutual and scope.name_status(harm) == "404") or _may_change(name, scope, harm, limits)

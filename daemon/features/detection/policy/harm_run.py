@@ -1,0 +1,172 @@
+"""Weighs the evidence of one kind of harm, in all requests or in those of one endpoint. Pure.
+
+A *run* has the requests of both versions from a harmed request on the canary until good answers refute it.
+"""
+
+import dataclasses
+import enum
+import math
+from typing import NamedTuple
+
+from daemon.features.detection.policy.outcome_test import Peak
+from daemon.features.detection.policy.persistence import Tally, log_ratio, total
+
+_NONE: Tally = (0.0, 0.0)
+_ATTEMPT_SECONDS, _ATTEMPT_REQUESTS = 3.5, 4
+"""So many failures within this time can be one request and its retries."""
+_MIN_ATTEMPTS, _MIN_SECONDS = 3, 1.0
+"""For clear evidence. A shared outage can reach the canary this much earlier than stable."""
+_MIN_EXCESS = 0.03
+"""Smaller differences are left to the sequential test."""
+_REFUTING_GAPS, _MIN_REFUTING = 5, 25
+"""A run ends when this many of its harmed requests are overdue, and after no fewer good answers than this."""
+_MIN_STABLE_ANSWERS, _EARLIER_PER_ANSWER = 3, 4
+"""Only good answers during the run show that stable has no outage. Each of them lets some earlier requests count."""
+_RECOVERY_SECONDS, _TIMES_PEAK = 20.0, 3.0
+"""For this time, the canary may have a multiple of the harm that stable had shortly before."""
+_SUSPECTED, _CLEAR, _CLEAR_AGAIN = 5.5, 7.0, 4.5
+"""Log-likelihood ratios. The last one applies to the first requests after a strike."""
+_FIRST_SECONDS, _FIRST_REQUESTS = 5.0, 30
+_SHARE_BY_CHANCE = 1.5
+_USUAL_RATE, _EXACT = 0.02, 1e6
+_HOLD_SECONDS_PER_ATTEMPT = 60.0
+"""How long a suspicion waits for the next request."""
+
+
+class Level(enum.IntEnum):
+    DIFFERENT = enum.auto()
+    """A healthy version can show this for ever."""
+    SUSPECTED = enum.auto()
+    CLEAR = enum.auto()
+    """Users are harmed now. It can be passing trouble."""
+    LASTING = enum.auto()
+
+
+class Rule(NamedTuple):
+    """The canary may harm ``times`` stable's fraction of the requests plus ``tolerance``, and always the fraction
+    ``least``. Harm is lasting after ``seconds``."""
+
+    times: float
+    tolerance: float
+    seconds: float
+    least: float = 0.0
+    has_retries: bool = False
+
+
+def rate(tally: Tally) -> float:
+    return tally[1] / tally[0] if tally[0] else 0.0
+
+
+@dataclasses.dataclass(frozen=True, slots=True)
+class Run:
+    """``answers`` are the good ones of the canary since ``harmed_at``. ``bursts`` counts periods with harm."""
+
+    began_at: float
+    earlier_requests: float
+    canary: Tally = _NONE
+    stable: Tally = _NONE
+    harmed_at: float = 0.0
+    answers: float = 0.0
+    bursts: int = 0
+    burst_at: float = -math.inf
+
+    def add(self, canary: Tally, stable: Tally, now: float) -> "Run":
+        run = dataclasses.replace(self, canary=total((self.canary, canary)), stable=total((self.stable, stable)))
+        if not canary[1]:
+            return dataclasses.replace(run, answers=self.answers + canary[0])
+        if now - self.burst_at >= _ATTEMPT_SECONDS:
+            run = dataclasses.replace(run, bursts=self.bursts + 1, burst_at=now)
+        return dataclasses.replace(run, harmed_at=now, answers=0.0)
+
+    @property
+    def seconds(self) -> float:
+        return self.harmed_at - self.began_at
+
+    @property
+    def is_from_start(self) -> bool:
+        return self.began_at <= _FIRST_SECONDS or self.earlier_requests <= _FIRST_REQUESTS
+
+    def is_refuted(self, rule: Rule) -> bool:
+        usual_gap = (self.canary[0] - self.answers) / self.canary[1]
+        is_over = self.answers >= max(_MIN_REFUTING, _REFUTING_GAPS * usual_gap)
+        return is_over or rate(self.canary) < max(rule.least, rate(self.stable)) + _MIN_EXCESS
+
+
+class Context(NamedTuple):
+    """``ratio``: the canary's requests for each one of stable. ``cluster``: how many failures come together on stable.
+    ``needed``: the log-likelihood ratio of lasting harm."""
+
+    now: float
+    ratio: float
+    cluster: float
+    needed: float
+    is_after_strike: bool = False
+
+
+@dataclasses.dataclass(frozen=True, slots=True)
+class Watch:
+    """``canary`` and ``stable`` are all requests up to ``at``."""
+
+    canary: Tally = _NONE
+    stable: Tally = _NONE
+    at: float = 0.0
+    peak: Peak = dataclasses.field(default_factory=Peak)
+    run: Run | None = None
+    level: Level | None = None
+
+    def add(self, canary: Tally, stable: Tally, rule: Rule, context: Context) -> "Watch":
+        now, run = context.now, self.run
+        if run is not None or canary[1]:
+            run = (run or Run(now, self.canary[0])).add(canary, stable, now)
+        peak = self.peak.add(stable, now - self.at)
+        added = Watch(total((self.canary, canary)), total((self.stable, stable)), now, peak)
+        if run is None or run.is_refuted(rule):
+            return added
+        level = added.weigh(run, rule, context)
+        if level is not None and not canary[1]:
+            # Later good answers of stable can be the end of a shared outage.
+            level = min(level, self.level or Level.SUSPECTED)
+        return dataclasses.replace(added, run=run, level=level)
+
+    def is_current(self, now: float) -> bool:
+        return self.run is not None and now - self.run.harmed_at <= _HOLD_SECONDS_PER_ATTEMPT * self.run.bursts
+
+    def weigh(self, run: Run, rule: Rule, context: Context) -> Level | None:
+        good, harmed = run.canary[0] - run.canary[1], run.canary[1]
+        good_on_stable = run.stable[0] - run.stable[1]
+        if rule.least:
+            # Only refusals that replace good answers are harm. Those of a scanner come in addition.
+            harmed = min(harmed, _SHARE_BY_CHANCE * good_on_stable * context.ratio - good)
+        if harmed <= 0:
+            return None
+        attempts = max(run.bursts, math.ceil(harmed / _ATTEMPT_REQUESTS)) if rule.has_retries else harmed
+        seen, without_retries = (good + harmed, harmed), ((good + harmed) * attempts / harmed, attempts)
+        allowed = self._allowed_rate(run, rule)
+        requests = min(self.stable[0], run.stable[0] + _EARLIER_PER_ANSWER * good_on_stable)
+
+        def strength(canary: Tally) -> float:
+            found = log_ratio(canary, (requests, requests * allowed))
+            return min(found, _compare_exactly(canary, rule.least)) if rule.least else found
+
+        is_again = context.is_after_strike and run.is_from_start and not rule.has_retries
+        is_long = is_again or run.seconds >= _MIN_SECONDS
+        if attempts >= _MIN_ATTEMPTS and good_on_stable >= _MIN_STABLE_ANSWERS and is_long:
+            is_repeated = run.bursts > min(_MIN_ATTEMPTS, rule.seconds // _ATTEMPT_SECONDS)
+            if run.seconds >= rule.seconds and is_repeated and strength(without_retries) >= context.needed:
+                return Level.LASTING
+            cluster = context.cluster if rule.has_retries else 1.0
+            if max(strength(seen) / cluster, strength(without_retries)) >= (_CLEAR_AGAIN if is_again else _CLEAR):
+                return Level.CLEAR
+        # The release can end before the next request to an endpoint that has never worked.
+        has_never_worked = self.canary[0] == self.canary[1] and not self.stable[1]
+        is_unusual = _compare_exactly(without_retries, max(_USUAL_RATE, allowed)) >= _SUSPECTED
+        return Level.SUSPECTED if has_never_worked or (is_unusual and rate(seen) > rule.least) else None
+
+    def _allowed_rate(self, run: Run, rule: Rule) -> float:
+        usual = max(rate(run.stable), rate(self.stable))
+        after_outage = _TIMES_PEAK * self.peak.rate if run.seconds < _RECOVERY_SECONDS else 0.0
+        return min(1.0, max(min(rule.times * usual, (1 + usual) / 2), after_outage) + rule.tolerance)
+
+
+def _compare_exactly(canary: Tally, allowed: float) -> float:
+    return log_ratio(canary, (_EXACT, _EXACT * allowed))

@@ -1,0 +1,136 @@
+"""Ends every release without a person (invariant 19): it counts the strikes, and bounds each hold. Pure."""
+
+import dataclasses
+import datetime
+from typing import NamedTuple
+
+from daemon.features.detection.policy import detection
+from daemon.features.detection.policy.harm import Sign
+from daemon.features.detection.policy.harm_run import Level
+from daemon.features.detection.policy.pods import judge_pods
+from daemon.features.detection.policy.verdict import Sources, combine, find_signs
+from daemon.model.hold import Hold
+from daemon.model.limit import Cause
+from daemon.model.measurements import DetectionLimits
+from daemon.model.revision import CanaryRevision
+from daemon.model.verdict import CanaryVerdict, Strike, VerdictState
+from daemon.parsing.formats import describe_duration
+
+_SUSPICION_SECONDS, _RECOVERED_PART = 300.0, 0.25
+"""The longest hold for a suspicion of harm. Each second without one gives this part of a second back."""
+_NOTICE_SECONDS = 60.0
+_CUT_SECONDS = 3.0
+"""How long it can take until a strike has set 0%."""
+_STRIKE_MEMORY_SECONDS, _MAX_STRIKES = 3600.0, 10
+
+
+class Moment(NamedTuple):
+    """``now`` is in the time of ``Sources.pods``, and ``seconds`` have passed since the last verdict.
+
+    ``acts``: the verdict limits the traffic. ``can_cut``: the canary can return from 0%.
+    """
+
+    at: datetime.datetime
+    now: float
+    seconds: float
+    weight: float
+    acts: bool = True
+    can_cut: bool = True
+
+
+def recall(record: CanaryRevision | None, hold: Hold | None) -> CanaryVerdict:
+    """The strikes and times with which a measurement begins. The hold can be written before the record."""
+    known = CanaryVerdict(VerdictState.UNKNOWN)
+    if record is not None and record.detection is not None and not record.is_ended:
+        known = dataclasses.replace(record.detection.verdict, state=VerdictState.UNKNOWN)
+    if hold is not None and hold.cause is Cause.STRIKE and not known.strikes:
+        return dataclasses.replace(known, strikes=(Strike(hold.since, hold.evidence, 0.0),))
+    return known
+
+
+def decide(before: CanaryVerdict, sources: Sources, limits: DetectionLimits, moment: Moment) -> CanaryVerdict:
+    """The next verdict. It has all that the one after it must remember, so a new leader continues from the record."""
+    by_pods = judge_pods(sources.pods, moment.now, awaits_weight=sources.awaits_weight)
+    is_empty = by_pods is not None and by_pods.has_no_ready_pod
+    if before.state is VerdictState.FAILING:
+        return dataclasses.replace(before, has_no_ready_pod=is_empty)
+    signs = find_signs(sources, limits)
+    if any(one.level is Level.DIFFERENT or one.is_unproved for one in signs):
+        spent = min(limits.longest_hold, before.different_seconds + moment.seconds)
+        before = dataclasses.replace(before, different_seconds=spent)
+    verdict = None
+    if moment.acts and limits.strike_duration and (by_pods is None or by_pods.state is not VerdictState.FAILING):
+        verdict = _strike(before, signs, sources, limits, moment)
+    verdict = verdict or _bound_holds(before, by_pods, signs, sources, limits=limits, moment=moment)
+    return dataclasses.replace(verdict, has_no_ready_pod=is_empty)
+
+
+def _strike(
+    before: CanaryVerdict, signs: list[Sign], sources: Sources, limits: DetectionLimits, moment: Moment
+) -> CanaryVerdict | None:
+    """None if no strike begins or lasts."""
+    kept = dataclasses.replace(before, is_lasting=False, awaits_evidence=False, is_struck=False)
+    clear, last = [one for one in signs if one.level >= Level.CLEAR], _find_valid_strike(before, moment)
+    if last is None:
+        if not clear or (clear[0].level is Level.LASTING and not moment.can_cut):
+            return None
+        last = Strike(moment.at, clear[0].text, moment.weight)
+        kept = dataclasses.replace(kept, strikes=(*before.strikes, last)[-_MAX_STRIKES:])
+    age = (moment.at - last.at).total_seconds()
+    has_returned = age >= limits.strike_duration and sources.requests.seconds < age - _CUT_SECONDS
+    # A healthy canary can have two short bursts, but hardly the second one in the moment of its return.
+    again = next((one for one in clear if one.level is Level.LASTING or (has_returned and one.is_from_start)), None)
+    if again is not None and (age >= _CUT_SECONDS or not moment.can_cut):
+        evidence = f"{again.text}; its first strike was at {last.at:%H:%M:%SZ}"
+        return dataclasses.replace(kept, state=VerdictState.FAILING, evidence=evidence, is_latency=again.is_latency)
+    if age < limits.strike_duration:
+        return dataclasses.replace(kept, state=VerdictState.SUSPECT, evidence=last.evidence, is_struck=True)
+    return None
+
+
+def _find_valid_strike(verdict: CanaryVerdict, moment: Moment) -> Strike | None:
+    """A strike expires only beyond its weight. Otherwise, a fault that needs load could restart the steps for ever."""
+    for last in verdict.strikes[-1:]:
+        if (moment.at - last.at).total_seconds() < _STRIKE_MEMORY_SECONDS or moment.weight <= last.weight:
+            return last
+    return None
+
+
+def _bound_holds(
+    before: CanaryVerdict,
+    by_pods: CanaryVerdict | None,
+    signs: list[Sign],
+    sources: Sources,
+    *,
+    limits: DetectionLimits,
+    moment: Moment,
+) -> CanaryVerdict:
+    if by_pods is not None and by_pods.state is VerdictState.SUSPECT and not by_pods.has_no_ready_pod:
+        by_pods, signs = None, [Sign(by_pods.evidence, Level.SUSPECTED), *signs]
+    differences = [one for one in signs if one.level is Level.DIFFERENT or one.is_unproved]
+    suspicions = [one for one in signs if one not in differences]
+    different = before.different_seconds
+    suspected = before.suspected_seconds + moment.seconds * (1.0 if suspicions else -_RECOVERED_PART)
+    holding = [one for one in suspicions if suspected < _SUSPICION_SECONDS or one.level is Level.LASTING]
+    if different < limits.longest_hold:
+        holding += differences
+    elif any(one.is_latency for one in differences) and not sources.problem:
+        holding += detection.find_far_slower(sources.requests, limits)
+    verdict = combine(by_pods, sorted(holding, key=lambda one: -one.level), sources, limits)
+    if verdict.state is VerdictState.SUSPECT:
+        is_long = suspected >= _NOTICE_SECONDS and bool(suspicions)
+        empty_since = sources.pods.empty_since
+        is_long |= empty_since is not None and moment.now - empty_since >= _NOTICE_SECONDS
+        verdict = dataclasses.replace(verdict, is_lasting=is_long)
+    elif verdict.state is not VerdictState.FAILING and signs:
+        waited = describe_duration(_SUSPICION_SECONDS if suspicions else limits.longest_hold)
+        evidence = f"{signs[0].text}; {waited} have brought no proof of harm"
+        awaits = verdict.awaits_evidence or any(one.is_unproved for one in signs)
+        state = VerdictState.UNKNOWN if suspicions or awaits else verdict.state
+        verdict = dataclasses.replace(verdict, state=state, evidence=evidence, is_lasting=True, awaits_evidence=awaits)
+    elif verdict.state is VerdictState.HEALTHY and (note := detection.describe_harmless(sources.requests, limits)):
+        verdict = dataclasses.replace(verdict, evidence=note, is_lasting=True)
+    suspected = min(max(0.0, suspected), _SUSPICION_SECONDS + _NOTICE_SECONDS)
+    return dataclasses.replace(
+        verdict, strikes=before.strikes, different_seconds=different, suspected_seconds=suspected
+    )

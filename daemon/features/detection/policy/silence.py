@@ -1,0 +1,102 @@
+"""Finds a canary that answers nothing while its weight means many requests. Pure.
+
+Sticky clients and requests that bypass the route look the same. So silence lasts only with a proof that requests go to
+the canary: its clients give up, requests wait in its pods, or stable has lost as many as the weight means.
+"""
+
+import dataclasses
+import math
+from typing import NamedTuple
+
+from daemon.features.detection.policy.harm import Sign
+from daemon.features.detection.policy.harm_run import Level
+from daemon.features.detection.policy.outcome_test import Peak
+from daemon.model.measurements import RequestCounters
+from daemon.parsing.formats import describe_duration
+
+_CLEAR = 12.0
+"""A log-likelihood ratio: 54 answers of stable at a weight of 20%."""
+_STALL_SECONDS, _ROUTE_SECONDS, _LASTING_SECONDS = 2.0, 10.0, 8.0
+"""The second applies before the first answer, because proxies need time to learn a weight."""
+_MIN_RATE = 0.25
+"""Missing requests per second. Health checks of load balancers, which only reach stable, can explain fewer."""
+_OUTAGE_RATE, _MIN_ABANDONED, _DEVIATIONS = 0.1, 3, 3.5
+_MEMORY_SECONDS = 60.0
+
+
+class _Period(NamedTuple):
+    """The answers of both versions, and stable's time multiplied by its share."""
+
+    seconds: float = 0.0
+    canary: float = 0.0
+    stable: float = 0.0
+    stable_seconds: float = 0.0
+
+    def add(self, new: "_Period", kept: float = 1.0) -> "_Period":
+        return _Period(*(old * kept + added for old, added in zip(self, new, strict=True)))
+
+
+_NO_TIME = _Period()
+
+
+@dataclasses.dataclass(frozen=True, slots=True)
+class Silence:
+    """``gap`` is the time since the last answer, and ``earlier`` the time before. ``present`` is the time at this
+    ``weight``, and ``lowest`` that at the lowest earlier one."""
+
+    weight: float = 0.0
+    gap: _Period = _NO_TIME
+    earlier: _Period = _NO_TIME
+    present: _Period = _NO_TIME
+    lowest: _Period = _NO_TIME
+    abandoned: float = 0.0
+    stable_trouble: Peak = dataclasses.field(default_factory=Peak)
+
+    def restart(self) -> "Silence":
+        """Keeps only what stable gets while the canary gets nothing."""
+        return Silence() if self.weight else Silence(lowest=self.present)
+
+    def add(self, canary: RequestCounters, stable: RequestCounters, seconds: float, weight: float) -> "Silence":
+        """``weight`` in percent, below 100."""
+        routed = max(0.0, stable.requests - stable.abandoned - stable.bypassed)
+        new = _Period(seconds, max(0.0, canary.requests - canary.abandoned), routed, seconds * (1 - weight / 100))
+        present, lowest = self.present, self.lowest
+        if weight != self.weight:
+            present, lowest = _NO_TIME, lowest if lowest.seconds >= _ROUTE_SECONDS else present
+        present = present.add(new, math.exp(-seconds / _MEMORY_SECONDS))
+        trouble = self.stable_trouble.add((stable.requests, stable.abandoned), seconds)
+        gap = self.gap.add(new)
+        if new.canary or not weight:
+            earlier = self.earlier.add(gap, math.exp(-gap.seconds / _MEMORY_SECONDS))
+            return Silence(weight, _NO_TIME, earlier, present, lowest, 0.0, trouble)
+        return Silence(weight, gap, self.earlier, present, lowest, self.abandoned + canary.abandoned, trouble)
+
+    def find(self, request_seconds: float, read_ratio: float, *, has_backlog: bool) -> Sign | None:
+        """``request_seconds``: how long a request takes on stable. ``read_ratio`` is that of ``Comparison``."""
+        gap, earlier, ratio = self.gap, self.earlier, self.weight / (100 - self.weight) * read_ratio
+        if earlier.canary and earlier.stable:
+            ratio = min(ratio, earlier.canary / earlier.stable)
+        is_proved = self.abandoned >= _MIN_ABANDONED or has_backlog or self._has_stable_lost_share
+        waited = gap.seconds - request_seconds
+        is_long = waited >= (_STALL_SECONDS if earlier.canary or is_proved else _ROUTE_SECONDS)
+        is_many = gap.stable * math.log1p(ratio) >= _CLEAR and gap.stable * ratio >= _MIN_RATE * gap.seconds
+        if not (is_long and is_many) or self.stable_trouble.rate >= _OUTAGE_RATE:
+            return None
+        text = (
+            f"the canary completed 0 requests in {describe_duration(gap.seconds)}, and its weight of "
+            f"{self.weight:g}% means about {gap.stable * ratio:,.0f}"
+        )
+        text += f"; {self.abandoned:,.0f} hung until the client gave up" if self.abandoned else ""
+        level = Level.LASTING if is_proved and waited >= _LASTING_SECONDS else Level.CLEAR
+        return Sign(text, level, is_from_start=is_proved and not earlier.canary, is_unproved=not is_proved)
+
+    @property
+    def _has_stable_lost_share(self) -> bool:
+        before, now = self.lowest, self.present
+        if not before.stable or min(before.seconds, now.seconds, self.gap.seconds) < _LASTING_SECONDS:
+            return False
+        if_bypassed = before.stable / before.seconds * now.seconds
+        if_routed = before.stable / before.stable_seconds * now.stable_seconds
+        by_chance = _DEVIATIONS * math.sqrt(if_bypassed * (1 + now.seconds / before.seconds))
+        fits_weight = abs(now.stable - if_routed) < (if_bypassed - if_routed) / 2
+        return fits_weight and now.stable < if_bypassed - by_chance and not self.earlier.canary

@@ -1,0 +1,62 @@
+"""Strikes: when they count, how they are stored, and who hears of them."""
+
+import dataclasses
+
+import pytest
+
+from daemon.features.detection.policy import probation
+from daemon.features.detection.policy.detection import Comparison
+from daemon.features.detection.policy.harm import Sign
+from daemon.features.detection.policy.harm_run import Level
+from daemon.features.detection.policy.pods import PodHistory
+from daemon.features.detection.policy.verdict import Sources
+from daemon.features.notices.policy.revision_notices import build_difference_notice
+from daemon.kubernetes import verdict_fields
+from daemon.model.gate import CheckState
+from daemon.model.measurements import DetectionLimits
+from daemon.model.notice import ChannelStyle, Severity
+from daemon.model.revision import DETECTION_GATE, CheckRecord
+from daemon.model.verdict import CanaryVerdict, Strike, VerdictState
+from tests.support.builders import samples
+from tests.support.builders.revision_samples import gate_snapshot
+
+STRUCK = CanaryVerdict(VerdictState.SUSPECT, "403", is_struck=True, strikes=(Strike(samples.after(0), "403", 20),))
+
+
+@pytest.mark.parametrize(
+    ("seconds", "weight", "sign", "state", "strikes"),
+    [
+        pytest.param(1, 20, Sign("", Level.LASTING), "suspect", 1, id="the cut is on its way"),
+        pytest.param(9, 20, Sign("", Level.LASTING), "failing", 1, id="the cut has failed"),
+        pytest.param(65, 20, Sign("", Level.CLEAR, is_from_start=True), "failing", 1, id="at the return"),
+        pytest.param(200, 20, Sign("", Level.CLEAR), "suspect", 1, id="another burst"),
+        pytest.param(4000, 20, Sign("", Level.LASTING), "failing", 1, id="at the same weight"),
+        pytest.param(4000, 50, Sign("", Level.LASTING), "suspect", 2, id="expired"),
+    ],
+)
+def test_harm_after_a_strike(seconds, weight, sign, state, strikes):
+    sources = Sources(PodHistory(), Comparison(), other_signs=(sign,))
+    verdict = probation.decide(
+        STRUCK, sources, DetectionLimits(), probation.Moment(samples.after(seconds), 0, 1, weight)
+    )
+    assert (verdict.state, len(verdict.strikes)) == (state, strikes)
+
+
+def test_the_record_keeps_every_field():
+    flags = {one.name: True for one in dataclasses.fields(CanaryVerdict) if one.type is bool}
+    verdict = dataclasses.replace(STRUCK, different_seconds=7, suspected_seconds=9, **flags)
+    assert verdict_fields.read(verdict_fields.write(verdict)) == verdict
+
+
+@pytest.mark.parametrize(
+    ("verdict", "title"), [(STRUCK, "first strike"), (CanaryVerdict(VerdictState.HEALTHY, "slow", True), "continues")]
+)
+def test_a_strike_and_a_harmless_difference_reach_the_chat_and_page_nobody(verdict, title):
+    snapshot = gate_snapshot()
+    canary = dataclasses.replace(snapshot.canary, intended_changes=("/v1/*",))
+    check = CheckRecord(DETECTION_GATE, "requests", CheckState.UNDECIDED, "", snapshot.now, verdict)
+    record = dataclasses.replace(snapshot.record, checks=(check,))
+    summary = build_difference_notice(record, canary, ChannelStyle.CHAT, Severity.P1).summary
+    assert title in summary.title
+    assert [one.value for one in summary.facts] == ["/v1/*"]
+    assert build_difference_notice(record, canary, ChannelStyle.INCIDENT, Severity.P1) is None
