@@ -31,6 +31,9 @@ _GC_THRESHOLD_BETWEEN_TESTS, _GC_THRESHOLD_DURING_TEST = 10, 100
 _GC_THRESHOLD_YOUNG = 7000
 """With the default of 700 new objects, collections take about 5% of the CPU time."""
 
+# Imports and the collection create millions of objects, and hardly any garbage. This saves a fifth of the start.
+gc.set_threshold(1_000_000)
+
 _SLOW_TEST_TIMEOUT_SECONDS = 1500
 
 
@@ -41,7 +44,6 @@ def pytest_collection_modifyitems(items: list[pytest.Item]) -> None:
 
 
 def pytest_collection_finish() -> None:
-    gc.collect()
     gc.freeze()
     _, middle, _ = gc.get_threshold()
     gc.set_threshold(_GC_THRESHOLD_YOUNG, middle, _GC_THRESHOLD_DURING_TEST)

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import argparse
+import functools
 import re
 import shlex
 
@@ -17,6 +18,7 @@ PRINTED = re.compile(rf"\bpullback ([a-z][a-z-]+)( VALUE| [A-Z][A-Za-z.]+)?({OPT
 DOCUMENTED = re.compile(rf"(?:^ *|`)pullback ([a-z][a-z-]+)( (?![-#]){WORD})?({OPTIONS})", re.MULTILINE)
 
 
+@functools.cache
 def find_commands() -> list[str]:
     """Return all commands that have arguments."""
     printed = [

@@ -97,7 +97,10 @@ async def cluster(control_plane: ControlPlane | None, tmp_path: Path) -> AsyncIt
 
 @pytest.fixture
 async def namespace(cluster: Cluster) -> AsyncIterator[str]:
-    """A new namespace."""
+    """A new namespace. The embedded server ends with the test, so it needs no deletion."""
+    if cluster.emulator is not None:
+        yield cluster.emulator.create(_namespace_manifest())["metadata"]["name"]
+        return
     async with new_namespace(cluster) as name:
         yield name
 
@@ -110,11 +113,15 @@ def no_outage(cluster: Cluster, namespace: str) -> Iterator[None]:
         traffic_observer.assert_no_outage_by_pullback(cluster.emulator, namespace)
 
 
+def _namespace_manifest() -> dict[str, Any]:
+    return {"apiVersion": "v1", "kind": "Namespace", "metadata": {"name": f"test-{uuid.uuid4().hex[:10]}"}}
+
+
 @contextlib.asynccontextmanager
 async def new_namespace(cluster: Cluster) -> AsyncIterator[str]:
     """Create a namespace, and delete its objects at the end."""
-    name = f"test-{uuid.uuid4().hex[:10]}"
-    manifest = {"apiVersion": "v1", "kind": "Namespace", "metadata": {"name": name}}
+    manifest = _namespace_manifest()
+    name = manifest["metadata"]["name"]
     async with cluster.session() as session:
         async with session.post("/api/v1/namespaces", json=manifest) as response:
             assert response.status == 201, await response.text()
