@@ -50,6 +50,7 @@ from daemon.core.rollback.event_handlers import EventHandlers
 from daemon.core.rollback.return_guard import ReturnGuard
 from daemon.core.rollback.zero_proof import MetricCheck
 from daemon.features.gates import checks
+from daemon.features.history.comparison_task import ComparisonTask
 from daemon.features.history.revision_recorder import TimelineObserver
 from daemon.features.limit.task import LimitTask
 from daemon.features.notices import notifiers
@@ -257,12 +258,19 @@ class Daemon:
             canaries=self._canaries,
         )
 
+    def _build_comparison_tasks(self) -> tuple[LeaderTask, ...]:
+        if self._monitor is None:
+            return ()
+        updater = RevisionUpdater(store=self._view.store, revisions=KubernetesRevisionClient(self._background))
+        return (ComparisonTask(self._view.store, self._monitor.totals, updater, self._dependencies.clock),)
+
     def _build_leader_tasks(self) -> None:
         settings, dependencies, view, client = self._settings, self._dependencies, self._view, self._client
         release_tasks: tuple[LeaderTask, ...] = (
             build_stage_driver(settings, dependencies, view, client, self._gates, self._revision_recorder),
             build_finish_task(settings, dependencies, view, client, self._gates),
             *build_detection_tasks(settings, dependencies, view, client, self._monitor),
+            *self._build_comparison_tasks(),
             LimitTask(
                 live=build_live_reader(view, client),
                 store=view.store,
@@ -336,7 +344,7 @@ class Daemon:
             gates=self._gates,
             queries=self._dashboard.queries,
             health=self,
-            metrics=PrometheusExporter(self._metrics, self, self._describe_pods),
+            metrics=PrometheusExporter(self._metrics, self, self._describe_pods, self._queries.read_release),
             authenticators=authenticators,
             observer=self._observer,
             clock=self._dependencies.clock,

@@ -19,11 +19,14 @@ from daemon.model.canary import Canary, CanaryRef
 from daemon.model.decision import Decision, Reason, RollbackRequest, Verdict
 from daemon.model.gate import FlaggerWebhook, RejectedWebhook
 from daemon.model.gitops import WeightDrift
+from daemon.model.limit import TrafficLimit
 from daemon.model.measurements import MeasurementState, RequestFinding
 from daemon.model.revision import MissedAlert
 from daemon.model.rollback import Rollback, RollbackPhase, Timeline, Trigger
 from daemon.model.route import RouteStatus
 from daemon.model.steps import StepResult
+from daemon.model.verdict import CanaryVerdict
+from daemon.model.weights import FULL_PERCENT
 from daemon.protocols import Observer
 
 _ROLLBACK_BUCKETS = (0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10, 20, 30, 60, 90, 120)
@@ -237,6 +240,9 @@ GAUGES: Mapping[str, tuple[Sequence[str], str]] = {
         (*_CANARY, "state", "signals"),
         "1 for the state of the protection of a canary that is or should be protected.",
     ),
+    "pullback_canary_verdict": ((*_CANARY, "result"), "1 for the verdict on a canary under analysis."),
+    "pullback_canary_limit": ((*_CANARY, "cause"), "The highest weight that a canary under analysis may have now."),
+    "pullback_canary_strikes": (_CANARY, "Strikes of the revision under analysis."),
     "pullback_watch_age_seconds": (["kind"], "Seconds since a watch last received data."),
     "pullback_rollbacks_in_progress": ([], "Active rollbacks."),
     "pullback_notices_undelivered": (["channel"], "Rollbacks with messages that the channel has not accepted."),
@@ -292,10 +298,15 @@ class PrometheusExporter:
     """Renders all metrics in the Prometheus text format 0.0.4."""
 
     def __init__(
-        self, metrics: Metrics, source: GaugeSource, describe_pods: Callable[[Canary], Sequence[str]] | None = None
+        self,
+        metrics: Metrics,
+        source: GaugeSource,
+        describe_pods: Callable[[Canary], Sequence[str]] | None = None,
+        read_release: Callable[[Canary], tuple[CanaryVerdict, TrafficLimit]] | None = None,
     ) -> None:
         """``describe_pods`` returns the label values of ``pullback_canary_active`` that identify the pods."""
         self._describe_pods = describe_pods
+        self._read_release = read_release
         self._metrics = metrics
         self._source = source
 
@@ -303,14 +314,28 @@ class PrometheusExporter:
         counters = generate_latest(self._metrics.registry)
         weights, phases = _GaugeWriter("pullback_canary_weight"), _GaugeWriter("pullback_canary_phase")
         active = _GaugeWriter("pullback_canary_active")
+        verdicts, limits = _GaugeWriter("pullback_canary_verdict"), _GaugeWriter("pullback_canary_limit")
+        strikes = _GaugeWriter("pullback_canary_strikes")
         async for canary, weight in self._source.weights():
             weights.add(canary.ref.namespace, canary.ref.name, weight)
             phases.add(canary.ref.namespace, canary.ref.name, canary.phase.value or "None", 1)
             if self._describe_pods is not None:
                 pods = self._describe_pods(canary)
                 active.add(canary.workload_namespace, canary.ref.name, *pods, canary.is_under_analysis)
-        gauges = [weights, phases, active, *_build_gauges(await self._source.read_gauges())]
+            if self._read_release is not None and canary.is_under_analysis:
+                verdict, limit = self._read_release(canary)
+                verdicts.add(canary.ref.namespace, canary.ref.name, verdict.state.value, 1)
+                limits.add(canary.ref.namespace, canary.ref.name, *_describe_limit(limit, weight))
+                strikes.add(canary.ref.namespace, canary.ref.name, len(verdict.strikes))
+        gauges = [weights, phases, active, verdicts, limits, strikes, *_build_gauges(await self._source.read_gauges())]
         return add_old_metrics(counters + b"".join(gauge.render() for gauge in gauges))
+
+
+def _describe_limit(limit: TrafficLimit, weight: float) -> tuple[str, float]:
+    """A restriction without a weight of its own keeps the present one."""
+    if not limit.restrictions:
+        return "none", FULL_PERCENT
+    return limit.restrictions[0].cause.value, weight if limit.weight is None else limit.weight
 
 
 class _GaugeWriter(Collector):

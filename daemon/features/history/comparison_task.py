@@ -75,7 +75,9 @@ class ComparisonTask:
 
     def concerns(self, ref: CanaryRef) -> bool:
         canary = self._store.canary(ref)
-        return canary is not None and self._is_running(canary) and self._read_totals(canary) is not None
+        if canary is None or not any(one.requests for one in self._read_totals(canary) or ()):
+            return False
+        return self._is_running(canary)
 
     async def work(self, ref: CanaryRef, leadership: Leadership) -> float | None:
         if leadership is not self._leadership:

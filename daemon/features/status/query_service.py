@@ -24,6 +24,7 @@ from daemon.model.notice import DeliveryState
 from daemon.model.revision import CanaryRevision
 from daemon.model.rollback import Rollback, RollbackFilter
 from daemon.model.route import describe_shared_paths
+from daemon.model.verdict import CanaryVerdict, VerdictState
 from daemon.model.weights import FULL_PERCENT, is_same_weight
 from daemon.rollouts.controllers import controller_of
 
@@ -225,6 +226,12 @@ class QueryService:
                 if notice.channel in counts:  # a record can name a channel that was removed from the settings
                     counts[notice.channel] += 1
         return counts
+
+    def read_release(self, canary: Canary) -> tuple[CanaryVerdict, TrafficLimit]:
+        """The recorded verdict, so that all replicas report the same."""
+        record = self._context.record(canary)
+        verdict = record.detection.verdict if record and record.detection else CanaryVerdict(VerdictState.UNKNOWN)
+        return verdict, self._snapshots.limit(canary, self._states.get(canary.ref))
 
     async def list_protection(self) -> list[tuple[CanaryRef, str, str]]:
         """Returns canary, state and signals for each canary that is or should be protected."""

@@ -30,6 +30,7 @@ from daemon.model.decision import Reason, Verdict
 from daemon.model.gate import WebhookType
 from daemon.model.rollback import RollbackPhase, Trigger
 from daemon.model.steps import Step
+from daemon.model.verdict import VerdictState
 from daemon.options import Group, KindOptions, Regex, Seconds, SelectorOptions
 from daemon.parsing.patterns import Pattern
 from daemon.settings import PREFIX, Settings
@@ -339,6 +340,8 @@ def _fields(schema: Mapping[str, Any], prefix: str) -> Iterator[tuple[str, str, 
 _LABELS: Mapping[str, str] = {
     "workload": "the workload of the canary pods",
     "state": "`protected`, `not protected` or `unknown`",
+    "result": _code(VerdictState),
+    "cause": "`none`, or the most important [restriction](../explanation/traffic-limit.md)",
     "signals": "the signals that work: `requests`, `alerts`, both, or none",
     "stable_workload": "the workload of the stable pods",
     "canary_version": "the version label of the canary pods, else their image tag",

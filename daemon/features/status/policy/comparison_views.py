@@ -32,11 +32,11 @@ def _describe(answers: Answers) -> dict[str, Any]:
 
 
 def build_series(records: Iterable[CanaryRevision], span: ChartRange) -> dict[str, Any] | None:
-    """Each point sums up the periods that overlap the step before it. None if there is no point."""
+    """Each point sums up the periods that overlap the step after it. None if there is no point."""
     by_point: list[list[Period]] = [[] for _ in range(span.points)]
     for found in filter(None, map(read_comparison, records)):
         for period in found.course:
-            first, last = ((time - span.start) // span.step + 1 for time in (period.start, period.end - 1))
+            first, last = ((time - span.start) // span.step for time in (period.start, period.end - 1))
             for periods in by_point[max(0, first) : max(0, last + 1)]:
                 periods.append(period)
     if not any(by_point):

@@ -80,7 +80,7 @@ async def test_a_long_release_keeps_its_last_seconds_in_a_small_record_with_few_
         "/cart      canary    25         40 ms       25 with 404",
         "/cart      stable    100        40 ms       -",
     ]
-    start = int(samples.after(1798).timestamp())
+    start = int(samples.after(1796).timestamp())
     series = comparison_views.build_series([release.record], ChartRange(start, start + 10, 2))
     assert series["errors"]["canary"] == [0, 0, 1, 1, 1, None]
     assert series["requests"]["stable"] == [20, 20, 20, 20, 20, None]
