@@ -7,7 +7,7 @@ PYTEST := $(BIN)/python -m pytest
 # The tests start many Python processes. Without the bytecode, each of them compiles all modules.
 export PYTHONDONTWRITEBYTECODE :=
 
-.PHONY: help demo test _test-component _test-others test-quick test-e2e coverage test-slow test-real test-apiserver test-controllers test-cluster bench-cluster simulate fuzz lint types bench image generate ui docs lock clean
+.PHONY: help demo test _test-component _test-others _slow-waiting _slow-computing test-quick test-e2e coverage test-slow test-real test-apiserver test-controllers test-cluster bench-cluster simulate fuzz lint types bench image generate ui docs lock clean
 
 help:                   ## this list
 	@grep -hE '^[a-z-]+: .*##' $(MAKEFILE_LIST) | sed -E 's/: .*## /\t/' | expand -t 18
@@ -25,30 +25,48 @@ $(VENV)/installed $(VENV)/installed-demo: pyproject.toml | $(BIN)/python
 demo: $(VENV)/installed-demo  ## a rollback of a failing canary with real traffic
 	$(BIN)/pullback demo $(ARGS)
 
-QUICK := $(PYTEST) --dist worksteal -m 'not slow and not e2e and not real'
+QUICK := $(PYTEST) --dist worksteal -m 'not slow and not long and not e2e and not real'
 
-test: lint              ## lint, types, and the unit and component tests
+test: lint              ## lint, types, and the quick unit and component tests
 	$(MAKE) --no-print-directory -j3 types _test-component _test-others
 
+# In a new clone, each test process would otherwise compile the same modules at the same time.
+$(VENV)/compiled: $(VENV)/installed
+	-@$(PYTEST) --collect-only tests/component >/dev/null
+	@touch $@
+
 # Component tests wait for most of their time, so more processes than cores are faster.
-_test-component:
+_test-component: $(VENV)/compiled
 	$(QUICK) -n 6 tests/component $(ARGS)
 
 # The others only compute. They use the time that the component tests leave.
-_test-others:
+_test-others: $(VENV)/compiled
 	nice -n 15 $(QUICK) -n 2 --ignore tests/component $(ARGS)
 
-test-quick: $(VENV)/installed  ## unit and component tests in one run; ARGS selects some
+test-quick: $(VENV)/installed  ## the same tests in one run; ARGS selects some
 	$(QUICK) -n 6 $(ARGS)
 
 test-e2e: $(VENV)/installed  ## tests with real Envoy, Prometheus, Alertmanager and Chromium
 	$(PYTEST) tests/e2e -n 3 --dist loadfile $(ARGS)
 
 coverage: $(VENV)/installed  ## which lines the unit and component tests run
-	$(MAKE) test-quick ARGS='--cov --cov-report=term --cov-report=xml'
+	$(MAKE) test-quick ARGS='-m "not slow and not e2e and not real" --cov --cov-report=term --cov-report=xml'
 
-test-slow: $(VENV)/installed   ## long simulations, the CPU time of parsers, and tests that take 30 seconds or more
-	PULLBACK_KILLS=200 $(PYTEST) -m 'slow and not real' -n 2 --dist worksteal $(ARGS)
+WITHOUT ?= real
+SLOW := PULLBACK_KILLS=200 $(PYTEST) --dist worksteal
+WAITING := tests/e2e tests/component tests/unit/test_image.py
+# ARGS can select no test of one part.
+OR_NONE := || test $$? = 5
+
+test-slow: $(VENV)/installed   ## tests that are marked slow or listed in tests/long.txt; WITHOUT leaves out a marker
+	$(MAKE) --no-print-directory -j2 _slow-waiting _slow-computing
+
+_slow-waiting:
+	$(SLOW) -n 2 $(WAITING) -m 'slow and not real and not $(WITHOUT)' $(ARGS) $(OR_NONE)
+	$(SLOW) -n 6 tests/component -m 'long and not slow and not real' $(ARGS) $(OR_NONE)
+
+_slow-computing:
+	nice -n 19 env $(SLOW) -n 2 $(WAITING:%=--ignore %) -m '(slow or long) and not real and not $(WITHOUT)' $(ARGS) $(OR_NONE)
 
 WITH_API_SERVER := assets=$$($(BIN)/python -m tests.support.cluster.real_programs) && KUBEBUILDER_ASSETS=$$assets
 

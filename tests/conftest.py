@@ -6,6 +6,7 @@ import asyncio
 import gc
 import os
 from collections.abc import AsyncIterator
+from pathlib import Path
 
 import hypothesis
 import pytest
@@ -37,9 +38,14 @@ gc.set_threshold(1_000_000)
 _SLOW_TEST_TIMEOUT_SECONDS = 1500
 
 
+@pytest.hookimpl(tryfirst=True)
 def pytest_collection_modifyitems(items: list[pytest.Item]) -> None:
+    long = set(Path(__file__).with_name("long.txt").read_text("utf-8").splitlines())
     for item in items:
-        if item.get_closest_marker("slow"):
+        function = item.nodeid.removeprefix("tests/").partition("[")[0]
+        if function in long or function.partition("::")[0] in long:
+            item.add_marker(pytest.mark.long)
+        if item.get_closest_marker("slow") or item.get_closest_marker("long"):
             item.add_marker(pytest.mark.timeout(_SLOW_TEST_TIMEOUT_SECONDS))
 
 
