@@ -16,20 +16,22 @@ from typing import Any
 
 from playwright.async_api import Page
 
+from daemon.kubernetes.revision_client import read_revision
+from daemon.model.comparison import read_comparison
 from daemon.sandbox.demo.shop import NAME, NAMESPACE
-from daemon.sandbox.demo.stack import LoadProfile, start_stack
+from daemon.sandbox.demo.stack import LoadProfile, Stack, start_stack
 from daemon.sandbox.programs.packages import default_cache, find_alerting
 from tests.support.servers import browser
 from tests.support.servers.external_services import CHECKOUT
 
 ERROR_SHARE = 0.2
-HEALTHY_SECONDS, AFTER_SECONDS = 20.0, 4.0
+HEALTHY_SECONDS, AFTER_SECONDS = 20.0, 1.0
 """Before the first error, and after the end of the rollback."""
 FRAME_SECONDS, SHOWN_MILLISECONDS = 1.0, 450
 """The animation is faster than the rollback."""
-FIRST_FRAME = 11
-"""The frames before it show a canary without news."""
+HEALTHY_FRAMES = 2
 WIDTH, HEIGHT = 1100, 900
+ANIMATION_HEIGHT = 660
 COLOURS = 64
 
 
@@ -45,23 +47,30 @@ async def record(folder: Path) -> None:
             address = stack.daemon_url.replace("://", f"://pullback:{stack.token}@")
             await page.goto(f"{address}/#/canaries/{NAMESPACE}/{NAME}")
             frames: list[bytes] = []
-            filming = asyncio.create_task(film(page, frames))
             await asyncio.sleep(HEALTHY_SECONDS)
+            filming = asyncio.create_task(film(page, frames))
+            await asyncio.sleep(HEALTHY_FRAMES * FRAME_SECONDS)
             await stack.break_canary(ERROR_SHARE)
-            await stack.until(lambda: stack.status().get("phase") == "Completed", "the rollback", within=60)
+            await stack.until(lambda: has_last_counts(stack), "the rollback", within=60)
             await asyncio.sleep(AFTER_SECONDS)
             filming.cancel()
             await asyncio.gather(filming, return_exceptions=True)
-            save_animation(frames[FIRST_FRAME:], folder / "rollback.gif")
+            save_animation(frames, folder / "rollback.gif")
+            await stack.until(lambda: stack.status().get("phase") == "Completed", "its end", within=60)
             await page.screenshot(path=folder / "canary.png")
             await page.get_by_role("link", name="Show the rollback").click()
             await page.get_by_text("Where the time went").wait_for()
             await page.screenshot(path=folder / "rollback.png")
 
 
+def has_last_counts(stack: Stack) -> bool:
+    records = map(read_revision, stack.api.list("canaryrevisions.pullback.dev", NAMESPACE))
+    return any(one.final for one in filter(None, map(read_comparison, records)))
+
+
 async def film(page: Page, frames: list[bytes]) -> None:
     while True:
-        frames.append(await page.screenshot())
+        frames.append(await page.screenshot(clip={"x": 0, "y": 0, "width": WIDTH, "height": ANIMATION_HEIGHT}))
         await asyncio.sleep(FRAME_SECONDS)
 
 
@@ -71,7 +80,7 @@ def save_animation(frames: list[bytes], path: Path) -> None:
     # One palette for all frames, so that only what changes is stored.
     palette = pictures[-1].quantize(COLOURS)
     first, *others = [one.quantize(COLOURS, palette=palette, dither=0) for one in pictures]
-    durations = [SHOWN_MILLISECONDS] * len(others) + [5000]
+    durations = [SHOWN_MILLISECONDS] * len(others) + [2500]
     first.save(path, save_all=True, append_images=others, duration=durations, loop=0, optimize=True)
 
 
