@@ -92,10 +92,10 @@ def find_unused_gateways(
 def _plan_annotations(client: KubernetesClient, canary: Canary) -> list[Change]:
     if not _protection.is_expected(canary):
         return []
-    canaries, names = (
-        KubernetesCanaryClient(client, {canary.ref: canary}.get),
-        (annotations.DETECTION, annotations.PROTECTION, *([annotations.HOLD] if canary.hold else [])),
-    )
+    canaries = KubernetesCanaryClient(client, {canary.ref: canary}.get)
+    names = [annotations.DETECTION, annotations.PROTECTION, *([annotations.HOLD] if canary.hold else [])]
+    if canary.object_kind.kind == CANARIES.kind:  # the daemon needs that of a Rollout to let it continue
+        names.append(annotations.HELD_AT)
     subject = f"{canary.object_kind.kind} {canary.ref}"
     return [Change(
         f"{subject}: switch the detection back to detection.mode",
