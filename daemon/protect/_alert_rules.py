@@ -10,7 +10,7 @@ import yarl
 from daemon import errors
 from daemon.clients import request_series
 from daemon.core.cluster.store import Store
-from daemon.features.detection.gateway_reader import find_namesake, separate_services
+from daemon.features.detection.gateway_reader import separate_services
 from daemon.kubernetes.status_fields import read_list
 from daemon.model.measurements import MeasuredPod
 from daemon.model.resources import PODS, SERVICES
@@ -103,8 +103,7 @@ class RulePlanner:
                 self.subject.warnings.append(f"with enforcedNamespaceLabel, alert rules cannot read {gateway}")
                 continue
             series = GatewaySeries(scraping.METRICS[gateway.pod.program], new, old, (gateway.entry.namespace,))
-            if series.metric is gateway_series.TRAEFIK and (namesake := find_namesake(self.store, self.canary)):
-                self.subject.warnings.append(namesake)
+            if series.metric is gateway_series.TRAEFIK and self.subject.namesake:
                 continue
             if not await scraping.tells_versions_apart(self.prometheus, gateway, old):
                 continue

@@ -6,7 +6,7 @@ from collections.abc import Sequence
 from daemon import errors
 from daemon.core.cluster.store import Store
 from daemon.features.detection.clients.pod_client import KubernetesPodClient
-from daemon.features.detection.gateway_reader import separate_services
+from daemon.features.detection.gateway_reader import find_namesake, separate_services
 from daemon.kubernetes._gitops import find_field_owner
 from daemon.kubernetes.canary_client import KubernetesCanaryClient
 from daemon.model import annotations
@@ -15,6 +15,7 @@ from daemon.model.measurements import MeasuredPod
 from daemon.model.resources import CANARIES, ROLLOUTS
 from daemon.protect import webhooks
 from daemon.protect.changes import Change, MissingError
+from daemon.protect.gateways.programs import Program
 from daemon.protect.gateways.route_parents import find_routes
 from daemon.protect.gateways.search import Gateway, GatewaySearch
 from daemon.protect.installation import Installation
@@ -51,6 +52,8 @@ class CanaryPlan:
     """What Prometheus does not scrape yet."""
     signals: tuple[str, ...] = ()
     detail: str = ""
+    namesake: str = ""
+    """Why the counters of its Traefik do not count."""
 
     @property
     def canaries(self) -> KubernetesCanaryClient:
@@ -123,6 +126,9 @@ class CanaryPlan:
                 self.gateways = await search.find(find_routes(store, canary), installation.gateways_by_hand)
         except errors.ExternalError as error:
             search.problems.append(f"the search for its gateway has failed: {error}")
+        if any(one.pod.program is Program.TRAEFIK for one in self.gateways):
+            self.namesake = find_namesake(store, canary)
+            self.warnings += filter(None, [self.namesake])
         is_in_mesh = any(pod.has_sidecar for pod in self.pods)
         self.warnings += search.problems if self.gateways or is_in_mesh else [*search.problems, _UNSEEN]
 
