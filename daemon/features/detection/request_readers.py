@@ -157,7 +157,8 @@ class PodReader:
             self._gateways.subsets = find_subsets(
                 canary, (store.workload(canary), store.stable_workload(canary)), routes
             )
-        if self.list_seconds < math.inf:
+        # A store that was written for an earlier version knows only the canary's own objects.
+        if self.list_seconds < math.inf and hasattr(store, "routes_to"):
             self._follow_neighbours(store, canary)
 
     def _follow_neighbours(self, store: Store, canary: Canary) -> None:
