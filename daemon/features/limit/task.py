@@ -181,7 +181,8 @@ class LimitTask:
         if patches:
             strictest = next(one for one in plan.limit.restrictions if one.max_weight in {None, weight})
             key = ENFORCED_STAGE if strictest.cause is Cause.STAGE else f"set back to {weight:g}"
-            text = f"{before or 0:g}% was set back to {weight:g}%: {strictest.detail}"
+            subject = "the canary is " if strictest.cause in {Cause.PERSON, Cause.ALERT} else ""
+            text = f"{before or 0:g}% was set back to {weight:g}%: {subject}{strictest.detail}"
             self._record(canary, EntryKind.ACTION, key, text)
 
     async def _close_rules(self, canary: Canary, limit: TrafficLimit) -> None:
