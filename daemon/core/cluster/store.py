@@ -278,6 +278,8 @@ class Store(ClusterCache):
         stable = self.stable_workload(canary)
         if stable is None or not stable.ready_replicas or canary.has_controller or canary.is_by_replicas:
             return stable
+        if not (canary.subset_label_names or self.services(stable.namespace)):
+            return stable
         state = self._follow(canary, self.own_routes(canary))
         if is_stable_empty(state) or lacks_stable_port(state, self.services(stable.namespace)):
             return dataclasses.replace(stable, ready_replicas=0, is_outside_subset=True)
