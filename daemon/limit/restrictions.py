@@ -5,7 +5,7 @@ import datetime
 import functools
 from collections.abc import Iterator
 
-from daemon.model.canary import Canary, Workload
+from daemon.model.canary import Canary, CanaryPhase, Workload
 from daemon.model.gate import ACCEPTANCE_GATES, CheckState, GateProfile, WebhookType
 from daemon.model.limit import Cause, Restriction
 from daemon.model.revision import DETECTION_GATE, CanaryRevision
@@ -38,7 +38,7 @@ class LimitFacts:
 
 
 def state_all(facts: LimitFacts) -> Iterator[Restriction]:
-    for state in (_of_rollback, _of_person, _of_alerts, _of_hold, _of_checks, _of_stage):
+    for state in (_of_rollback, _of_person, _of_alerts, _of_hold, _of_checks, _of_stage, _of_promotion):
         yield from state(facts)
 
 
@@ -143,3 +143,11 @@ def _of_stage(facts: LimitFacts) -> Iterator[Restriction]:
         yield Restriction(
             Cause.STAGE, canary.release, detail, "when its gate opens", canary.reached_stage, closes_gates=False
         )
+
+
+def _of_promotion(facts: LimitFacts) -> Iterator[Restriction]:
+    """Flagger leaves the opt-in rules of other route objects as they are. They would then lead to no pods."""
+    canary = facts.canary
+    if canary.phase is CanaryPhase.FINALISING and canary.webhook_types:
+        detail, ends = "stable runs this version", "with the next revision"
+        yield Restriction(Cause.PROMOTED, canary.release, detail, ends, closes_opt_in=True, closes_gates=False)

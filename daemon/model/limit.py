@@ -24,6 +24,8 @@ class Cause(enum.StrEnum):
     PENDING_CHECK = "pending-check"
     STAGE = "stage"
     """The profile enforces the stages of the stage driver."""
+    PROMOTED = "promoted"
+    """Flagger is about to remove the canary's pods."""
 
 
 PROMOTED_WHILE_HELD = "promoted-while-held"

@@ -112,6 +112,8 @@ def _describe_unfinished(canary: Canary, store: Store) -> Iterator[str]:
             yield f"{ref}: a rollback is active; wait, or run `pullback release {ref.name} -n {ref.namespace}`"
         elif is_paused or record.needs_route_restore:
             yield f"{ref}: Pullback restores the routes and autoscalers of {record.name} at the next release"
+    if any(one.closed_rules for one in store.revisions(ref)):
+        yield f"{ref}: its opt-in rules lead to stable; Pullback restores them at the next release"
     if canary.analysis_skipped is not None:
         yield f"{ref}: a revert is in progress; wait for its end"
     if not canary.has_gates and (canary.paused or canary.active_alert_pauses):

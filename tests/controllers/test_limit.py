@@ -6,7 +6,7 @@ import pytest
 
 from daemon.protect import webhooks
 from daemon.server.authentication import webhook_password
-from tests.controllers.drivers import ANALYSED_STEPS, ROLLOUT, ROUTE, Argo, Flagger, template, virtual_service
+from tests.controllers.drivers import ANALYSED_STEPS, CANARY, ROLLOUT, ROUTE, Argo, Flagger, template, virtual_service
 from tests.controllers.real_release import NAME
 from tests.support.cluster.daemon_runner import WEBHOOK_SECRET
 from tests.support.cluster.scripted_verdicts import HEALTHY, STRUCK, SUSPECT, ScriptedVerdicts
@@ -203,3 +203,18 @@ async def test_a_hold_stops_flagger_after_a_person_has_skipped_the_soak_times(st
     await release.driver.promote(release)
 
     await assert_stays(release, 25)
+
+
+async def test_employees_get_stable_between_two_releases_of_flagger(start):
+    release = await start(Flagger())
+    await release.deploy("v2")
+    rules = [{"match": [{"headers": {"staff": {"exact": "yes"}}}], "route": [{"destination": {"host": CANARY}}]}]
+    await release.create("VirtualService", "staff", {"hosts": ["staff.example"], "http": rules})
+
+    def leads_to_canary():
+        return CANARY in str(release.objects["VirtualService/staff"]["spec"])
+
+    await release.promote("v2")
+    assert not leads_to_canary()
+    await release.patch(release.driver.scaled, spec={"template": template("v3")})
+    await release.until(leads_to_canary)

@@ -70,6 +70,6 @@ def find_expired_revisions(
         for index, record in enumerate(newest_first[1:], start=1):
             age = now - (record.started_at or record.created_at)
             is_old = index >= retention.max_records or age > retention.max_age
-            if is_old and record.is_ended and record not in promoted:
+            if is_old and record.is_ended and record not in promoted and not record.closed_rules:
                 expired.append(record)
     return tuple(sorted(expired, key=lambda one: (one.created_at, one.namespace, one.name)))

@@ -9,7 +9,7 @@ import pytest
 from daemon.features.gates.policy import gate_rules
 from daemon.limit.restrictions import LimitFacts
 from daemon.limit.traffic_limit import find_limit
-from daemon.model.canary import AlertPause, Controller
+from daemon.model.canary import AlertPause, CanaryPhase, Controller
 from daemon.model.decision import GateSnapshot, Reason
 from daemon.model.gate import CheckState, GateProfile
 from daemon.model.hold import Hold
@@ -52,6 +52,7 @@ STATED = {
     Cause.FAILED_CHECK: {"profile": CHECKED, "record": revision_samples.record(checks=(FAILED,))},
     Cause.PENDING_CHECK: {"profile": CHECKED, "weight": 0, "is_new_version": True},
     Cause.STAGE: {"profile": GateProfile(enforce=True)},
+    Cause.PROMOTED: {"phase": CanaryPhase.FINALISING, "webhook_types": frozenset({"confirm-promotion"}), "weight": 0},
 }
 # At 30%: the highest weight under each controller, whether the gates close, and the step of the Rollout.
 EXPECTED = {
@@ -66,6 +67,7 @@ EXPECTED = {
     Cause.FAILED_CHECK: ((30, 30, 20, 20), False, None),
     Cause.PENDING_CHECK: ((None, None, None, None), False, None),
     Cause.STAGE: ((None, None, None, 25), False, None),
+    Cause.PROMOTED: ((None, None, None, None), False, None),
 }
 each_case = pytest.mark.parametrize(("cause", "controller"), [(one, name) for one in Cause for name in CONTROLLERS])
 
@@ -96,7 +98,7 @@ def test_each_restriction_holds_under_each_controller(cause, controller):
         assert (enforcement.step and enforcement.step.index) == step
     else:
         assert enforcement.lower_to == (None if weight == 30 else weight)
-        assert limit.closes_opt_in is (weight == 0 or cause is Cause.PENDING_CHECK)
+        assert limit.closes_opt_in is (weight == 0 or cause in {Cause.PENDING_CHECK, Cause.PROMOTED})
 
 
 @each_case

@@ -162,3 +162,7 @@ def test_needed_revisions_are_always_kept(records_data: list[tuple[int, Revision
     needed = {one.name for one in (*newest_first[:1], *promoted[:2])}
     assert not deleted & (needed | {one.name for one in records if not one.is_ended})
     assert deleted >= {one.name for one in newest_first[index:] if one.is_ended} - needed
+
+
+def test_a_revision_stays_until_its_closed_rules_are_restored():
+    assert expired([revision("a", 0, closed_rules=("a rule",)), revision("b", DAY)], 100 * DAY) == []
