@@ -2,6 +2,7 @@
 
 from daemon.core.rollback.policy import _succession, active_rollback
 from daemon.core.rollback.policy.active_rollback import ActiveRollback, State
+from daemon.core.rollback.policy.application_alerts import is_page_after_promotion
 from daemon.core.rollback.reconcile_state import ReconcileState
 from daemon.model.canary import Canary
 from daemon.model.decision import CanarySnapshot, RollbackRequest
@@ -40,6 +41,7 @@ def _adopt_record(state: ReconcileState, observed: CanarySnapshot) -> None:
     record = min(open_records, key=lambda one: (one.dry_run, one not in current))
     # Alerts and failures were evaluated before their record was written. The record of a person was not.
     evaluated = record.trigger in {Trigger.ALERT, Trigger.CONTROLLER, Trigger.RETURN}
+    evaluated |= record.trigger is Trigger.DETECTION and is_page_after_promotion(record)
     has_started = evaluated or record.timeline.started_at is not None
     reached = State.HOLDING if record.timeline.zeroed_at else State.ZEROING if has_started else State.REQUESTED
     is_escalated = record.timeline.escalated_at is not None

@@ -245,9 +245,9 @@ def _find_keys(services: frozenset[Service], routes: Sequence[Route], *, with_tr
     return {*services, *(("", name) for name in names)}
 
 
-def find_namesake(store: Store, canary: Canary) -> str:
+def find_namesake(store: Store, canary: Canary, *further: Service) -> str:
     """Says which Service of another namespace has the same name at Traefik as one of this canary. Empty if none has."""
-    for own in sorted(service for version in separate_services(canary) or () for service in version):
+    for own in sorted(service for version in (*(separate_services(canary) or ()), further) for service in version):
         words = _name_traefik_service(*own).split("-")
         for place in range(1, len(words)):
             namespace, name = "-".join(words[:place]), "-".join(words[place:])

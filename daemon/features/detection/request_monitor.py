@@ -18,6 +18,7 @@ from daemon.core.cluster.store import Store
 from daemon.core.rollback.policy.application_alerts import is_page_after_promotion
 from daemon.core.rollback.reconcile_state import ReconcileStates
 from daemon.core.rollback.snapshot import SnapshotBuilder
+from daemon.features.detection.bake_monitor import BakeMonitor
 from daemon.features.detection.clients.endpoint_names import limit_endpoints
 from daemon.features.detection.policy import detection, probation, read_cost
 from daemon.features.detection.policy._sampling import Candidate, CpuBudget, choose_canaries
@@ -40,7 +41,7 @@ from daemon.model.measurements import (
 )
 from daemon.model.verdict import CanaryVerdict, VerdictState, can_hold, write_verdict
 
-_FIND_CANARIES_SECONDS = 1.0
+_FIND_CANARIES_SECONDS, _FOLLOW_SECONDS = 1.0, 3.0
 _MANY_CANARIES = 1_000
 """With more canaries under analysis, the loops over all of them run less often. They would need more CPU time than the
 measurements."""
@@ -156,7 +157,7 @@ class RequestMonitor:
         has used. With ``holds_weight``, a suspicion closes the gates of every canary. Otherwise, it closes those
         of canaries with the annotation ``pullback.dev/detection``, except in a ``dry_run``. Without ``pods``,
         ``pod_states`` lists the pods for their readiness and crashes. ``profiles`` replace ``limits`` and
-        ``holds_weight``. Strikes are stored with their time, so there are none without a ``clock``."""
+        ``holds_weight``. Strikes are stored with their time, so they and the bake need a ``clock``."""
         self._clock = clock
         self._ended: dict[CanaryRef, _Measured] = {}
         self._pod_states = pod_states
@@ -177,6 +178,15 @@ class RequestMonitor:
         self._measured: dict[CanaryRef, _Measured] = {}
         self._asked_at: dict[CanaryRef, float] = {}
         self._reads = 0
+        self.bake = BakeMonitor(
+            store=store,
+            snapshots=snapshots,
+            pods=pods,
+            metrics=metrics,
+            gateways=gateways,
+            observer=observer,
+            limits=self.limits,
+        )
 
     # -- what is known
 
@@ -272,6 +282,9 @@ class RequestMonitor:
                 async with asyncio.TaskGroup() as group:
                     group.create_task(self._find_canaries())
                     group.create_task(self._measure_all())
+                    if self._clock is not None:
+                        group.create_task(self._follow_promotions())
+                        group.create_task(self.bake.run())
                     if self._gateways is not None:
                         group.create_task(self._find_gateways(self._gateways))
                         group.create_task(self._read_gateways(self._gateways))
@@ -294,10 +307,22 @@ class RequestMonitor:
             before, cpu_before = now, cpu
             self._start_measurements(now)
 
+    async def _follow_promotions(self) -> None:
+        while True:
+            await self._burst.wait()
+            async for canary in iterate_in_slices(self._store.canaries() if self._leader.is_leading else ()):
+                if not self.acts_on(canary):
+                    continue
+                if (measured := self._measured.get(canary.ref)) is not None and measured.release == canary.release:
+                    self.bake.follow(canary, measured.totals[1], is_fix=measured.is_fix)
+                else:
+                    self.bake.follow(canary)
+            await asyncio.sleep(_FOLLOW_SECONDS * self._slowdown)
+
     async def _find_gateways(self, gateways: GatewayReader) -> None:
         while True:
             pause = _FIND_CANARIES_SECONDS
-            if self._measured and gateways.is_list_due:
+            if (self._measured or not self.bake.is_idle) and gateways.is_list_due:
                 try:
                     await gateways.find()
                 except errors.ExternalError as error:
@@ -309,12 +334,14 @@ class RequestMonitor:
         cost = read_cost.ReadCost()
         while True:
             cpu = self._cpu_time()
-            if self._measured:
+            if self._measured or not self.bake.is_idle:
                 await gateways.read()
                 cost = cost.add(self._cpu_time() - cpu)
             else:
                 gateways.forget()
-            only_reports = self._measured and not any(one.decides for one in self._measured.values())
+            only_reports = (self._measured or not self.bake.is_idle) and not any(
+                one.decides for one in self._measured.values()
+            )
             least = _REPORTING_GATEWAYS_SECONDS if only_reports else 0.0
             # At most half of the CPU share. The cheapest read includes the least work of other tasks.
             await asyncio.sleep(max(least, self._timing.interval, 2 * cost.seconds / self._timing.cpu_share))
@@ -512,6 +539,7 @@ class RequestMonitor:
             problem=reader.problem(),
             is_silent=reader.has_lost_canary or bool(new.unreadable and old.counters and not new.counters),
             is_fix=measured.is_fix,
+            other_signs=tuple(self.bake.signs(canary)),
             inherited=measured.inherited[0] if now < measured.inherited[1] else "",
         )
         moment = probation.Moment(

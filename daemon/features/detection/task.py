@@ -1,16 +1,21 @@
-"""Starts a rollback if requests of the canary fail or are slow more often than those of stable."""
+"""Starts a rollback if requests of the canary fail or are slow more often than those of stable.
+
+After a promotion, the same record moves no traffic. It pages a person, or starts the revert.
+"""
 
 from daemon import protocols
 from daemon.compat import _old_calls
 from daemon.core.cluster.store import Store
 from daemon.core.leader.election import Leadership
 from daemon.core.rollback.policy import rollback_plan
+from daemon.core.rollback.policy.application_alerts import is_page_after_promotion
 from daemon.core.rollback.reconcile_state import ReconcileStates
 from daemon.core.rollback.rollback_start import start_rollback
 from daemon.features.detection.request_monitor import RequestMonitor
 from daemon.model.canary import Canary, CanaryRef
 from daemon.model.decision import Reason
 from daemon.model.measurements import RequestFinding
+from daemon.model.revision import newest
 from daemon.model.rollback import NewRollback, Trigger
 
 REQUESTED_BY = "pullback detection"
@@ -53,13 +58,14 @@ class DetectionTask:
             return None
         leadership.check()
         now = self._clock.now()
+        reason = Reason.ALERT_AFTER_PROMOTION if self._is_baking(canary) else Reason.CANARY_IS_WORSE
         record = NewRollback(
             namespace=ref.namespace,
             name=rollback_plan.next_record_name(canary, self._store.records(ref), dry_run=self._dry_run),
             canary=ref,
             revision=canary.revision,
             trigger=Trigger.DETECTION,
-            reason=f"{Reason.CANARY_IS_WORSE}: {finding.text}",
+            reason=f"{reason}: {finding.text}",
             requested_by=REQUESTED_BY,
             alert=None,
             dry_run=self._dry_run,
@@ -71,13 +77,28 @@ class DetectionTask:
         await start_rollback(record, self._rollback_client, self._store, self._states)
         return None
 
+    def _is_baking(self, canary: Canary) -> bool:
+        return not canary.is_under_analysis and self._monitor.bake.is_baking(canary)
+
+    def _due_after_analysis(self, canary: Canary) -> RequestFinding | None:
+        """People hear of it once during the promotion, and once in the bake."""
+        if (finding := self._monitor.bake.finding(canary)) is None:
+            return None
+        record = newest(one for one in self._store.revisions(canary.ref) if one.revision == canary.revision)
+        since = record.started_at if record is not None else None
+        own = (one for one in self._store.records(canary.ref) if one.revision == canary.revision and not one.is_drill)
+        recent = [one for one in own if since is None or one.started_at >= since]
+        is_reported = any(not one.is_finished or one.released_by or is_page_after_promotion(one) for one in recent)
+        return None if is_reported or (recent and not self._is_baking(canary)) else finding
+
     def _due(self, canary: Canary) -> RequestFinding | None:
         """The finding, unless it has already led to a rollback or a dry run of this revision.
 
         If a person releases a rollback of a finding, later findings about the same revision do not act.
         """
-        finding = self._monitor.finding(canary)
-        if finding is None or not canary.is_under_analysis:
+        if not canary.is_under_analysis:
+            return self._due_after_analysis(canary)
+        if (finding := self._monitor.finding(canary)) is None:
             return None
         if not (self._acts_on_all or canary.detection_acts or self._monitor.profile(canary).acts):
             return None

@@ -254,4 +254,5 @@ def _is_alert_after_promotion(record: Rollback, canary: Canary) -> bool:
     if record.dry_run or record.is_drill or record.revision != canary.revision or canary.analysis_started_at is None:
         return False
     after = record.started_at >= canary.analysis_started_at
-    return after and record.trigger is Trigger.ALERT and record.reason.startswith(Reason.ALERT_AFTER_PROMOTION)
+    is_automatic = record.trigger in {Trigger.ALERT, Trigger.DETECTION}
+    return after and is_automatic and record.reason.startswith(Reason.ALERT_AFTER_PROMOTION)

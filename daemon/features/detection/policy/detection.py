@@ -52,7 +52,7 @@ _MORE_REJECTED, _SIGNIFICANT = 0.1, 12.0
 """Clients cause most rejections, so only a large difference is reported."""
 _FEW_REQUESTS, _MANY_REQUESTS, _NOTABLE = 300, 3000, 2.0
 """Below the first number, any excess of failures delays the promotion. Below the second, this likelihood does."""
-_GOES_ON = 0.1
+_GOES_ON, _TROUBLE = 0.1, 0.02
 _MIN_TIMED = 0.25
 """The part of the requests that must be in the histogram. Envoy adds them only every 5 seconds."""
 _MIN_EXPECTED = 50
@@ -365,6 +365,14 @@ def find_lasting_difference(comparison: Comparison, limits: DetectionLimits) -> 
 def find_suspicion(comparison: Comparison, limits: DetectionLimits) -> str:
     """Why the weight should not rise now. Empty if there is no reason."""
     return next((one.text for one in find_signs(comparison, limits)), "")
+
+
+def has_stable_trouble(comparison: Comparison) -> bool:
+    """Whether the pods of stable have recently failed, or been slow."""
+    watches = comparison.harms.total.watches
+    peak = max((watches[one].peak.rate for one in (Harm.FAILED, Harm.SLOW) if one in watches), default=0.0)
+    stable = comparison.loads[1]
+    return peak > _TROUBLE or stable.failed > _TROUBLE * stable.requests or stable.error_share > _FAILS_FAR_MORE
 
 
 def needs_more_requests(comparison: Comparison, limits: DetectionLimits) -> bool:

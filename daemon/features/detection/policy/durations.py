@@ -30,7 +30,7 @@ def count_slow_answers(counters: RequestCounters, usual_seconds: float, *, at_mo
             fast, fast_seconds = count, fast_seconds + (count - fast) * bound
     possible = max(0.0, timed - fast)
     if at_most:
-        return timed, min(possible, counters.duration // limit) if counters.duration else possible
+        return timed, min(possible, counters.duration / limit) if counters.duration else possible
     if counters.duration - fast_seconds >= possible * limit:
         return timed, possible
     return timed, max(0.0, timed - next((count for bound, count in buckets if bound >= limit), timed))

@@ -3,7 +3,7 @@
 import dataclasses
 import math
 import re
-from collections.abc import Iterator, Mapping
+from collections.abc import Callable, Iterator, Mapping
 from typing import NamedTuple
 
 from daemon.features.detection.policy.durations import count_slow_answers
@@ -100,6 +100,7 @@ class _Scope:
         all_stable, watches = self.stable.add(_narrow(stable)), {}
         usual = all_stable.duration / (all_stable.requests or math.inf)
         new, old = _tally(canary, usual, is_stable=False), _tally(stable, usual, is_stable=True)
+        new[Harm.SLOW] = new[Harm.SLOW][0], min(new[Harm.SLOW][1], context.most_slow)
         for harm, rule in rules.items():
             if harm in self.watches or new[harm][1] or old[harm][1]:
                 watch = self.watches.get(harm) or Watch((self.canary.requests, 0.0), (self.stable.requests, 0.0))
@@ -141,8 +142,9 @@ class Harms:
         if has_unmatched := self.has_unmatched or unmatched[0].requests > 0:
             for name in [name for name, one in known.items() if name not in new and one.is_missing]:
                 new[name], old[name] = unmatched[0], old.get(name, _NO_REQUESTS).add(unmatched[1])
+        most_slow = math.floor(count_slow_answers(canary, 0.0, at_most=True)[1]) if canary.duration else math.inf
         # All endpoints share one probability of a false alarm.
-        shared = context._replace(needed=context.needed + math.log(len(known) or 1))
+        shared = context._replace(needed=context.needed + math.log(len(known) or 1), most_slow=most_slow)
         for name in new | old:
             served, baseline = _widen(new.get(name, _NO_REQUESTS)), _widen(old.get(name, _NO_REQUESTS))
             is_real = served.failed or count_refused(baseline) < baseline.requests
@@ -152,7 +154,13 @@ class Harms:
                 known[name] = known.get(name, _Scope()).add(served, baseline, rules, shared)
         return Harms(self.total.add(canary, stable, rules, context), known, has_unmatched)
 
-    def find(self, now: float, limits: DetectionLimits, application: "Harms") -> Iterator[Sign]:
+    def find(
+        self,
+        now: float,
+        limits: DetectionLimits,
+        application: "Harms",
+        describe: Callable[[Counts, str], str] = describe_counts,
+    ) -> Iterator[Sign]:
         """``application`` is the source that knows the endpoints."""
         for name, scope in ((_ALL, self.total), *self.endpoints.items()):
             for harm, watch in scope.watches.items():
@@ -164,7 +172,7 @@ class Harms:
                 if not name and (watch.level < Level.CLEAR or application.excuses(harm, run, limits)):
                     continue
                 counts = Counts(*(round(number) for number in (*run.canary, *run.stable)))
-                text = describe_counts(counts, f"to {name} {harm}" if name else harm)
+                text = describe(counts, f"to {name} {harm}" if name else harm)
                 text += _describe_status(scope, harm) + ("" if name else application.describe_endpoint(harm, counts))
                 yield Sign(text, watch.level, harm is Harm.SLOW, run.is_from_start)
 

@@ -88,7 +88,8 @@ class Run:
 
     def is_refuted(self, rule: Rule) -> bool:
         usual_gap = (self.canary[0] - self.answers) / self.canary[1]
-        is_over = self.answers >= max(_MIN_REFUTING, _REFUTING_GAPS * usual_gap)
+        patience = 1 if rule.has_retries else 2  # separate clusters of retries must not join
+        is_over = self.answers >= patience * max(_MIN_REFUTING, _REFUTING_GAPS * usual_gap)
         return is_over or rate(self.canary) < max(rule.least, rate(self.stable)) + _MIN_EXCESS
 
 
@@ -101,6 +102,8 @@ class Context(NamedTuple):
     cluster: float
     needed: float
     is_after_strike: bool = False
+    most_slow: float = math.inf
+    """An endpoint has only a mean duration, which one long request raises. This limit is from the histogram."""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
@@ -160,7 +163,8 @@ class Watch:
         # The release can end before the next request to an endpoint that has never worked.
         has_never_worked = self.canary[0] == self.canary[1] and not self.stable[1]
         is_unusual = _compare_exactly(without_retries, max(_USUAL_RATE, allowed)) >= _SUSPECTED
-        return Level.SUSPECTED if has_never_worked or (is_unusual and rate(seen) > rule.least) else None
+        is_enough = rule.has_retries or attempts >= _MIN_ATTEMPTS
+        return Level.SUSPECTED if has_never_worked or (is_unusual and is_enough and rate(seen) > rule.least) else None
 
     def _allowed_rate(self, run: Run, rule: Rule) -> float:
         usual = max(rate(run.stable), rate(self.stable))

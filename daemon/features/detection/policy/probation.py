@@ -106,7 +106,8 @@ def _bound_holds(
     moment: Moment,
 ) -> CanaryVerdict:
     if by_pods is not None and by_pods.state is VerdictState.SUSPECT and not by_pods.has_no_ready_pod:
-        by_pods, signs = None, [Sign(by_pods.evidence, Level.SUSPECTED), *signs]
+        signs = [Sign(by_pods.evidence, Level.SUSPECTED), *signs]
+        by_pods = None
     differences = [one for one in signs if one.level is Level.DIFFERENT or one.is_unproved]
     suspicions = [one for one in signs if one not in differences]
     different = before.different_seconds

@@ -45,7 +45,8 @@ def find_signs(sources: Sources, limits: DetectionLimits) -> list[Sign]:
     """The strongest first. A failed read ends none of them."""
     signs = []
     if sources.has_traffic:
-        signs = [*detection.find_signs(sources.requests, limits), *sources.other_signs]
+        signs = detection.find_signs(sources.requests, limits)
+        signs += () if detection.has_stable_trouble(sources.requests) else sources.other_signs
         signs += [Sign(sources.problem, Level.SUSPECTED)] if sources.problem and sources.is_silent else []
     signs += [Sign(sources.inherited, Level.DIFFERENT)] if sources.inherited else []
     return sorted((one for one in signs if not (one.is_latency and sources.is_fix)), key=lambda one: -one.level)

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import datetime
 import json
 from pathlib import Path
 from typing import Any
@@ -10,8 +11,11 @@ from aiohttp import web
 
 from daemon.doctor import analysis
 from daemon.doctor.examination import FindingSeverity
-from daemon.features.detection import request_monitor
+from daemon.features.detection import bake_monitor, request_monitor
+from daemon.features.detection.policy import baseline
+from daemon.features.detection.policy.harm_run import Rule
 from daemon.kubernetes.client import KubernetesClient
+from daemon.model.measurements import Harm
 from daemon.protect import webhooks
 from tests.support.builders import objects as builders
 from tests.support.cluster.api import Cluster
@@ -243,3 +247,26 @@ async def test_a_strike_is_stored_and_the_next_leader_rolls_back_at_the_second(c
             await setup.set_weight(10, manager="flagger")
             (record,) = await eventually(setup.records)
         assert f"its first strike was at {strike['at'][11:19]}" in record["spec"]["reason"]
+
+
+async def test_harm_after_the_promotion_asks_for_a_revert(cluster, setup, tmp_path, monkeypatch, pullback):
+    monkeypatch.setattr(baseline, "build_rules", lambda *_: {Harm.FAILED: Rule(2.0, 0.003, seconds=1.0)})
+    monkeypatch.setattr(request_monitor, "_FOLLOW_SECONDS", 0.1)
+    monkeypatch.setattr(bake_monitor, "_ROUND_SECONDS", 0.2)
+    canary, stable = RequestPod(50), RequestPod(450)
+    async with served(canary, stable):
+        await setup.add_canary()
+        await add_pods(setup, [canary], [stable])
+        async with running(cluster, tmp_path, detection={**_QUICK, "mode": "act"}) as daemon:
+            await _until_measured(daemon, setup)
+            await setup.set_weight(0)
+            now = f"{datetime.datetime.now(datetime.UTC):%FT%TZ}"
+            await setup.set_status(phase="Succeeded", promoted="7b8cb8dc5d", weight=0, began=now)
+            stable.set_errors(0.5)
+            record = await setup.record("Failed")
+            assert record["spec"]["reason"].startswith("alert-after-promotion: ")
+            assert "with the previous version (status 500); a dependency can be the cause" in record["spec"]["reason"]
+            shown = (await pullback("status", "podinfo", "-n", setup.namespace))[1]
+            assert "Users are affected" in shown
+            assert "pullback revert" in shown
+            assert len(await setup.records()) == 1

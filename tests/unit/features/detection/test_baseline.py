@@ -1,0 +1,64 @@
+"""A service with 25 requests per second is compared with its past."""
+
+import asyncio
+import math
+import random
+from types import SimpleNamespace
+
+import pytest
+
+from daemon.features.detection.bake_monitor import BakeMonitor
+from daemon.features.detection.policy.baseline import Baseline, Course, find_baseline
+from daemon.features.detection.policy.harm_run import Level
+from daemon.model.canary import ReportedTraffic
+from daemon.model.comparison import Answers, Counts, Row, StoredComparison
+from daemon.model.measurements import DetectionLimits, RequestCounters
+from tests.support.builders import samples
+from tests.support.simulation.virtual_time import run_in_virtual_time
+from tests.support.traffic.traffic_models import binomial
+
+MEASURED = Baseline(RequestCounters(1500, 4, duration=60), rate=25)
+STORED = find_baseline(None, StoredComparison(1, (Row("", Answers(), Answers(Counts(1500, 4, 1500, 60_000))),)))
+
+
+def seconds_to_finding(baseline, errors, scanned=0):
+    course, limits, source = Course(), DetectionLimits(), random.Random(1)
+    while course.seconds < 600:
+        served = RequestCounters(50 + scanned, binomial(source, 50, errors(course.seconds)), rejected=scanned)
+        course = course.add(served, 2, baseline, limits)
+        if any(one.level is Level.LASTING for one in course.find(limits, course)):
+            return course.seconds
+    return math.inf
+
+
+@pytest.mark.parametrize("baseline", [MEASURED, STORED])
+@pytest.mark.parametrize(("errors", "seconds"), [(0.5, 20), (0.1, 90)])
+def test_failures_are_found(baseline, errors, seconds):
+    assert seconds_to_finding(baseline, lambda _: errors) <= seconds
+
+
+def test_ordinary_errors_a_replaced_pod_and_a_scanner_are_not():
+    assert seconds_to_finding(MEASURED, lambda at: 0.5 if 20 <= at < 30 else 0.005) == math.inf
+    assert seconds_to_finding(MEASURED, lambda _: 0.005, scanned=200) == math.inf
+
+
+@pytest.mark.parametrize(("is_routed", "levels"), [(False, [Level.LASTING]), (True, [])])
+def test_without_a_router_the_gateway_is_compared_with_its_earlier_counts(is_routed, levels):
+    canary = samples.canary(traffic=ReportedTraffic(25, is_routed=is_routed))
+    reads = ({"gateway": RequestCounters(9000 + 50 * number, 27 + 5 * number)} for number in range(99))
+    empty = dict.fromkeys(("workload", "services", "routes", "own_routes"), lambda _: {})
+    monitor = BakeMonitor(
+        store=SimpleNamespace(canary=lambda _: canary, **empty),
+        snapshots=SimpleNamespace(bake_ends_at=lambda _: None, is_finishing=lambda _: False),
+        gateways=SimpleNamespace(count_all=lambda *_: next(reads)),
+        limits=lambda _: DetectionLimits(),
+        **dict.fromkeys(("pods", "metrics", "observer")),
+    )
+
+    async def watch():
+        monitor.follow(canary, RequestCounters())
+        with pytest.raises(TimeoutError):
+            await asyncio.wait_for(monitor.run(), 45)
+
+    run_in_virtual_time(watch())
+    assert [one.level for one in monitor.signs(canary)] == levels
