@@ -26,12 +26,11 @@ from tests.support.servers.external_services import CHECKOUT
 
 ERROR_SHARE = 0.2
 HEALTHY_SECONDS, AFTER_SECONDS = 20.0, 1.0
-"""Before the first error, and after the end of the rollback."""
-FRAME_SECONDS, SHOWN_MILLISECONDS = 1.0, 450
-"""The animation is faster than the rollback."""
-HEALTHY_FRAMES = 2
-WIDTH, HEIGHT = 1100, 900
-ANIMATION_HEIGHT = 660
+"""Before the first error, and for the page to follow."""
+FRAME_SECONDS, SHOWN_MILLISECONDS = 0.5, 600
+HEALTHY_FRAMES = 1
+WIDTH, HEIGHT = 1100, 1050
+ANIMATION_HEIGHT = 615
 COLOURS = 64
 
 
@@ -51,11 +50,14 @@ async def record(folder: Path) -> None:
             filming = asyncio.create_task(film(page, frames))
             await asyncio.sleep(HEALTHY_FRAMES * FRAME_SECONDS)
             await stack.break_canary(ERROR_SHARE)
-            await stack.until(lambda: has_last_counts(stack), "the rollback", within=60)
+            await stack.until(lambda: stack.status().get("zeroedAt"), "the rollback", within=60)
             await asyncio.sleep(AFTER_SECONDS)
             filming.cancel()
             await asyncio.gather(filming, return_exceptions=True)
-            save_animation(frames, folder / "rollback.gif")
+            await stack.until(lambda: has_last_counts(stack), "its counts", within=60)
+            await page.get_by_text("with status 500").first.wait_for()
+            await asyncio.sleep(AFTER_SECONDS)
+            save_animation([*frames, await take_frame(page)], folder / "rollback.gif")
             await stack.until(lambda: stack.status().get("phase") == "Completed", "its end", within=60)
             await page.screenshot(path=folder / "canary.png")
             await page.get_by_role("link", name="Show the rollback").click()
@@ -68,9 +70,13 @@ def has_last_counts(stack: Stack) -> bool:
     return any(one.final for one in filter(None, map(read_comparison, records)))
 
 
+async def take_frame(page: Page) -> bytes:
+    return await page.screenshot(clip={"x": 0, "y": 0, "width": WIDTH, "height": ANIMATION_HEIGHT})
+
+
 async def film(page: Page, frames: list[bytes]) -> None:
     while True:
-        frames.append(await page.screenshot(clip={"x": 0, "y": 0, "width": WIDTH, "height": ANIMATION_HEIGHT}))
+        frames.append(await take_frame(page))
         await asyncio.sleep(FRAME_SECONDS)
 
 

@@ -4,12 +4,14 @@ from __future__ import annotations
 
 import asyncio
 import re
+import time
 from collections.abc import AsyncIterator
 from pathlib import Path
 
 import pytest
 from playwright.async_api import Browser, Page, expect
 
+from daemon.model.comparison import Answers, Counts, Period, Row, StoredComparison
 from tests.support.builders import objects as builders
 from tests.support.cluster import daemon_runner, dashboard_setup
 from tests.support.cluster.canary_setup import CANARIES, CanarySetup
@@ -222,3 +224,26 @@ async def test_a_user_without_the_right_cannot_bring_the_last_version_back(
         await page.goto(f"{url}#/canaries/{NAMESPACE}/podinfo")
         await is_refused(page, "Bring the last version back")
         assert await image(here, "podinfo-primary") == "podinfo:2"
+
+
+async def test_a_laptop_shows_the_stored_comparison_without_prometheus_or_a_daemon(chromium, release, tmp_path):
+    revisions, setup = "/apis/pullback.dev/v1alpha1/namespaces/{}/canaryrevisions", release.setup
+
+    async def analysed():
+        return [one for one in (await setup.get(revisions, ""))["items"] if one.get("status", {}).get("attempt")]
+
+    await setup.add_canary()
+    async with daemon_runner.running(release.cluster, tmp_path):
+        (record,) = await eventually(analysed)
+    new, old, now = Counts(30, 28, 30, 900), Counts(120, 0, 120, 4800), int(time.time())
+    rows = tuple(Row(name, Answers(new, (("404", 28),)), Answers(old)) for name in ("", "/<b>cart" + "x" * 72))
+    stored = StoredComparison(1, rows, (Period(now - 5, now, new, old),)).dump()
+    await setup.merge(revisions, f"{record['metadata']['name']}/status", {"status": {"comparison": stored}})
+    async with release.serve_dashboard(EVE) as url, browser.page(chromium, **PHONE) as page:
+        await page.goto(url)
+        await expect(page.locator("main")).to_contain_text("Canary 93%")
+        await page.get_by_role("link", name="podinfo").click()
+        await expect(page.get_by_role("row", name="/<b>cart")).to_contain_text("28 with status 404")
+        await expect(page.get_by_role("heading", name="Mean time")).to_be_visible()
+        await expect(page.locator("main")).not_to_contain_text("No Prometheus")
+        assert await page.evaluate(BEYOND_THE_EDGE) == []

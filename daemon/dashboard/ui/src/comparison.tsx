@@ -34,8 +34,8 @@ export function Comparison({ rows }: { rows: ComparisonRow[] }) {
 
 function Counted({ answers: { requests, statuses, meanMilliseconds } }: { answers: Answers }) {
   return <>
-    {requests.toLocaleString("en")}
-    {statuses.map((one) => <span key={one.status}>, <b>{one.requests.toLocaleString("en")} with {one.status}</b></span>)}
+    {requests.toLocaleString("en")} in all
+    {statuses.map((one) => <span key={one.status}> · <b>{one.requests.toLocaleString("en")} with status {one.status}</b></span>)}
     {meanMilliseconds !== null && <span class="quiet"> · mean {milliseconds(meanMilliseconds)}</span>}
   </>;
 }

@@ -168,7 +168,7 @@ _ROLLBACKS = {
     RollbackPhase.PROVED: (Tone.QUIET, "Proved"),
     RollbackPhase.ESCALATED: (Tone.BAD, "A person must act"),
 }
-_HOLDS = {"strike": (Tone.BAD, "Strike"), "hold": (Tone.WARNING, "Held"), "end of hold": (Tone.QUIET, "Continues")}
+_HOLDS = {"strike": (Tone.BAD, "Strike"), "hold": (Tone.WARNING, "Held"), "end of hold": (Tone.QUIET, "Hold ends")}
 _PEOPLE = {
     "paused": "Paused",
     "resumed": "Resumed",
