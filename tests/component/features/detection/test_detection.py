@@ -36,7 +36,7 @@ async def _status(daemon: Daemon, setup: CanarySetup) -> Any:
 async def _until_measured(daemon: Daemon, setup: CanarySetup) -> str:
     async def known() -> Any:
         text = (await _status(daemon, setup))["requests"]
-        return text if "has completed" not in str(text) else None
+        return None if "has completed" in str(text) or "no answer within" in str(text) else text
 
     text: str = await eventually(known)
     return text
@@ -168,18 +168,17 @@ async def test_the_annotation_lets_the_detection_act_on_one_canary(cluster, setu
             assert record["spec"]["trigger"] == "Detection"
 
 
-async def test_a_canary_without_requests_causes_a_notice_and_no_rollback(cluster, setup, tmp_path, monkeypatch):
-    monkeypatch.setattr(request_monitor, "_LASTING_SECONDS", 1.0)
+async def test_a_canary_without_requests_causes_a_notice_and_no_rollback(cluster, setup, tmp_path):
     canary, stable = RequestPod(0), RequestPod(450)
     async with served(canary, stable):
         await setup.add_canary()
         await add_pods(setup, [canary], [stable])
-        async with running(cluster, tmp_path, detection={**_QUICK, "mode": "act"}):
+        async with running(cluster, tmp_path, detection={**_QUICK, "mode": "act", "latency_warm_up": 0.5}):
 
             async def notices():
                 async with setup.http.get(f"/api/v1/namespaces/{setup.namespace}/events") as response:
                     events = (await response.json())["items"]
-                return [one for one in events if "nothing holds its weight" in json.dumps(one)]
+                return [one for one in events if "its release continues" in json.dumps(one)]
 
             assert len(await eventually(notices)) == 1
             assert await setup.records() == []

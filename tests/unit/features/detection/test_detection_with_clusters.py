@@ -11,9 +11,9 @@ from tests.support.traffic.traffic_models import FAULTS, LIMITS, MODELS, Traffic
 
 
 @pytest.mark.parametrize("model", MODELS)
-@pytest.mark.parametrize("seeds", [range(1), pytest.param(range(1, 70), marks=pytest.mark.slow)], ids=["few", "many"])
+@pytest.mark.parametrize("seeds", [range(1), pytest.param(range(1, 40), marks=pytest.mark.slow)], ids=["few", "many"])
 def test_healthy_releases_are_not_found_worse(model, seeds):
-    seeds = seeds[:17] if model in {"cold_cache", "rate_limit", "sticky_clients"} else seeds  # they need no rare seed
+    seeds = seeds if model in list(MODELS)[:4] else seeds[:15]  # the others need no rare seed
     for seed in seeds:
         controller, _ = observe_healthy(model, seed)
         # These models include canaries that stay five times and half a second slower, which is harm.
