@@ -521,6 +521,11 @@ class RequestMonitor:
         # The time in which the pods cannot be listed is no evidence (invariant 8).
         return seen._replace(is_stable_well=False) if measured.reader.are_pods_outdated else seen
 
+    def _can_cut(self, canary: Canary) -> bool:
+        stable = self._store.stable_workload(canary)
+        can_return = canary.has_gates and can_hold(canary) and not canary.is_by_replicas
+        return can_return and (stable is None or stable.can_serve)
+
     def _judge(self, canary: Canary, measured: _Measured) -> None:
         if measured.release != canary.release or not canary.is_under_analysis:
             return
@@ -548,7 +553,7 @@ class RequestMonitor:
             seconds=max(0.0, now - measured.judged_at),
             weight=measured.weight or 0.0,
             acts=self.acts_on(canary) and self._clock is not None,
-            can_cut=canary.has_gates and can_hold(canary) and not canary.is_by_replicas,
+            can_cut=self._can_cut(canary),
         )
         verdict = probation.decide(before or measured.recalled, sources, self.limits(canary), moment)
         verdict = verdict if self.acts_on(canary) else dataclasses.replace(verdict, is_lasting=False)

@@ -20,8 +20,8 @@ from daemon.model.measurements import (
     count_harmed,
 )
 
-_FAILED_SECONDS, _ABANDONED_SECONDS, _SLOW_PART = 10.5, 6.0, 0.6
-"""How long a healthy canary can fail or refuse; hang; be slow, as a part of ``latency_warm_up``."""
+_FAILED_SECONDS, _REFUSED_SECONDS, _ABANDONED_SECONDS, _SLOW_PART = 10.5, 7.0, 6.0, 0.6
+"""How long a healthy canary can fail; refuse; hang; be slow, as a part of ``latency_warm_up``."""
 _TOLERANCE, _MOST = 0.02, 0.5
 _ASSET = re.compile(r"/(assets|static|_next|_nuxt)/|\.(m?js|css|map|woff2?|ttf|png|jpe?g|gif|svg|webp|avif|wasm)$")
 _ALL = ""
@@ -47,7 +47,7 @@ def build_rules(limits: DetectionLimits, burst_seconds: float = 0.0) -> Rules:
         Harm.FAILED: Rule(2.0, limits.tolerance, max(_FAILED_SECONDS, burst_seconds), has_retries=True),
         # Some clients always leave early, and more of them leave a version that is a little slower.
         Harm.ABANDONED: Rule(10.0, _TOLERANCE, max(_ABANDONED_SECONDS, burst_seconds)),
-        Harm.REFUSED: Rule(2.0, _TOLERANCE, _FAILED_SECONDS, least=_MOST),
+        Harm.REFUSED: Rule(2.0, _TOLERANCE, _REFUSED_SECONDS, least=_MOST),
         Harm.SLOW: Rule(2.0, _TOLERANCE, _SLOW_PART * limits.latency_warm_up),
     }
 

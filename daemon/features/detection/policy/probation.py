@@ -19,8 +19,8 @@ from daemon.parsing.formats import describe_duration
 _SUSPICION_SECONDS, _RECOVERED_PART = 300.0, 0.25
 """The longest hold for a suspicion of harm. Each second without one gives this part of a second back."""
 _NOTICE_SECONDS = 60.0
-_CUT_SECONDS = 3.0
-"""How long it can take until a strike has set 0%."""
+_CUT_PART = 0.25
+"""With a slow API server, this part of a strike can pass until the route has 0%."""
 _STRIKE_MEMORY_SECONDS, _MAX_STRIKES = 3600.0, 10
 
 
@@ -77,10 +77,11 @@ def _strike(
         last = Strike(moment.at, clear[0].text, moment.weight)
         kept = dataclasses.replace(kept, strikes=(*before.strikes, last)[-_MAX_STRIKES:])
     age = (moment.at - last.at).total_seconds()
-    has_returned = age >= limits.strike_duration and sources.requests.seconds < age - _CUT_SECONDS
+    since_cut = age - _CUT_PART * limits.strike_duration
+    has_returned = age >= limits.strike_duration and sources.requests.seconds < since_cut
     # A healthy canary can have two short bursts, but hardly the second one in the moment of its return.
     again = next((one for one in clear if one.level is Level.LASTING or (has_returned and one.is_from_start)), None)
-    if again is not None and (age >= _CUT_SECONDS or not moment.can_cut):
+    if again is not None and (since_cut >= 0 or not moment.can_cut):
         evidence = f"{again.text}; its first strike was at {last.at:%H:%M:%SZ}"
         return dataclasses.replace(kept, state=VerdictState.FAILING, evidence=evidence, is_latency=again.is_latency)
     if age < limits.strike_duration:

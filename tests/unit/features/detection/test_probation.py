@@ -26,8 +26,8 @@ STRUCK = CanaryVerdict(VerdictState.SUSPECT, "403", is_struck=True, strikes=(Str
 @pytest.mark.parametrize(
     ("seconds", "weight", "sign", "state", "strikes"),
     [
-        pytest.param(1, 20, Sign("", Level.LASTING), "suspect", 1, id="the cut is on its way"),
-        pytest.param(9, 20, Sign("", Level.LASTING), "failing", 1, id="the cut has failed"),
+        pytest.param(9, 20, Sign("", Level.LASTING), "suspect", 1, id="the cut is on its way"),
+        pytest.param(16, 20, Sign("", Level.LASTING), "failing", 1, id="the cut has failed"),
         pytest.param(65, 20, Sign("", Level.CLEAR, is_from_start=True), "failing", 1, id="at the return"),
         pytest.param(200, 20, Sign("", Level.CLEAR), "suspect", 1, id="another burst"),
         pytest.param(4000, 20, Sign("", Level.LASTING), "failing", 1, id="at the same weight"),
