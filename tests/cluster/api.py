@@ -8,6 +8,7 @@ from pathlib import Path
 
 import aiohttp
 
+from tests.cluster import routers
 from tests.cluster.commands import run
 from tests.cluster.manifests import RELEASE_LABEL, resource
 from tests.cluster.target import ClusterError
@@ -20,6 +21,7 @@ WATCHES, WATCH_SECONDS = 100, 3600
 class Api:
     def __init__(self, target, namespace, session):
         self.target, self.namespace, self.session = target, namespace, session
+        self.router = routers.BY_NAME[target.router]
         self.cache = {}
 
     def path(self, api_version, kind, name="", namespace=None):
@@ -37,8 +39,8 @@ class Api:
             raise ClusterError(f"{method} {path}: {response.status} {text[:500]}")
         return json.loads(text) if text and response.content_type == "application/json" else text
 
-    async def create(self, body):
-        await self.call("POST", self.path(body["apiVersion"], body["kind"]), body)
+    async def create(self, body, namespace=None):
+        await self.call("POST", self.path(body["apiVersion"], body["kind"], namespace=namespace), body)
 
     async def patch(self, api_version, kind, name, **spec):
         await self.call("PATCH", self.path(api_version, kind, name), {"spec": spec})
@@ -62,10 +64,10 @@ class Api:
         if await self.has_own_namespace(name):
             await run(self.target, "kubectl", "delete", "namespace", name, "--ignore-not-found")
 
-    async def renew_namespace(self, name):
+    async def renew_namespace(self, name, *, has_sidecars=False):
         await self.delete_namespace(name)
         body = resource("v1", "Namespace", name)
-        body["metadata"]["labels"] = {OWNER_LABEL: "true"}
+        body["metadata"]["labels"] = {OWNER_LABEL: "true"} | ({"istio-injection": "enabled"} if has_sidecars else {})
         await self.call("POST", "/api/v1/namespaces", body)
 
     async def watch(self, api_version, kind):
@@ -92,6 +94,12 @@ class Api:
 
     def status(self, kind, name):
         return self.objects(kind).get(name, {}).get("status", {})
+
+    def has_rollback(self, name):
+        return any(one["spec"]["canaryRef"]["name"] == name for one in self.objects("Rollback").values())
+
+    def weight(self, name):
+        return self.router.weight(self.objects(self.router.kind[1])[name])
 
     def pods(self, release, version=None):
         return [

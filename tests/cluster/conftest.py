@@ -7,17 +7,18 @@ import pytest
 
 from tests.cluster.expectations import missed_targets
 from tests.cluster.runner import prepared
-from tests.cluster.target import ClusterError, named_target
+from tests.cluster.target import ClusterError, named_router, named_target
 
 pytest.register_assert_rewrite("tests.cluster.stories")
+collect_ignore_glob = ["test_*.py"] if named_router() == "istio" else ["istio"]
 
 
-async def run_all(target, scenarios, report):
+async def run_all(target, scenarios, report, *, has_sidecars):
     together = [one for one in scenarios if not one.loses_leader]
     together.sort(key=lambda one: (-one.seconds, one.behavior != "mildly-slow"))
     alone = [one for one in scenarios if one.loses_leader]  # that loss would affect other releases
     results = []
-    async with prepared(target, report) as runner:
+    async with prepared(target, report, has_sidecars=has_sidecars) as runner:
         for group, at_once in ((alone, 1), (together, target.releases_at_once)):
             runner.releasing = asyncio.Semaphore(at_once)
             results += await asyncio.gather(*(runner.run(one, missed_targets=missed_targets) for one in group))
@@ -46,10 +47,14 @@ def selected(request):
 
 @pytest.fixture(scope="session")
 def results(target, report, selected):
+    found = {}
     try:
-        return asyncio.run(run_all(target, selected("scenario"), report))
+        for has_sidecars in (False, True):
+            if scenarios := [one for one in selected("scenario") if one.pullback_has_sidecar == has_sidecars]:
+                found |= asyncio.run(run_all(target, scenarios, report, has_sidecars=has_sidecars))
     except ClusterError as error:
         pytest.exit(str(error), returncode=2)
+    return found
 
 
 @pytest.fixture

@@ -2,11 +2,12 @@
 
 from tests.cluster import manifests
 from tests.cluster.api import is_ready
-from tests.cluster.scenarios import NEW, STABLE, STEP_SECONDS, STEPS
+from tests.cluster.scenarios import NEW, STABLE, STEP_SECONDS, STEPS, Scenario
 from tests.cluster.waiting import happens, until
 
 FLAGGER, ARGO = "flagger.app/v1beta1", "argoproj.io/v1alpha1"
 STAGE_PROFILE = "steps"
+DECLARATION = {"pullback.dev/intended-change": "/cart"}
 
 
 class Controller:
@@ -15,12 +16,32 @@ class Controller:
 
     def __init__(self, api, name, scenario):
         self.api, self.name, self.scenario = api, name, scenario
+        self.router = api.router
         self.workload = name + self.workload_suffix
 
     def template(self, version, app=None):
-        return manifests.pod_template(
+        template = manifests.pod_template(
             self.name, app or self.workload, self.scenario, self.api.target.service_image, version
         )
+        template["metadata"]["annotations"] = self.router.pod_annotations(self.scenario, version)
+        return template
+
+    def annotated(self, canary):
+        canary["metadata"]["annotations"] = dict(DECLARATION) if self.scenario.behavior == "declared" else {}
+        return canary
+
+    def entries(self):
+        """The objects between the gateway and the route with the weights."""
+        if not self.scenario.is_internal:
+            return self.router.entries(self.name)
+        caller, scenario = f"caller-{self.name}", Scenario("undisturbed", "none", runtime="caller")
+        template = manifests.pod_template(caller, caller, scenario, self.api.target.service_image, STABLE)
+        template["spec"]["containers"][0]["args"] = [self.name, self.scenario.runtime]
+        return [
+            manifests.deployment(caller, template),
+            manifests.service(caller, caller),
+            self.router.direct_route(self.name, caller),
+        ]
 
     def objects(self):
         raise NotImplementedError
@@ -40,7 +61,7 @@ class Controller:
         await self.api.patch(*self.workload_kind, self.workload, replicas=pods)
 
     def has_given_up(self):
-        return any(one["spec"]["canaryRef"]["name"] == self.name for one in self.api.objects("Rollback").values())
+        return self.api.has_rollback(self.name)
 
 
 class Flagger(Controller):
@@ -48,17 +69,16 @@ class Flagger(Controller):
 
     def spec(self):
         return {
-            "provider": "traefik",
+            **self.router.for_flagger(self.name, self.scenario),
             "targetRef": {"apiVersion": "apps/v1", "kind": "Deployment", "name": self.name},
-            "service": {"port": 80, "targetPort": 8080},
             "analysis": {"interval": f"{self.interval + 1}s", "threshold": 5, "stepWeights": STEPS},
         }
 
     def objects(self):
         return [
             manifests.deployment(self.name, self.template(STABLE), self.scenario.pods),
-            manifests.resource(FLAGGER, "Canary", self.name, spec=self.spec()),
-            manifests.ingress_route(self.name),
+            self.annotated(manifests.resource(FLAGGER, "Canary", self.name, spec=self.spec())),
+            *self.entries(),
         ]
 
     def phase(self):
@@ -84,6 +104,9 @@ class Flagger(Controller):
         await happens(lambda: self.ready_pods(NEW) and self.is_available(self.name), STEP_SECONDS)
         await self.run_now(self.interval)
 
+    def has_promoted(self):
+        return self.phase() == "Succeeded"
+
     def has_given_up(self):
         return self.phase() == "Failed" or super().has_given_up()
 
@@ -94,9 +117,7 @@ class Argo(Controller):
     def strategy(self):
         steps = [step for weight in STEPS for step in ({"setWeight": weight}, {"pause": {"duration": STEP_SECONDS}})]
         return {
-            "canaryService": f"{self.name}-canary",
-            "stableService": f"{self.name}-stable",
-            "trafficRouting": {"traefik": {"weightedTraefikServiceName": self.name}},
+            **self.router.for_argo(self.name),
             "minPodsPerReplicaSet": self.scenario.pods,
             "steps": steps,
         }
@@ -105,11 +126,9 @@ class Argo(Controller):
         spec = manifests.deployment(self.name, self.template(STABLE), self.scenario.pods)["spec"]
         spec["strategy"] = {"canary": self.strategy()}
         return [
-            manifests.service(f"{self.name}-stable", self.name),
-            manifests.service(f"{self.name}-canary", self.name),
-            manifests.weighted_service(self.name),
-            manifests.ingress_route(self.name),
-            manifests.resource(ARGO, "Rollout", self.name, spec=spec),
+            *self.router.split(self.name, self.scenario, {"stable": self.name, "canary": self.name}),
+            *self.entries(),
+            self.annotated(manifests.resource(ARGO, "Rollout", self.name, spec=spec)),
         ]
 
     async def create(self):
@@ -121,6 +140,9 @@ class Argo(Controller):
             ARGO, "Rollout", self.name, replicas=pods, strategy={"canary": {"minPodsPerReplicaSet": pods}}
         )
 
+    def has_promoted(self):
+        return self.api.status("Rollout", self.name).get("phase") == "Healthy"
+
     def has_given_up(self):
         return self.api.status("Rollout", self.name).get("abort") or super().has_given_up()
 
@@ -129,21 +151,27 @@ class StageDriver(Controller):
     workload_suffix = "-canary"
 
     def objects(self):
-        stable, route = f"{self.name}-stable", manifests.weighted_service(self.name)
-        route["metadata"]["annotations"] = {"pullback.dev/stage-driver": "true", "pullback.dev/profile": STAGE_PROFILE}
+        stable = f"{self.name}-stable"
+        *services, route = self.router.split(self.name, self.scenario, {"stable": stable, "canary": self.workload})
+        self.annotated(route)["metadata"]["annotations"] |= {
+            "pullback.dev/stage-driver": "true",
+            "pullback.dev/profile": STAGE_PROFILE,
+        }
         return [
             manifests.deployment(stable, self.template(STABLE, stable)),
             manifests.deployment(self.workload, self.template(STABLE), 0),
-            manifests.service(stable, stable),
-            manifests.service(self.workload, self.workload),
+            *services,
             route,
-            manifests.ingress_route(self.name),
+            *self.entries(),
         ]
 
     async def deploy(self):
         await self.api.patch(
             *self.workload_kind, self.workload, template=self.template(NEW), replicas=self.scenario.pods
         )
+
+    def has_promoted(self):
+        return self.api.weight(self.name) == 100
 
 
 BY_NAME = {"flagger": Flagger, "argo": Argo, "none": StageDriver}

@@ -1,6 +1,7 @@
 """The targets for each behavior of a new version. Each function yields those that an outcome misses."""
 
 import itertools
+from functools import partial
 
 from tests.cluster.scenarios import REQUESTS_BEFORE_FAULT, STEP_SECONDS, STEPS
 
@@ -9,9 +10,21 @@ INCREASE_SECONDS = 3
 AT_ONCE_SECONDS = 5
 
 
+def rolled_back(outcome):
+    if outcome.zero_at is None or not outcome.rolled_back:
+        yield "rolled back"
+
+
 def zero_within(outcome, seconds, since, what):
-    if outcome.zero_at is None or outcome.zero_at > since + seconds:
-        yield f"0% within {seconds} s after {what}"
+    yield from rolled_back(outcome)
+    if outcome.seconds_with_traffic(since) > seconds:
+        yield f"at most {seconds} s with traffic after {what}"
+
+
+def harms_at_most(requests, outcome):
+    yield from rolled_back(outcome)
+    if not 0 < len(outcome.failures) <= requests:
+        yield f"at most {requests} requests harmed"
 
 
 def held(outcome, since, what):
@@ -39,11 +52,16 @@ def slow(outcome):
         yield from held(outcome, first.sent + 15, "15 s of slow answers")
 
 
-def mildly_slow(outcome):
-    if outcome.promoted or 100 in outcome.increases:
-        yield "held before the promotion"
-    if outcome.zero_at:
-        yield "no rollback"
+def sluggish(outcome):
+    yield from rolled_back(outcome)
+    for first in outcome.of_canary[REQUESTS_BEFORE_FAULT:][:1]:
+        if outcome.of_canary[-1].sent > first.sent + 150:
+            yield "0% within 150 s after the first slow answer"
+
+
+def late_errors(outcome):
+    if not (outcome.paged_at and outcome.failures) or outcome.paged_at > outcome.disturbed_at + 30:
+        yield "a page within 30 s after the promoted version begins to fail"
 
 
 def checkout(outcome):
@@ -77,8 +95,22 @@ def promoted(outcome):
         yield "promoted"
 
 
-def undisturbed(outcome):
+def ships(outcome):
     yield from promoted(outcome)
+    if outcome.pages:
+        yield "no page"
+
+
+def mildly_slow(outcome):
+    yield from ships(outcome)
+    if outcome.answers[-1].sent - outcome.of_canary[0].sent < (len(STEPS) + 1) * STEP_SECONDS:
+        yield "held before the promotion"
+    if not any("slow" in text for text in outcome.messages):
+        yield "the chat hears of the slowness"
+
+
+def undisturbed(outcome):
+    yield from ships(outcome)
     if outcome.failures:
         yield "no failed request"
     if outcome.promoted and outcome.answers[-1].sent - outcome.of_canary[0].sent > (len(STEPS) + 1) * STEP_SECONDS:
@@ -86,8 +118,15 @@ def undisturbed(outcome):
 
 
 BY_BEHAVIOR = {
-    **dict.fromkeys(("errors", "deadlock", "reset", "hang"), stopped),
-    **dict.fromkeys(("eviction", "scale-up", "slow-start", "outage"), promoted),
+    **dict.fromkeys(("errors", "deadlock", "reset", "hang", "unreachable", "ejected"), stopped),
+    **dict.fromkeys(("eviction", "outage"), promoted),
+    **dict.fromkeys(("scale-up", "slow-start", "stalling-start", "warm-up", "cold-cache"), ships),
+    **dict.fromkeys(("revalidation", "rate-limit", "validation", "scanner", "assets", "declared"), ships),
+    **dict.fromkeys(("forbidden", "login"), partial(harms_at_most, 100)),
+    "cart": partial(harms_at_most, 30),
+    "tail": partial(harms_at_most, 50),
+    "sluggish": sluggish,
+    "late-errors": late_errors,
     "unready": unready,
     "slow": slow,
     "mildly-slow": mildly_slow,

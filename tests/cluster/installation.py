@@ -3,6 +3,7 @@
 import asyncio
 import json
 
+from tests.cluster import channels, manifests
 from tests.cluster.commands import run
 from tests.cluster.controllers import STAGE_PROFILE
 from tests.cluster.scenarios import STEP_SECONDS, STEPS
@@ -35,8 +36,11 @@ class Installation:
             await run(self.api.target, "pullback", "unprotect", "--all", "--yes", check=False)
             await run(self.target, "helm", "uninstall", "pullback", IN_NAMESPACE, "--ignore-not-found")
 
-    async def prepare(self):
-        await self.api.renew_namespace(NAMESPACE)
+    async def prepare(self, *, has_sidecars):
+        await self.api.renew_namespace(NAMESPACE, has_sidecars=has_sidecars)
+        await self.api.create(
+            manifests.resource("v1", "Secret", channels.RECEIVER, stringData=channels.SECRETS), NAMESPACE
+        )
         # `helm install` keeps the definitions of an earlier run.
         options = "--server-side", "--force-conflicts", "--field-manager=helm"
         await run(self.target, "kubectl", "apply", *options, "-f", "helm/pullback/crds")
@@ -46,6 +50,7 @@ class Installation:
         defaults = {
             "rbac.namespaces": [self.api.namespace],
             "config.gates.profiles": {"default": {}, STAGE_PROFILE: PROFILE},
+            **channels.values(self.api.namespace),
         }
         documents = (f"--set-json={path}={json.dumps(one)}" for path, one in (defaults | (values or {})).items())
         options = IN_NAMESPACE, "--wait", "--timeout=2m", image_values(self.target), *documents
@@ -81,7 +86,9 @@ class Installation:
     async def log(self, name):
         lines = []
         for pod in await self.pods():
-            text = await self.api.call("GET", f"{self.api.path('v1', 'Pod', pod, NAMESPACE)}/log", missing_ok=True)
+            text = await self.api.call(
+                "GET", f"{self.api.path('v1', 'Pod', pod, NAMESPACE)}/log?container=pullback", missing_ok=True
+            )
             lines += [f"{pod} {line}\n" for line in (text or "").splitlines() if name in line]
         return "".join(lines)
 

@@ -13,7 +13,8 @@ PATIENCE_SECONDS = 5
 SLOW_SECONDS = 2
 LONGEST_RUN_SECONDS = 6 * 3600
 # Each round has these requests in a random order, so that they do not follow the round robin of the proxy.
-ROUND = ["/"] * 50 + ["/products"] * 35 + ["/cart"] * 14 + ["/checkout"]
+ROUND = ["/"] * 50 + ["/products"] * 39 + ["/cart"] * 10 + ["/checkout"]
+LATEST_ASSET = "the asset that the latest answer has named"
 
 
 class Answer(NamedTuple):
@@ -24,17 +25,21 @@ class Answer(NamedTuple):
     path: str
     status: int
     version: str
+    is_expected: bool
+    """The status is an ordinary error that every version has, or an intended change."""
 
     @property
     def failed(self):
-        return self.status != 200 or self.seconds > SLOW_SECONDS
+        return (self.status != 200 and not self.is_expected) or self.seconds > SLOW_SECONDS
 
 
 class Users:
     """An HTTP library would repeat requests on closed connections, and needs several times the CPU time."""
 
-    def __init__(self, gateway, name, rate):
+    def __init__(self, gateway, name, rate, *, paths=ROUND, is_employee=False):
         self.gateway, self.name, self.rate = gateway, name, rate
+        self.paths, self.asset = paths, "/"
+        self.headers = f"Host: {name}.test\r\n" + ("X-Employee: true\r\n" if is_employee else "")
         self.answers = []
         self.idle = []
         self.pending = set()
@@ -56,7 +61,7 @@ class Users:
             due = began + number / self.rate
             if due > time.time():
                 await asyncio.sleep(due - time.time())
-            paths = paths or random.sample(ROUND, len(ROUND))
+            paths = paths or random.sample(self.paths, len(self.paths))
             task = asyncio.create_task(self.request(paths.pop(), due))
             self.pending.add(task)
             task.add_done_callback(self.pending.discard)
@@ -71,19 +76,22 @@ class Users:
 
     async def request(self, path, sent):
         status, headers, writer = 0, {}, None
+        path = self.asset if path == LATEST_ASSET else path
         try:
             async with asyncio.timeout(PATIENCE_SECONDS):
                 reader, writer = await self.connection()
-                writer.write(f"GET {path} HTTP/1.1\r\nHost: {self.name}.test\r\n\r\n".encode())
+                writer.write(f"GET {path} HTTP/1.1\r\n{self.headers}\r\n".encode())
                 head = (await reader.readuntil(b"\r\n\r\n")).decode().lower()
                 headers = dict(re.findall(r"\n([\w-]+): (.*)\r", head))
-                await reader.readexactly(int(headers["content-length"]))
+                await reader.readexactly(0 if head.split()[1] == "304" else int(headers["content-length"]))
             status = int(head.split()[1])
             self.idle.append((reader, writer))
         except (OSError, asyncio.IncompleteReadError, KeyError):
             if writer:
                 writer.close()
-        self.answers.append(Answer(sent, time.time() - sent, path, status, headers.get("x-version", "")))
+        self.asset = headers.get("x-asset", self.asset)
+        version, is_expected = headers.get("x-version", ""), headers.get("x-expected") == "true"
+        self.answers.append(Answer(sent, time.time() - sent, path, status, version, is_expected))
 
     def get_only(self, version, seconds):
         latest = self.answers[-seconds * self.rate :]

@@ -4,13 +4,17 @@ from pathlib import Path
 
 from tests.cluster.scenarios import NEW, REQUESTS_BEFORE_FAULT, STABLE
 
-TRAEFIK = "traefik.io/v1alpha1"
+TRAEFIK, ISTIO = "traefik.io/v1alpha1", "networking.istio.io/v1"
+NO_SIDECAR = {"sidecar.istio.io/inject": "false"}
 RELEASE_LABEL = "test-release"
 COMMANDS = {
     "single": ["python", "single.py"],
     "no-metrics": ["python", "single.py"],
     "gunicorn": ["python", "-m", "gunicorn", "--workers=4", "--bind=$(POD_IP):8080", "workers:application"],
     "receiver": ["python", "receiver.py"],
+    "grpc": ["python", "calls.py"],
+    "caller": ["python", "caller.py"],
+    "jvm": ["java", "Shop.java"],
     "node": ["node", "workers.js"],
 }
 
@@ -21,7 +25,7 @@ def resource(api_version, kind, name, **fields):
 
 def programs():
     files = (Path(__file__).parent / "service").iterdir()
-    data = {path.name: path.read_text("utf-8") for path in files if path.suffix in {".py", ".js"}}
+    data = {path.name: path.read_text("utf-8") for path in files if path.suffix in {".py", ".js", ".java"}}
     return resource("v1", "ConfigMap", "programs", data=data)
 
 
@@ -32,7 +36,7 @@ def pod_template(release, app, scenario, image, version):
         "AFTER": str(REQUESTS_BEFORE_FAULT // scenario.pods),
         "RUNTIME": scenario.runtime,
     }
-    cpu, memory = ("50m", "512Mi") if scenario.runtime in {"gunicorn", "node"} else ("10m", "160Mi")
+    cpu, memory = ("50m", "512Mi") if scenario.runtime in {"gunicorn", "node", "jvm"} else ("10m", "160Mi")
     container = {
         "name": "app",
         "image": f"{image}:{STABLE if version == STABLE else NEW}",
@@ -49,6 +53,9 @@ def pod_template(release, app, scenario, image, version):
         "resources": {"requests": {"cpu": cpu, "memory": "16Mi"}, "limits": {"memory": memory}},
         "volumeMounts": [{"name": "programs", "mountPath": "/programs"}],
     }
+    if scenario.runtime == "jvm":
+        container["resources"]["limits"]["cpu"] = "300m"
+        container["livenessProbe"]["initialDelaySeconds"] = 60
     return {
         "metadata": {"labels": {"app": app, "version": version, RELEASE_LABEL: release}},
         "spec": {

@@ -50,7 +50,7 @@ class Recorder:
         for _ in range(LONGEST_SECONDS):
             await asyncio.sleep(1 - time.time() % 1)
             now, pods = time.time(), self.api.pods(name)
-            services = self.api.objects("TraefikService")[name]["spec"]["weighted"]["services"]
+            weight = self.api.weight(name)
             if self.proxy_read[0] != round(now):
                 self.proxy_read = (round(now), asyncio.create_task(self.metrics(proxy, 9100)))
             of_proxy, *of_pods = await asyncio.gather(
@@ -59,7 +59,7 @@ class Recorder:
             frames.append(
                 {
                     "time": round(now, 2),
-                    "weight": sum(one.get("weight", 0) for one in services if one["name"].endswith("-canary")),
+                    "weight": weight,
                     "pods": [trimmed(pod) for pod in pods],
                     "application": {
                         pod["metadata"]["name"]: lines_with(text, "http_request")

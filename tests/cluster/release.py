@@ -3,6 +3,8 @@
 import asyncio
 import time
 
+from tests.cluster import channels
+from tests.cluster.load import ROUND
 from tests.cluster.manifests import resource
 from tests.cluster.outcome import PROMOTED_SECONDS, QUIET_SECONDS, Outcome
 from tests.cluster.scenarios import NEW, REQUESTS_PER_SECOND, STABLE
@@ -10,24 +12,30 @@ from tests.cluster.waiting import background, happens, until
 
 DISTURBANCE_AFTER_SECONDS = 15
 PROBE_SECONDS = 2
+PAGE_WAIT_SECONDS = 45
 
 
 class Release:
     def __init__(self, controller, users, installation):
         self.controller, self.users, self.installation = controller, users, installation
         self.api, self.scenario = controller.api, controller.scenario
-        self.outcome = Outcome(self.scenario, controller.name)
+        self.outcome = Outcome(self.scenario, controller.name, self.api.router.splits_at_random)
+        self.has_waited_for_page = False
 
     async def run(self, *, past_promotion):
         self.users.answers.clear()
         await self.controller.deploy()
         await until(
-            lambda: any(one.version == NEW for one in self.users.answers) or self.controller.has_given_up(),
+            lambda: any(one.version != STABLE for one in self.users.answers) or self.controller.has_given_up(),
             "an answer of the new version",
         )
         async with background(self.disturb()):
             await happens(lambda: self.observe(past_promotion), self.scenario.seconds)
         ended = time.time()
+        self.outcome.rolled_back = bool(self.controller.has_given_up())
+        if self.installation:
+            self.outcome.pages = await channels.pages(self.api, self.controller.name)
+            self.outcome.messages = await channels.messages(self.api, self.controller.name)
         await asyncio.gather(*self.users.pending)
         self.outcome.answers = sorted(one for one in self.users.answers if one.sent <= ended)
         return self.outcome
@@ -37,6 +45,9 @@ class Release:
 
         A canary without requests can get them again, so the client goes on until a rollback is recorded.
         """
+        weight = self.api.weight(self.controller.name)
+        if not self.outcome.weights or self.outcome.weights[-1][1] != weight:
+            self.outcome.weights.append((time.time(), weight))
         for pod in self.api.pods(self.controller.name, NEW):
             for container in pod["status"].get("containerStatuses", []):
                 ended = container["state"].get("terminated") or container["lastState"].get("terminated")
@@ -46,11 +57,16 @@ class Release:
             self.outcome.unready_at = time.time()
         if self.controller.has_given_up():
             return self.users.get_only(STABLE, QUIET_SECONDS + 2)
+        if self.scenario.behavior == "late-errors":
+            return self.has_waited_for_page
         versions = {one.version for one in self.users.answers[-(PROMOTED_SECONDS + 2) * REQUESTS_PER_SECOND :]}
         return versions == {NEW} and (self.scenario.healthy or not past_promotion)
 
     async def disturb(self):
-        events = {"eviction": self.evict, "scale-up": self.scale_up, "outage": self.begin_outage}
+        events = {"eviction": self.evict, "scale-up": self.scale_up, "outage": self.begin_outage, "scanner": self.scan}
+        if self.scenario.behavior == "late-errors":
+            await self.fail_after_promotion()
+            return
         if self.scenario.loses_leader:
             await until(lambda: any(one.failed for one in self.users.answers), "a failed request")
             await self.installation.delete_leader()
@@ -60,6 +76,21 @@ class Release:
         else:
             return
         self.outcome.disturbed_at = time.time()
+
+    async def fail_after_promotion(self):
+        await happens(lambda: self.users.get_only(NEW, 5) and self.controller.has_promoted(), self.scenario.seconds)
+        self.outcome.disturbed_at = time.time()
+        await self.users.request("/begin-errors", time.time())
+        for _ in range(PAGE_WAIT_SECONDS):
+            if await channels.pages(self.api, self.controller.name):
+                self.outcome.paged_at = time.time()
+                break
+            await asyncio.sleep(1)
+        self.has_waited_for_page = True
+
+    async def scan(self):
+        folders, files = ("", "/admin", "/old", "/blog", "/api"), (".env", ".git/config", "wp-login.php", "backup.zip")
+        self.users.paths = ROUND + [f"{folder}/{file}" for folder in folders for file in files] * 2
 
     async def evict(self):
         for pod in self.controller.ready_pods(NEW):

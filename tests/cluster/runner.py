@@ -6,10 +6,10 @@ import json
 import secrets
 import shutil
 
-from tests.cluster import controllers, manifests, recording
+from tests.cluster import channels, controllers, manifests, recording
 from tests.cluster.api import connect
 from tests.cluster.installation import TEAM_NAMESPACES, TUTORIAL_NAMESPACE, Installation
-from tests.cluster.load import Users
+from tests.cluster.load import LATEST_ASSET, ROUND, Users
 from tests.cluster.release import Release
 from tests.cluster.scenarios import REQUESTS_PER_SECOND, STABLE, Scenario
 from tests.cluster.target import ClusterError
@@ -19,6 +19,7 @@ WATCHED = (
     ("v1", "Pod"),
     ("apps/v1", "Deployment"),
     (manifests.TRAEFIK, "TraefikService"),
+    (manifests.ISTIO, "VirtualService"),
     (controllers.FLAGGER, "Canary"),
     (controllers.ARGO, "Rollout"),
     ("pullback.dev/v1alpha1", "Rollback"),
@@ -57,6 +58,7 @@ class Runner:
                 result = await self.release(controller, files, past_promotion)
                 problems = missed_targets(result) if missed_targets else []
                 self.report("; MISSED: ".join([str(result), *problems]))
+                files["notices.txt"] = "\n".join([*result.messages, *(f"page: {one}" for one in result.pages), ""])
                 files["answers.jsonl"] = "".join(json.dumps(one._asdict()) + "\n" for one in result.answers)
             except (ClusterError, TimeoutError) as error:
                 result, problems = error, [repr(error)]
@@ -71,9 +73,9 @@ class Runner:
                 await self.api.delete(body)
         return result
 
-    async def run_story(self, title, story):
+    async def run_story(self, title, story, name):
         """Return the error of the story, if it has one."""
-        name, failure, files = unique_name(title), None, {}
+        failure, files = None, {}
         async with self.releasing:
             await self.take_turn()
             try:
@@ -86,10 +88,10 @@ class Runner:
         return failure
 
     @contextlib.asynccontextmanager
-    async def users(self, name, rate=REQUESTS_PER_SECOND):
+    async def users(self, name, rate=REQUESTS_PER_SECOND, version=STABLE, **options):
         """Their answers count from when the route works."""
-        async with Users(self.target.gateway, name, rate).sending() as users:
-            await until(lambda: users.get_only(STABLE, 2), "answers of the stable version")
+        async with Users(self.target.gateway, name, rate, **options).sending() as users:
+            await until(lambda: users.get_only(version, 2), f"answers of {version}")
             del users.answers[: -2 * rate]
             yield users
 
@@ -97,8 +99,9 @@ class Runner:
         await self.take_turn()
         await controller.create()
         frames = []
+        paths = ROUND + [LATEST_ASSET] * 30 if controller.scenario.behavior == "assets" else ROUND
         async with contextlib.AsyncExitStack() as stack:
-            users = await stack.enter_async_context(self.users(controller.name))
+            users = await stack.enter_async_context(self.users(controller.name, paths=paths))
             if self.installation:
                 files["protect.txt"] = await self.installation.protect(controller.name)
             await stack.enter_async_context(self.releasing)
@@ -126,14 +129,12 @@ async def create_control(api):
     )
     await api.create(manifests.deployment(CONTROL, template))
     await api.create(manifests.service(CONTROL, CONTROL))
-    route = manifests.ingress_route(CONTROL, "Service")
-    route["spec"]["routes"][0]["match"] = f"Host(`{api.namespace}.test`)"
-    await api.create(route)
+    await api.create(api.router.direct_route(api.namespace, CONTROL))
     return Users(api.target.gateway, api.namespace, CONTROL_RATE)
 
 
 @contextlib.asynccontextmanager
-async def prepared(target, report, *, with_pullback=True, installs=True, version=None):
+async def prepared(target, report, *, with_pullback=True, installs=True, version=None, has_sidecars=False):
     """Replace what an earlier run has left. Pullback stays installed afterwards, so that you can examine it."""
     namespace = TEST_NAMESPACE if with_pullback else "pullback-peers"
     async with connect(target, namespace) as api, contextlib.AsyncExitStack() as stack:
@@ -141,15 +142,19 @@ async def prepared(target, report, *, with_pullback=True, installs=True, version
         steps = []
         if installation:
             await installation.remove()
-            steps = [installation.prepare(), *map(api.delete_namespace, (*TEAM_NAMESPACES, TUTORIAL_NAMESPACE))]
-        await asyncio.gather(api.renew_namespace(namespace), *steps)
+            steps = [
+                installation.prepare(has_sidecars=has_sidecars),
+                *map(api.delete_namespace, (*TEAM_NAMESPACES, TUTORIAL_NAMESPACE)),
+            ]
+        await asyncio.gather(api.renew_namespace(namespace, has_sidecars=target.router == "istio"), *steps)
         await api.create(manifests.programs())
+        await channels.create_receiver(api)
         control = await create_control(api)
         if installation and installs:
             await installation.install()
         for kind in WATCHED:
             await stack.enter_async_context(background(api.watch(*kind)))
         await stack.enter_async_context(control.sending())
-        await until(lambda: control.get_only(STABLE, 1), f"answers through Traefik at {target.gateway}", 60)
+        await until(lambda: control.get_only(STABLE, 1), f"answers through the gateway at {target.gateway}", 60)
         report(f"The namespace {namespace} is ready.")
         yield Runner(api, installation, control, report)

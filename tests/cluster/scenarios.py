@@ -4,7 +4,9 @@ from dataclasses import dataclass
 
 CONTROLLERS = ("flagger", "argo", "none")
 FAULTS = ("errors", "crash", "unready", "deadlock", "reset", "slow", "checkout", "oom")
+HARMS = ("forbidden", "login", "cart", "tail", "sluggish")
 HEALTHY = ("undisturbed", "eviction", "scale-up", "slow-start", "outage")
+HARMLESS = ("revalidation", "rate-limit", "validation", "scanner", "assets", "declared", "cold-cache", "mildly-slow")
 STABLE, NEW = "v1", "v2"
 STEPS, STEP_SECONDS = (20, 30, 50), 30
 REQUESTS_PER_SECOND = 25
@@ -19,18 +21,24 @@ class Scenario:
     runtime: str = "single"
     loses_leader: bool = False
     stable_behavior: str = ""
+    is_internal: bool = False
+    """Only another service in the mesh calls this one."""
+    pullback_has_sidecar: bool = False
 
     def __str__(self):
-        runtime = "" if self.runtime == "single" else f"-{self.runtime}"
-        return f"{self.behavior}-{self.controller}-{self.pods}pod{runtime}{'-leader' if self.loses_leader else ''}"
+        marks = {
+            self.runtime: self.runtime != "single",
+            "leader": self.loses_leader,
+            "internal": self.is_internal,
+            "sidecar": self.pullback_has_sidecar,
+        }
+        return "-".join([self.behavior, self.controller, f"{self.pods}pod", *filter(marks.get, marks)])
 
     @property
     def healthy(self):
-        return self.behavior in HEALTHY
+        return self.behavior in {*HEALTHY, *HARMLESS, "stalling-start", "warm-up"}
 
     @property
     def seconds(self):
         """The longest time that the client watches, from the first answer of the new version."""
-        if self.behavior == "checkout":
-            return 330
-        return 270 if self.healthy else 150
+        return 330 if self.healthy or self.behavior in {"checkout", "late-errors"} else 210

@@ -100,18 +100,17 @@ class HelmRelease:
         command = ("upgrade", self.name, "tests/cluster/chart", f"--namespace={self.api.namespace}", "--reuse-values")
         await run(self.api.target, "helm", *command, "--wait", *options, *(f"--set={one}" for one in values))
 
-    async def install(self, annotations):
+    async def install(self, annotations, *values, fault="errors"):
         image, pods = self.api.target.service_image, {}
-        for version, behavior in ((STABLE, ""), (NEW, "errors"), (FIX, "")):
+        for version, behavior in ((STABLE, ""), (NEW, fault), (FIX, "")):
             pods[version] = manifests.pod_template("", "", Scenario(behavior, "none"), image, version)["spec"]
         documents = f"--set-json=pods={json.dumps(pods)}", f"--set-json=annotations={json.dumps(annotations)}"
-        await self.upgrade("canary.enabled=true", options=("--install", *documents))
-        await self.api.create(manifests.ingress_route(self.name))
+        await self.upgrade(f"router={self.api.target.router}", *values, options=("--install", *documents))
+        for body in self.api.router.entries(self.name):
+            await self.api.create(body)
 
     async def add_staff_route(self):
-        route = manifests.ingress_route(self.staff, "Service")
-        route["spec"]["routes"][0]["services"][0]["name"] = f"{self.name}-canary"
-        await self.api.create(route)
+        await self.api.create(self.api.router.direct_route(self.staff, f"{self.name}-canary"))
 
 
 def has_share(users, version, percent):
@@ -122,14 +121,16 @@ def has_share(users, version, percent):
 async def release_with_helm(runner, name, *, is_staged):
     """A failing version, its fix through all stages, and the promotion as docs/how-to/without-controller.md has it."""
     helm, command = HelmRelease(runner, name), runner.installation.command
-    await helm.install({"pullback.dev/stage-driver": "true", "pullback.dev/profile": "enforced"} if is_staged else {})
+    annotations = {"pullback.dev/stage-driver": "true", "pullback.dev/profile": "enforced"} if is_staged else {}
+    await helm.install(annotations, "canary.enabled=true")
     async with runner.users(name) as users:
         await runner.installation.protect(name)
         await helm.add_staff_route()
         async with runner.users(helm.staff, rate=5) as staff:
             await helm.upgrade(f"canary.tag={NEW}", "canary.weight=5")
             await until(lambda: any(one.failed for one in staff.answers), "a failed request")
-            await until(lambda: users.get_only(STABLE, 8) and staff.get_only(STABLE, 8), "the rollback", 90)
+            await until(lambda: runner.api.has_rollback(name), "the rollback")
+            await until(lambda: users.get_only(STABLE, 8) and staff.get_only(STABLE, 8), "answers of only stable", 20)
 
             await helm.upgrade(f"canary.tag={FIX}", "canary.weight=0")
             await until(lambda: staff.get_only(FIX, 2), "the internal stage", 60)

@@ -7,10 +7,12 @@ from pathlib import Path
 CHECKOUT = Path(__file__).parents[2]
 REQUIRED = {
     "CLUSTER_CONTEXT": "the kubeconfig context of a cluster that exists only for tests",
-    "CLUSTER_GATEWAY": "HOST:PORT at which this computer reaches the entry point `web` of Traefik",
+    "CLUSTER_GATEWAY": "HOST:PORT at which this computer reaches Istio's gateway, or the entry point `web` of Traefik",
     "CLUSTER_IMAGE": "REPOSITORY:TAG of the image of Pullback",
     "CLUSTER_SERVICE_IMAGE": "REPOSITORY of the image of tests/cluster/service, with the tags v1 and v2",
 }
+# What two cores carry. Sidecars need several times the CPU time.
+RELEASES_AT_ONCE = {"traefik": 10, "istio": 4}
 
 
 class ClusterError(Exception):
@@ -23,6 +25,7 @@ class Target:
     gateway: str
     image: str
     service_image: str
+    router: str
     releases_at_once: int
     output: Path
     records: bool
@@ -30,13 +33,21 @@ class Target:
     kubeconfig: Path | None = None
 
 
+def named_router():
+    return os.environ.get("CLUSTER_ROUTER", "traefik")
+
+
 def named_target():
     missing = [f"  {name}: {meaning}" for name, meaning in REQUIRED.items() if not os.environ.get(name)]
     if missing:
         raise ClusterError("\n".join(["Name the cluster for these releases; see CONTRIBUTING.md. Set:", *missing]))
+    router = named_router()
+    if router not in RELEASES_AT_ONCE:
+        raise ClusterError(f"CLUSTER_ROUTER is {router!r}. Use {' or '.join(RELEASES_AT_ONCE)}.")
     return Target(
         *(os.environ[name] for name in REQUIRED),
-        releases_at_once=max(1, int(os.environ.get("CLUSTER_RELEASES", "10"))),
+        router=router,
+        releases_at_once=max(1, int(os.environ.get("CLUSTER_RELEASES", RELEASES_AT_ONCE[router]))),
         output=Path(os.environ.get("CLUSTER_OUTPUT", CHECKOUT / ".cache/cluster")),
         records=os.environ.get("RECORD_CLUSTER") == "1",
     )

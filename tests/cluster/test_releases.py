@@ -3,7 +3,7 @@
 import pytest
 
 from tests.cluster.expectations import missed_targets
-from tests.cluster.scenarios import CONTROLLERS, FAULTS, HEALTHY, Scenario
+from tests.cluster.scenarios import CONTROLLERS, FAULTS, HARMLESS, HARMS, HEALTHY, Scenario
 
 # The first test waits for all releases.
 pytestmark = [pytest.mark.cluster, pytest.mark.timeout(4 * 3600)]
@@ -39,8 +39,25 @@ def test_the_other_replica_stops_the_release(outcome):
     assert not missed_targets(outcome), str(outcome)
 
 
-@each(Scenario("mildly-slow", controller) for controller in CONTROLLERS)
-def test_a_small_delay_only_holds_the_release(outcome):
+@each(Scenario(harm, controller) for harm in HARMS for controller in CONTROLLERS)
+def test_harm_without_a_server_error_is_rolled_back(outcome):
+    assert not missed_targets(outcome), str(outcome)
+
+
+@each(Scenario("late-errors", controller) for controller in CONTROLLERS)
+def test_a_failure_after_the_promotion_pages(outcome):
+    assert not missed_targets(outcome), str(outcome)
+
+
+@each(
+    [
+        *(Scenario(change, controller) for controller in CONTROLLERS for change in HARMLESS),
+        Scenario("warm-up", "argo", runtime="jvm"),
+        # Argo Rollouts cannot wait at 0% until such trouble has passed.
+        *(Scenario("stalling-start", controller) for controller in ("flagger", "none")),
+    ]
+)
+def test_a_harmless_difference_ships(outcome):
     assert not missed_targets(outcome), str(outcome)
 
 

@@ -6,7 +6,7 @@ from functools import partial
 import pytest
 
 from tests.cluster import stories
-from tests.cluster.runner import prepared
+from tests.cluster.runner import prepared, unique_name
 from tests.cluster.scenarios import CONTROLLERS
 
 pytestmark = [pytest.mark.cluster, pytest.mark.timeout(1800)]
@@ -28,7 +28,7 @@ def errors(target, report, selected):
     async def run_all(titles):
         async with prepared(target, report, installs=False) as runner:
             await runner.installation.install({"config.gates.profiles.enforced": stories.ENFORCED_PROFILE})
-            found = await asyncio.gather(*(runner.run_story(one, STORIES[one]) for one in titles))
+            found = await asyncio.gather(*(runner.run_story(one, STORIES[one], unique_name(one)) for one in titles))
         return dict(zip(titles, found, strict=True))
 
     return asyncio.run(run_all(selected("story")))

@@ -10,9 +10,11 @@ import pytest
 from playwright.async_api import expect
 
 from tests.cluster import controllers, manifests
-from tests.cluster.api import Api, is_ready
+from tests.cluster.api import Api
+from tests.cluster.channels import RECEIVER, received
 from tests.cluster.commands import run, started, write_kubeconfig
 from tests.cluster.installation import NAMESPACE, TEAM_NAMESPACES
+from tests.cluster.outcome import Outcome
 from tests.cluster.runner import TEST_NAMESPACE, WATCHED, prepared, unique_name
 from tests.cluster.scenarios import NEW, STABLE, Scenario
 from tests.cluster.stories import unexplained_failures
@@ -21,7 +23,6 @@ from tests.support.servers import browser
 
 pytestmark = [pytest.mark.cluster, pytest.mark.timeout(1800)]
 
-RECEIVER = "receiver"
 URL = f"http://{RECEIVER}.{TEST_NAMESPACE}.svc"
 SECRETS = {"routing-key": "0" * 32} | {team: f"{URL}/{team}/chat" for team in TEAM_NAMESPACES}
 
@@ -41,15 +42,6 @@ VALUES = {
     "secretFiles": [{"name": key, "secretName": "channels", "key": key} for key in SECRETS],
     "config.notices.channels": {name: one for team in TEAM_NAMESPACES for name, one in channels(team).items()},
 }
-
-
-async def start_receiver(api):
-    scenario = Scenario("undisturbed", "none", runtime=RECEIVER)
-    template = manifests.pod_template(RECEIVER, RECEIVER, scenario, api.target.service_image, STABLE)
-    await api.create(manifests.deployment(RECEIVER, template))
-    await api.create(manifests.service(RECEIVER, RECEIVER))
-    await until(lambda: any(map(is_ready, api.pods(RECEIVER))), "the receiver")
-    return api.pods(RECEIVER)[0]
 
 
 async def as_member(api, directory):
@@ -100,25 +92,22 @@ async def test_each_team_hears_only_of_its_own_release(target, report, tmp_path)
 
         async def fail(release):
             await release.deploy()
-            await until(lambda: release.has_given_up() and users[release].get_only(STABLE, 15), "the rollback", 90)
-            failures = [one.sent for one in users[release].answers if one.failed]
-            report(f"{release.api.namespace}: {len(failures)} failed in {failures[-1] - failures[0]:.1f} s")
-            assert failures[-1] - failures[0] < 30
+            await until(lambda: release.has_given_up() and users[release].get_only(STABLE, 15), "the rollback")
+            outcome = Outcome(release.scenario, release.name, False, sorted(users[release].answers))
+            report(str(outcome))
+            assert outcome.seconds_to_zero < 30
             assert not unexplained_failures(users[release], NEW)
 
-        receiver, *_ = await asyncio.gather(
-            start_receiver(runner.api), *map(set_up, TEAM_NAMESPACES, ("flagger", "argo"))
-        )
+        await asyncio.gather(*map(set_up, TEAM_NAMESPACES, ("flagger", "argo")))
         secret = manifests.resource("v1", "Secret", "channels", stringData=SECRETS)
         await Api(target, NAMESPACE, runner.api.session).create(secret)
         await runner.installation.install(VALUES)
         report(await run(target, "pullback", "protect", "--all", "--yes"))
         await asyncio.gather(*map(fail, users))
 
-        received = await runner.api.read_from_pod(receiver, 8080, "/")
         for release in users:
             team, member = release.api.namespace, await as_member(release.api, tmp_path)
-            told = {"-".join(path.split("/")[1:3]) for path, bodies in received.items() if release.name in str(bodies)}
+            told = {"-".join(path.split("/")[1:3]) for path in await received(runner.api, release.name)}
             assert told == set(channels(team))
             report(await run(member, "pullback", "status", f"{team}/{release.name}", check=False))
             status = await run(member, "pullback", "status", f"{team}/{release.name}", "--output=json", check=False)

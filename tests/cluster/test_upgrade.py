@@ -31,6 +31,10 @@ def each_controller(api, behavior):
     return [controllers.BY_NAME[one](api, unique_name(one), Scenario(behavior, one)) for one in CONTROLLERS]
 
 
+def is_paused(api, rollout):
+    return api.objects("Rollout")[rollout]["spec"].get("paused")
+
+
 def read_records(api):
     return {
         one["metadata"]["uid"]: (one["spec"], one["status"]["zeroedAt"]) for one in api.objects("Rollback").values()
@@ -42,6 +46,7 @@ async def test_an_upgrade_loses_nothing_and_fails_no_request(target, previous, r
         api, users = runner.api, {}
         failing = controllers.StageDriver(api, unique_name("failing"), Scenario("errors", "none"))
         healthy, failing_later = each_controller(api, "undisturbed"), each_controller(api, "errors")
+        held = each_controller(api, "mildly-slow")
 
         async def set_up(release):
             await runner.take_turn()
@@ -52,11 +57,16 @@ async def test_an_upgrade_loses_nothing_and_fails_no_request(target, previous, r
         async def fail(release):
             await release.deploy()
             await until(lambda: any(one.failed for one in users[release].answers), "a failed request")
-            await until(lambda: release.has_given_up() and users[release].get_only(STABLE, 3), "the rollback", 60)
+            await until(lambda: release.has_given_up() and users[release].get_only(STABLE, 3), "the rollback")
 
-        await asyncio.gather(*map(set_up, (failing, *healthy, *failing_later)))
+        await asyncio.gather(*map(set_up, (failing, *healthy, *failing_later, *held)))
+        await asyncio.gather(*(one.deploy() for one in held))
+        rollout = held[CONTROLLERS.index("argo")].name
+        await until(lambda: is_paused(api, rollout), "the previous version to hold the Rollout")
         await asyncio.gather(fail(failing), *(one.deploy() for one in healthy))
-        assert all({answer.version for answer in users[one].answers[-50:]} == {STABLE, NEW} for one in healthy)
+        assert all(
+            {answer.version for answer in users[one].answers[-50:]} == {STABLE, NEW} for one in (*healthy, *held)
+        )
         records = read_records(api)
         users[failing].answers.clear()
 
@@ -65,7 +75,8 @@ async def test_an_upgrade_loses_nothing_and_fails_no_request(target, previous, r
         await run(target, "helm", "upgrade", "pullback", "helm/pullback", *options)
 
         await asyncio.gather(*map(fail, failing_later))
-        await until(lambda: all(users[one].get_only(NEW, 5) for one in healthy), "the promotions")
+        await until(lambda: all(users[one].get_only(NEW, 5) for one in (*healthy, *held)), "the promotions", 300)
+        assert not is_paused(api, rollout)
         assert records.items() <= read_records(api).items()
         assert {one.version for one in users[failing].answers} == {STABLE}
         raised = [{"name": f"{failing.name}-{role}", "port": 80, "weight": 50} for role in ("stable", "canary")]
@@ -74,5 +85,5 @@ async def test_an_upgrade_loses_nothing_and_fails_no_request(target, previous, r
         assert users[failing].get_only(STABLE, 4)
         report(await run(target, "pullback", "protect", "--all", "--yes"))
     for release, its_users in users.items():
-        assert not unexplained_failures(its_users, None if release in healthy else NEW), release.name
+        assert not unexplained_failures(its_users, None if release.scenario.healthy else NEW), release.name
     report(f"{sum(len(one.answers) for one in users.values())} requests")

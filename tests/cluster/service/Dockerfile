@@ -6,4 +6,6 @@ RUN npm install prom-client@15
 FROM python:3.11-slim-bookworm
 COPY --from=node /usr/local/bin/node /usr/local/bin/node
 COPY --from=node /src/node_modules /node_modules
-RUN pip install --no-cache-dir gunicorn prometheus-client
+COPY --from=eclipse-temurin:17-jdk /opt/java/openjdk /opt/java
+ENV PATH=/opt/java/bin:$PATH
+RUN pip install --no-cache-dir grpcio gunicorn prometheus-client

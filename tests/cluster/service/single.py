@@ -1,10 +1,11 @@
-"""A service in one process. BEHAVIOR begins after AFTER requests of users to this process.
+"""A service in one process. A fault begins after AFTER requests of users to this process.
 
 It uses no web framework, so that dozens of its pods start and run on two cores.
 """
 
 import asyncio
 import contextlib
+import hashlib
 import os
 import random
 import time
@@ -14,54 +15,80 @@ from prometheus_client import Counter, Histogram, generate_latest
 VERSION, BEHAVIOR, AFTER = os.environ["VERSION"], os.environ["BEHAVIOR"], int(os.environ["AFTER"])
 TOTAL = Counter("http_requests_total", "Requests", ["method", "path", "status"])
 DURATION = Histogram("http_request_duration_seconds", "Duration", ["path"])
-DELAYS = {"slow": 3, "mildly-slow": 0.4, "hang": 3600}
+PAGES = {"/": 0.04, "/products": 0.04, "/cart": 0.06, "/checkout": 0.15}
+"""The median seconds of each page."""
+ASSET = f"/static/app.{hashlib.sha256(VERSION.encode()).hexdigest()[:8]}.js"
+ORDINARY_ERRORS = 0.003
+DELAYS = {"slow": 3, "sluggish": 0.86, "mildly-slow": 0.4, "hang": 3600}
+# The status, the pages that get it, and the share of their requests.
+HARMFUL_ANSWERS = {
+    "errors": (500, PAGES, 0.2),
+    "ejected": (500, PAGES, 1),
+    "checkout": (500, ["/checkout"], 1),
+    "forbidden": (403, PAGES, 1),
+    "login": (302, PAGES, 1),
+    "cart": (404, ["/cart"], 1),
+}
+INTENDED_ANSWERS = {
+    "revalidation": (304, ["/", "/products"], 0.7),
+    "rate-limit": (429, PAGES, 0.2),
+    "validation": (400, ["/cart"], 0.25),
+    "declared": (404, ["/cart"], 1),
+}
 OUTAGE_SECONDS = START_SECONDS = 15
-COLD_REQUESTS, COLD_DELAY = 25, 0.2
+COLD_SECONDS = 30
+CACHE_KEYS, MISS_SECONDS = 400, 0.5
+
+
+def headers(is_expected):
+    """The client does not blame the release for an expected status. Pullback never sees these headers."""
+    return {"x-version": VERSION, "x-expected": str(is_expected).lower(), "x-asset": ASSET}
+
+
+def draw_status(answers, behavior, path):
+    status, paths, share = answers.get(behavior, (None, (), 0))
+    return status if path in paths and random.random() < share else None
 
 
 class Service:
     def __init__(self):
         self.served = 0
+        self.first_served_at = None
         self.leak = []
+        self.cached = set()
         self.outage_ends = 0
+        self.late_errors = 0
 
     @property
     def fault(self):
         return BEHAVIOR if self.served > AFTER else ""
 
-    async def connected(self, reader, writer):
-        with contextlib.closing(writer), contextlib.suppress(ConnectionError, asyncio.IncompleteReadError):
-            while head := await reader.readuntil(b"\r\n\r\n"):
-                status, body = await self.answer(head.split()[1].decode().partition("?")[0])
-                writer.write(
-                    f"HTTP/1.1 {status} -\r\nX-Version: {VERSION}\r\nContent-Length: {len(body)}\r\n"
-                    "Content-Type: text/plain; version=0.0.4\r\n\r\n".encode()
-                    + body
-                )
-
     async def answer(self, path):
+        status, is_expected = 200, True
         match path:
-            case "/metrics" if os.environ["RUNTIME"] != "no-metrics":
-                return 200, generate_latest()
+            case "/metrics":
+                return (404, {}, b"") if os.environ["RUNTIME"] == "no-metrics" else (200, {}, generate_latest())
             case "/healthz":
-                return 200, b""
+                pass
             case "/readyz":
-                return 503 if self.fault == "unready" or time.monotonic() < self.outage_ends else 200, b""
+                status = 503 if self.fault == "unready" or time.monotonic() < self.outage_ends else 200
             case "/begin-outage":
                 self.outage_ends = time.monotonic() + OUTAGE_SECONDS
-                return 200, b""
-            case "/" | "/products" | "/cart" | "/checkout":
+            case "/begin-errors":
+                self.late_errors = 0.5
+            case _:
                 began = time.monotonic()
-                status = await self.serve(path)
+                status, is_expected = await self.serve(path)
                 DURATION.labels(path).observe(time.monotonic() - began)
                 TOTAL.labels("GET", path, status).inc()
-                return status, b""
-        return 404, b""
+        return status, headers(is_expected), b""
 
     async def serve(self, path):
+        """Return the status, and whether it is expected."""
+        if path not in PAGES:
+            return 200 if path == ASSET else 404, True
         self.served += 1
-        if BEHAVIOR == "slow-start" and self.served <= COLD_REQUESTS:
-            await asyncio.sleep(COLD_DELAY)
+        self.first_served_at = self.first_served_at or time.monotonic()
         match self.fault:
             case "crash":
                 os._exit(1)
@@ -71,21 +98,48 @@ class Service:
                 time.sleep(3600)  # noqa: ASYNC251
             case "reset" if random.random() < 0.3:
                 raise ConnectionAbortedError
-            case "errors" if random.random() < 0.2:
-                return 500
-            case "checkout" if path == "/checkout":
-                return 500
-            case fault if fault in DELAYS:
-                await asyncio.sleep(DELAYS[fault])
-        return 200
+        await asyncio.sleep(PAGES[path] * random.lognormvariate(0, 0.5) + self.added_seconds())
+        if status := draw_status(HARMFUL_ANSWERS, self.fault, path):
+            return status, False
+        if random.random() < self.late_errors:
+            return 500, False
+        if random.random() < ORDINARY_ERRORS:
+            return 500, True
+        return draw_status(INTENDED_ANSWERS, BEHAVIOR, path) or 200, True
+
+    def added_seconds(self):
+        coldness = max(0, 1 - (time.monotonic() - self.first_served_at) / COLD_SECONDS)
+        match BEHAVIOR:
+            case "slow-start":
+                # A new pod of Spring Petclinic was 650 ms slower in its first half minute, and then 50 ms.
+                return 0.05 + 1.2 * coldness
+            case "stalling-start" if coldness and random.random() < 0.3:
+                return 6
+            case "tail" if self.fault and random.random() < 0.15:
+                return 6
+            case "cold-cache" if (key := random.randrange(CACHE_KEYS)) not in self.cached:
+                self.cached.add(key)
+                return MISS_SECONDS
+        return DELAYS.get(self.fault, 0)
 
 
-async def main():
-    if BEHAVIOR == "slow-start":
-        await asyncio.sleep(START_SECONDS)
-    server = await asyncio.start_server(Service().connected, os.environ["POD_IP"], 8080)
+async def listen(answer):
+    async def connected(reader, writer):
+        with contextlib.closing(writer), contextlib.suppress(ConnectionError, asyncio.IncompleteReadError):
+            while await reader.readexactly(4) == b"GET ":
+                head = await reader.readuntil(b"\r\n\r\n")
+                status, fields, body = await answer(head.split()[0].decode().partition("?")[0])
+                fields |= {"content-length": len(body), "content-type": "text/plain; version=0.0.4"}
+                if status == 302:
+                    fields["location"] = "/login"
+                lines = "".join(f"{name}: {value}\r\n" for name, value in fields.items())
+                writer.write(f"HTTP/1.1 {status} -\r\n{lines}\r\n".encode() + body)
+
+    server = await asyncio.start_server(connected, os.environ["POD_IP"], 8080)
     await server.serve_forever()
 
 
 if __name__ == "__main__":
-    asyncio.run(main())
+    if BEHAVIOR == "slow-start":
+        time.sleep(START_SECONDS)
+    asyncio.run(listen(Service().answer))

@@ -13,6 +13,7 @@ spec:
   template:
     metadata:
       labels: {{ merge (dict "version" $tag) $selector | toJson }}
+      annotations: {prometheus.io/scrape: "true", prometheus.io/port: "8080"}
     spec: {{ get $.Values.pods $tag | toJson }}
 ---
 apiVersion: v1
@@ -24,19 +25,3 @@ spec:
   ports: [{name: http, port: 80, targetPort: 8080}]
 ---
 {{- end }}
-apiVersion: traefik.io/v1alpha1
-kind: TraefikService
-metadata:
-  name: {{ .Release.Name }}
-  annotations: {{ toJson .Values.annotations }}
-spec:
-  weighted:
-    services:
-      - name: {{ .Release.Name }}-stable
-        port: 80
-        weight: {{ sub 100 .Values.canary.weight }}
-      {{- if .Values.canary.enabled }}
-      - name: {{ .Release.Name }}-canary
-        port: 80
-        weight: {{ .Values.canary.weight }}
-      {{- end }}

@@ -1,0 +1,51 @@
+"""A pod that receives the notices of Pullback in place of Slack and PagerDuty."""
+
+import json
+
+from tests.cluster import manifests
+from tests.cluster.api import is_ready
+from tests.cluster.scenarios import STABLE, Scenario
+from tests.cluster.waiting import until
+
+RECEIVER = "receiver"
+SECRETS = {"pager": "0" * 32, "slack": "xoxb-test"}
+
+
+def values(namespace):
+    url, files = f"http://{RECEIVER}.{namespace}.svc", "/etc/pullback/secrets"
+    return {
+        "secretFiles": [{"name": key, "secretName": RECEIVER, "key": key} for key in SECRETS],
+        "config.notices.channels": {
+            "events": {"kind": "kubernetes-events"},
+            "chat": {
+                "kind": "slack",
+                "api_url": f"{url}/slack/",
+                "token_file": f"{files}/slack",
+                "channel": "C0123456789",
+            },
+            "pager": {"kind": "pagerduty", "url": f"{url}/pager", "routing_key_file": f"{files}/pager"},
+        },
+    }
+
+
+async def create_receiver(api):
+    scenario = Scenario("undisturbed", "none", runtime=RECEIVER)
+    template = manifests.pod_template(RECEIVER, RECEIVER, scenario, api.target.service_image, STABLE)
+    template["metadata"]["labels"] |= manifests.NO_SIDECAR
+    await api.create(manifests.deployment(RECEIVER, template))
+    await api.create(manifests.service(RECEIVER, RECEIVER))
+
+
+async def received(api, name):
+    """The bodies that name a canary, by the path that they were sent to."""
+    await until(lambda: any(map(is_ready, api.pods(RECEIVER))), "the receiver")
+    return await api.read_from_pod(api.pods(RECEIVER)[0], 8080, f"/{name}")
+
+
+async def pages(api, name):
+    events = map(json.loads, (await received(api, name)).get("/pager", []))
+    return [one["payload"]["summary"] for one in events if one["event_action"] == "trigger"]
+
+
+async def messages(api, name):
+    return [json.loads(one)["text"] for one in (await received(api, name)).get("/slack/chat.postMessage", [])]

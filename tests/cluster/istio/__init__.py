@@ -1,0 +1,1 @@
+"""The tests for a cluster with Istio, sidecars and STRICT mTLS. CLUSTER_ROUTER=istio selects them."""

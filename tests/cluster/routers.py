@@ -1,0 +1,110 @@
+"""What differs between a cluster with Traefik and one with Istio."""
+
+from tests.cluster import manifests
+from tests.cluster.manifests import ISTIO, RELEASE_LABEL, TRAEFIK, resource
+from tests.cluster.scenarios import NEW
+
+GATEWAY = "istio-system/public"
+
+
+class Traefik:
+    kind = (TRAEFIK, "TraefikService")
+    splits_at_random = False
+
+    def pod_annotations(self, scenario, version):
+        return {}
+
+    def direct_route(self, name, service):
+        route = manifests.ingress_route(name, "Service")
+        route["spec"]["routes"][0]["services"][0]["name"] = service
+        return route
+
+    def entries(self, name):
+        return [manifests.ingress_route(name)]
+
+    def split(self, name, scenario, apps):
+        """The objects that divide the requests between the pods of ``apps``. The last one has the weights."""
+        services = [manifests.service(f"{name}-{role}", app) for role, app in apps.items()]
+        return [*services, manifests.weighted_service(name)]
+
+    def for_flagger(self, name, scenario):
+        return {"provider": "traefik", "service": {"port": 80, "targetPort": 8080}}
+
+    def for_argo(self, name):
+        return {
+            "canaryService": f"{name}-canary",
+            "stableService": f"{name}-stable",
+            "trafficRouting": {"traefik": {"weightedTraefikServiceName": name}},
+        }
+
+    def weight(self, route):
+        services = route["spec"]["weighted"]["services"]
+        return sum(one.get("weight", 0) for one in services if one["name"].endswith("-canary"))
+
+
+class Istio:
+    """Flagger creates a Service for each version. The other controllers get one Service with two subsets."""
+
+    kind = (ISTIO, "VirtualService")
+    splits_at_random = True
+
+    def pod_annotations(self, scenario, version):
+        annotations = {"prometheus.io/scrape": "true", "prometheus.io/port": "8080"}
+        if scenario.behavior == "unreachable" and version == NEW:
+            # Callers still use mTLS, which the application does not understand.
+            annotations["traffic.sidecar.istio.io/excludeInboundPorts"] = "8080"
+        return annotations
+
+    def direct_route(self, name, service):
+        rule = {"route": [{"destination": {"host": service}}]}
+        return resource(*self.kind, service, spec={"hosts": [f"{name}.test"], "gateways": [GATEWAY], "http": [rule]})
+
+    def entries(self, name):
+        return []
+
+    def callers(self, name, scenario):
+        if scenario.is_internal:
+            return {"hosts": [name], "gateways": ["mesh"]}
+        return {"hosts": [name, f"{name}.test"], "gateways": ["mesh", GATEWAY]}
+
+    def policy(self, scenario):
+        if scenario.behavior != "ejected":
+            return {}
+        outliers = {"consecutive5xxErrors": 3, "baseEjectionTime": "10m", "maxEjectionPercent": 100}
+        return {"trafficPolicy": {"outlierDetection": outliers}}
+
+    def port(self, scenario):
+        return ("grpc", 9000) if scenario.runtime == "grpc" else ("http", 8080)
+
+    def split(self, name, scenario, apps):
+        protocol, port = self.port(scenario)
+        ports = [{"name": protocol, "port": 80, "targetPort": port}]
+        subsets = [{"name": role, "labels": {"app": app}} for role, app in apps.items()]
+        route = [
+            {"destination": {"host": name, "subset": role}, "weight": weight}
+            for role, weight in (("stable", 100), ("canary", 0))
+        ]
+        return [
+            resource("v1", "Service", name, spec={"selector": {RELEASE_LABEL: name}, "ports": ports}),
+            resource(ISTIO, "DestinationRule", name, spec={"host": name, "subsets": subsets} | self.policy(scenario)),
+            resource(*self.kind, name, spec=self.callers(name, scenario) | {"http": [{"route": route}]}),
+        ]
+
+    def for_flagger(self, name, scenario):
+        protocol, port = self.port(scenario)
+        service = {"port": 80, "portName": protocol, "targetPort": port}
+        return {"provider": "istio", "service": service | self.callers(name, scenario) | self.policy(scenario)}
+
+    def for_argo(self, name):
+        rule = {"name": name, "canarySubsetName": "canary", "stableSubsetName": "stable"}
+        return {"trafficRouting": {"istio": {"virtualService": {"name": name}, "destinationRule": rule}}}
+
+    def weight(self, route):
+        return sum(
+            one.get("weight", 0)
+            for one in route["spec"]["http"][-1]["route"]
+            if one["destination"].get("subset", one["destination"]["host"]).endswith("canary")
+        )
+
+
+BY_NAME = {"traefik": Traefik(), "istio": Istio()}
