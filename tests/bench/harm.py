@@ -18,6 +18,7 @@ from tests.cluster.scenarios import FAULTS, HEALTHY, Scenario
 from tests.cluster.target import ClusterError, named_target
 
 ATTEMPTS = 3
+CONTROLS = (*HEALTHY, "cold-cache")
 
 
 def report(text):
@@ -39,7 +40,7 @@ async def release(runner, scenario, controller_type):
     raise ClusterError(f"{scenario} has no valid run in {ATTEMPTS} attempts")
 
 
-async def releases(runner, behaviors, controller, controller_type, repeats=1):
+async def releases(runner, behaviors, controller, controller_type, repeats):
     def repeated(behavior):
         return asyncio.gather(
             *(release(runner, Scenario(behavior, controller), controller_type) for _ in range(repeats))
@@ -48,27 +49,16 @@ async def releases(runner, behaviors, controller, controller_type, repeats=1):
     return dict(zip(behaviors, await asyncio.gather(*map(repeated, behaviors)), strict=True))
 
 
-async def peer_column(runner, column, repeats):
-    controller, controls = column.partition("-")[0], []
-    for setting in peers.SETTINGS[column]:
-        controller_type = peers.controller_type(controller, setting, os.environ["CLUSTER_PROMETHEUS"])
-        if setting.tuned:
-            healthy = await releases(runner, HEALTHY, controller, controller_type)
-            controls.append({"setting": dataclasses.asdict(setting), "releases": healthy})
-            if stopped := [event for event, (run,) in healthy.items() if not run["promoted"]]:
-                report(f"{column}: {setting} does not promote {', '.join(stopped)}")
-                continue
-        faults = await releases(runner, FAULTS, controller, controller_type, repeats)
-        return {"setting": dataclasses.asdict(setting), "controls": controls, "faults": faults}
-    raise ClusterError(f"no setting of {column} promotes all healthy releases")
-
-
 async def store_column(runner, column, options):
-    if column in peers.SETTINGS:
-        result = await peer_column(runner, column, options.repeats)
+    if setting := peers.SETTINGS.get(column):
+        controller, described = column.partition("-")[0], dataclasses.asdict(setting)
+        controller_type = peers.controller_type(controller, setting, os.environ["CLUSTER_PROMETHEUS"])
     else:
-        faults = await releases(runner, FAULTS, column.partition("-")[2], None, options.repeats)
-        result = {"setting": {"image": runner.target.image}, "faults": faults}
+        controller, described, controller_type = column.partition("-")[2], {"image": runner.target.image}, None
+    controls, faults = await asyncio.gather(
+        *(releases(runner, one, controller, controller_type, options.repeats) for one in (CONTROLS, FAULTS))
+    )
+    result = {"setting": described, "controls": controls, "faults": faults}
     options.results.mkdir(parents=True, exist_ok=True)
     (options.results / f"{column}.json").write_text(json.dumps(result, indent=1) + "\n", "utf-8")
 

@@ -30,6 +30,11 @@ def cell(runs, fewest):
     return f"{mark}{failed(runs):.0f}{mark} ({'; '.join(ends)})"
 
 
+def wrong_aborts(column):
+    runs = [run for runs in column["controls"].values() for run in runs]
+    return f"{sum(not run['promoted'] for run in runs)} of {len(runs)}"
+
+
 def table(columns):
     """Each cell has the mean of the failed requests and of the seconds until 0%. The best of a row is bold."""
     rows = [["Fault", *(TITLES[name] for name in columns)], ["---"] * (len(columns) + 1)]
@@ -38,6 +43,7 @@ def table(columns):
         rows.append([fault, *(cell(one, min(map(failed, runs))) for one in runs)])
     sums = {name: sum(map(failed, column["faults"].values())) for name, column in columns.items()}
     rows.append(["sum of failed requests", *(f"{value:.0f}" for value in sums.values())])
+    rows.append(["wrong aborts of healthy releases", *map(wrong_aborts, columns.values())])
     best = min((value for name, value in sums.items() if not name.startswith("pullback")), default=math.nan)
     if best > 0:
         rows.append(["ratio to the best peer", *(f"{value / best:.2f}" for value in sums.values())])

@@ -21,29 +21,44 @@ class Setting:
     deadline: int | None
     """How long the canary can be without ready pods (Flagger) or without answers (Argo Rollouts)."""
     min_success: float = 0.99
-    tuned: bool = True
-    """Status 499 is a failure, and a window without requests is none."""
+    excess: int | None = None
+    """A tuned check fails at this many more failures than twice the share of stable explains."""
+    slow_seconds: float = 2
+    """A tuned check fails if the mean of the last five seconds is this much above that of stable."""
+
+    @property
+    def tuned(self):
+        return self.excess is not None
 
 
-def queries(namespace, name, setting):
-    service = f'service="{namespace}-{name}-canary-80@kubernetescrd"'
-    total, window = f"traefik_service_requests_total{{{service}}}", f"{setting.window}s"
-    buckets = f"traefik_service_request_duration_seconds_bucket{{{service}}}"
-    latency = f"histogram_quantile(0.99, sum by (le) (rate({buckets}[{window}])))"
+def checks(namespace, name, stable_role, setting):
+    """The query and the highest good value of each check."""
+    canary, stable = (f'service="{namespace}-{name}-{role}-80@kubernetescrd"' for role in ("canary", stable_role))
+    total, duration = "traefik_service_requests_total", "traefik_service_request_duration_seconds"
     if not setting.tuned:
-        good = f'traefik_service_requests_total{{{service},code!~"5.."}}'
-        return {"success": f"sum(rate({good}[{window}])) / sum(rate({total}[{window}]))", "latency": latency}
+        window = f"[{setting.window}s]"
+        success = f'sum(rate({total}{{{canary},code!~"5.."}}{window})) / sum(rate({total}{{{canary}}}{window}))'
+        latency = f"histogram_quantile(0.99, sum by (le) (rate({duration}_bucket{{{canary}}}{window})))"
+        return {"errors": (f"1 - {success}", 1 - setting.min_success), "latency": (latency, MAX_P99_SECONDS)}
 
-    def added(series):
+    def added(metric, labels, seconds=setting.window):
         """Unlike rate(), this counts the first failure, which creates its series."""
-        return f"sum(({series} - {series} offset {window}) or {series})"
+        series = f"{metric}{{{labels}}}"
+        return f"(sum(({series} - {series} offset {seconds}s) or {series}) or vector(0))"
 
-    failed = f'traefik_service_requests_total{{{service},code=~"5..|499"}}'
+    def failed(service):
+        return added(total, f'{service},code=~"5..|499"')
+
+    def mean(service):
+        return f"{added(f'{duration}_sum', service, 5)} / {added(f'{duration}_count', service, 5)}"
+
+    explained = f"2 * {added(total, canary)} * {failed(stable)} / {added(total, stable)}"
+    # Traefik does not count its 503 for a Service without ready pods in the series of that Service.
+    silence = f"sum({total}{{{canary}}}) == bool sum({total}{{{canary}}} offset {setting.deadline}s)"
     return {
-        "success": f"(1 - {added(failed)} / {added(total)}) >= 0 or vector(1)",
-        "latency": f"{latency} >= 0 or vector(0)",
-        # Traefik does not count its 503 for a Service without ready pods in the series of that Service.
-        "answers": f"sum({total}) - sum({total} offset {setting.deadline}s) or vector(1)",
+        "errors": (f"({failed(canary)} - {explained}) >= 0 or vector(0)", setting.excess - 1),
+        "latency": (f"({mean(canary)} - {mean(stable)}) >= 0 or vector(0)", setting.slow_seconds),
+        "silence": (f"{silence} or vector(0)", 0),
     }
 
 
@@ -51,7 +66,7 @@ class FlaggerAlone(controllers.Flagger):
     def __init__(self, api, name, scenario, setting, prometheus):
         super().__init__(api, name, scenario)
         self.setting, self.prometheus, self.interval = setting, prometheus, setting.interval
-        self.ranges = {"success": {"min": setting.min_success}, "latency": {"max": MAX_P99_SECONDS}}
+        self.checks = checks(api.namespace, name, "primary", setting)
 
     def spec(self):
         spec = super().spec() | {"progressDeadlineSeconds": self.setting.deadline}
@@ -60,23 +75,22 @@ class FlaggerAlone(controllers.Flagger):
             # Flagger needs another weight at each check. Three checks of 10 seconds have the mean weight of one step.
             "stepWeights": [weight + offset for weight in STEPS for offset in (-1, 0, 1)],
             "metrics": [
-                {"name": check, "templateRef": {"name": f"{self.name}-{check}"}, "thresholdRange": limits}
-                for check, limits in self.ranges.items()
+                {"name": check, "templateRef": {"name": f"{self.name}-{check}"}, "thresholdRange": {"max": limit}}
+                for check, (_, limit) in self.checks.items()
             ],
         }
         return spec
 
     def objects(self):
         provider = {"type": "prometheus", "address": self.prometheus}
-        texts = queries(self.api.namespace, self.name, self.setting)
         templates = [
             resource(
                 controllers.FLAGGER,
                 "MetricTemplate",
                 f"{self.name}-{check}",
-                spec={"provider": provider, "query": texts[check]},
+                spec={"provider": provider, "query": query},
             )
-            for check in self.ranges
+            for check, (query, _) in self.checks.items()
         ]
         return [*templates, *super().objects()]
 
@@ -92,20 +106,15 @@ class ArgoAlone(controllers.Argo):
         return super().strategy() | {"analysis": analysis}
 
     def objects(self):
-        conditions = {
-            "success": f">= {self.setting.min_success}",
-            "latency": f"<= {MAX_P99_SECONDS}",
-            "answers": "!= 0",
-        }
         metrics = [
             {
                 "name": check,
                 "interval": f"{self.setting.interval}s",
                 "failureLimit": self.setting.failed_checks - 1,
-                "successCondition": f"result[0] {conditions[check]}",
+                "successCondition": f"result[0] <= {limit}",
                 "provider": {"prometheus": {"address": self.prometheus, "query": query}},
             }
-            for check, query in queries(self.api.namespace, self.name, self.setting).items()
+            for check, (query, limit) in checks(self.api.namespace, self.name, "stable", self.setting).items()
         ]
         return [
             resource(controllers.ARGO, "AnalysisTemplate", self.name, spec={"metrics": metrics}),
@@ -118,18 +127,14 @@ def controller_type(controller, setting, prometheus):
     return functools.partial(kind, setting=setting, prometheus=prometheus)
 
 
-# The settings of each column, fastest first. A column uses the first one that promotes all healthy releases.
-# Flagger checks at most every 10 seconds. The slow start and the outage take 15 seconds.
+# Flagger checks at most every 10 seconds. The deadlines outlast the outage of 15 seconds. With
+# 0.3% errors, about one healthy release in ten has two failures within 5 seconds, so an excess of 3 is the lowest.
 SETTINGS = {
-    "flagger-fastest": [
-        Setting(10, 10, checks, deadline) for checks, deadline in ((1, 15), (1, 20), (1, 30), (2, 30), (3, 60))
-    ],
-    "argo-fastest": [
-        Setting(1, 5, checks, deadline) for checks, deadline in ((1, 10), (1, 15), (1, 20), (6, 20), (12, 30))
-    ],
+    "flagger-fastest": Setting(10, 10, 1, 20, excess=3),
+    "argo-fastest": Setting(1, 10, 1, 20, excess=3),
     # "Traefik Canary Deployments" in the documentation of Flagger, with its built-in queries.
-    "flagger-tutorial": [Setting(10, 60, 10, 60, tuned=False)],
+    "flagger-tutorial": Setting(10, 60, 10, 60),
     # "Background Analysis" in the documentation of Argo Rollouts checks twice per step of 10 minutes. Its interval and
     # window are scaled to steps of 30 seconds, or the release would end before the second check.
-    "argo-tutorial": [Setting(15, 15, 4, None, min_success=0.95, tuned=False)],
+    "argo-tutorial": Setting(15, 15, 4, None, min_success=0.95),
 }
