@@ -18,13 +18,17 @@ jobs:
   cluster:
     runs-on: ubuntu-24.04
     timeout-minutes: 120
+    strategy:
+      fail-fast: false
+      matrix: {router: [traefik, istio]}
     env:
+      CLUSTER_ROUTER: ${{ matrix.router }}
       CLUSTER_CONTEXT: kind-kind
       CLUSTER_IMAGE: pullback:dev
       CLUSTER_SERVICE_IMAGE: service
       CLUSTER_PREVIOUS_IMAGE: pullback:previous
       # The released commit from which the tests upgrade.
-      PREVIOUS_COMMIT: b2e2537e
+      PREVIOUS_COMMIT: 29e4866c
     steps:
       - uses: actions/checkout@11d5960a326750d5838078e36cf38b85af677262 # v4.4.0
         with: {fetch-depth: 0}
@@ -44,6 +48,7 @@ jobs:
           kind load docker-image pullback:dev pullback:previous service:v1 service:v2
       # The newest charts, so that the run shows when one of them breaks Pullback.
       - name: Install Traefik, Flagger, Argo Rollouts and the Prometheus operator
+        if: matrix.router == 'traefik'
         run: |
           chart() { helm install "$1" "$1" --repo "$2" --namespace "$3" --create-namespace --wait --timeout 10m "${@:4}"; }
           chart traefik https://traefik.github.io/charts traefik --set service.spec.type=NodePort,ports.web.nodePort=30080
@@ -53,6 +58,18 @@ jobs:
           chart flagger https://flagger.app flagger-system --set meshProvider=traefik,metricsServer=http://prometheus-operated.monitoring:9090
           chart argo-rollouts https://argoproj.github.io/argo-helm argo-rollouts --set controller.replicas=1 \
             --set 'controller.extraArgs={--traefik-api-group=traefik.io,--traefik-api-version=traefik.io/v1alpha1}'
+      - name: Install Istio's released images with STRICT mTLS, Flagger and Argo Rollouts
+        if: matrix.router == 'istio'
+        run: |
+          chart() { helm install "$1" "$1" --repo "$2" --namespace "$3" --create-namespace --wait --timeout 10m "${@:4}"; }
+          istio=https://istio-release.storage.googleapis.com/charts
+          chart base "$istio" istio-system
+          chart istiod "$istio" istio-system --set autoscaleEnabled=false,global.proxy.resources.requests.cpu=15m
+          chart gateway "$istio" istio-system --set name=istio-ingressgateway,autoscaling.enabled=false,service.type=NodePort \
+            --set-json 'service.ports=[{"name": "http", "port": 80, "nodePort": 30080}]'
+          kubectl apply -f tests/cluster/istio/mesh.yaml
+          chart flagger https://flagger.app flagger-system --set meshProvider=istio
+          chart argo-rollouts https://argoproj.github.io/argo-helm argo-rollouts --set controller.replicas=1
       - name: Run the releases
         run: |
           node=$(docker inspect --format '{{.NetworkSettings.Networks.kind.IPAddress}}' kind-control-plane)
