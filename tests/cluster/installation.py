@@ -11,7 +11,7 @@ from tests.cluster.scenarios import STEP_SECONDS, STEPS
 NAMESPACE = "pullback"
 TEAM_NAMESPACES, TUTORIAL_NAMESPACE = ("team-red", "team-blue"), "tutorial"
 IN_NAMESPACE = f"--namespace={NAMESPACE}"
-SECONDS_BETWEEN_COMMANDS = 2
+COMMANDS_AT_ONCE = 3
 # Only canaries without a controller name this profile. All other settings have their defaults.
 PROFILE = {
     "stages": [{"weight": 0}, *({"weight": weight, "soak": f"{STEP_SECONDS}s"} for weight in STEPS)],
@@ -29,6 +29,7 @@ class Installation:
         """``version`` is a target with another checkout and image."""
         self.api, self.target = api, version or api.target
         self.first_protection = asyncio.Lock()
+        self.commands = asyncio.Semaphore(COMMANDS_AT_ONCE)
         self.configured = False
 
     async def remove(self):
@@ -68,11 +69,12 @@ class Installation:
                 output = await run(self.target, *command)
                 await run(self.target, "kubectl", "rollout", "status", "deployment/pullback", IN_NAMESPACE)
                 return output
-            await asyncio.sleep(SECONDS_BETWEEN_COMMANDS)
-        return await run(self.target, *command)
+        async with self.commands:
+            return await run(self.target, *command)
 
     async def pods(self):
-        found = await self.api.call("GET", self.api.path("v1", "Pod", namespace=NAMESPACE))
+        path = self.api.path("v1", "Pod", namespace=NAMESPACE)
+        found = await self.api.call("GET", f"{path}?labelSelector=app.kubernetes.io/name=pullback")
         return [pod["metadata"]["name"] for pod in found["items"] if pod["status"]["phase"] == "Running"]
 
     async def delete_leader(self):

@@ -26,6 +26,7 @@ WATCHED = (
 )
 CONTROL, CONTROL_RATE = "control", 5
 SECONDS_BETWEEN_STARTS = 1.5
+PREPARED_AHEAD = 2
 TEST_NAMESPACE = "pullback-test"
 
 
@@ -39,7 +40,7 @@ class Runner:
         self.api, self.installation, self.control, self.report = api, installation, control, report
         self.target = api.target
         self.recorder = recording.Recorder(api)
-        self.existing = asyncio.Semaphore(self.target.releases_at_once * 3 // 2)
+        self.existing = asyncio.Semaphore(self.target.releases_at_once + PREPARED_AHEAD)
         self.releasing = asyncio.Semaphore(self.target.releases_at_once)
         self.turn = asyncio.Lock()
 
@@ -101,10 +102,10 @@ class Runner:
         frames = []
         paths = ROUND + [LATEST_ASSET] * 30 if controller.scenario.behavior == "assets" else ROUND
         async with contextlib.AsyncExitStack() as stack:
+            await stack.enter_async_context(self.releasing)
             users = await stack.enter_async_context(self.users(controller.name, paths=paths))
             if self.installation:
                 files["protect.txt"] = await self.installation.protect(controller.name)
-            await stack.enter_async_context(self.releasing)
             await self.take_turn()
             if self.target.records:
                 await stack.enter_async_context(background(self.recorder.record(controller.name, frames)))

@@ -135,7 +135,8 @@ async def listen(answer):
                 lines = "".join(f"{name}: {value}\r\n" for name, value in fields.items())
                 writer.write(f"HTTP/1.1 {status} -\r\n{lines}\r\n".encode() + body)
 
-    server = await asyncio.start_server(connected, os.environ["POD_IP"], 8080)
+    # A sidecar of Istio reads the metrics at the loopback address.
+    server = await asyncio.start_server(connected, [os.environ["POD_IP"], "127.0.0.1"], 8080)
     await server.serve_forever()
 
 
