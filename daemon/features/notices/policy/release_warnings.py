@@ -89,7 +89,7 @@ def find_further_alerts(facts: ReleaseFacts) -> Iterator[DueNotice]:
     """The page after a promotion names one alert. Each rule that fires after it gets a notice of its own."""
     pages = sorted(filter(is_page_after_promotion, facts.rollbacks), key=lambda one: one.started_at)
     for record in (one for one in facts.revisions if any(page.revision == one.revision for page in pages)):
-        alerts = _key_further_alerts(facts, pages[-1]) if record.revision == pages[-1].revision else {}
+        alerts = _key_further_alerts(facts, record, pages[-1]) if record.revision == pages[-1].revision else {}
         for key, alert in alerts.items():
             title = f"{alert.alertname} also fires for {facts.canary.ref}"
             text = f"{title}, since {alert.starts_at:%H:%M:%SZ}. It began after the promotion, and moves no traffic."
@@ -103,8 +103,8 @@ def find_further_alerts(facts: ReleaseFacts) -> Iterator[DueNotice]:
             yield DueNotice(record, Notice(f"{key}-ended", NoticeAction.CLOSE, summary, facts.now, text))
 
 
-def _key_further_alerts(facts: ReleaseFacts, page: Rollback) -> dict[str, AlertPause]:
-    since = page.alert.starts_at if page.alert else page.started_at
+def _key_further_alerts(facts: ReleaseFacts, record: CanaryRevision, page: Rollback) -> dict[str, AlertPause]:
+    since = record.promoted_at or page.started_at
     told = {
         one.alert.labels.get("alertname") for one in facts.rollbacks if one.alert and one.started_at >= page.started_at
     }
