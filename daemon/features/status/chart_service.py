@@ -117,6 +117,8 @@ class ChartService:
             return document | {"problem": str(error)}
         if not any(found.values()):
             return document | {"problem": NO_SERIES}
+        if (last := newest(self._store.revisions(ref))) is not None and last.promoted_at is not None:
+            document["measured"] = None  # it ends at the promotion, and would hide a later failure
         return document | {"series": await self._series(ref, pair, found, span)}
 
     async def _read_measured(self, refs: Collection[CanaryRef], span: ChartRange) -> dict[str, Any]:
