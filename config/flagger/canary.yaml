@@ -66,10 +66,12 @@ spec:
         type: confirm-traffic-increase
         url: http://shop:PASSWORD@pullback.pullback/webhooks/flagger/confirm-traffic-increase
         timeout: 3s
+        muteAlert: true
       - name: pullback-confirm-promotion
         type: confirm-promotion
         url: http://shop:PASSWORD@pullback.pullback/webhooks/flagger/confirm-promotion
         timeout: 3s
+        muteAlert: true
       - name: pullback-post-rollout
         type: post-rollout
         url: http://shop:PASSWORD@pullback.pullback/webhooks/flagger/post-rollout

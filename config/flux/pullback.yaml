@@ -83,9 +83,11 @@ spec:
         type: confirm-traffic-increase
         url: http://shop:PASSWORD@pullback.pullback/webhooks/flagger/confirm-traffic-increase
         timeout: 3s
+        muteAlert: true
         metadata: {pullback: hold-only}
       - name: pullback-confirm-promotion
         type: confirm-promotion
         url: http://shop:PASSWORD@pullback.pullback/webhooks/flagger/confirm-promotion
         timeout: 3s
+        muteAlert: true
         metadata: {pullback: hold-only}
