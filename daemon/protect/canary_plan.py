@@ -12,7 +12,7 @@ from daemon.kubernetes.canary_client import KubernetesCanaryClient
 from daemon.model import annotations
 from daemon.model.canary import Canary
 from daemon.model.measurements import MeasuredPod
-from daemon.model.resources import CANARIES, ROLLOUTS
+from daemon.model.resources import CANARIES
 from daemon.protect import webhooks
 from daemon.protect.changes import Change, MissingError
 from daemon.protect.gateways.programs import Program
@@ -170,11 +170,9 @@ class CanaryPlan:
             f"{canary.object_kind.kind} {canary.ref}",
             (annotations.DETECTION, annotations.DETECTION_ACTS),
         )
-        pause = "; a suspicion pauses the Rollout, and it stays paused while Pullback does not run"
         return [
             Change(
-                f"{subject}: switch the detection on, which rolls back if more requests fail than with stable"
-                + (pause if canary.object_kind.kind == ROLLOUTS.kind else ""),
+                f"{subject}: switch the detection on, which rolls back if more requests fail than with stable",
                 lambda: self.annotate(name, value),
                 comment=f"{subject} needs the annotation {name}: {value}",
             )
