@@ -54,7 +54,7 @@ class BakeMonitor:
         if watch is None or watch.release != canary.release:
             watch = self._watches[canary.ref] = ServiceWatch(canary.release, self._store, self._metrics)
         watch.seen_at, watch.is_fix = asyncio.get_running_loop().time(), watch.is_fix or is_fix
-        if stable is not None and not self._is_promoted(canary):
+        if stable is not None and not self._is_alone(canary):
             watch.stable = stable
 
     def signs(self, canary: Canary) -> list[Sign]:
@@ -80,13 +80,17 @@ class BakeMonitor:
     def _is_promoted(self, canary: Canary) -> bool:
         return canary.phase in PRIMARY_CHANGING or self.is_baking(canary) or self._snapshots.is_finishing(canary)
 
+    def _is_alone(self, canary: Canary) -> bool:
+        """At 100%, stable gets no requests to compare with, although the promotion has not begun."""
+        return self._is_promoted(canary) or (canary.is_under_analysis and self._snapshots.weight(canary) == 100)
+
     def _is_due(self, canary: Canary) -> bool:
         has_no_router = canary.is_by_replicas or (canary.traffic is not None and not canary.traffic.is_routed)
-        return (has_no_router and canary.is_under_analysis) or self._is_promoted(canary)
+        return (has_no_router and canary.is_under_analysis) or self._is_alone(canary)
 
     async def _measure(self, canary: Canary, watch: ServiceWatch, now: float) -> None:
         watch.read_at, limits, baseline = now, self._limits(canary), None
-        if self._is_promoted(canary):
+        if self._is_alone(canary):
             record = newest(one for one in self._store.revisions(canary.ref) if one.revision == canary.revision)
             baseline = find_baseline(watch.stable, read_comparison(record))
         try:

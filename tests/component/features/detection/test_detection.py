@@ -7,6 +7,7 @@ import json
 from pathlib import Path
 from typing import Any
 
+import pytest
 from aiohttp import web
 
 from daemon.doctor import analysis
@@ -248,10 +249,35 @@ async def test_a_strike_is_stored_and_the_next_leader_rolls_back_at_the_second(c
         assert f"its first strike was at {strike['at'][11:19]}" in record["spec"]["reason"]
 
 
-async def test_harm_after_the_promotion_asks_for_a_revert(cluster, setup, tmp_path, monkeypatch, pullback):
+@pytest.fixture
+def quick_bake(monkeypatch):
     monkeypatch.setattr(baseline, "build_rules", lambda *_: {Harm.FAILED: Rule(2.0, 0.003, seconds=1.0)})
     monkeypatch.setattr(request_monitor, "_FOLLOW_SECONDS", 0.1)
     monkeypatch.setattr(bake_monitor, "_ROUND_SECONDS", 0.2)
+
+
+async def test_a_canary_with_all_requests_is_compared_with_the_past_of_stable(cluster, setup, tmp_path, quick_bake):
+    canary, stable = RequestPod(50), RequestPod(450)
+    async with served(canary, stable):
+        await setup.add_canary()
+        await add_pods(setup, [canary], [stable])
+        async with running(cluster, tmp_path, detection={**_QUICK, "mode": "act", "strike_duration": 60}) as daemon:
+            await _until_measured(daemon, setup)
+            await setup.set_weight(100, manager="flagger")
+            stable.stop()
+            reads = stable.reads
+
+            async def is_idle():
+                return stable.reads > reads + 5
+
+            await eventually(is_idle)
+            canary.set_errors(0.5)
+            (record,) = await eventually(setup.records)
+            assert "with the previous version (status 500)" in record["spec"]["reason"]
+            await setup.wait_for_zero()
+
+
+async def test_harm_after_the_promotion_asks_for_a_revert(cluster, setup, tmp_path, quick_bake, pullback):
     canary, stable = RequestPod(50), RequestPod(450)
     async with served(canary, stable):
         await setup.add_canary()
