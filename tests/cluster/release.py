@@ -55,10 +55,10 @@ class Release:
                     self.outcome.kills.setdefault(ended.get("containerID"), time.time())
         if not self.outcome.unready_at and not self.controller.ready_pods(NEW):
             self.outcome.unready_at = time.time()
-        if self.controller.has_given_up():
-            return self.users.get_only(STABLE, QUIET_SECONDS + 2)
         if self.scenario.behavior == "late-errors":
             return self.has_waited_for_page
+        if self.controller.has_given_up():
+            return self.users.get_only(STABLE, QUIET_SECONDS + 2)
         versions = {one.version for one in self.users.answers[-(PROMOTED_SECONDS + 2) * REQUESTS_PER_SECOND :]}
         return versions == {NEW} and (self.scenario.healthy or not past_promotion)
 

@@ -1,6 +1,6 @@
 """A whole release process: a check, employees, 5%, an alert, 0%, Slack and an incident, the fix, and its approval.
 
-Pullback has a sidecar. Flagger and Alertmanager have none. The detection is off, so that the alert comes first.
+Pullback has a sidecar. Flagger and Alertmanager have none. Without `protect`, only the alert rolls back.
 """
 
 import asyncio
@@ -20,18 +20,18 @@ from tests.cluster.waiting import until
 
 pytestmark = [pytest.mark.cluster, pytest.mark.timeout(1800)]
 
+PROFILE = {"pullback.dev/profile": "process"}
 WEIGHTS = (5, 25, 50)
 STAGES = [{"weight": weight, "soak": f"{seconds}s"} for weight, seconds in ((0, 20), (5, 40), (25, 10), (50, 10))]
 VALUES = {
-    "config.detection.mode": "off",
     "config.gates.checks.health": {"kind": "http", "url": "http://$canary_service.$namespace/healthz"},
-    "config.gates.profiles.default": ENFORCED_PROFILE | {"pre_rollout": ["health"], "stages": STAGES},
+    "config.gates.profiles.process": ENFORCED_PROFILE | {"pre_rollout": ["health"], "stages": STAGES},
 }
 
 
 class WithHelm(HelmRelease):
     async def create(self):
-        await self.install({"pullback.dev/stage-driver": "true"}, fault="")
+        await self.install({"pullback.dev/stage-driver": "true", **PROFILE}, fault="")
 
     async def release(self, version):
         await self.upgrade("canary.enabled=true", f"canary.tag={version}", "canary.weight=0")
@@ -54,6 +54,10 @@ class WithFlagger(controllers.Flagger):
         spec = super().spec() | {"service": {"port": 80, "targetPort": 8080, "delegation": True}}
         spec["analysis"] |= {"stepWeights": WEIGHTS, "maxWeight": WEIGHTS[-1], "webhooks": self.webhooks}
         return spec
+
+    def annotated(self, canary):
+        canary["metadata"]["annotations"] = PROFILE
+        return canary
 
     def entries(self):
         employees = {
