@@ -151,6 +151,8 @@ def _endpoints_since(now: RequestCounters, before: RequestCounters) -> tuple[End
     return tuple(one for one in found if one.requests > 0)
 
 
+PLAIN_INGRESS = "@ingress"
+"""In place of a namespace, for requests that Traefik has served by an Ingress. They follow no weight."""
 MAX_ENDPOINTS = 100
 """In the counters of one pod. With so many, others can be left out."""
 NO_COUNTERS = RequestCounters()

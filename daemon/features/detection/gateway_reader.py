@@ -10,7 +10,7 @@ from daemon.core.cluster.store import Store
 from daemon.features.detection.route_coverage import Coverage, as_bypassed, as_unclear, find_coverage
 from daemon.features.detection.subset_counters import CANARY, NO_POD, STABLE, Subsets, find_podless
 from daemon.model.canary import Canary
-from daemon.model.measurements import GatewayInterval, MeasuredPod, RequestCounters, add_up
+from daemon.model.measurements import PLAIN_INGRESS, GatewayInterval, MeasuredPod, RequestCounters, add_up
 from daemon.model.route import Route, Rule, Service
 from daemon.rollouts.controllers import controller_of
 
@@ -79,6 +79,8 @@ class GatewayReader:
         """By pod: its requests to both versions together, and to ``further`` Services."""
         services = canary.services | controller_of(canary).stable_services(canary) | set(further)
         keys = _find_keys(services, routes, with_traefik=True)
+        if canary.is_by_replicas or (canary.traffic is not None and not canary.traffic.is_routed):
+            keys |= {(PLAIN_INGRESS, _name_traefik_service(*one)) for one in services}
         return {pod: _add(counters, keys) for pod, counters in self.counters_for(canary).items()}
 
     def forget(self) -> None:

@@ -15,7 +15,7 @@ from typing import NamedTuple
 from daemon import errors
 from daemon.features.detection.clients.request_counters import read_count, split_series
 from daemon.features.detection.clients.status_names import name_status
-from daemon.model.measurements import RequestCounters, Status
+from daemon.model.measurements import PLAIN_INGRESS, RequestCounters, Status
 from daemon.model.route import Service
 from daemon.request_metrics import families
 from daemon.request_metrics.families import Outcome
@@ -49,6 +49,7 @@ class _Counted(NamedTuple):
     status: Status | None
     pods: Service | None
     """Its second key, see ``read_services``."""
+    is_of_plain_ingress: bool
 
 
 @dataclasses.dataclass(slots=True)
@@ -100,7 +101,7 @@ def read_services(text: str, *, by_workload: bool = False) -> dict[Service, Requ
     """Empty if the gateway has sent no request yet. Raises Rejected for too many series.
 
     ``by_workload`` adds the parts of each Service of Istio, with the name SERVICE/WORKLOAD/REVISION. The last two are
-    empty for requests that have found no healthy pod.
+    empty for requests that have found no healthy pod. It also keeps the requests of ``PLAIN_INGRESS`` apart.
     """
     lines = defaultdict[str, list[str]](list)
     for line in text.split("\n"):
@@ -138,7 +139,8 @@ def _read_series(
     for line in lines:
         labels, bound, value = split_series(line)
         if value is not None and (counted := _read_labels(counter, labels.removesuffix(',le=""'))) is not None:
-            yield counted.service, counted, bound, value
+            is_apart = by_workload and counted.is_of_plain_ingress
+            yield (PLAIN_INGRESS, counted.service[1]) if is_apart else counted.service, counted, bound, value
             if by_workload and counted.pods is not None:
                 yield counted.pods, counted, bound, value
 
@@ -164,6 +166,7 @@ def _read_labels(counter: str, text: str) -> _Counted | None:
         families.is_unclear(labels),
         name_status(labels, gateway.status, outcome, is_grpc=_has_grpc_code(labels)),
         _find_istio_pods(service, labels),
+        labels.get("service", "").endswith("@kubernetes"),
     )
 
 
@@ -207,8 +210,7 @@ def _find_traefik_service(labels: Mapping[str, str]) -> Service | None:
     name, _, provider = labels.get("service", "").partition("@")
     # Streams have no status: Traefik reports the code 0 for them.
     is_stream = labels.get("code") == "0" and not _has_grpc_code(labels)
-    # The provider "kubernetes" serves plain Ingresses, which have no weights.
-    if is_stream or provider == "kubernetes" or not provider.startswith("kubernetes"):
+    if is_stream or not provider.startswith("kubernetes"):
         return None
     name = name.rpartition("-")[0]
     if provider != "kubernetesgateway":

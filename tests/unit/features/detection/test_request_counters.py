@@ -8,6 +8,7 @@ import pytest
 from daemon import errors
 from daemon.features.detection.clients.pod_metrics import read_services
 from daemon.features.detection.clients.request_counters import read_counters
+from daemon.model.measurements import PLAIN_INGRESS
 from daemon.request_metrics.families import FAMILIES, STATUS_LABELS, build_family
 
 GRPC, HTTP, SPRING = "grpc_server_handled_total", "http_requests_total", "http_server_requests_seconds_count"
@@ -135,3 +136,10 @@ def test_linkerd_takes_users_for_probes_if_they_call_the_same_path(probe, counte
 def test_requests_that_the_client_gave_up():
     found = read_counters(f'{HTTP}{{code="499"}} 3\n{HTTP}{{code="429"}} 4')
     assert (found.failed, found.other_rejected, found.abandoned) == (0, 7, 3)
+
+
+def test_the_requests_of_a_plain_ingress_stay_apart_from_those_with_a_weight():
+    text = 'traefik_service_requests_total{code="502",service="shop-web-80@kubernetes"} 3'
+    assert {key: one.failed for key, one in read_services(text, by_workload=True).items()} == {
+        (PLAIN_INGRESS, "shop-web"): 3
+    }
