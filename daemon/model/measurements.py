@@ -4,7 +4,7 @@ import dataclasses
 import datetime
 import enum
 import math
-from collections.abc import Iterable, Mapping
+from collections.abc import Iterable, Mapping, Sequence
 from typing import NamedTuple, Self
 
 from daemon.model.canary import Canary, CanaryRef
@@ -418,3 +418,21 @@ def align_range(start: float, end: float, *, points: int, finest: float) -> Char
     requests within one step ask for the same range."""
     step = max(1, round(finest), -int((start - end) // points))
     return ChartRange(int(start // step) * step, max(int(end // step), int(start // step) + 1) * step, step)
+
+
+_FAILING = MAX_ENDPOINTS // 4
+"""Places for endpoints with few requests and the most failures."""
+
+
+def limit_endpoints(endpoints: Sequence[EndpointCounters]) -> tuple[EndpointCounters, ...]:
+    """Those with the most requests, and of the others those with the most failures. Scanners call any path, so
+    endpoints that have refused every request never fill the last place."""
+    if len(endpoints) < MAX_ENDPOINTS:
+        return tuple(endpoints)
+    served, refused = list[EndpointCounters](), list[EndpointCounters]()
+    for one in sorted(endpoints, key=lambda one: -one.requests):
+        (served if count_harmed(one.statuses, Harm.REFUSED) < one.requests else refused).append(one)
+    if len(served) < MAX_ENDPOINTS:
+        return (*served, *refused)[: MAX_ENDPOINTS - 1]
+    busy = MAX_ENDPOINTS - _FAILING
+    return (*served[:busy], *sorted(served[busy:], key=lambda one: -one.failed)[:_FAILING])

@@ -19,7 +19,6 @@ from daemon.core.rollback.policy.application_alerts import is_page_after_promoti
 from daemon.core.rollback.reconcile_state import ReconcileStates
 from daemon.core.rollback.snapshot import SnapshotBuilder
 from daemon.features.detection.bake_monitor import BakeMonitor
-from daemon.features.detection.clients.endpoint_names import limit_endpoints
 from daemon.features.detection.policy import detection, probation, read_cost
 from daemon.features.detection.policy._sampling import Candidate, CpuBudget, choose_canaries
 from daemon.features.detection.policy.detection import Comparison, NoDifference
@@ -38,6 +37,7 @@ from daemon.model.measurements import (
     RequestFinding,
     TrafficSplit,
     add_up,
+    limit_endpoints,
 )
 from daemon.model.verdict import CanaryVerdict, VerdictState, can_hold, write_verdict
 

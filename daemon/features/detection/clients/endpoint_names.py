@@ -1,9 +1,9 @@
-"""Names the endpoints of an application by the labels of its series, and limits their number."""
+"""Names the endpoints of an application by the labels of its series."""
 
 import re
-from collections.abc import Collection, Mapping, Sequence
+from collections.abc import Collection, Mapping
 
-from daemon.model.measurements import MAX_ENDPOINTS, EndpointCounters, Harm, count_harmed
+from daemon.model.measurements import limit_endpoints  # noqa: F401 - also importable from this module
 from daemon.request_metrics import families
 
 _TEMPLATE_LABELS = ("http_route", "route", "url_rule")
@@ -17,8 +17,6 @@ _BRACKETS = str.maketrans("<>[]", "{}{}")
 _UNSAFE = re.compile(r"[^\w/{}:.#-]|(?<=:)/", re.ASCII)
 """A client can choose a raw path, and people read the name in notices."""
 _MAX_LENGTH = 80
-_FAILING = MAX_ENDPOINTS // 4
-"""Places for endpoints with few requests and the most failures."""
 
 
 def name_endpoint(labels: Mapping[str, str], probed: Collection[str]) -> str:
@@ -41,17 +39,3 @@ def name_endpoint(labels: Mapping[str, str], probed: Collection[str]) -> str:
         return f"{method} {name}"[:_MAX_LENGTH]
     is_view_of_probe = "/" not in route and families.is_only_for_monitoring(route)
     return "" if is_view_of_probe or route.strip("/") in probed else name[:_MAX_LENGTH]
-
-
-def limit_endpoints(endpoints: Sequence[EndpointCounters]) -> tuple[EndpointCounters, ...]:
-    """Those with the most requests, and of the others those with the most failures. Scanners call any path, so
-    endpoints that have refused every request never fill the last place."""
-    if len(endpoints) < MAX_ENDPOINTS:
-        return tuple(endpoints)
-    served, refused = list[EndpointCounters](), list[EndpointCounters]()
-    for one in sorted(endpoints, key=lambda one: -one.requests):
-        (served if count_harmed(one.statuses, Harm.REFUSED) < one.requests else refused).append(one)
-    if len(served) < MAX_ENDPOINTS:
-        return (*served, *refused)[: MAX_ENDPOINTS - 1]
-    busy = MAX_ENDPOINTS - _FAILING
-    return (*served[:busy], *sorted(served[busy:], key=lambda one: -one.failed)[:_FAILING])

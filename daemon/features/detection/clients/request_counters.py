@@ -12,7 +12,7 @@ from collections.abc import Iterator, Sequence
 from typing import NamedTuple
 
 from daemon import errors
-from daemon.features.detection.clients.endpoint_names import limit_endpoints, name_endpoint
+from daemon.features.detection.clients.endpoint_names import name_endpoint
 from daemon.features.detection.clients.status_names import name_status
 from daemon.model.measurements import (
     SOURCE_SEPARATOR,
@@ -22,6 +22,7 @@ from daemon.model.measurements import (
     Statuses,
     add_statuses,
     add_up,
+    limit_endpoints,
 )
 from daemon.request_metrics import families, spellings
 from daemon.request_metrics.families import Family, Outcome
