@@ -69,6 +69,7 @@ FULL = dataclasses.replace(
     milestones=Milestones(samples.after(1), samples.after(2), samples.after(3), is_undo=True),
     opt_in_rules=(OriginalValue(samples.ROUTE, "http", 1, "", "backend", 0, {"c": 1}, {"d": 2}),),
     opt_in_version="17",
+    comparison="{}",
     closed_rules=(OriginalValue(samples.ROUTE, "http", 0, "", "backend", 0, {"c": 3}, {"d": 4}),),
     finish=Finish(
         samples.after(8), (OriginalValue(samples.ROUTE, "http", 0, "", "backend", 0, {"a": 1}, {"b": 2}),), 3

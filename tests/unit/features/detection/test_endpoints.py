@@ -5,7 +5,7 @@ import random
 import pytest
 
 from daemon.features.detection.policy import detection
-from daemon.features.detection.policy.endpoints import MAX_ENDPOINTS, Endpoints
+from daemon.legacy.endpoints import MAX_ENDPOINTS, Endpoints
 from daemon.model.measurements import DetectionLimits, EndpointCounters, PodInterval, RequestCounters
 
 _LIMITS, _THRESHOLD = DetectionLimits(), 50_000
