@@ -128,7 +128,7 @@ def controller_type(controller, setting, prometheus):
 
 
 # Flagger checks at most every 10 seconds. The deadlines outlast the outage of 15 seconds. With
-# 0.3% errors, about one healthy release in ten has two failures within 5 seconds, so an excess of 3 is the lowest.
+# 0.3% errors, healthy releases often have two failures in one window, so an excess of 3 is the lowest.
 SETTINGS = {
     "flagger-fastest": Setting(10, 10, 1, 20, excess=3),
     "argo-fastest": Setting(1, 10, 1, 20, excess=3),
