@@ -111,7 +111,7 @@ def test_an_invalid_window_does_not_delay_a_rollback(window):
     assert decide_late(window, 33, 33) is Verdict.ROLL_BACK
 
 
-@pytest.mark.parametrize(("scrape", "windows"), [(15, ["90s", "70s"]), (60, ["315s", "235s"])])
+@pytest.mark.parametrize(("scrape", "windows"), [(15, ["70s", "90s", "70s"]), (60, ["235s", "315s", "235s"])])
 def test_the_critical_rules_of_pullback_state_their_windows(scrape, windows):
     rules = alert_rules.build_group("all", rule_subjects.MeshWorkloads(), scrape)["rules"]
     critical = [one for one in rules if one.get("labels", {}).get("severity") == "critical"]
