@@ -21,7 +21,6 @@ class Controller:
         self._weights, self._step_seconds, self._can_cut, self._is_fix = weights, step_seconds, can_cut, is_fix
         self._step, self._step_at, self._now, self._set_at = 0, 0.0, 0.0, -math.inf
         self.limits, self.comparison = limits or DetectionLimits(), Comparison()
-        self.means = 0.0, 0.0
         self.weight = self.routed = weights[0]
         self.verdict, self.is_promoted = CanaryVerdict(VerdictState.UNKNOWN), False
 
@@ -38,8 +37,6 @@ class Controller:
         moment = probation.Moment(at, now, now - self._now, self.weight, can_cut=self._can_cut)
         sources = Sources(PodHistory(), self.comparison, has_traffic=bool(self.weight), is_fix=self._is_fix)
         verdict = self.verdict = probation.decide(self.verdict, sources, self.limits, moment)
-        if slow := self.comparison.slowness.suspected:
-            self.means = slow.canary, slow.stable
         self._now, overdue = now, now - self._step_at - self._step_seconds
         if verdict.is_struck:
             self._step, self._step_at = 0, now

@@ -16,10 +16,16 @@ def test_healthy_releases_are_not_found_worse(model, seeds):
     seeds = seeds if model in list(MODELS)[:4] else seeds[:15]  # the others need no rare seed
     for seed in seeds:
         controller, _ = observe_healthy(model, seed)
-        # These models include canaries that stay five times and half a second slower, which is harm.
-        is_harm = model in {"cold_cache", "overload", "warm_up"} and controller.verdict.is_latency
-        new, old = controller.means
-        assert controller.is_promoted or (controller.finding and is_harm and new > max(4 * old, old + 0.4)), seed
+        is_harm = model == "cold_cache" and controller.verdict.is_latency and _cold_cache_adds(seed) >= 0.5
+        assert controller.is_promoted or (controller.finding and is_harm), seed
+
+
+def _cold_cache_adds(seed):
+    """Seconds, on average. A canary that stays five times and half a second slower harms its users."""
+    traffic = Traffic(seed)
+    MODELS["cold_cache"](traffic)
+    median, sigma = traffic.durations
+    return (traffic.canary[0].slowdown(0) - 1) * median * math.exp(sigma**2 / 2)
 
 
 @pytest.mark.parametrize(
