@@ -149,10 +149,16 @@ async def test_the_documented_release_fails_at_25_percent_and_its_correction_bec
 
 
 async def fails_at_25_percent(lab: Lab, loads: Mapping[str, Load]) -> None:
+    # Opt-in users get stable until the smoke test has passed, which is before the first weight.
+    await lab.until(lambda: loads["ordinary"].tally.sent_after(0, NEW) > 0, "the first weight", within=25)
+    since = time.time()
     await until_weight(lab, 25)
+    await lab.until(
+        lambda: all(one.tally.sent_after(since, NEW) > 5 for one in loads.values()), "answers of the canary"
+    )
     for who, load in loads.items():
         assert load.tally.failed == 0, who
-        assert (load.tally.share(NEW) == 1) is (who != "ordinary"), who
+        assert (load.tally.sent_after(since, OLD) == 0) is (who != "ordinary"), who
     await application.set_behaviour(lab.session, lab.ports[NEW], application.Behaviour(error_ratio=0.3))
     await lab.until(lambda: lab.status(NAMESPACE, NAME).get("phase") == "Proved", "its rollback to be proved")
     await until_only_stable(lab, loads)

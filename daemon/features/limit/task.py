@@ -200,7 +200,6 @@ class LimitTask:
         if not record.closed_rules:
             raise errors.Rejected(f"CanaryRevision {record.name} cannot store the opt-in rules, so they stay open")
         await self.writer.close(patches, canary.backends)
-        await asyncio.sleep(_REWRITE_SECONDS)
 
     async def _open_rules(self, canary: Canary, record: CanaryRevision) -> None:
         await self.writer.restore(self.snapshots.plan_restorations(canary, record.closed_rules), canary.backends)
