@@ -11,10 +11,17 @@ from tests.support.traffic.traffic_models import FAULTS, LIMITS, MODELS, Traffic
 
 
 @pytest.mark.parametrize("model", MODELS)
-@pytest.mark.parametrize("seeds", [range(1), pytest.param(range(1, 40), marks=pytest.mark.slow)], ids=["few", "many"])
+@pytest.mark.parametrize(
+    "seeds",
+    [
+        "few",
+        pytest.param("many", marks=pytest.mark.slow),
+        pytest.param("all", marks=[pytest.mark.slow, pytest.mark.nightly]),
+    ],
+)
 def test_healthy_releases_are_not_found_worse(model, seeds):
-    seeds = seeds if model in list(MODELS)[:4] else seeds[:15]  # the others need no rare seed
-    for seed in seeds:
+    many = 40 if model in list(MODELS)[:4] else 16
+    for seed in {"few": range(1), "many": range(1, many), "all": range(many, 70)}[seeds]:
         controller, _ = observe_healthy(model, seed)
         is_harm = model == "cold_cache" and controller.verdict.is_latency and _cold_cache_adds(seed) >= 0.5
         assert controller.is_promoted or (controller.finding and is_harm), seed
