@@ -3,6 +3,7 @@
 import dataclasses
 import functools
 import inspect
+import pkgutil
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from typing import Any, Protocol, TypeVar, cast
 
@@ -102,10 +103,16 @@ def accept_old_fields(cls: type, old_order: Iterable[str], setters: Mapping[str,
     cls.__init__ = call  # type: ignore[misc]
 
 
-def ignore_removed_fields(cls: type, old_order: Sequence[str]) -> None:
-    """For fields with the state of a computation that no longer takes place."""
+def ignore_removed_fields(cls: type, old_order: Sequence[str], initial: str) -> None:
+    """For the state of a computation that no longer takes place. ``initial`` names a table of what it reads as."""
     removed = set(old_order) - inspect.signature(cls).parameters.keys()
     accept_old_fields(cls, old_order, dict.fromkeys(removed, lambda _instance, _value: None))
+
+    def read(name: str, _instance: object) -> Any:
+        return pkgutil.resolve_name(initial)[name]
+
+    for name in removed:
+        setattr(cls, name, property(functools.partial(read, name)))
 
 
 def with_flat_fields(old_fields: Mapping[str, str | None]) -> Callable[[_Class], _Class]:

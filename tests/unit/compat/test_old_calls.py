@@ -8,11 +8,13 @@ import pytest
 
 from daemon import errors
 from daemon.compat.module_names import MODULES
+from daemon.compat.names import COMPARISON_FIELDS
 from daemon.core.cluster.policy import revisions
 from daemon.core.rollback import reconciler
 from daemon.core.rollback.policy.active_rollback import State
 from daemon.core.rollback.reconcile_state import ReconcileState
 from daemon.core.rollback.rollback_start import start_rollback
+from daemon.features.detection.policy.detection import Comparison
 from daemon.model.decision import CanarySnapshot
 from tests.support.builders import samples
 
@@ -59,3 +61,7 @@ def test_the_earlier_fields_of_the_reconcile_state_describe_its_rollback():
 
 def test_an_adapted_coroutine_function_stays_one():
     assert inspect.iscoroutinefunction(start_rollback)
+
+
+def test_each_released_field_of_a_comparison_can_be_read():
+    assert [name for name in COMPARISON_FIELDS if not hasattr(Comparison(), name)] == []

@@ -132,7 +132,7 @@ class Comparison:
         return max(self.failures.evidence.value * _FAILURES_PART, self.gateway_failures.evidence.value * _GATEWAY_PART)
 
 
-_old_calls.ignore_removed_fields(Comparison, names.COMPARISON_FIELDS)
+_old_calls.ignore_removed_fields(Comparison, names.COMPARISON_FIELDS, "daemon.legacy.comparison:REMOVED_FIELDS")
 
 
 def add_interval(
