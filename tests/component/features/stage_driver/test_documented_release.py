@@ -226,7 +226,11 @@ async def test_an_upgrade_with_the_new_version_finishes_the_release(
 
         assert await release.apply(weight=0, stable=NEW) == {}
 
+        async def is_announced():
+            return len(release.webhook_notices()) > 1
+
         await release.wait_until_unreachable()
+        await eventually(is_announced)
         (record,) = await release.revisions()
         assert (record["status"]["phase"], weights(record)) == ("Promoted", [0, 5, 25, 50, 100, 0])
         assert [one["title"] for one in release.webhook_notices()] == [
