@@ -121,10 +121,10 @@ async def test_protect_roll_back_upgrade_and_remove(control_plane, http, shell, 
 
         await deploy("v2")
         assert "No problem is known" in await run("status")
-        await monitoring.fire(
-            alertname="CanaryHighErrorRate", severity="critical", namespace="shop", workload="podinfo"
-        )
+        alert = {"alertname": "CanaryHighErrorRate", "severity": "critical", "namespace": "shop", "workload": "podinfo"}
+        await monitoring.fire(**alert)
         await app.wait_for_zero()
+        await monitoring.fire(has_ended=True, **alert)  # it would hold the fix
         await shell(f"kubectl -n shop create rolebinding team --clusterrole pullback-operator --user {INTRUDER}")
         limited = control_plane.write_kubeconfig(tmp_path / "limited", control_plane.limited[INTRUDER])
         assert "failed" in await run("wait", "shop/podinfo", f"--kubeconfig={limited}", with_kubeconfig=False, code=1)

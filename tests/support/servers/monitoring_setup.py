@@ -2,6 +2,7 @@
 
 import asyncio
 import contextlib
+import datetime
 import json
 import types
 
@@ -98,9 +99,11 @@ async def run_monitoring(setup, binaries, folder, jobs=(), rules=()):
             async with session.get(f"http://127.0.0.1:{prometheus}/api/v1/query?query=istio_requests_total") as answer:
                 return (await answer.json())["data"]["result"]
 
-        async def fire(**labels):
-            labels = {"region": "eu", **labels}
-            (await session.post(f"http://127.0.0.1:{alertmanager}/api/v2/alerts", json=[{"labels": labels}])).close()
+        async def fire(*, has_ended=False, **labels):
+            alert = {"labels": {"region": "eu", **labels}}
+            if has_ended:
+                alert["endsAt"] = datetime.datetime.now(datetime.UTC).isoformat()
+            (await session.post(f"http://127.0.0.1:{alertmanager}/api/v2/alerts", json=[alert])).close()
 
         await eventually(has_scraped, every=0.3)
         exits.callback(asyncio.create_task(load_rules()).cancel)
