@@ -133,6 +133,7 @@ async def test_protect_roll_back_upgrade_and_remove(control_plane, http, shell, 
         assert "Nothing to change" in await run(*protect)
         await reach("Failed")
         record = await app.record("Completed")
+        await run("resume", "shop/podinfo", "--alerts")  # a new Alertmanager proves no end for three minutes
         await deploy("v3")
         await reach("Succeeded")
         assert "promoted: v3" in await run("wait", "shop/podinfo", "--timeout", "60s")
