@@ -74,7 +74,8 @@ async def run_setup(
         aiohttp.ClientSession(api.url) as http,
         aiohttp.ClientSession(f"http://127.0.0.1:{port}", headers=headers) as daemon,
     ):
-        configured = configuration(api.kubeconfig(folder / "kubeconfig"), folder, web={"port": port})
+        lease = {"duration": 5.0, "renew_deadline": 3.0}  # a daemon exits if a stall makes its tasks outlast the lease
+        configured = configuration(api.kubeconfig(folder / "kubeconfig"), folder, web={"port": port}, lease=lease)
         process = DaemonProcess(configured, daemon)
         await process.start()
         try:
