@@ -43,6 +43,10 @@ async def test_the_pages_show_what_the_clients_have_counted(tmp_path, alerting_b
 
         for path, figure in (("", ".spark .values .canary"), ("canaries/shop/podinfo", ".chart:has-text('Errors') b")):
             await page.goto(f"{address}/#/{path}")
+            if path:
+                # The page opens with Pullback's own counts. Longer times have the charts of Prometheus.
+                await expect(page.get_by_role("row", name="All requests")).to_contain_text("with status 500")
+                await page.locator(".charts select").select_option("hour")
             shown = float(re.search(r"([\d.]+)%", await page.locator(figure).first.inner_text())[1])
             assert shown == pytest.approx(100 * failed / requests, abs=0.51)
         await expect(page.locator(".summary .headline dd")).to_have_text("All requests go to stable.")
