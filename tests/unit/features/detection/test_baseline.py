@@ -49,7 +49,7 @@ def test_without_a_router_the_gateway_is_compared_with_its_earlier_counts(is_rou
     empty = dict.fromkeys(("workload", "services", "routes", "own_routes"), lambda _: {})
     monitor = BakeMonitor(
         store=SimpleNamespace(canary=lambda _: canary, **empty),
-        snapshots=SimpleNamespace(bake_ends_at=lambda _: None, is_finishing=lambda _: False),
+        snapshots=SimpleNamespace(bake_ends_at=lambda _: None, is_finishing=lambda _: False, weight=lambda _: 25),
         gateways=SimpleNamespace(count_all=lambda *_: next(reads)),
         limits=lambda _: DetectionLimits(),
         **dict.fromkeys(("pods", "metrics", "observer")),
