@@ -117,7 +117,12 @@ class Comparison:
 
     def restart(self, *, is_after_strike: bool) -> "Comparison":
         """For a canary that gets its traffic, or loses it."""
-        return Comparison(silence=self.silence.restart(), is_after_strike=is_after_strike)
+        return Comparison(
+            harms=self.harms.restart(),
+            gateway_harms=self.gateway_harms.restart(),
+            silence=self.silence.restart(),
+            is_after_strike=is_after_strike,
+        )
 
     @property
     def is_suspicious(self) -> bool:
@@ -226,8 +231,11 @@ def _add_harms(
     sums: tuple[RequestCounters, RequestCounters],
     limits: DetectionLimits,
     ratio: float,
+    *,
+    has_retries: bool = True,
 ) -> Harms:
     rules = dict(build_rules(limits, _EVICTION_SECONDS * known.lost_pods.is_loss_recent))
+    rules[Harm.FAILED] = rules[Harm.FAILED]._replace(has_retries=has_retries)
     if _is_slow_start(known, limits):
         rules[Harm.ABANDONED] = rules[Harm.ABANDONED]._replace(seconds=rules[Harm.SLOW].seconds)
     cluster = max(known.failures.clusters.size, known.gateway_failures.clusters.size)
@@ -321,19 +329,26 @@ def _add_gateway(
         return before
     canary, stable = [PodInterval("", gateway.canary, gateway.seconds_serving)], [PodInterval("", gateway.stable)]
     allowance = _failure_allowance(canary, limits, _burst_seconds(before.lost_pods, gateway))
-    by_pods = before.failures.lifetime
-    if by_pods.canary and not (by_pods.canary_failed or test.lifetime.stable_failed):
-        # The application refuses no request, so a client has none that fails again and again. Connections break.
-        allowance = dataclasses.replace(allowance, has_retries=False)
+    has_retries = not _are_connections_lost(before.loads[0], before.counted[0])
+    allowance = dataclasses.replace(allowance, has_retries=has_retries)
     sums, threshold = (gateway.canary, gateway.stable), _threshold(limits, _GATEWAY_PART)
     return dataclasses.replace(
         before,
         gateway_failures=test.add(_failures(canary), _failures(stable), seconds, allowance, threshold),
-        gateway_harms=_add_harms(before.gateway_harms, before, sums, limits, _find_ratio(split)),
+        gateway_harms=_add_harms(
+            before.gateway_harms, before, sums, limits, _find_ratio(split), has_retries=has_retries
+        ),
         gateway_slowness=before.gateway_slowness.add(*sums, seconds),
         clear_requests=(before.clear_requests[0], before.clear_requests[1] + sums[0].requests - sums[0].unclear),
         gateway_read_at=before.seconds,
     )
+
+
+def _are_connections_lost(at_pods: Load, at_gateway: Load) -> bool:
+    """Whether most recent failures of the canary are known only to the gateway. A request that a client repeats in
+    vain fails in the application, so these failures are no retries."""
+    is_read = at_pods.requests >= _MOST * (at_gateway.requests - at_gateway.failed)
+    return is_read and at_pods.failed < _MOST * at_gateway.failed
 
 
 def find_signs(comparison: Comparison, limits: DetectionLimits) -> list[Sign]:

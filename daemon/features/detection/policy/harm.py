@@ -133,6 +133,11 @@ class Harms:
     endpoints: Mapping[str, _Scope] = dataclasses.field(default_factory=dict)
     has_unmatched: bool = False
 
+    def restart(self) -> "Harms":
+        """Keeps only how often stable has failed, so that the first failures of the canary meet a known rate."""
+        stable = self.total.stable
+        return Harms(_Scope(watches={Harm.FAILED: Watch(stable=(stable.requests, stable.failed))}))
+
     def add(self, canary: RequestCounters, stable: RequestCounters, rules: Rules, context: Context) -> "Harms":
         """Adds one interval. An endpoint that fails takes the place of one that does not."""
         seen = self.total.canary.requests + canary.requests, self.total.stable.requests + stable.requests

@@ -14,7 +14,8 @@ from daemon.features.detection.policy.persistence import Tally, log_ratio, total
 _NONE: Tally = (0.0, 0.0)
 _ATTEMPT_SECONDS, _ATTEMPT_REQUESTS = 3.5, 4
 """So many failures within this time can be one request and its retries."""
-_MIN_ATTEMPTS, _MIN_SECONDS = 3, 1.0
+_MIN_HARMED = 3
+_MIN_SECONDS = 1.0
 """For clear evidence. A shared outage can reach the canary this much earlier than stable."""
 _MIN_EXCESS = 0.03
 """Smaller differences are left to the sequential test."""
@@ -86,6 +87,10 @@ class Run:
     def is_from_start(self) -> bool:
         return self.began_at <= _FIRST_SECONDS or self.earlier_requests <= _FIRST_REQUESTS
 
+    def has_lasted(self, rule: Rule) -> bool:
+        """Whether the harm has kept coming for longer than a healthy canary can show it."""
+        return self.seconds >= rule.seconds and self.bursts > min(_MIN_HARMED, rule.seconds // _ATTEMPT_SECONDS)
+
     def is_refuted(self, rule: Rule) -> bool:
         usual_gap = (self.canary[0] - self.answers) / self.canary[1]
         patience = 1 if rule.has_retries else 2  # separate clusters of retries must not join
@@ -151,19 +156,23 @@ class Watch:
             found = log_ratio(canary, (requests, requests * allowed))
             return min(found, _compare_exactly(canary, rule.least)) if rule.least else found
 
-        is_again = context.is_after_strike and run.is_from_start and not rule.has_retries
+        is_again = context.is_after_strike and run.is_from_start
         is_long = is_again or run.seconds >= _MIN_SECONDS
-        if attempts >= _MIN_ATTEMPTS and good_on_stable >= _MIN_STABLE_ANSWERS and is_long:
-            is_repeated = run.bursts > min(_MIN_ATTEMPTS, rule.seconds // _ATTEMPT_SECONDS)
-            if run.seconds >= rule.seconds and is_repeated and strength(without_retries) >= context.needed:
-                return Level.LASTING
+        if harmed >= _MIN_HARMED and attempts > 1 and good_on_stable >= _MIN_STABLE_ANSWERS and is_long:
             cluster = context.cluster if rule.has_retries else 1.0
-            if max(strength(seen) / cluster, strength(without_retries)) >= (_CLEAR_AGAIN if is_again else _CLEAR):
+            is_clear = max(strength(seen) / cluster, strength(without_retries)) >= (
+                _CLEAR_AGAIN if is_again else _CLEAR
+            )
+            # A strike has had clear evidence of its own, and both together are enough.
+            is_certain = (is_clear and context.is_after_strike) or strength(without_retries) >= context.needed
+            if is_certain and run.has_lasted(rule):
+                return Level.LASTING
+            if is_clear:
                 return Level.CLEAR
         # The release can end before the next request to an endpoint that has never worked.
         has_never_worked = self.canary[0] == self.canary[1] and not self.stable[1]
         is_unusual = _compare_exactly(without_retries, max(_USUAL_RATE, allowed)) >= _SUSPECTED
-        is_enough = rule.has_retries or attempts >= _MIN_ATTEMPTS
+        is_enough = rule.has_retries or harmed >= _MIN_HARMED
         return Level.SUSPECTED if has_never_worked or (is_unusual and is_enough and rate(seen) > rule.least) else None
 
     def _allowed_rate(self, run: Run, rule: Rule) -> float:
