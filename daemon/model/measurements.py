@@ -18,6 +18,7 @@ class Harm(enum.StrEnum):
     FAILED = "failed"
     ABANDONED = "hung until the client gave up"
     REFUSED = "were refused or redirected"
+    THROTTLED = "were rejected"
     SLOW = "took seconds longer than usual"
 
 

@@ -210,6 +210,7 @@ FAULTS = {
     "Requests take 3 s": lambda _: {"seconds": 3.0},
     "An endpoint with 1% of the requests fails": lambda one: one.path == "/checkout" and {"status": 500},
     "All get 403": lambda _: {"status": 403},
+    "All get 429": lambda _: {"status": 429},
     "All are redirected": lambda _: {"status": 302},
     "An endpoint with 10% of the requests gets 404": lambda one: one.path == "/cart" and {"status": 404},
     "15% take 6 s": lambda one: one.chance < 0.15 and {"seconds": 6.0},

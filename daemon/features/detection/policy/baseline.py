@@ -83,6 +83,8 @@ def _scale(counters: RequestCounters, times: float, endpoints: set[str]) -> Requ
         counters.requests * times,
         counters.failed * times,
         tuple((limit, count * times) for limit, count in counters.buckets),
+        rejected=counters.rejected * times,
+        other_rejected=counters.other_rejected * times,
         duration=counters.duration * times,
         abandoned=counters.abandoned * times,
         endpoints=tuple(EndpointCounters(one.name, 0.0, 0.0).add(one, times) for one in known),

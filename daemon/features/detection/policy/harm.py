@@ -23,6 +23,9 @@ from daemon.model.measurements import (
 _FAILED_SECONDS, _REFUSED_SECONDS, _ABANDONED_SECONDS, _SLOW_PART = 10.5, 7.0, 6.0, 0.6
 """How long a healthy canary can fail; refuse; hang; be slow, as a part of ``latency_warm_up``."""
 _TOLERANCE, _MOST = 0.02, 0.5
+_NEARLY_ALL = 0.95
+"""Clients can cause many 429 by themselves. A canary that gives no other answer serves nobody."""
+_CAN_BE_INTENDED = frozenset({Harm.REFUSED, Harm.THROTTLED, Harm.SLOW})
 _ASSET = re.compile(r"/(assets|static|_next|_nuxt)/|\.(m?js|css|map|woff2?|ttf|png|jpe?g|gif|svg|webp|avif|wasm)$")
 _ALL = ""
 _NO_REQUESTS = EndpointCounters(_ALL, 0.0, 0.0)
@@ -48,6 +51,7 @@ def build_rules(limits: DetectionLimits, burst_seconds: float = 0.0) -> Rules:
         # Some clients always leave early, and more of them leave a version that is a little slower.
         Harm.ABANDONED: Rule(10.0, _TOLERANCE, max(_ABANDONED_SECONDS, burst_seconds)),
         Harm.REFUSED: Rule(2.0, _TOLERANCE, _REFUSED_SECONDS, least=_MOST),
+        Harm.THROTTLED: Rule(2.0, _TOLERANCE, _REFUSED_SECONDS, least=_NEARLY_ALL),
         Harm.SLOW: Rule(2.0, _TOLERANCE, _SLOW_PART * limits.latency_warm_up),
     }
 
@@ -66,6 +70,7 @@ def count_refused(counters: RequestCounters) -> float:
 
 def _tally(counters: RequestCounters, usual_seconds: float, *, is_stable: bool) -> dict[Harm, Tally]:
     counts = {Harm.FAILED: counters.failed, Harm.ABANDONED: counters.abandoned, Harm.REFUSED: count_refused(counters)}
+    counts[Harm.THROTTLED] = max(0.0, counters.rejected - counters.abandoned - counts[Harm.REFUSED])
     found = {harm: (counters.requests, min(count, counters.requests)) for harm, count in counts.items()}
     return found | {Harm.SLOW: count_slow_answers(counters, usual_seconds, at_most=is_stable)}
 
@@ -113,7 +118,8 @@ class _Scope:
         return watch.run.canary[1] if watch and watch.run else 0.0
 
     def name_status(self, harm: Harm) -> str:
-        counts = {status.name: count for status, count in self.canary.statuses if status.harm is harm}
+        of_status = None if harm is Harm.THROTTLED else harm
+        counts = {status.name: count for status, count in self.canary.statuses if status.harm is of_status}
         return max(counts, key=counts.__getitem__, default="")
 
     @property
@@ -209,11 +215,11 @@ def _describe_status(scope: _Scope, harm: Harm) -> str:
 def _may_change(name: str, scope: _Scope, harm: Harm, limits: DetectionLimits) -> bool:
     if harm is Harm.REFUSED and scope.name_status(harm) in {"404", "4xx"} and _ASSET.search(name):
         return True
-    return harm in {Harm.REFUSED, Harm.SLOW} and limits.intends(name)
+    return harm in _CAN_BE_INTENDED and limits.intends(name)
 
 
 def _is_harmless(name: str, scope: _Scope, harm: Harm, run: Run, limits: DetectionLimits) -> bool:
-    if harm in {Harm.REFUSED, Harm.SLOW} and not scope.works_on_stable:
+    if harm in _CAN_BE_INTENDED and not scope.works_on_stable:
         return True
     # If the names of assets change, each version lacks those of the other, and both refuse equally many requests.
     is_mutual = run.stable[1] >= _MOST**2 * run.canary[1] and rate(scope.watches[harm].canary) < 1 - _TOLERANCE

@@ -88,6 +88,7 @@ def test_clients_that_also_leave_stable_are_no_harm():
     ("fault", "harmed", "text"),
     [
         ("All get 403", 100, "(status 403)"),
+        ("All get 429", 300, "(status 429)"),
         ("All are redirected", 100, "(status 302)"),
         ("An endpoint with 10% of the requests gets 404", 30, "to /cart were refused"),
         ("15% take 6 s", 50, "took seconds longer"),
