@@ -3,7 +3,7 @@
 import itertools
 from functools import partial
 
-from tests.cluster.scenarios import REQUESTS_BEFORE_FAULT, STEP_SECONDS, STEPS
+from tests.cluster.scenarios import LATE_FAULTS, REQUESTS_BEFORE_FAULT, STEP_SECONDS, STEPS
 
 # Traefik applies changes up to two seconds late, and the client knows the time of an increase within a second.
 INCREASE_SECONDS = 3
@@ -126,7 +126,8 @@ BY_BEHAVIOR = {
     "cart": partial(harms_at_most, 30),
     "tail": partial(harms_at_most, 50),
     "sluggish": sluggish,
-    "late-errors": late_errors,
+    **dict.fromkeys(LATE_FAULTS, late_errors),
+    "throttled": partial(harms_at_most, 300),
     "unready": unready,
     "slow": slow,
     "mildly-slow": mildly_slow,

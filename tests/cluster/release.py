@@ -7,7 +7,7 @@ from tests.cluster import channels
 from tests.cluster.load import ROUND
 from tests.cluster.manifests import resource
 from tests.cluster.outcome import PROMOTED_SECONDS, QUIET_SECONDS, Outcome
-from tests.cluster.scenarios import NEW, REQUESTS_PER_SECOND, STABLE
+from tests.cluster.scenarios import LATE_FAULTS, NEW, REQUESTS_PER_SECOND, STABLE
 from tests.cluster.waiting import background, happens, until
 
 DISTURBANCE_AFTER_SECONDS = 15
@@ -55,7 +55,7 @@ class Release:
                     self.outcome.kills.setdefault(ended.get("containerID"), time.time())
         if not self.outcome.unready_at and not self.controller.ready_pods(NEW):
             self.outcome.unready_at = time.time()
-        if self.scenario.behavior == "late-errors":
+        if self.scenario.behavior in LATE_FAULTS:
             return self.has_waited_for_page
         if self.controller.has_given_up():
             return self.users.get_only(STABLE, QUIET_SECONDS + 2)
@@ -64,7 +64,7 @@ class Release:
 
     async def disturb(self):
         events = {"eviction": self.evict, "scale-up": self.scale_up, "outage": self.begin_outage, "scanner": self.scan}
-        if self.scenario.behavior == "late-errors":
+        if self.scenario.behavior in LATE_FAULTS:
             await self.fail_after_promotion()
             return
         if self.scenario.loses_leader:
@@ -80,8 +80,8 @@ class Release:
     async def fail_after_promotion(self):
         await happens(lambda: self.users.get_only(NEW, 5) and self.controller.has_promoted(), self.scenario.seconds)
         self.outcome.disturbed_at = time.time()
-        await self.users.request("/begin-errors", time.time())
         for _ in range(PAGE_WAIT_SECONDS):
+            await self.users.request(LATE_FAULTS[self.scenario.behavior], time.time())
             if await channels.pages(self.api, self.controller.name):
                 self.outcome.paged_at = time.time()
                 break

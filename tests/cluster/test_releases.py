@@ -39,12 +39,18 @@ def test_the_other_replica_stops_the_release(outcome):
     assert not missed_targets(outcome), str(outcome)
 
 
-@each(Scenario(harm, controller) for harm in HARMS for controller in CONTROLLERS)
+@each([*(Scenario(harm, controller) for harm in HARMS for controller in CONTROLLERS), Scenario("throttled", "flagger")])
 def test_harm_without_a_server_error_is_rolled_back(outcome):
     assert not missed_targets(outcome), str(outcome)
 
 
-@each(Scenario("late-errors", controller) for controller in CONTROLLERS)
+@each(
+    [
+        *(Scenario("late-errors", controller) for controller in CONTROLLERS),
+        # The stage driver has no bake before `pullback finish`.
+        *(Scenario("late-crashes", controller) for controller in ("flagger", "argo")),
+    ]
+)
 def test_a_failure_after_the_promotion_pages(outcome):
     assert not missed_targets(outcome), str(outcome)
 

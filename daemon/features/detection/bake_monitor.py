@@ -96,8 +96,8 @@ class BakeMonitor:
         try:
             if self._gateways is not None:
                 watch.read_gateways(canary, self._gateways, baseline, limits)
-            if self._pods is not None and baseline is not None:
-                await watch.read_pods(canary, self._pods, baseline, limits)
+            if self._pods is not None and self._is_alone(canary):
+                await watch.read_pods(canary, self._pods, baseline, limits, is_baking=self.is_baking(canary))
         except errors.ExternalError as error:
             self._observer.task_failed(canary.ref, "requests", error)
         except Exception as error:  # noqa: BLE001 - reported: one canary must not end the measurement of others

@@ -8,8 +8,9 @@ from daemon import protocols
 from daemon.core.cluster.store import Store
 from daemon.features.detection.gateway_reader import GatewayReader, find_namesake, has_foreign_routes
 from daemon.features.detection.policy import read_cost
-from daemon.features.detection.policy.baseline import Baseline, Course, find_baseline
+from daemon.features.detection.policy.baseline import Baseline, Course, find_baseline, find_dying_pods
 from daemon.features.detection.policy.harm import Sign
+from daemon.features.detection.policy.pods import PodHistory, observe_alone
 from daemon.features.detection.version_reader import VersionReader
 from daemon.model.canary import Canary
 from daemon.model.measurements import DetectionLimits, RequestCounters, add_up
@@ -46,12 +47,14 @@ class ServiceWatch:
         self._reader = VersionReader(metrics)
         self._pods, self._gateways = _Source(), _Source()
         self._before_release: Baseline | None = None
+        self._states = PodHistory()
+        self._by_states: list[Sign] = []
 
     def find(self, limits: DetectionLimits) -> list[Sign]:
         signs = (
             one for source in (self._pods, self._gateways) for one in source.course.find(limits, self._pods.course)
         )
-        return [one for one in signs if not (one.is_latency and self.is_fix)]
+        return [one for one in signs if not (one.is_latency and self.is_fix)] + self._by_states
 
     def read_gateways(
         self, canary: Canary, gateways: GatewayReader, baseline: Baseline | None, limits: DetectionLimits
@@ -69,15 +72,24 @@ class ServiceWatch:
             self._gateways.add(read, known, limits)
 
     async def read_pods(
-        self, canary: Canary, pods: protocols.PodClient, baseline: Baseline, limits: DetectionLimits
+        self,
+        canary: Canary,
+        pods: protocols.PodClient,
+        baseline: Baseline | None,
+        limits: DetectionLimits,
+        *,
+        is_baking: bool = False,
     ) -> None:
-        """Raises ExternalError if the pods cannot be listed."""
+        """In the bake, all pods run the new version. Raises ExternalError if the pods cannot be listed."""
         now = asyncio.get_running_loop().time()
         if now - self._listed_at >= _LIST_SECONDS:
             self._listed_at = now
             new = await pods.find_pods(canary, self._store.workload(canary), stable=False)
             old = await pods.find_pods(canary, self._store.stable_workload(canary), stable=True)
+            self._states = self._states.add(observe_alone(old), now, has_traffic=is_baking)
+            self._by_states = find_dying_pods(self._states, now)
             # Either version can have all requests, so some pods of each are read.
             ready = (pod for version in (new, old) for pod in [one for one in version if one.is_ready][:_MAX_PODS])
             self._reader.set_pods(tuple({pod.name: pod for pod in ready}.values()))
-        self._pods.add(await self._reader.read(2 * _MAX_PODS, read_cost.ACTING_SHARE), baseline, limits)
+        if baseline is not None:
+            self._pods.add(await self._reader.read(2 * _MAX_PODS, read_cost.ACTING_SHARE), baseline, limits)

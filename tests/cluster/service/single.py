@@ -26,6 +26,7 @@ HARMFUL_ANSWERS = {
     "ejected": (500, PAGES, 1),
     "checkout": (500, ["/checkout"], 1),
     "forbidden": (403, PAGES, 1),
+    "throttled": (429, PAGES, 1),
     "login": (302, PAGES, 1),
     "cart": (404, ["/cart"], 1),
 }
@@ -76,6 +77,8 @@ class Service:
                 self.outage_ends = time.monotonic() + OUTAGE_SECONDS
             case "/begin-errors":
                 self.late_errors = 0.5
+            case "/exit":
+                os._exit(1)
             case _:
                 began = time.monotonic()
                 status, is_expected = await self.serve(path)

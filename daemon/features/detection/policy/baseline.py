@@ -5,10 +5,13 @@ from typing import NamedTuple
 
 from daemon.features.detection.policy.harm import Harms, Sign, build_rules
 from daemon.features.detection.policy.harm_run import Context, Level
+from daemon.features.detection.policy.pods import PodHistory, judge_pods
 from daemon.features.detection.policy.sequential_test import Counts
 from daemon.model.comparison import StoredComparison
 from daemon.model.measurements import DetectionLimits, EndpointCounters, Harm, RequestCounters, Status, add_statuses
+from daemon.model.verdict import VerdictState
 
+_DEPENDENCY = "a dependency can be the cause"
 _MIN_REQUESTS = 30
 _REPLACEMENT_SECONDS = 15.0
 """A promotion replaces pods, and a gateway can count errors for each of them."""
@@ -61,13 +64,22 @@ class Course:
         signs = self.harms.find(self.seconds, limits, application.harms, describe=_describe)
         return [
             Sign(
-                f"{one.text}; a dependency can be the cause",
+                f"{one.text}; {_DEPENDENCY}",
                 Level.SUSPECTED if one.level is Level.CLEAR else one.level,
                 one.is_latency,
             )
             for one in signs
             if one.level >= Level.CLEAR
         ]
+
+
+def find_dying_pods(history: PodHistory, now: float) -> list[Sign]:
+    """A pod that is down counts no failure, and Traefik counts none for a Service without ready pods."""
+    verdict = judge_pods(history, now)
+    if verdict is None or verdict.state is not VerdictState.FAILING:
+        return []
+    ready = f"{history.latest.ready} of {history.latest.wanted} are ready"
+    return [Sign(f"its pods crash or lose their readiness, and {ready}; {_DEPENDENCY}", Level.LASTING)]
 
 
 def _describe(counts: Counts, outcome: str) -> str:

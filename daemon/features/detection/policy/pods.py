@@ -199,6 +199,12 @@ def judge_pods(history: PodHistory, now: float, *, awaits_weight: bool = False) 
     return CanaryVerdict(VerdictState.SUSPECT, evidence, has_no_ready_pod=is_empty) if evidence else None
 
 
+def observe_alone(pods: Sequence[MeasuredPod]) -> PodObservation:
+    """The pods of a promoted version. The previous version no longer runs, and counts as one pod that is well."""
+    running = _running(pods)
+    return PodObservation(pods, (MeasuredPod("", ()),), sum(pod.is_ready for pod in running), len(running), True)
+
+
 def _crashed_pods(history: PodHistory) -> list[MeasuredPod]:
     return [pod for pod in history.latest.canary if pod.name in history.crashes[0].times]
 

@@ -8,11 +8,12 @@ from types import SimpleNamespace
 import pytest
 
 from daemon.features.detection.bake_monitor import BakeMonitor
-from daemon.features.detection.policy.baseline import Baseline, Course, find_baseline
+from daemon.features.detection.policy.baseline import Baseline, Course, find_baseline, find_dying_pods
 from daemon.features.detection.policy.harm_run import Level
+from daemon.features.detection.policy.pods import PodHistory, observe_alone
 from daemon.model.canary import ReportedTraffic
 from daemon.model.comparison import Answers, Counts, Row, StoredComparison
-from daemon.model.measurements import DetectionLimits, RequestCounters
+from daemon.model.measurements import DetectionLimits, MeasuredPod, RequestCounters
 from tests.support.builders import samples
 from tests.support.simulation.virtual_time import run_in_virtual_time
 from tests.support.traffic.traffic_models import binomial
@@ -40,6 +41,32 @@ def test_failures_are_found(baseline, errors, seconds):
 def test_ordinary_errors_a_replaced_pod_and_a_scanner_are_not():
     assert seconds_to_finding(MEASURED, lambda at: 0.5 if 20 <= at < 30 else 0.005) == math.inf
     assert seconds_to_finding(MEASURED, lambda _: 0.005, scanned=200) == math.inf
+
+
+@pytest.mark.parametrize(
+    ("pods", "seconds"),
+    [
+        pytest.param(lambda at: [MeasuredPod("a", (), crashes=at // 20)], 40, id="a crash loop"),
+        pytest.param(lambda at: [MeasuredPod("a", (), is_ready=at < 20)], 50, id="lost readiness"),
+        pytest.param(lambda at: [MeasuredPod("a", (), crashes=int(at > 20))], None, id="one crash"),
+        pytest.param(lambda _: [MeasuredPod("a", (), crashes=5)], None, id="crashes before the bake"),
+        pytest.param(
+            lambda at: [MeasuredPod("a" if at < 20 else "b", (), is_ready=not 20 <= at < 200)], None, id="an eviction"
+        ),
+        pytest.param(
+            lambda at: [MeasuredPod(name, (), crashes=at // 20 * (name == "a")) for name in "abc"],
+            None,
+            id="one of three",
+        ),
+        pytest.param(lambda at: [MeasuredPod("a", ())] * (at < 20), None, id="scaled to zero"),
+    ],
+)
+def test_pods_that_die_in_the_bake_are_found_without_a_failed_request(pods, seconds):
+    history, found = PodHistory(), []
+    for at in range(0, 900, 10):
+        history = history.add(observe_alone(pods(at)), at, has_traffic=True)
+        found += [at for one in find_dying_pods(history, at) if one.level is Level.LASTING]
+    assert min(found, default=None) == seconds
 
 
 @pytest.mark.parametrize(("is_routed", "levels"), [(False, [Level.LASTING]), (True, [])])
