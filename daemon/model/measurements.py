@@ -211,6 +211,8 @@ class TrafficSplit:
     weight: float
     canary_pods: int
     stable_pods: int
+    is_binding: bool = False
+    """No caller with a sidecar can reach stable except through the weights."""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)

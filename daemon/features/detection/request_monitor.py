@@ -487,7 +487,9 @@ class RequestMonitor:
     def _add(self, measured: _Measured, found: Measurement, limits: DetectionLimits) -> None:
         ready = [sum(pod.is_ready for pod in pods) for pods in measured.reader.pods]
         is_known = all(ready) or found.gateway is not None
-        split = TrafficSplit(measured.weight, *ready) if measured.weight is not None and is_known else None
+        split = None
+        if measured.weight is not None and is_known:
+            split = TrafficSplit(measured.weight, ready[0], ready[1], measured.reader.is_weight_binding)
         measured.comparison = detection.add_interval(
             measured.comparison,
             found.canary,

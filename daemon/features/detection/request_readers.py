@@ -17,7 +17,7 @@ from daemon.features.detection.gateway_reader import (
     separate_services,
 )
 from daemon.features.detection.policy import read_cost
-from daemon.features.detection.route_coverage import Coverage, as_bypassed, find_coverage
+from daemon.features.detection.route_coverage import Coverage, as_bypassed, binds_every_caller, find_coverage
 from daemon.features.detection.subset_counters import find_subsets
 from daemon.features.detection.version_reader import VersionReader
 from daemon.model.canary import Canary, Workload
@@ -97,6 +97,7 @@ class PodReader:
         self._gateways = GatewayIntervals(gateways) if gateways is not None else None
         self._uses_gateways = False
         self._coverage = Coverage()
+        self._binds_callers = False
         self.trusts_gateways = True
         """False while their counters can contain failures that another namespace causes."""
         self._canary, self._stable = VersionReader(metrics), VersionReader(metrics)
@@ -146,6 +147,11 @@ class PodReader:
         return self._uses_gateways
 
     @property
+    def is_weight_binding(self) -> bool:
+        """Only a sidecar tells which requests come from other sidecars."""
+        return self._binds_callers and _sources(self._stable.counters.values()) == {ISTIO.counter}
+
+    @property
     def gateways(self) -> GatewayIntervals | None:
         return self._gateways
 
@@ -167,6 +173,9 @@ class PodReader:
         both = dataclasses.replace(backends, canary=backends.canary | backends.stable)
         routes = [one for one in store.routes_to(both) if has_consent(one, both, store.grants)]
         self._coverage = find_coverage(routes, backends)
+        self._binds_callers = bool(backends.mixed_services) and binds_every_caller(
+            routes, backends, has_stable_service=_has_stable_service(store, canary)
+        )
         if self._gateways is not None:
             self._gateways.coverage, self._gateways.namesake = self._coverage, find_namesake(store, canary)
 
@@ -384,6 +393,12 @@ class PodReader:
             self._stable.set_pods(await pods.find_pods(canary, workloads[1], stable=True))
         self._canary.set_pods(new)
         self.has_listed = True
+
+
+def _has_stable_service(store: Store, canary: Canary) -> bool:
+    """Whether a Service selects the pods of stable, but not those of the canary."""
+    new, old = (one.labels if one else {} for one in (store.workload(canary), store.stable_workload(canary)))
+    return any(one.selects(old) and not one.selects(new) for one in store.services(canary.workload_namespace).values())
 
 
 def _count(pods: Iterable[PodInterval]) -> float:

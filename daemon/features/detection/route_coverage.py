@@ -5,7 +5,7 @@ from collections.abc import Sequence
 from typing import NamedTuple
 
 from daemon.model.measurements import RequestCounters
-from daemon.model.route import CanaryBackends, Role, Route
+from daemon.model.route import CanaryBackends, Role, Route, Rule
 from daemon.parsing.lenient import at, sequence
 from daemon.routing.backends import role_of_entry
 
@@ -32,6 +32,20 @@ def find_coverage(routes: Sequence[Route], backends: CanaryBackends) -> Coverage
         is_only_at_gateways=bool(routes) and not backends.mixed_services and not any(map(applies_to_mesh, routes)),
         hides_grpc_status=any(one.annotations.get(_NGINX_PROTOCOL, "").upper().startswith("GRPC") for one in routes),
     )
+
+
+def binds_every_caller(routes: Sequence[Route], backends: CanaryBackends, *, has_stable_service: bool) -> bool:
+    """Whether the only address of stable is a Service whose requests the sidecars divide between subsets."""
+    stable = {one.key for one in backends.stable}
+    if has_stable_service or not stable or not stable <= backends.mixed_services:
+        return False
+    rules = (one.rules[index] for one in routes for index in one.find_rules(stable))
+    return any(map(applies_to_mesh, routes)) and all(_has_canary_weight(rule, backends) for rule in rules)
+
+
+def _has_canary_weight(rule: Rule, backends: CanaryBackends) -> bool:
+    entries = zip(rule.backends, rule.weights, strict=True)
+    return any(weight and role_of_entry(entry, backends) is Role.CANARY for entry, weight in entries)
 
 
 def applies_to_mesh(route: Route) -> bool:

@@ -13,6 +13,7 @@ pytestmark = [pytest.mark.cluster, pytest.mark.timeout(4 * 3600)]
 SCENARIOS = [
     Scenario("unreachable", "none"),
     Scenario("unreachable", "flagger", is_internal=True),
+    Scenario("unreachable", "argo", is_internal=True),
     Scenario("ejected", "argo"),
     Scenario("errors", "flagger", pullback_has_sidecar=True),
     Scenario("errors", "none", is_internal=True, pullback_has_sidecar=True),

@@ -220,7 +220,8 @@ def _add_answers(
         if split.weight:
             completions = before.completions.add(new * scales[0], old * scales[1], seconds, split.weight)
         if not lost_pods.is_loss_recent:  # Traefik counts nothing for a Service without pods
-            silence = before.silence.add(*sums, seconds, split.weight)
+            is_binding = split.is_binding and not before.is_by_gateway
+            silence = before.silence.add(*sums, seconds, split.weight, is_binding=is_binding)
     ratio = scales[1] / (scales[0] or math.inf)
     return dataclasses.replace(before, completions=completions, lost_pods=lost_pods, silence=silence, read_ratio=ratio)
 

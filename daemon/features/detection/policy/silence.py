@@ -1,7 +1,8 @@
 """Finds a canary that answers nothing while its weight means many requests. Pure.
 
 Sticky clients and requests that bypass the route look the same. So silence lasts only with a proof that requests go to
-the canary: its clients give up, requests wait in its pods, or stable has lost as many as the weight means.
+the canary: its clients give up, requests wait in its pods, stable has lost as many as the weight means, or no caller
+can avoid the weight.
 """
 
 import dataclasses
@@ -51,13 +52,22 @@ class Silence:
     lowest: _Period = _NO_TIME
     abandoned: float = 0.0
     stable_trouble: Peak = dataclasses.field(default_factory=Peak)
+    is_binding: bool = False
 
     def restart(self) -> "Silence":
         """Keeps only what stable gets while the canary gets nothing."""
         return Silence() if self.weight else Silence(lowest=self.present)
 
-    def add(self, canary: RequestCounters, stable: RequestCounters, seconds: float, weight: float) -> "Silence":
-        """``weight`` in percent, below 100."""
+    def add(
+        self,
+        canary: RequestCounters,
+        stable: RequestCounters,
+        seconds: float,
+        weight: float,
+        *,
+        is_binding: bool = False,
+    ) -> "Silence":
+        """``weight`` in percent, below 100. ``is_binding`` is that of ``TrafficSplit``."""
         routed = max(0.0, stable.requests - stable.abandoned - stable.bypassed)
         new = _Period(seconds, max(0.0, canary.requests - canary.abandoned), routed, seconds * (1 - weight / 100))
         present, lowest = self.present, self.lowest
@@ -69,15 +79,17 @@ class Silence:
         if new.canary or not weight:
             earlier = self.earlier.add(gap, math.exp(-gap.seconds / _MEMORY_SECONDS))
             return Silence(weight, _NO_TIME, earlier, present, lowest, 0.0, trouble)
-        return Silence(weight, gap, self.earlier, present, lowest, self.abandoned + canary.abandoned, trouble)
+        abandoned = self.abandoned + canary.abandoned
+        return Silence(weight, gap, self.earlier, present, lowest, abandoned, trouble, is_binding)
 
     def find(self, request_seconds: float, read_ratio: float, *, has_backlog: bool) -> Sign | None:
         """``request_seconds``: how long a request takes on stable. ``read_ratio`` is that of ``Comparison``."""
         gap, earlier, ratio = self.gap, self.earlier, self.weight / (100 - self.weight) * read_ratio
         if earlier.canary and earlier.stable:
             ratio = min(ratio, earlier.canary / earlier.stable)
-        is_proved = self.abandoned >= _MIN_ABANDONED or has_backlog or self._has_stable_lost_share
         waited = gap.seconds - request_seconds
+        is_routed = self._has_stable_lost_share or (self.is_binding and waited >= _ROUTE_SECONDS + _LASTING_SECONDS)
+        is_proved = self.abandoned >= _MIN_ABANDONED or has_backlog or is_routed
         is_long = waited >= (_STALL_SECONDS if earlier.canary or is_proved else _ROUTE_SECONDS)
         is_many = gap.stable * math.log1p(ratio) >= _CLEAR and gap.stable * ratio >= _MIN_RATE * gap.seconds
         if not (is_long and is_many) or self.stable_trouble.rate >= _OUTAGE_RATE:

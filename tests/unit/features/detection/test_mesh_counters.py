@@ -12,9 +12,11 @@ from daemon.features.detection import application_reader
 from daemon.features.detection.clients.pod_client import read_pod
 from daemon.features.detection.clients.pod_metrics import PodMetricsClient, read_counters, read_services
 from daemon.features.detection.gateway_reader import GatewayIntervals, GatewayReader, find_namesake
+from daemon.features.detection.policy import detection
 from daemon.features.detection.request_readers import PodReader
-from daemon.features.detection.route_coverage import Coverage, find_coverage
+from daemon.features.detection.route_coverage import Coverage, binds_every_caller, find_coverage
 from daemon.features.detection.subset_counters import find_subsets
+from daemon.model.measurements import DetectionLimits, PodInterval, RequestCounters, TrafficSplit
 from daemon.model.route import Backend, CanaryBackends
 from daemon.routing.routes import parse as parse_route
 from tests.support.builders import samples
@@ -99,6 +101,31 @@ def test_a_rule_without_the_canary_lets_requests_bypass_the_weights():
     weighted = parse(routes("shop", 20))
     assert find_coverage([weighted], BACKENDS) == Coverage()
     assert find_coverage([weighted, parse(opt_in("shop"))], BACKENDS).has_stable_rule
+
+
+def test_only_weighted_subsets_of_the_mesh_bind_every_caller():
+    weighted, at_gateway = routes("shop", 20), routes("shop", 20)
+    at_gateway["spec"]["gateways"] = ["public"]
+
+    def binds(*documents, backends=BACKENDS, has_stable_service=False):
+        return binds_every_caller(list(map(parse, documents)), backends, has_stable_service=has_stable_service)
+
+    assert binds(weighted)
+    assert not binds(weighted, has_stable_service=True)
+    assert not binds(weighted, opt_in("shop"))
+    assert not binds(at_gateway)
+    assert not binds(at_gateway, routes("shop", 0))
+    assert not binds(weighted, backends=samples.canary().backends)
+
+
+@pytest.mark.parametrize(("is_binding", "bypassed", "seconds"), [(True, 0, 18), (False, 0, None), (True, 20, None)])
+def test_silence_fails_a_canary_if_no_caller_can_avoid_its_weight(is_binding, bypassed, seconds):
+    comparison, limits, found = detection.Comparison(), DetectionLimits(), []
+    pods = [PodInterval("new", RequestCounters())], [PodInterval("old", RequestCounters(20, bypassed=bypassed))]
+    for _ in range(100):
+        comparison = detection.add_interval(comparison, *pods, 1.0, limits, split=TrafficSplit(20, 1, 1, is_binding))
+        found += [comparison.seconds] * bool(detection.find_fault(comparison, limits))
+    assert min(found, default=None) == seconds
 
 
 def injected(workload, *, merges=True):
