@@ -4,7 +4,7 @@ import asyncio
 import time
 
 from tests.cluster import channels
-from tests.cluster.load import ROUND
+from tests.cluster.load import PATIENCE_SECONDS, ROUND
 from tests.cluster.manifests import resource
 from tests.cluster.outcome import PROMOTED_SECONDS, QUIET_SECONDS, Outcome
 from tests.cluster.scenarios import LATE_FAULTS, NEW, REQUESTS_PER_SECOND, STABLE
@@ -21,6 +21,7 @@ class Release:
         self.api, self.scenario = controller.api, controller.scenario
         self.outcome = Outcome(self.scenario, controller.name, self.api.router.splits_at_random)
         self.has_waited_for_page = False
+        self.given_up_at = None
 
     async def run(self, *, past_promotion):
         self.users.answers.clear()
@@ -58,7 +59,9 @@ class Release:
         if self.scenario.behavior in LATE_FAULTS:
             return self.has_waited_for_page
         if self.controller.has_given_up():
-            return self.users.get_only(STABLE, QUIET_SECONDS + 2)
+            # The last requests to the canary can still wait for their answers.
+            self.given_up_at = self.given_up_at or time.time()
+            return time.time() - self.given_up_at > PATIENCE_SECONDS and self.users.get_only(STABLE, QUIET_SECONDS + 2)
         versions = {one.version for one in self.users.answers[-(PROMOTED_SECONDS + 2) * REQUESTS_PER_SECOND :]}
         return versions == {NEW} and (self.scenario.healthy or not past_promotion)
 
