@@ -10,6 +10,7 @@ from collections.abc import Iterable, Mapping, Sequence
 
 from daemon.core.cluster.policy import revisions
 from daemon.core.cluster.policy.revisions import has_taken_over
+from daemon.features.gates.policy import stages
 from daemon.features.history.policy.annotations import advance_value
 from daemon.model.canary import Canary, Workload
 from daemon.model.gate import ACCEPTANCE_GATES, CheckState, CheckStatus, GateProfile, WebhookType
@@ -227,6 +228,14 @@ def _plan_next_stage(state: StageInput, weight: float) -> NextStep:
     target = next_stage_weight([stage.weight for stage in profile.stages], weight)
     gate = WebhookType.CONFIRM_PROMOTION if target >= FULL_PERCENT else WebhookType.CONFIRM_TRAFFIC_INCREASE
     return _plan_increase(state, weight, target, gate)
+
+
+def find_pause(state: StageInput, interval: float, now: datetime.datetime) -> float:
+    """The seconds until the next pass. A stage ends with its soak time, and not with the interval after that."""
+    if not state.canary.stage_driven or state.profile is None or state.record is None or not state.weight:
+        return interval
+    soak = stages.find_soak(state.profile.stages, state.record.weights, state.weight, now)
+    return min(interval, soak.left) if soak is not None and soak.left else interval
 
 
 def next_stage_weight(weights: Sequence[float], weight: float) -> float:

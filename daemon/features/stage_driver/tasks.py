@@ -145,7 +145,8 @@ class StageDriver:
                 if self._context.is_current(canary) and not canary.stage_driven:
                     return None  # the next change of the canary starts this task again
         failures = self._failures.get(ref, CheckFailures()).at(canary.revision, weight or 0.0)
-        return 0.0 if failures.definite and not state.failed else self._timing.interval
+        pause = policy.find_pause(state, self._timing.interval, self._clock.now())
+        return 0.0 if failures.definite and not state.failed else pause
 
     async def _increase(self, state: StageInput, step: AskGates, leadership: Leadership) -> None:
         canary, weight = state.canary, state.weight or 0.0

@@ -21,8 +21,8 @@ from daemon.features.stage_driver.policy import (
     StartRollback,
 )
 from daemon.model.canary import ANY_REVISION, AlertPause, Controller
-from daemon.model.gate import ACCEPTANCE_GATES, CheckResult, CheckState, CheckStatus, WebhookType
-from daemon.model.revision import AnnotationRecord
+from daemon.model.gate import ACCEPTANCE_GATES, CheckResult, CheckState, CheckStatus, Stage, WebhookType
+from daemon.model.revision import AnnotationRecord, WeightRecord
 from daemon.model.steps import Wait
 from tests.support.builders import revision_samples, samples
 from tests.support.builders.revision_samples import PROFILE, result
@@ -163,3 +163,11 @@ def test_a_warning_or_a_failed_check_holds_the_weight_only_beside_ready_stable_p
     stable = samples.workload(has_status=True, ready_replicas=ready)
     assert bool(stage_plan.describe_hold(state(alert_pauses=(ALERT,)), None, stable)) is bool(ready)
     assert bool(stage_plan.describe_hold(state(), _failures(is_definite=False), stable)) is bool(ready)
+
+
+@pytest.mark.parametrize(("seconds", "pause"), [(5, 10), (27, 3), (30, 10), (90, 10)])
+def test_the_next_pass_is_no_later_than_the_end_of_the_soak(seconds, pause):
+    profile = dataclasses.replace(PROFILE, stages=(Stage(5, 30),))
+    record = dataclasses.replace(revision_samples.record(), weights=(WeightRecord(5, samples.after(0)),))
+    soaking = state(5, stage_driven=True, profile=profile, record=record)
+    assert stage_plan.find_pause(soaking, 10, samples.after(seconds)) == pause
