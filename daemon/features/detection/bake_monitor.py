@@ -93,6 +93,10 @@ class BakeMonitor:
         if self._is_alone(canary):
             record = newest(one for one in self._store.revisions(canary.ref) if one.revision == canary.revision)
             baseline = find_baseline(watch.stable, read_comparison(record))
+            has_recovered = record is not None and record.detection is not None and record.detection.verdict.strikes
+            if baseline is not None and has_recovered and self._is_promoted(canary):
+                # A promotion can start new pods, which repeat the trouble that has passed during the strike.
+                baseline = baseline._replace(start_seconds=limits.strike_duration)
         try:
             if self._gateways is not None:
                 watch.read_gateways(canary, self._gateways, baseline, limits)

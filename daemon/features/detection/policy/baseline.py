@@ -20,10 +20,12 @@ _CERTAIN, _TIMES = 12.0, 4.0
 
 
 class Baseline(NamedTuple):
-    """``rate``: the requests per second of the whole service. 0 if it is unknown."""
+    """``rate``: the requests per second of the whole service. 0 if it is unknown. ``start_seconds``: how long new pods
+    of the version can harm users, and then recover."""
 
     stable: RequestCounters
     rate: float = 0.0
+    start_seconds: float = 0.0
 
 
 def find_baseline(stable: RequestCounters | None, stored: StoredComparison | None) -> Baseline | None:
@@ -57,6 +59,7 @@ class Course:
             baseline.stable, _TIMES * expected / baseline.stable.requests, {one.name for one in served.endpoints}
         )
         now, rules = self.seconds + seconds, build_rules(limits, _REPLACEMENT_SECONDS)
+        rules = {harm: one._replace(seconds=max(one.seconds, baseline.start_seconds)) for harm, one in rules.items()}
         return Course(self.harms.add(served, past, rules, Context(now, 1 / _TIMES, 1.0, _CERTAIN)), now)
 
     def find(self, limits: DetectionLimits, application: "Course") -> list[Sign]:
