@@ -123,6 +123,10 @@ class _Scope:
         return max(counts, key=counts.__getitem__, default="")
 
     @property
+    def has_repeated_harm(self) -> bool:
+        return any(one.level is not None and self.count_harmed(harm) > 1 for harm, one in self.watches.items())
+
+    @property
     def works_on_stable(self) -> bool:
         return self.stable.failed + count_harmed(self.stable.statuses, Harm.REFUSED) < _MOST * self.stable.requests
 
@@ -133,16 +137,20 @@ class _Scope:
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Harms:
-    """What one source has counted. ``endpoints`` are at most ``MAX_ENDPOINTS``."""
+    """What one source has counted. ``endpoints`` are at most ``MAX_ENDPOINTS``. The ``untested`` ones harmed users
+    before the last restart, and have had no request since."""
 
     total: _Scope = _Scope()
     endpoints: Mapping[str, _Scope] = dataclasses.field(default_factory=dict)
     has_unmatched: bool = False
+    untested: frozenset[str] = frozenset()
 
     def restart(self) -> "Harms":
-        """Keeps only how often stable has failed, so that the first failures of the canary meet a known rate."""
+        """Keeps how often stable has failed, so that the first failures of the canary meet a known rate."""
         stable = self.total.stable
-        return Harms(_Scope(watches={Harm.FAILED: Watch(stable=(stable.requests, stable.failed))}))
+        total = _Scope(watches={Harm.FAILED: Watch(stable=(stable.requests, stable.failed))})
+        harmful = {name for name, one in self.endpoints.items() if one.has_repeated_harm}
+        return Harms(total, untested=self.untested | harmful)
 
     def add(self, canary: RequestCounters, stable: RequestCounters, rules: Rules, context: Context) -> "Harms":
         """Adds one interval. An endpoint that fails takes the place of one that does not."""
@@ -163,7 +171,9 @@ class Harms:
                 del known[min(reversed(known), key=lambda one: known[one].count_harmed(Harm.FAILED))]
             if name in known or (is_real and len(known) < MAX_ENDPOINTS):
                 known[name] = known.get(name, _Scope()).add(served, baseline, rules, shared)
-        return Harms(self.total.add(canary, stable, rules, context), known, has_unmatched)
+        return Harms(
+            self.total.add(canary, stable, rules, context), known, has_unmatched, self.untested.difference(new)
+        )
 
     def find(
         self,
@@ -186,6 +196,11 @@ class Harms:
                 text = describe(counts, f"to {name} {harm}" if name else harm)
                 text += _describe_status(scope, harm) + ("" if name else application.describe_endpoint(harm, counts))
                 yield Sign(text, watch.level, harm is Harm.SLOW, run.is_from_start)
+
+    def find_untested(self, limits: DetectionLimits) -> list[Sign]:
+        """A rare endpoint can get no request for a whole step, which must not count as its recovery."""
+        names = (one for one in sorted(self.untested) if not (limits.intends(one) or _ASSET.search(one)))
+        return [Sign(f"{name} has harmed users, and has had no request since", Level.SUSPECTED) for name in names]
 
     def excuses(self, harm: Harm, run: Run, limits: DetectionLimits) -> bool:
         """Whether endpoints that may change have most of the requests of this run."""

@@ -46,6 +46,7 @@ def find_signs(sources: Sources, limits: DetectionLimits) -> list[Sign]:
     signs = []
     if sources.has_traffic:
         signs = detection.find_signs(sources.requests, limits)
+        signs += () if sources.awaits_weight else sources.requests.harms.find_untested(limits)
         signs += () if detection.has_stable_trouble(sources.requests) else sources.other_signs
         signs += [Sign(sources.problem, Level.SUSPECTED)] if sources.problem and sources.is_silent else []
     signs += [Sign(sources.inherited, Level.DIFFERENT)] if sources.inherited else []

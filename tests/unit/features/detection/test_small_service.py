@@ -1,6 +1,7 @@
 """At 25 requests per second, faults stop a release of 90 seconds, and healthy events do not."""
 
 import math
+import statistics
 
 import pytest
 
@@ -38,6 +39,24 @@ def test_a_rare_endpoint_is_held_by_its_fourth_failure_and_found_by_its_tenth(se
     assert result.held[0] < result.harmed[3]
     assert len(result.harmed) <= 10
     assert "requests to /checkout failed" in result.finding
+
+
+@pytest.mark.parametrize("seed", range(3))
+def test_after_a_strike_the_release_waits_for_a_request_to_the_endpoint_that_failed(seed):
+    def fail(one):
+        """The endpoint gets no request for 200 seconds."""
+        return one.path == "/cart" and ({"path": "/"} if 40 < one.at < 240 else {"status": 500})
+
+    result = SmallService(seed, event=lambda one: "canary" in one.pod and fail(one), can_cut=True).release()
+    assert result.seconds > 240
+    assert "/cart" in result.finding
+
+
+@pytest.mark.parametrize("can_cut", [True, False])
+def test_ordinary_errors_do_not_delay_the_finding_of_closed_connections(can_cut):
+    fault = FAULTS["The same, but the gateway retries: 11% get 502"]
+    results = [SmallService(seed, fault=fault, usual=ordinary, can_cut=can_cut).release() for seed in range(5)]
+    assert statistics.median(len(one.harmed) for one in results) <= 13
 
 
 @pytest.mark.parametrize("timeout", [2, 10])
