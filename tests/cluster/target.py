@@ -12,7 +12,7 @@ REQUIRED = {
     "CLUSTER_SERVICE_IMAGE": "REPOSITORY of the image of tests/cluster/service, with the tags v1 and v2",
 }
 # What two cores carry. Sidecars need several times the CPU time.
-RELEASES_AT_ONCE = {"traefik": 10, "istio": 3}
+RELEASES_AT_ONCE = {"traefik": 7, "istio": 3}
 
 
 class ClusterError(Exception):
