@@ -139,10 +139,21 @@ async def test_connections_that_pile_up_show_a_hang_without_a_gauge(release, ope
     assert (release.check().state is CheckState.FAILED) is is_found
 
 
-@pytest.mark.parametrize(("answer", "seconds"), [(None, 130), (429, 15)])
 @monitored
-async def test_a_difference_that_clients_can_cause_is_reported_and_ships(release, answer, seconds):
-    release.new[0].answer = answer
+async def test_a_canary_that_answers_only_429_fails(release):
+    release.new[0].answer = 429
+    await asyncio.sleep(15)
+    assert "(status 429)" in release.monitor.finding(CANARY).text
+
+
+@pytest.mark.parametrize(
+    ("pods", "seconds"),
+    [([("new", 50, None)], 130), ([("new", 45, 429), ("other", 5, 200)], 15)],
+    ids=["silence", "429"],
+)
+@monitored
+async def test_a_difference_that_clients_can_cause_is_reported_and_ships(release, pods, seconds):
+    release.new = [Pod(*one) for one in pods]
     await asyncio.sleep(seconds)
     verdict = release.monitor.verdict(CANARY)
     assert verdict.state in {"healthy", "unknown"}
