@@ -10,14 +10,15 @@ from daemon.features.detection.policy.verdict import Sources
 from daemon.model.measurements import DetectionLimits
 from daemon.model.verdict import CanaryVerdict, VerdictState
 
-_ROUTE_SECONDS, _EVIDENCE_SECONDS = 1.0, 300.0
+_EVIDENCE_SECONDS = 300.0
 
 
 class Controller:
     """With ``can_cut``, a strike sets 0%, as under Flagger. Otherwise it returns to the first step, as under Argo
-    Rollouts. ``routed`` follows ``weight`` a second later. The caller adds each interval to ``comparison``."""
+    Rollouts. ``routed`` follows ``weight`` by ``route_seconds``. The caller adds each interval to ``comparison``."""
 
-    def __init__(self, weights, step_seconds, *, can_cut, limits=None, is_fix=False):
+    def __init__(self, weights, step_seconds, *, can_cut, limits=None, is_fix=False, route_seconds=1.0):
+        self._route_seconds = route_seconds
         self._weights, self._step_seconds, self._can_cut, self._is_fix = weights, step_seconds, can_cut, is_fix
         self._step, self._step_at, self._now, self._set_at = 0, 0.0, 0.0, -math.inf
         self.limits, self.comparison = limits or DetectionLimits(), Comparison()
@@ -52,5 +53,5 @@ class Controller:
             self.comparison = self.comparison.restart(is_after_strike=bool(self.verdict.strikes))
         if weight != self.weight:
             self.weight, self._set_at = weight, self._now
-        if round(self._now - self._set_at, 1) >= _ROUTE_SECONDS:
+        if round(self._now - self._set_at, 1) >= self._route_seconds:
             self.routed = weight

@@ -114,6 +114,8 @@ class Comparison:
     is_by_gateway: bool = False
     """The gateways count most requests of the canary, so the sums are theirs."""
     is_after_strike: bool = False
+    has_hung: bool = False
+    """Users waited for the canary before the last restart. At 0%, these are the requests that it still had."""
 
     def restart(self, *, is_after_strike: bool) -> "Comparison":
         """For a canary that gets its traffic, or loses it."""
@@ -122,6 +124,7 @@ class Comparison:
             gateway_harms=self.gateway_harms.restart(),
             silence=self.silence.restart(),
             is_after_strike=is_after_strike,
+            has_hung=bool(describe_waits(self, DetectionLimits())),
         )
 
     @property
@@ -383,6 +386,11 @@ def find_suspicion(comparison: Comparison, limits: DetectionLimits) -> str:
     return next((one.text for one in find_signs(comparison, limits)), "")
 
 
+def describe_waits(comparison: Comparison, limits: DetectionLimits) -> str:
+    """What shows that a silent canary did get requests, and that their users waited. Empty if nothing does."""
+    return comparison.gateway_harms.describe_waits(limits) or comparison.harms.describe_waits(limits)
+
+
 def has_stable_trouble(comparison: Comparison) -> bool:
     """Whether the pods of stable have recently failed, or been slow."""
     watches = comparison.harms.total.watches
@@ -459,7 +467,14 @@ def _is_left_to_pods(at_gateway: Counts, comparison: Comparison) -> bool:
 def _find_hangs(comparison: Comparison, limits: DetectionLimits) -> Iterator[Sign]:
     completions, backlog = comparison.completions, comparison.backlog
     usual = max(_request_seconds(comparison.histogram), comparison.counted[1].mean)
-    if silence := comparison.silence.find(usual, comparison.read_ratio, has_backlog=bool(backlog.requests)):
+    silence = comparison.silence.find(
+        usual,
+        comparison.read_ratio,
+        has_backlog=bool(backlog.requests),
+        has_hung=comparison.has_hung,
+        answers=comparison.total.canary,
+    )
+    if silence:
         yield silence._replace(level=Level.CLEAR) if _is_slow_start(comparison, limits) else silence
     if backlog.shows_hang(completions, usual, limits.min_share):
         yield Sign(f"{completions.describe()}; {backlog.requests:,.0f} are in progress", Level.LASTING)

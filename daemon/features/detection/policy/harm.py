@@ -42,6 +42,8 @@ class Sign(NamedTuple):
     is_from_start: bool = False
     is_unproved: bool = False
     """If it is harm, all requests fail. But they may never go to the canary."""
+    seconds: float = math.inf
+    """Since it began. Infinite if it has no known beginning."""
 
 
 def build_rules(limits: DetectionLimits, burst_seconds: float = 0.0) -> Rules:
@@ -62,6 +64,10 @@ def describe_counts(counts: Counts, outcome: str = "failed") -> str:
         f"{counts.canary_failed:,} of {counts.canary:,} requests {outcome} on the canary, "
         f"{counts.stable_failed:,} of {counts.stable:,} on stable"
     )
+
+
+def _round(canary: Tally, stable: Tally) -> Counts:
+    return Counts(*(round(number) for number in (*canary, *stable)))
 
 
 def count_refused(counters: RequestCounters) -> float:
@@ -192,10 +198,18 @@ class Harms:
                     continue
                 if not name and (watch.level < Level.CLEAR or application.excuses(harm, run, limits)):
                     continue
-                counts = Counts(*(round(number) for number in (*run.canary, *run.stable)))
+                counts = _round(run.canary, run.stable)
                 text = describe(counts, f"to {name} {harm}" if name else harm)
                 text += _describe_status(scope, harm) + ("" if name else application.describe_endpoint(harm, counts))
-                yield Sign(text, watch.level, harm is Harm.SLOW, run.is_from_start)
+                yield Sign(text, watch.level, harm is Harm.SLOW, run.is_from_start, seconds=now - run.began_at)
+
+    def describe_waits(self, limits: DetectionLimits) -> str:
+        """The requests since the last restart that were given up or very late. Empty unless stable has far fewer."""
+        for harm in (Harm.ABANDONED,) if self.is_slow_by_intent(limits) else (Harm.ABANDONED, Harm.SLOW):
+            watch = self.total.watches.get(harm)
+            if watch is not None and watch.is_clear_overall(build_rules(limits)[harm]):
+                return describe_counts(_round(watch.canary, watch.stable), harm)
+        return ""
 
     def find_untested(self, limits: DetectionLimits) -> list[Sign]:
         """A rare endpoint can get no request for a whole step, which must not count as its recovery."""

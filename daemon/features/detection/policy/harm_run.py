@@ -139,6 +139,12 @@ class Watch:
     def is_current(self, now: float) -> bool:
         return self.run is not None and now - self.run.harmed_at <= _HOLD_SECONDS_PER_ATTEMPT * self.run.bursts
 
+    def is_clear_overall(self, rule: Rule) -> bool:
+        """By all requests, and not only those of the run."""
+        allowed = min(1.0, rule.times * rate(self.stable) + rule.tolerance)
+        strength = log_ratio(self.canary, (self.stable[0], self.stable[0] * allowed))
+        return self.canary[1] >= _MIN_HARMED and strength >= _CLEAR
+
     def weigh(self, run: Run, rule: Rule, context: Context) -> Level | None:
         good, harmed = run.canary[0] - run.canary[1], run.canary[1]
         good_on_stable = run.stable[0] - run.stable[1]

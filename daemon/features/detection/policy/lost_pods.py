@@ -20,17 +20,24 @@ class LostPods:
     silent: int = 0
     answers: float = 0.0
     expected: float = 0.0
+    seconds_since_gain: float = math.inf
 
     def add(self, split: TrafficSplit, read: int, answers: tuple[float, float], seconds: float) -> "LostPods":
         """``read``: the number of canary pods in this interval. ``answers``: of canary and stable."""
         since_loss = 0.0 if split.canary_pods < self.ready else self.seconds_since_loss + seconds
+        since_gain = 0.0 if 0 < self.ready < split.canary_pods else self.seconds_since_gain + seconds
         most_read = min(max(self.most_read, read), split.canary_pods)
         silent = max(0, most_read - read) if read else self.silent
         if not (silent and since_loss and split.weight < 100):
-            return LostPods(split.canary_pods, since_loss, most_read)
+            return LostPods(split.canary_pods, since_loss, most_read, seconds_since_gain=since_gain)
         kept = math.exp(-seconds / _RECENT_SECONDS)
         expected = self.expected * kept + answers[1] * split.weight / (100 - split.weight)
-        return LostPods(split.canary_pods, since_loss, most_read, silent, self.answers * kept + answers[0], expected)
+        answered = self.answers * kept + answers[0]
+        return LostPods(split.canary_pods, since_loss, most_read, silent, answered, expected, since_gain)
+
+    @property
+    def seconds_since_change(self) -> float:
+        return min(self.seconds_since_loss, self.seconds_since_gain)
 
     @property
     def is_loss_recent(self) -> bool:

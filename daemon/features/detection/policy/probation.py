@@ -22,6 +22,8 @@ _NOTICE_SECONDS = 60.0
 _CUT_PART = 0.25
 """With a slow API server, this part of a strike can pass until the route has 0%."""
 _STRIKE_MEMORY_SECONDS, _MAX_STRIKES = 3600.0, 10
+_PROBATION_SECONDS = 120.0
+"""For so long after a strike, even a short burst of harm is another strike."""
 
 
 class Moment(NamedTuple):
@@ -70,31 +72,57 @@ def _strike(
 ) -> CanaryVerdict | None:
     """None if no strike begins or lasts."""
     kept = dataclasses.replace(before, is_lasting=False, awaits_evidence=False, is_struck=False)
-    clear, last = [one for one in signs if one.level >= Level.CLEAR], _find_valid_strike(before, moment)
-    if last is None:
-        if not clear or (clear[0].level is Level.LASTING and not moment.can_cut):
-            return None
-        last = Strike(moment.at, clear[0].text, moment.weight)
-        kept = dataclasses.replace(kept, strikes=(*before.strikes, last)[-_MAX_STRIKES:])
-    age = (moment.at - last.at).total_seconds()
+    clear, valid = [one for one in signs if one.level >= Level.CLEAR], _find_valid_strikes(before, moment)
+    if not valid:
+        new = clear[0] if clear and (clear[0].level is Level.CLEAR or moment.can_cut) else None
+    elif final := _find_final_harm(valid, clear, sources, limits, moment):
+        evidence = f"{final.text}; its first strike was at {valid[0].at:%H:%M:%SZ}"
+        return dataclasses.replace(kept, state=VerdictState.FAILING, evidence=evidence, is_latency=final.is_latency)
+    else:
+        new = _find_relapse(clear, sources, limits, _age(valid[0], moment)) if len(valid) == 1 else None
+    if new is not None:
+        valid = (*valid, Strike(moment.at, new.text, moment.weight))
+        kept = dataclasses.replace(kept, strikes=(*before.strikes, valid[-1])[-_MAX_STRIKES:])
+    if valid and _age(valid[-1], moment) < limits.strike_duration:
+        return dataclasses.replace(kept, state=VerdictState.SUSPECT, evidence=valid[-1].evidence, is_struck=True)
+    return None
+
+
+def _age(strike: Strike, moment: Moment) -> float:
+    return (moment.at - strike.at).total_seconds()
+
+
+def _find_valid_strikes(verdict: CanaryVerdict, moment: Moment) -> tuple[Strike, ...]:
+    """A strike expires only beyond its weight. Otherwise, a fault that needs load could restart the steps for ever."""
+    recent = verdict.strikes[-2:]
+    return tuple(one for one in recent if _age(one, moment) < _STRIKE_MEMORY_SECONDS or moment.weight <= one.weight)
+
+
+def _find_relapse(clear: list[Sign], sources: Sources, limits: DetectionLimits, age: float) -> Sign | None:
+    """New harm soon after a strike of this ``age``. A pod that starts or goes away has trouble of its own."""
+    requests = sources.requests
+    is_on_probation = 0 <= min(age - limits.strike_duration, requests.seconds) <= _PROBATION_SECONDS
+    if not is_on_probation or requests.lost_pods.seconds_since_change < limits.latency_warm_up:
+        return None
+    return next((one for one in clear if one.seconds < age - _CUT_PART * limits.strike_duration), None)
+
+
+def _find_final_harm(
+    strikes: tuple[Strike, ...], clear: list[Sign], sources: Sources, limits: DetectionLimits, moment: Moment
+) -> Sign | None:
+    """The harm after these strikes that ends the release."""
+    age = _age(strikes[-1], moment)
     since_cut = age - _CUT_PART * limits.strike_duration
     has_returned = age >= limits.strike_duration and sources.requests.seconds < since_cut
     # A healthy canary can have two short bursts, but hardly the second one in the moment of its return.
     again = next((one for one in clear if one.level is Level.LASTING or (has_returned and one.is_from_start)), None)
-    if again is not None and (since_cut >= 0 or not moment.can_cut):
-        evidence = f"{again.text}; its first strike was at {last.at:%H:%M:%SZ}"
-        return dataclasses.replace(kept, state=VerdictState.FAILING, evidence=evidence, is_latency=again.is_latency)
-    if age < limits.strike_duration:
-        return dataclasses.replace(kept, state=VerdictState.SUSPECT, evidence=last.evidence, is_struck=True)
-    return None
-
-
-def _find_valid_strike(verdict: CanaryVerdict, moment: Moment) -> Strike | None:
-    """A strike expires only beyond its weight. Otherwise, a fault that needs load could restart the steps for ever."""
-    for last in verdict.strikes[-1:]:
-        if (moment.at - last.at).total_seconds() < _STRIKE_MEMORY_SECONDS or moment.weight <= last.weight:
-            return last
-    return None
+    if again is not None or len(strikes) == 1:
+        return again if since_cut >= 0 or not moment.can_cut else None
+    # Silence proves nothing. The requests that the canary had at the second strike tell what it was.
+    waits = "" if sources.is_fix else detection.describe_waits(sources.requests, limits)
+    if waits and age < limits.strike_duration and not moment.weight:
+        return Sign(waits, Level.LASTING)
+    return _find_relapse([one for one in clear if waits or not one.is_unproved], sources, limits, age)
 
 
 def _bound_holds(

@@ -15,10 +15,11 @@ from daemon.features.detection.policy.outcome_test import Peak
 from daemon.model.measurements import RequestCounters
 from daemon.parsing.formats import describe_duration
 
-_CLEAR = 12.0
-"""A log-likelihood ratio: 54 answers of stable at a weight of 20%."""
-_STALL_SECONDS, _ROUTE_SECONDS, _LASTING_SECONDS = 2.0, 10.0, 8.0
-"""The second applies before the first answer, because proxies need time to learn a weight."""
+_CLEAR, _FEW_ANSWERS, _GROWTH = 10.0, 50, 1.5
+"""A log-likelihood ratio: 45 answers of stable at a weight of 20%. Chance can leave a gap after each answer of the
+canary, so the ratio grows with the logarithm of their number."""
+_STALL_SECONDS, _RETURN_SECONDS, _ROUTE_SECONDS, _LASTING_SECONDS = 2.0, 3.0, 10.0, 8.0
+"""Proxies need time to learn a weight. So the third applies before the first answer, or the second if requests hung."""
 _MIN_RATE = 0.25
 """Missing requests per second. Health checks of load balancers, which only reach stable, can explain fewer."""
 _OUTAGE_RATE, _MIN_ABANDONED, _DEVIATIONS = 0.1, 3, 3.5
@@ -82,16 +83,22 @@ class Silence:
         abandoned = self.abandoned + canary.abandoned
         return Silence(weight, gap, self.earlier, present, lowest, abandoned, trouble, is_binding)
 
-    def find(self, request_seconds: float, read_ratio: float, *, has_backlog: bool) -> Sign | None:
-        """``request_seconds``: how long a request takes on stable. ``read_ratio`` is that of ``Comparison``."""
+    def find(
+        self, request_seconds: float, read_ratio: float, *, has_backlog: bool, has_hung: bool = False, answers: int = 0
+    ) -> Sign | None:
+        """``request_seconds``: how long a request takes on stable. ``answers``: all of the canary so far. ``has_hung``
+        and ``read_ratio`` are those of ``Comparison``."""
         gap, earlier, ratio = self.gap, self.earlier, self.weight / (100 - self.weight) * read_ratio
         if earlier.canary and earlier.stable:
             ratio = min(ratio, earlier.canary / earlier.stable)
         waited = gap.seconds - request_seconds
         is_routed = self._has_stable_lost_share or (self.is_binding and waited >= _ROUTE_SECONDS + _LASTING_SECONDS)
         is_proved = self.abandoned >= _MIN_ABANDONED or has_backlog or is_routed
-        is_long = waited >= (_STALL_SECONDS if earlier.canary or is_proved else _ROUTE_SECONDS)
-        is_many = gap.stable * math.log1p(ratio) >= _CLEAR and gap.stable * ratio >= _MIN_RATE * gap.seconds
+        is_reached = bool(earlier.canary) or is_proved
+        route_seconds = _RETURN_SECONDS if has_hung else _ROUTE_SECONDS
+        is_long = waited >= (_STALL_SECONDS if is_reached else route_seconds)
+        needed = _CLEAR + _GROWTH * math.log(max(1.0, answers / _FEW_ANSWERS))
+        is_many = gap.stable * math.log1p(ratio) >= needed and gap.stable * ratio >= _MIN_RATE * gap.seconds
         if not (is_long and is_many) or self.stable_trouble.rate >= _OUTAGE_RATE:
             return None
         text = (
@@ -100,7 +107,13 @@ class Silence:
         )
         text += f"; {self.abandoned:,.0f} hung until the client gave up" if self.abandoned else ""
         level = Level.LASTING if is_proved and waited >= _LASTING_SECONDS else Level.CLEAR
-        return Sign(text, level, is_from_start=is_proved and not earlier.canary, is_unproved=not is_proved)
+        return Sign(
+            text,
+            level,
+            is_from_start=is_proved and not earlier.canary,
+            is_unproved=not is_proved,
+            seconds=gap.seconds if is_reached or has_hung else math.inf,
+        )
 
     @property
     def _has_stable_lost_share(self) -> bool:

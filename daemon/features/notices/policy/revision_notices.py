@@ -175,7 +175,8 @@ def _describe_difference(verdict: CanaryVerdict, canary: Canary) -> tuple[str, s
         outlook = "Pullback limits its traffic for a while, and rolls it back if the harm goes on or returns."
         if not canary.intended_changes:
             outlook += f" If an endpoint is meant to refuse or to be slow, name it in the annotation {INTENDED_CHANGE}."
-        return f"strike-{len(verdict.strikes)}", "has harmed users: first strike", outlook
+        title = "has another strike" if len(verdict.strikes) > 1 else "has harmed users: first strike"
+        return f"strike-{len(verdict.strikes)}", title, outlook
     if verdict.state is VerdictState.SUSPECT:
         effect = "its weight is held" if can_hold(canary) else "nothing holds its weight"
         return "difference", f"differs from stable, and {effect}", "Pullback decides without a person."
