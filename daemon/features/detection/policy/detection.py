@@ -20,6 +20,7 @@ from daemon.features.detection.policy.recent_load import ByPod, Load
 from daemon.features.detection.policy.sequential_test import NO_REQUESTS, Counts, SequentialTest
 from daemon.features.detection.policy.silence import Silence
 from daemon.features.detection.policy.slowness import Slowness
+from daemon.features.detection.policy.unanswered import Unanswered, count_hung
 from daemon.model.gate import CheckResult, CheckState
 from daemon.model.measurements import (
     NO_COUNTERS,
@@ -116,6 +117,7 @@ class Comparison:
     is_after_strike: bool = False
     has_hung: bool = False
     """Users waited for the canary before the last restart. At 0%, these are the requests that it still had."""
+    unanswered: Unanswered = dataclasses.field(default_factory=Unanswered)
 
     def restart(self, *, is_after_strike: bool) -> "Comparison":
         """For a canary that gets its traffic, or loses it."""
@@ -165,7 +167,8 @@ def add_interval(
     if canary or stable or (gateway and now - before.pods_read_at > _UNREAD_SECONDS):
         covered = (pod_seconds or seconds) if canary or stable else now - before.pods_read_at
         added = _add_pods(added, canary, stable, of_pods, covered, limits, split=split)
-    served, baseline = sums = (gateway.canary, gateway.stable) if gateway and added.is_by_gateway else of_pods
+    sums = (gateway.canary, gateway.stable) if gateway and added.is_by_gateway else of_pods
+    served, baseline = (_with_hung_as_failed(one, added, limits) for one in sums)
     added = _add_answers(added, sums, (len(canary), len(stable)), seconds, split, limits=limits)
     kept = min(math.exp(-seconds / _RATE_MEMORY_SECONDS), before.seconds / now)
     recent = math.exp(-seconds / recent_load.MEMORY_SECONDS)
@@ -183,6 +186,15 @@ def add_interval(
         else added.loads,
         interval=before.interval * kept + seconds * (1 - kept),
     )
+
+
+def _with_hung_as_failed(counters: RequestCounters, known: Comparison, limits: DetectionLimits) -> RequestCounters:
+    """Once the pods are warm, a few requests without an answer weigh as much as a few errors."""
+    hung = count_hung(counters, known.counted[1].mean)
+    age = min(known.seconds, known.lost_pods.seconds_since_change)
+    if not hung or age < build_rules(limits)[Harm.SLOW].seconds:
+        return counters
+    return dataclasses.replace(counters, failed=counters.failed + hung)
 
 
 def _is_by_gateway(before: Comparison, of_pods: RequestCounters, gateway: GatewayInterval | None) -> bool:
@@ -291,6 +303,7 @@ def _add_pods(
         independent_pods=len(failed),
         is_idle=not backlog.requests,
         backlog=backlog,
+        unanswered=before.unanswered.add_served(*sums) if before.is_by_gateway else Unanswered(),
         served_by_pod=tuple(so_far.items()),
         pods_read_at=before.seconds,
     )
@@ -331,11 +344,13 @@ def _add_gateway(
     test = before.gateway_failures
     if gateway is None:
         return before
-    canary, stable = [PodInterval("", gateway.canary, gateway.seconds_serving)], [PodInterval("", gateway.stable)]
+    new, old = (_with_hung_as_failed(one, before, limits) for one in (gateway.canary, gateway.stable))
+    canary, stable = [PodInterval("", new, gateway.seconds_serving)], [PodInterval("", old)]
     allowance = _failure_allowance(canary, limits, _burst_seconds(before.lost_pods, gateway))
     has_retries = not _are_connections_lost(before.loads[0], before.counted[0])
     allowance = dataclasses.replace(allowance, has_retries=has_retries)
     sums, threshold = (gateway.canary, gateway.stable), _threshold(limits, _GATEWAY_PART)
+    unanswered = before.unanswered.add_sent(sums, before.counted[1].mean, before.seconds)
     return dataclasses.replace(
         before,
         gateway_failures=test.add(_failures(canary), _failures(stable), seconds, allowance, threshold),
@@ -345,6 +360,7 @@ def _add_gateway(
         gateway_slowness=before.gateway_slowness.add(*sums, seconds),
         clear_requests=(before.clear_requests[0], before.clear_requests[1] + sums[0].requests - sums[0].unclear),
         gateway_read_at=before.seconds,
+        unanswered=Unanswered() if before.lost_pods.is_loss_recent else unanswered,
     )
 
 
@@ -454,7 +470,8 @@ def _find_errors(comparison: Comparison, limits: DetectionLimits) -> Iterator[Si
                     "; if requests fail independently, a false alarm this strong happens once in "
                     f"{1 / limits.false_alarm:,.0f} revisions at most"
                 )
-            notes = harms.describe_failures() + comparison.harms.describe_endpoint(Harm.FAILED, found.counts) + notes
+            status = harms.describe_failures(with_hung=test.lifetime.canary_failed > 2 * harms.total.canary.failed)
+            notes = status + comparison.harms.describe_endpoint(Harm.FAILED, found.counts) + notes
             yield Sign(describe_counts(found.counts) + notes, Level.LASTING if found.is_confirmed else Level.SUSPECTED)
 
 
@@ -482,6 +499,7 @@ def _find_hangs(comparison: Comparison, limits: DetectionLimits) -> Iterator[Sig
         yield Sign(completions.describe(), Level.DIFFERENT)
     if limits.min_share and comparison.is_by_gateway and (text := comparison.lost_pods.describe_silence()):
         yield Sign(text, Level.SUSPECTED)
+    yield from comparison.unanswered.find(limits.tolerance)
 
 
 def _find_slowness(comparison: Comparison, limits: DetectionLimits) -> Iterator[Sign]:

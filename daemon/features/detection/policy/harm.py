@@ -233,8 +233,9 @@ class Harms:
                 return f"; mostly requests to {name}"
         return ""
 
-    def describe_failures(self) -> str:
-        return _describe_status(self.total, Harm.FAILED)
+    def describe_failures(self, *, with_hung: bool = False) -> str:
+        """``with_hung``: most of the failures are requests whose clients gave up."""
+        return _describe_status(self.total, Harm.ABANDONED if with_hung else Harm.FAILED)
 
 
 def _describe_status(scope: _Scope, harm: Harm) -> str:

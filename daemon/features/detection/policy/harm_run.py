@@ -12,7 +12,7 @@ from daemon.features.detection.policy.outcome_test import Peak
 from daemon.features.detection.policy.persistence import Tally, log_ratio, total
 
 _NONE: Tally = (0.0, 0.0)
-_ATTEMPT_SECONDS, _ATTEMPT_REQUESTS = 3.5, 4
+ATTEMPT_SECONDS, _ATTEMPT_REQUESTS = 3.5, 4
 """So many failures within this time can be one request and its retries."""
 _MIN_HARMED = 3
 _MIN_SECONDS = 1.0
@@ -75,7 +75,7 @@ class Run:
         run = dataclasses.replace(self, canary=total((self.canary, canary)), stable=total((self.stable, stable)))
         if not canary[1]:
             return dataclasses.replace(run, answers=self.answers + canary[0])
-        if now - self.burst_at >= _ATTEMPT_SECONDS:
+        if now - self.burst_at >= ATTEMPT_SECONDS:
             run = dataclasses.replace(run, bursts=self.bursts + 1, burst_at=now)
         return dataclasses.replace(run, harmed_at=now, answers=0.0)
 
@@ -89,7 +89,7 @@ class Run:
 
     def has_lasted(self, rule: Rule) -> bool:
         """Whether the harm has kept coming for longer than a healthy canary can show it."""
-        return self.seconds >= rule.seconds and self.bursts > min(_MIN_HARMED, rule.seconds // _ATTEMPT_SECONDS)
+        return self.seconds >= rule.seconds and self.bursts > min(_MIN_HARMED, rule.seconds // ATTEMPT_SECONDS)
 
     def is_refuted(self, rule: Rule) -> bool:
         usual_gap = (self.canary[0] - self.answers) / self.canary[1]
