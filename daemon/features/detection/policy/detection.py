@@ -125,6 +125,8 @@ class Comparison:
             harms=self.harms.restart(),
             gateway_harms=self.gateway_harms.restart(),
             silence=self.silence.restart(),
+            slowness=self.slowness.restart(),
+            gateway_slowness=self.gateway_slowness.restart(),
             is_after_strike=is_after_strike,
             has_hung=bool(describe_waits(self, DetectionLimits())),
         )

@@ -134,6 +134,12 @@ class Slowness:
     suspected: _Means | None = None
     spell: _Spell | None = None
     recent: tuple[_Means, ...] = ()
+    spent: float = 0.0
+    """The length of the spell that a time at 0% has interrupted. Only the first block can continue it."""
+
+    def restart(self) -> "Slowness":
+        """A canary gets its time to warm up only once."""
+        return Slowness(spent=self.spell.seconds if self.spell else self.spent)
 
     def add(self, canary: RequestCounters, stable: RequestCounters, seconds: float) -> "Slowness":
         """Adds one interval."""
@@ -142,9 +148,9 @@ class Slowness:
             new, old = (dataclasses.replace(one, endpoints=()) if one.endpoints else one for one in (canary, stable))
             block = _join((block, _Block(new, old)))
         if block.seconds > _STALE_SECONDS:
-            return Slowness()
+            return Slowness(spent=self.spent)
         if block.seconds < _BLOCK_SECONDS or min(_timed(block.canary), _timed(block.stable)) < _BLOCK_REQUESTS:
-            return Slowness(block, self.latest, self.slow_in_a_row, self.suspected, self.spell, self.recent)
+            return dataclasses.replace(self, unfinished=block)
         return self._add_block(block)
 
     def _add_block(self, block: _Block) -> "Slowness":
@@ -158,7 +164,7 @@ class Slowness:
         )
         spell = self.spell.add(means) if self.spell else None
         if spell is None and means.shows(_NEARLY_EXTREME):
-            spell = _Spell(len(self.latest) <= 1, (means,))
+            spell = _Spell(len(self.latest) <= 1, (means,), self.spent)
         recent = (*self.recent, means)[-_RECENT_BLOCKS:]
         return Slowness(_Block(), latest, in_a_row, slow[-1].means if is_suspected else None, spell, recent)
 

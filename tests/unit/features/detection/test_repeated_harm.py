@@ -6,7 +6,7 @@ import statistics
 import pytest
 
 from daemon.features.detection.policy.silence import Silence
-from daemon.model.measurements import RequestCounters
+from daemon.model.measurements import DetectionLimits, RequestCounters
 from tests.support.traffic.small_service import FAULTS, SmallService, ordinary
 
 
@@ -59,3 +59,10 @@ def test_a_long_release_has_longer_gaps_by_chance(answers, is_clear):
     silence = Silence().add(RequestCounters(50), RequestCounters(200), 10, 20)
     silence = silence.add(RequestCounters(), RequestCounters(60), 3, 20)
     assert bool(silence.find(0.04, 1.0, has_backlog=False, answers=answers)) is is_clear
+
+
+@pytest.mark.parametrize("seconds", [1.6, 2.2])
+def test_an_extremely_slow_canary_gets_its_time_to_warm_up_only_once(seconds):
+    result = release(lambda _: {"seconds": seconds}, can_cut=True, after=0)
+    assert "does not improve" in result.finding
+    assert result.seconds_to_finding - DetectionLimits().strike_duration < 60
