@@ -79,6 +79,8 @@ class Silence:
         gap = self.gap.add(new)
         if new.canary or not weight:
             earlier = self.earlier.add(gap, math.exp(-gap.seconds / _MEMORY_SECONDS))
+            if weight:  # only the time without an answer shows where the requests of the weight go
+                present = lowest = _NO_TIME
             return Silence(weight, _NO_TIME, earlier, present, lowest, 0.0, trouble)
         abandoned = self.abandoned + canary.abandoned
         return Silence(weight, gap, self.earlier, present, lowest, abandoned, trouble, is_binding)
@@ -124,4 +126,4 @@ class Silence:
         if_routed = before.stable / before.stable_seconds * now.stable_seconds
         by_chance = _DEVIATIONS * math.sqrt(if_bypassed * (1 + now.seconds / before.seconds))
         fits_weight = abs(now.stable - if_routed) < (if_bypassed - if_routed) / 2
-        return fits_weight and now.stable < if_bypassed - by_chance and not self.earlier.canary
+        return fits_weight and now.stable < if_bypassed - by_chance

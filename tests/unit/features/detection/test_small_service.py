@@ -161,3 +161,12 @@ def test_the_promotion_of_a_quiet_canary_waits_for_evidence(seed):
     assert (
         SmallService(seed, fault=lambda one: one.chance < 0.11 and {"status": 500}, after=0, rate=2).release().finding
     )
+
+
+def test_a_canary_that_falls_silent_is_rolled_back_without_a_time_at_zero():
+    assert "completed 0 requests" in SmallService(1, fault=lambda _: {"status": 0}).release().finding
+
+
+@pytest.mark.parametrize("can_cut", [True, False])
+def test_clients_that_move_to_stable_fail_no_release(can_cut):
+    assert SmallService(1, fault=lambda _: {"pod": "stable-0"}, can_cut=can_cut).release().is_promoted
