@@ -2,6 +2,7 @@
 
 import dataclasses
 import datetime
+import math
 from typing import NamedTuple
 
 from daemon.features.detection.policy import detection
@@ -155,7 +156,8 @@ def _bound_holds(
     elif verdict.state is not VerdictState.FAILING and signs:
         waited = describe_duration(_SUSPICION_SECONDS if suspicions else limits.longest_hold)
         evidence = f"{signs[0].text}; {waited} have brought no proof of harm"
-        awaits = verdict.awaits_evidence or any(one.is_unproved for one in signs)
+        # Harm on a rare endpoint can need the requests of the last step for its proof.
+        awaits = verdict.awaits_evidence or any(one.is_unproved or one.seconds < math.inf for one in signs)
         state = VerdictState.UNKNOWN if suspicions or awaits else verdict.state
         verdict = dataclasses.replace(verdict, state=state, evidence=evidence, is_lasting=True, awaits_evidence=awaits)
     elif verdict.state is VerdictState.HEALTHY and (note := detection.describe_harmless(sources.requests, limits)):

@@ -1,6 +1,7 @@
 """Strikes: when they count, how they are stored, and who hears of them."""
 
 import dataclasses
+import math
 
 import pytest
 
@@ -60,3 +61,11 @@ def test_a_strike_and_a_harmless_difference_reach_the_chat_and_page_nobody(verdi
     assert title in summary.title
     assert [one.value for one in summary.facts] == ["/v1/*"]
     assert build_difference_notice(record, canary, ChannelStyle.INCIDENT, Severity.P1) is None
+
+
+@pytest.mark.parametrize(("seconds", "awaits"), [(200, True), (math.inf, False)], ids=["harmed requests", "other"])
+def test_the_promotion_waits_if_harmed_requests_outlast_their_hold(seconds, awaits):
+    before = CanaryVerdict(VerdictState.SUSPECT, suspected_seconds=300)
+    sources = Sources(PodHistory(), Comparison(), other_signs=(Sign("404", Level.SUSPECTED, seconds=seconds),))
+    verdict = probation.decide(before, sources, DetectionLimits(), probation.Moment(samples.after(0), 0, 1, 20))
+    assert (verdict.state, verdict.awaits_evidence) == ("unknown", awaits)
