@@ -120,7 +120,11 @@ MODULES: dict[str, tuple[str, ...]] = {
     "policy.cleanup": ("features.cleanup.policy",),
     "policy.correction_rate": ("core.rollback.policy.correction_rate",),
     "policy.correlation": ("core.correlation.canary_index",),
-    "policy.detection": ("features.detection.policy.detection", "features.detection.policy._sampling"),
+    "policy.detection": (
+        "features.detection.policy.detection",
+        "features.detection.policy._sampling",
+        "features.detection.policy.requests_check",
+    ),
     "policy.discovery": ("core.cluster.policy.discovery",),
     "policy.empty_routes": ("core.cluster.policy.empty_routes",),
     "policy.evaluation": ("core.rollback.policy.evaluation",),
@@ -174,6 +178,7 @@ MODULES: dict[str, tuple[str, ...]] = {
 }
 
 RETIRED: dict[str, str] = {
+    "features.detection.policy.detection": "features.detection.policy.requests_check",
     "features.stage_driver.policy": "legacy.stage_plan",
 }
-"""Modules that still exist, each with the module in ``legacy`` that has the names which it has lost."""
+"""Modules that still exist, each with the module that has the names which it has lost."""

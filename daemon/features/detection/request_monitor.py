@@ -19,10 +19,11 @@ from daemon.core.rollback.policy.application_alerts import is_page_after_promoti
 from daemon.core.rollback.reconcile_state import ReconcileStates
 from daemon.core.rollback.snapshot import SnapshotBuilder
 from daemon.features.detection.bake_monitor import BakeMonitor
-from daemon.features.detection.policy import detection, probation, read_cost
+from daemon.features.detection.policy import detection, probation, read_cost, requests_check
 from daemon.features.detection.policy._sampling import Candidate, CpuBudget, choose_canaries
-from daemon.features.detection.policy.detection import Comparison, NoDifference
+from daemon.features.detection.policy.detection import Comparison
 from daemon.features.detection.policy.pods import PodHistory, PodObservation, find_crashes_since, observe_pods
+from daemon.features.detection.policy.requests_check import NoDifference
 from daemon.features.detection.policy.verdict import Sources
 from daemon.features.detection.request_readers import GatewayReader, Measurement, PodReader
 from daemon.model.canary import Canary, CanaryPhase, CanaryRef
@@ -252,9 +253,9 @@ class RequestMonitor:
             if len(measured.margins) >= _MAX_MARGINS:
                 del measured.margins[next(iter(measured.margins))]
             known = measured.margins[weight, margin] = NoDifference()
-        if doubt := detection.find_doubt(measured.comparison, self.profile(canary).limits):
+        if doubt := requests_check.find_doubt(measured.comparison, self.profile(canary).limits):
             return CheckResult(CheckState.UNDECIDED, doubt)
-        return detection.evaluate_no_difference(known, margin, certainty)
+        return requests_check.evaluate_no_difference(known, margin, certainty)
 
     # -- measurements
 
@@ -508,7 +509,7 @@ class RequestMonitor:
                 _add_to_total(measured.totals[1], found.stable, gateway.stable if gateway else None),
             )
         for key, known in measured.margins.items():
-            measured.margins[key] = detection.add_to_no_difference(
+            measured.margins[key] = requests_check.add_to_no_difference(
                 known, found.canary, found.stable, found.seconds, key[1], gateway
             )
 

@@ -9,7 +9,7 @@ import math
 from collections.abc import Iterator, Sequence
 
 from daemon.compat import _old_calls, names
-from daemon.features.detection.policy import durations, outcome_test, persistence, recent_load, sequential_test
+from daemon.features.detection.policy import outcome_test, persistence, recent_load, sequential_test
 from daemon.features.detection.policy.availability import Backlog, Completions
 from daemon.features.detection.policy.harm import Harms, Sign, build_rules, describe_counts
 from daemon.features.detection.policy.harm_run import Context, Level
@@ -17,11 +17,10 @@ from daemon.features.detection.policy.lost_pods import LostPods
 from daemon.features.detection.policy.outcome_test import OutcomeTest
 from daemon.features.detection.policy.persistence import Allowance, Tallies
 from daemon.features.detection.policy.recent_load import ByPod, Load
-from daemon.features.detection.policy.sequential_test import NO_REQUESTS, Counts, SequentialTest
+from daemon.features.detection.policy.sequential_test import NO_REQUESTS, Counts
 from daemon.features.detection.policy.silence import Silence
 from daemon.features.detection.policy.slowness import Slowness
 from daemon.features.detection.policy.unanswered import Unanswered, count_hung
-from daemon.model.gate import CheckResult, CheckState
 from daemon.model.measurements import (
     NO_COUNTERS,
     DetectionLimits,
@@ -46,23 +45,14 @@ _FAILS_FAR_MORE = 0.25
 _WARM_UP_RATE, _MAX_STRETCH = 10.0, 10.0
 """Requests fill caches, time does not. Below so many requests per second, a warm-up takes longer, up to so many times
 as long."""
-_TIMES_MEAN, _MIN_MEAN_SECONDS = 2.0, 0.005
-"""A check does not pass if requests take so many times as long on average, and so much longer."""
 _RELATIVE_TOLERANCE = 0.5
 _MORE_REJECTED, _SIGNIFICANT = 0.1, 12.0
 """Clients cause most rejections, so only a large difference is reported."""
 _FEW_REQUESTS, _MANY_REQUESTS, _NOTABLE = 300, 3000, 2.0
 """Below the first number, any excess of failures delays the promotion. Below the second, this likelihood does."""
 _GOES_ON, _TROUBLE = 0.1, 0.02
-_MIN_TIMED = 0.25
-"""The part of the requests that must be in the histogram. Envoy adds them only every 5 seconds."""
-_MIN_EXPECTED = 50
-"""With fewer requests, not even a healthy canary can show that it completes its share."""
 _MIN_SECONDS, _MIN_SECONDS_OF_ONE_POD = 2.0, 8.0
 """The median times to a finding with very many requests."""
-_MAX_GROWTH_OF_NO_DIFFERENCE = 7.0
-"""Per second, so that a check does not pass after one interval."""
-_MAX_NO_DIFFERENCE = 1e18
 _FEW_FAILURES, _MOST = 0.15, 0.6
 _HISTOGRAM_MEMORY_SECONDS = 300.0
 _UNREAD_SECONDS = 60.0
@@ -177,7 +167,7 @@ def add_interval(
     rejected = (round(count) for one in sums for count in (one.requests, max(0.0, one.rejected - one.abandoned)))
     return dataclasses.replace(
         _add_gateway(added, gateway, seconds, limits, split),
-        total=before.total + _to_counts(served, baseline),
+        total=before.total + to_counts(served, baseline),
         rejected=before.rejected + Counts(*rejected),
         rates=(
             before.rates[0] * kept + served.requests / seconds * (1 - kept),
@@ -441,23 +431,6 @@ def describe_harmless(comparison: Comparison, limits: DetectionLimits) -> str:
     return next((f"{one.text}; this change is intended" for one in signs if one.level >= Level.CLEAR), "")
 
 
-def find_doubt(comparison: Comparison, limits: DetectionLimits) -> str:
-    """Why few failures do not show that the canary is healthy, even without a suspicion. Empty if they do."""
-    completions, (canary, stable) = comparison.completions, comparison.loads
-    is_unproved = completions.latest.expected >= _MIN_EXPECTED and not completions.is_above(limits.min_share)
-    if is_unproved or completions.is_below(limits.min_share):
-        return f"{completions.describe()}; if stable has other clients, lower detection.min_share"
-    if any(one.histogram.buckets and one.timed < _MIN_TIMED * one.requests for one in (canary, stable)):
-        return "the durations of the requests are not known yet"
-    # A warm-up is no excuse here: it only delays the check.
-    limit = durations.find_slow_limit(canary.histogram, stable.histogram, limits.latency_tolerance)
-    if limit is not None and not recent_load.has_same_mean(canary, stable):
-        return f"more requests take longer than {_milliseconds(limit)} on the canary than on stable"
-    if stable.mean and canary.mean > max(_TIMES_MEAN * stable.mean, stable.mean + _MIN_MEAN_SECONDS):
-        return f"requests take {canary.mean * 1000:.0f} ms on the canary, and {stable.mean * 1000:.0f} ms on stable"
-    return "most requests get 401 or 404 on the canary" if recent_load.refuses_most(*comparison.counted) else ""
-
-
 def _find_errors(comparison: Comparison, limits: DetectionLimits) -> Iterator[Sign]:
     for test, harms in (
         (comparison.failures, comparison.harms),
@@ -554,12 +527,7 @@ def _total(pods: Sequence[PodInterval]) -> RequestCounters:
     return add_up(pod.counters for pod in pods)
 
 
-def _count(canary: Sequence[PodInterval], stable: Sequence[PodInterval], gateway: GatewayInterval | None) -> Counts:
-    served, baseline = (_total(canary), _total(stable)) if gateway is None else (gateway.canary, gateway.stable)
-    return _to_counts(served, baseline)
-
-
-def _to_counts(served: RequestCounters, baseline: RequestCounters) -> Counts:
+def to_counts(served: RequestCounters, baseline: RequestCounters) -> Counts:
     return Counts(round(served.requests), _failed(served), round(baseline.requests), _failed(baseline))
 
 
@@ -575,45 +543,6 @@ def _failure_allowance(
     cold = sum(pod.counters.requests * max(0.0, 1 - pod.seconds_serving / limits.warm_up) for pod in canary)
     warm_up = limits.warm_up_tolerance * cold / requests if requests else 0.0
     return Allowance(limits.tolerance + warm_up, burst_seconds, relative=_RELATIVE_TOLERANCE, warm_up=warm_up)
-
-
-def _milliseconds(limit: float | None) -> str:
-    return "usual" if limit is None else f"{limit * 1000:g} ms"
-
-
-@dataclasses.dataclass(frozen=True, slots=True)
-class NoDifference:
-    """Evidence that the canary does not fail more of its requests than stable, by some margin."""
-
-    evidence: SequentialTest = dataclasses.field(default_factory=sequential_test.for_no_difference)
-    total: Counts = NO_REQUESTS
-
-
-def add_to_no_difference(
-    before: NoDifference,
-    canary: Sequence[PodInterval],
-    stable: Sequence[PodInterval],
-    seconds: float,
-    margin: float,
-    gateway: GatewayInterval | None = None,
-) -> NoDifference:
-    """Adds one interval, as ``add_interval`` does."""
-    counts = _count(canary, stable, gateway)
-    evidence = sequential_test.update(
-        before.evidence, counts, tolerance=margin, seconds=seconds, max_growth=seconds * _MAX_GROWTH_OF_NO_DIFFERENCE
-    )
-    # Without a limit, the evidence of a healthy hour would outweigh all later failures.
-    bets = tuple(min(bet, _MAX_NO_DIFFERENCE) for bet in evidence.bets)
-    return NoDifference(dataclasses.replace(evidence, bets=bets), before.total + counts)
-
-
-def evaluate_no_difference(known: NoDifference, margin: float, certainty: float) -> CheckResult:
-    """Passes with enough evidence, and is undecided until then."""
-    wanted = f"at most {margin:.2%} more than stable, with a certainty of {certainty:.2%}"
-    if known.evidence.value >= 1 / (1 - certainty):
-        return CheckResult(CheckState.PASSED, f"{describe_counts(known.total)}: {wanted}")
-    detail = f"{describe_counts(known.total)}: not enough requests yet for {wanted}"
-    return CheckResult(CheckState.UNDECIDED, detail, no_data=not known.total.canary_failed)
 
 
 def summarize(comparison: Comparison, limits: DetectionLimits) -> str:

@@ -9,7 +9,7 @@ import statistics
 
 import pytest
 
-from daemon.features.detection.policy import detection
+from daemon.features.detection.policy import detection, requests_check
 from daemon.features.detection.policy.detection import Comparison
 from daemon.model.measurements import DetectionLimits, GatewayInterval, PodInterval, RequestCounters
 from tests.support.traffic.release_simulation import Disturbance, Release, find_false_alarm, seconds_to_finding
@@ -111,7 +111,7 @@ def test_slight_slowness_holds_nothing_but_passes_no_check():
         pods = [_pod("canary", 50, 0.3, second)], [_pod("stable", 450, 0.02, math.inf)]
         comparison = detection.add_interval(comparison, *pods, 1.0, _LIMITS)
     assert detection.find_suspicion(comparison, _LIMITS) == ""
-    assert "longer than 100 ms" in detection.find_doubt(comparison, _LIMITS)
+    assert "longer than 100 ms" in requests_check.find_doubt(comparison, _LIMITS)
 
 
 def _pod(name: str, requests: int, slow_share: float, serving: float) -> PodInterval:

@@ -5,7 +5,7 @@ import statistics
 
 import pytest
 
-from daemon.features.detection.policy import detection
+from daemon.features.detection.policy import detection, requests_check
 from daemon.model.measurements import GatewayInterval, RequestCounters, TrafficSplit
 from tests.support.traffic.traffic_models import FAULTS, LIMITS, MODELS, Traffic, delay, false_rollback, observe_healthy
 
@@ -125,5 +125,7 @@ def test_a_check_has_doubts_within_5_seconds_of_a_fault_and_keeps_them(fault, be
     for pod in traffic.canary:
         pod.hangs = [(began, math.inf, 0.5)] * (fault == "half hang")
         pod.slowdown = lambda at: 10.0 if at >= began and fault == "ten times slower" else 1.0
-    doubts = [bool(detection.find_doubt(one, LIMITS)) for one in traffic.comparisons(70) if one.seconds > began + 5]
+    doubts = [
+        bool(requests_check.find_doubt(one, LIMITS)) for one in traffic.comparisons(70) if one.seconds > began + 5
+    ]
     assert statistics.mean(doubts) == 1 if fault != "none" else statistics.mean(doubts) < 0.05
