@@ -12,7 +12,7 @@ from daemon.compat import _old_calls, names
 from daemon.features.detection.policy import outcome_test, persistence, recent_load, sequential_test
 from daemon.features.detection.policy.availability import Backlog, Completions
 from daemon.features.detection.policy.harm import Harms, Sign, build_rules, describe_counts
-from daemon.features.detection.policy.harm_run import Context, Level
+from daemon.features.detection.policy.harm_run import Context, Level, rate
 from daemon.features.detection.policy.lost_pods import LostPods
 from daemon.features.detection.policy.outcome_test import OutcomeTest
 from daemon.features.detection.policy.persistence import Allowance, Tallies
@@ -46,6 +46,7 @@ _WARM_UP_RATE, _MAX_STRETCH = 10.0, 10.0
 """Requests fill caches, time does not. Below so many requests per second, a warm-up takes longer, up to so many times
 as long."""
 _RELATIVE_TOLERANCE = 0.5
+_TIMES_ABANDONED = 3.0
 _MORE_REJECTED, _SIGNIFICANT = 0.1, 12.0
 """Clients cause most rejections, so only a large difference is reported."""
 _FEW_REQUESTS, _MANY_REQUESTS, _NOTABLE = 300, 3000, 2.0
@@ -182,11 +183,13 @@ def add_interval(
 
 def _with_hung_as_failed(counters: RequestCounters, known: Comparison, limits: DetectionLimits) -> RequestCounters:
     """Once the pods are warm, a few requests without an answer weigh as much as a few errors."""
-    hung = count_hung(counters, known.counted[1].mean)
-    age = min(known.seconds, known.lost_pods.seconds_since_change)
-    if not hung or age < build_rules(limits)[Harm.SLOW].seconds:
+    watch = known.gateway_harms.total.watches.get(Harm.ABANDONED)
+    # If as many clients leave stable, they need not be those whose requests were slow.
+    if watch is None or rate(watch.canary) <= _TIMES_ABANDONED * rate(watch.stable):
         return counters
-    return dataclasses.replace(counters, failed=counters.failed + hung)
+    if min(known.seconds, known.lost_pods.seconds_since_change) < build_rules(limits)[Harm.SLOW].seconds:
+        return counters
+    return dataclasses.replace(counters, failed=counters.failed + count_hung(counters, known.counted[1].mean))
 
 
 def _is_by_gateway(before: Comparison, of_pods: RequestCounters, gateway: GatewayInterval | None) -> bool:
