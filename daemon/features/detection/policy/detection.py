@@ -107,7 +107,7 @@ class Comparison:
     """The gateways count most requests of the canary, so the sums are theirs."""
     is_after_strike: bool = False
     has_hung: bool = False
-    """Users waited for the canary before the last restart. At 0%, these are the requests that it still had."""
+    """Users waited in vain, or for seconds, for the requests that the canary still had at its strike."""
     unanswered: Unanswered = dataclasses.field(default_factory=Unanswered)
 
     def restart(self, *, is_after_strike: bool) -> "Comparison":
@@ -119,7 +119,7 @@ class Comparison:
             slowness=self.slowness.restart(),
             gateway_slowness=self.gateway_slowness.restart(),
             is_after_strike=is_after_strike,
-            has_hung=bool(describe_waits(self, DetectionLimits())),
+            has_hung=is_after_strike and bool(describe_waits(self, DetectionLimits())),
         )
 
     @property
