@@ -226,6 +226,8 @@ class GatewayInterval:
     stable: RequestCounters
     seconds_serving: float = math.inf
     has_lost_pod: bool = False
+    applies_weight: bool = False
+    """It is certain that they divide all these requests by the weight, and count the canary under a known name."""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)

@@ -20,6 +20,7 @@ _FIND_SECONDS, _FIND_LOST_SECONDS = 15.0, 2.0
 """Between two lists of the pods. The second applies while one cannot be read: it can have moved."""
 _SLOW_SECONDS, _SLOW_PAUSE_SECONDS = 0.5, 10.0
 """A pod that fails again this slowly is not read for a while, if the reads of other pods would wait for it."""
+_TRAEFIK_KINDS = frozenset({"TraefikService", "IngressRoute"})
 
 _ByService = Mapping[Service, RequestCounters]
 _Sent = list[RequestCounters]
@@ -200,7 +201,8 @@ class GatewayIntervals:
         if self.coverage.has_stable_rule:
             old = as_bypassed(old)
         since = now if self._serving_since is None else self._serving_since
-        return GatewayInterval(new, old, now - since, has_lost_pod)
+        is_traefik = bool(self.routes) and all(one.ref.kind in _TRAEFIK_KINDS for one in self.routes)
+        return GatewayInterval(new, old, now - since, has_lost_pod, is_traefik and not self.coverage.has_stable_rule)
 
     def begin(self) -> None:
         """Begins the next interval with the last measurement. Without this, the interval goes on."""

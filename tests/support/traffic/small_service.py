@@ -38,6 +38,7 @@ class Request(NamedTuple):
     chance: float
     seconds: float
     status: int = 200
+    breaks_off: bool = False
 
 
 @dataclasses.dataclass
@@ -171,7 +172,8 @@ class SmallService:
             heapq.heappush(self._at_pods, (at + request.seconds, request))
         if request.seconds > self._timeout:
             request = request._replace(seconds=self._timeout, status=499)
-        heapq.heappush(self._at_gateway, (at + request.seconds, request))
+        if not request.breaks_off:
+            heapq.heappush(self._at_gateway, (at + request.seconds, request))
 
     def _measure(self, comparison, now, weight):
         """As in the daemon, an interval goes on until both versions have a request, or stable has 20."""
@@ -180,7 +182,7 @@ class SmallService:
             return comparison
         sent = _take(self._at_gateway, now)
         sides = [[one for one in sent if (one.pod in _STABLE) is side] for side in (False, True)]
-        gateway = GatewayInterval(*(_count(side, _GATEWAY_BUCKETS) for side in sides), now)
+        gateway = GatewayInterval(*(_count(side, _GATEWAY_BUCKETS) for side in sides), now, applies_weight=True)
         pod_seconds, split = now - self._read_at, TrafficSplit(weight, self._ready(now), len(_STABLE))
         pods = self._read_pods(now) if pod_seconds >= self._read_every else ((), ())
         seconds, self._measured_at = now - self._measured_at, now

@@ -156,7 +156,7 @@ def add_interval(
     their counters cover.
     """
     of_pods, now = (_total(canary), _total(stable)), before.seconds + seconds
-    added = dataclasses.replace(before, seconds=now, is_by_gateway=_is_by_gateway(before, of_pods[0], gateway))
+    added = dataclasses.replace(before, seconds=now, is_by_gateway=_is_by_gateway(before, of_pods[0], gateway, split))
     if canary or stable or (gateway and now - before.pods_read_at > _UNREAD_SECONDS):
         covered = (pod_seconds or seconds) if canary or stable else now - before.pods_read_at
         added = _add_pods(added, canary, stable, of_pods, covered, limits, split=split)
@@ -192,10 +192,15 @@ def _with_hung_as_failed(counters: RequestCounters, known: Comparison, limits: D
     return dataclasses.replace(counters, failed=counters.failed + count_hung(counters, known.counted[1].mean))
 
 
-def _is_by_gateway(before: Comparison, of_pods: RequestCounters, gateway: GatewayInterval | None) -> bool:
+def _is_by_gateway(
+    before: Comparison, of_pods: RequestCounters, gateway: GatewayInterval | None, split: TrafficSplit | None
+) -> bool:
     if gateway is None:
         return False
     sent = before.gateway_harms.total.canary.requests + gateway.canary.requests
+    if gateway.applies_weight and (ratio := _find_ratio(split)) < math.inf:
+        # Traefik does not count an answer that breaks off, and the application counts it as a success.
+        sent = max(sent, ratio * (before.gateway_harms.total.stable.requests + gateway.stable.requests))
     return 2 * sent >= before.harms.total.canary.requests + of_pods.requests or not before.pods_read_at
 
 

@@ -170,3 +170,10 @@ def test_a_canary_that_falls_silent_is_rolled_back_without_a_time_at_zero():
 @pytest.mark.parametrize("can_cut", [True, False])
 def test_clients_that_move_to_stable_fail_no_release(can_cut):
     assert SmallService(1, fault=lambda _: {"pod": "stable-0"}, can_cut=can_cut).release().is_promoted
+
+
+@pytest.mark.parametrize("can_cut", [True, False])
+@pytest.mark.parametrize("after", [0, 40])
+def test_the_application_does_not_excuse_answers_that_never_pass_the_gateway(after, can_cut):
+    result = SmallService(1, fault=lambda _: {"breaks_off": True}, after=after, can_cut=can_cut).release()
+    assert "completed 0 requests" in result.finding
