@@ -113,7 +113,7 @@ class Comparison:
     def restart(self, *, is_after_strike: bool) -> "Comparison":
         """For a canary that gets its traffic, or loses it."""
         return Comparison(
-            harms=self.harms.restart(),
+            harms=self.harms.restart(self.unanswered.list_harmful()),
             gateway_harms=self.gateway_harms.restart(),
             silence=self.silence.restart(),
             slowness=self.slowness.restart(),

@@ -3,7 +3,7 @@
 import dataclasses
 import math
 import re
-from collections.abc import Callable, Iterator, Mapping
+from collections.abc import Callable, Iterable, Iterator, Mapping
 from typing import NamedTuple
 
 from daemon.features.detection.policy.durations import count_slow_answers
@@ -144,19 +144,19 @@ class _Scope:
 @dataclasses.dataclass(frozen=True, slots=True)
 class Harms:
     """What one source has counted. ``endpoints`` are at most ``MAX_ENDPOINTS``. The ``untested`` ones harmed users
-    before the last restart, and have had no request since."""
+    before the last restart, and have given no answer since."""
 
     total: _Scope = _Scope()
     endpoints: Mapping[str, _Scope] = dataclasses.field(default_factory=dict)
     has_unmatched: bool = False
     untested: frozenset[str] = frozenset()
 
-    def restart(self) -> "Harms":
+    def restart(self, unanswered: Iterable[str] = ()) -> "Harms":
         """Keeps how often stable has failed, so that the first failures of the canary meet a known rate."""
         stable = self.total.stable
         total = _Scope(watches={Harm.FAILED: Watch(stable=(stable.requests, stable.failed))})
         harmful = {name for name, one in self.endpoints.items() if one.has_repeated_harm}
-        return Harms(total, untested=self.untested | harmful)
+        return Harms(total, untested=self.untested.union(harmful, unanswered))
 
     def add(self, canary: RequestCounters, stable: RequestCounters, rules: Rules, context: Context) -> "Harms":
         """Adds one interval. An endpoint that fails takes the place of one that does not."""
@@ -214,7 +214,7 @@ class Harms:
     def find_untested(self, limits: DetectionLimits) -> list[Sign]:
         """A rare endpoint can get no request for a whole step, which must not count as its recovery."""
         names = (one for one in sorted(self.untested) if not (limits.intends(one) or _ASSET.search(one)))
-        return [Sign(f"{name} has harmed users, and has had no request since", Level.SUSPECTED) for name in names]
+        return [Sign(f"{name} has harmed users, and has given no answer since", Level.SUSPECTED) for name in names]
 
     def excuses(self, harm: Harm, run: Run, limits: DetectionLimits) -> bool:
         """Whether endpoints that may change have most of the requests of this run."""

@@ -94,6 +94,9 @@ class Unanswered:
                 seconds = self.sums.seconds - gap.start.seconds
                 yield Sign(text, level, is_from_start=not gap.start.canary_answers, seconds=seconds)
 
+    def list_harmful(self) -> list[str]:
+        return [name for name, gap in self.gaps.items() if self._weigh(gap, 0.0) in {Level.CLEAR, Level.LASTING}]
+
     def _weigh(self, gap: _Gap, tolerance: float) -> Level | None:
         now, start = self.sums, gap.start
         attempts, all_answers = now.attempts - start.attempts, now.stable_answers - start.stable_answers

@@ -37,3 +37,14 @@ def test_an_endpoint_that_only_the_clients_of_stable_call_is_no_harm(trouble):
 
     result = SmallService(1, event=change, usual=ordinary).release()
     assert (result.strikes, result.is_promoted) == (0, True)
+
+
+def test_after_a_strike_the_release_waits_for_a_request_to_the_endpoint():
+    def fail(one):
+        return one.path == "/checkout" and ({"path": "/"} if 150 < one.at < 350 else CLOSES)
+
+    result = SmallService(
+        1, event=lambda one: ("canary" in one.pod or 150 < one.at < 350) and fail(one), can_cut=True
+    ).release()
+    assert result.seconds > 350
+    assert "/checkout" in result.finding
