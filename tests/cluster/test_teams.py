@@ -68,6 +68,9 @@ async def look_at_charts(target, releases):
             await expect(page.locator("body")).not_to_be_empty()
             await page.evaluate("hash => location.hash = hash", f"#/canaries/{release.api.namespace}/{release.name}")
             await expect(page.locator("h1")).to_contain_text(release.name, timeout=60_000)
+            # The page opens with Pullback's own counts. Longer times have the charts of Prometheus.
+            await expect(page.get_by_role("row", name="All requests")).to_contain_text("with status 500")
+            await page.locator(".charts select").select_option("hour")
             chart = page.locator("figure", has_text="Requests").first
             try:
                 await expect(chart).to_contain_text(re.compile(r"Stable\s*[12]\d"), timeout=60_000)
