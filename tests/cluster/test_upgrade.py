@@ -52,7 +52,6 @@ async def test_an_upgrade_loses_nothing_and_fails_no_request(target, previous, r
             await runner.take_turn()
             await release.create()
             users[release] = await stack.enter_async_context(runner.users(release.name))
-            await runner.installation.protect(release.name)
 
         async def fail(release):
             await release.deploy()
@@ -60,6 +59,7 @@ async def test_an_upgrade_loses_nothing_and_fails_no_request(target, previous, r
             await until(lambda: release.has_given_up() and users[release].get_only(STABLE, 3), "the rollback")
 
         await asyncio.gather(*map(set_up, (failing, *healthy, *failing_later, *held)))
+        await run(previous, "pullback", "protect", "--all", "--yes")
         await asyncio.gather(*(one.deploy() for one in held))
         rollout = held[CONTROLLERS.index("argo")].name
         await until(lambda: is_paused(api, rollout), "the previous version to hold the Rollout")
@@ -75,6 +75,8 @@ async def test_an_upgrade_loses_nothing_and_fails_no_request(target, previous, r
         await run(target, "helm", "upgrade", "pullback", "helm/pullback", *options)
 
         await asyncio.gather(*map(fail, failing_later))
+        # The latency rule of the previous version has no bound, and pauses until this command renews it.
+        report(await run(target, "pullback", "protect", "--all", "--yes"))
         await until(lambda: all(users[one].get_only(NEW, 5) for one in (*healthy, *held)), "the promotions", 300)
         assert not is_paused(api, rollout)
         assert records.items() <= read_records(api).items()
@@ -83,7 +85,6 @@ async def test_an_upgrade_loses_nothing_and_fails_no_request(target, previous, r
         await api.patch(manifests.TRAEFIK, "TraefikService", failing.name, weighted={"services": raised})
         await asyncio.sleep(8)
         assert users[failing].get_only(STABLE, 4)
-        report(await run(target, "pullback", "protect", "--all", "--yes"))
     for release, its_users in users.items():
         assert not unexplained_failures(its_users, None if release.scenario.healthy else NEW), release.name
     report(f"{sum(len(one.answers) for one in users.values())} requests")
