@@ -17,11 +17,9 @@ async def run_all(target, scenarios, report, *, has_sidecars):
     together = [one for one in scenarios if not one.loses_leader]
     together.sort(key=lambda one: (-one.seconds, one.behavior != "mildly-slow"))
     alone = [one for one in scenarios if one.loses_leader]  # that loss would affect other releases
-    results = []
     async with prepared(target, report, has_sidecars=has_sidecars) as runner:
-        for group, at_once in ((alone, 1), (together, target.releases_at_once)):
-            runner.releasing = asyncio.Semaphore(at_once)
-            results += await asyncio.gather(*(runner.run(one, missed_targets=missed_targets) for one in group))
+        results = [await runner.run(one, missed_targets=missed_targets) for one in alone]
+        results += await asyncio.gather(*(runner.run(one, missed_targets=missed_targets) for one in together))
     return dict(zip((*alone, *together), results, strict=True))
 
 

@@ -26,7 +26,7 @@ WATCHED = (
 )
 CONTROL, CONTROL_RATE = "control", 5
 SECONDS_BETWEEN_STARTS = 1.5
-PREPARED_AHEAD = 1
+PREPARED_AHEAD = 3
 TEST_NAMESPACE = "pullback-test"
 
 
@@ -99,13 +99,15 @@ class Runner:
     async def release(self, controller, files, past_promotion):
         await self.take_turn()
         await controller.create()
+        if self.installation:
+            # The command waits for Prometheus, and needs only a few requests.
+            async with self.users(controller.name, CONTROL_RATE):
+                files["protect.txt"] = await self.installation.protect(controller.name)
         frames = []
         paths = ROUND + [LATEST_ASSET] * 30 if controller.scenario.behavior == "assets" else ROUND
         async with contextlib.AsyncExitStack() as stack:
             await stack.enter_async_context(self.releasing)
             users = await stack.enter_async_context(self.users(controller.name, paths=paths))
-            if self.installation:
-                files["protect.txt"] = await self.installation.protect(controller.name)
             await self.take_turn()
             if self.target.records:
                 await stack.enter_async_context(background(self.recorder.record(controller.name, frames)))
