@@ -125,6 +125,7 @@ BY_BEHAVIOR = {
     **dict.fromkeys(("forbidden", "login"), partial(harms_at_most, 100)),
     "cart": partial(harms_at_most, 30),
     "tail": partial(harms_at_most, 50),
+    "stalls": partial(harms_at_most, 200),
     "sluggish": sluggish,
     **dict.fromkeys(LATE_FAULTS, late_errors),
     "throttled": partial(harms_at_most, 300),

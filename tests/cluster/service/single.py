@@ -38,6 +38,7 @@ INTENDED_ANSWERS = {
 }
 OUTAGE_SECONDS = START_SECONDS = 15
 COLD_SECONDS = 30
+STALL_SECONDS, STALL_PERIOD_SECONDS = 5, 20
 CACHE_KEYS, MISS_SECONDS = 400, 0.5
 
 
@@ -120,6 +121,8 @@ class Service:
                 return 6
             case "tail" if self.fault and random.random() < 0.15:
                 return 6
+            case "stalls" if self.fault:
+                return max(0, STALL_SECONDS - (time.monotonic() - self.first_served_at) % STALL_PERIOD_SECONDS)
             case "cold-cache" if (key := random.randrange(CACHE_KEYS)) not in self.cached:
                 self.cached.add(key)
                 return MISS_SECONDS
