@@ -518,7 +518,7 @@ class RequestMonitor:
     def _observe_pods(self, canary: Canary, measured: _Measured) -> PodObservation:
         workloads = self._store.workload(canary), self._store.stable_workload(canary)
         seen = observe_pods(canary, workloads, measured.reader.pods)
-        if any(pod.last_exit_at for pod in (*seen.canary, *seen.stable)):
+        if any(pod.last_exit_at or pod.has_lapsed for pod in (*seen.canary, *seen.stable)):
             record = find_current(self._store.revisions(canary.ref), canary)
             seen = seen._replace(crashes_since=find_crashes_since(record))
         # The time in which the pods cannot be listed is no evidence (invariant 8).
@@ -534,7 +534,9 @@ class RequestMonitor:
             return
         now, reader, before = asyncio.get_running_loop().time(), measured.reader, measured.verdict
         seen = self._observe_pods(canary, measured)
-        is_in_use = measured.has_traffic or (canary.is_held and seen.wanted > 0)
+        # Argo Rollouts itself takes the weight of a canary without ready pods, also while no leader runs.
+        has_lost_traffic = canary.is_held or (seen.ready == 0 and seen.crashes_since is not None)
+        is_in_use = measured.has_traffic or (has_lost_traffic and seen.wanted > 0)
         measured.pods = measured.pods.add(seen, now, has_traffic=is_in_use)
         rises_by_gates = not canary.has_controller or (canary.has_gates and bool(canary.weight_steps))
         measured.is_fix |= canary.is_way_back or bool(canary.noted_alerts)

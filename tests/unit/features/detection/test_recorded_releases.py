@@ -138,6 +138,12 @@ def test_a_new_leader_reads_from_the_pods_what_it_has_missed(behavior, seconds, 
     assert words in verdict.evidence
 
 
+def test_a_new_leader_judges_a_crash_loop_whose_weight_the_controller_has_taken():
+    replay = Replay("oom", leads_after=18)
+    assert not any(frame["weight"] for frame in replay.frames)
+    assert "2 in 1 of 1" in replay.first("failing")[1].evidence
+
+
 def test_errors_are_held():
     """This recording ends with the rollback by a daemon that has read three times per second."""
     replay = Replay("errors")
