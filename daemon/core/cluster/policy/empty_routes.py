@@ -211,6 +211,8 @@ def _find_candidates(state: Destinations, backend: Backend) -> list[Workload] | 
     subsets = state.subsets.get(backend.key) if backend.subset else None
     if subsets is not None and backend.subset not in subsets:
         return []
+    if canary.ready_pod_count is not None:
+        return None  # the controller runs the pods itself, and a Deployment holds at most their template
     name = canary.workload if role is Role.CANARY else canary.stable_workload
     is_deleted = role is Role.CANARY and not canary.has_controller and bool(canary.revision)
     if name not in state.workloads and not is_deleted:

@@ -43,6 +43,13 @@ def test_the_pods_of_a_subset_during_a_rolling_update(labels, observed, expected
     assert (bool(reach.ready), reach.is_empty) == (expected == "pods", expected == "none")
 
 
+@pytest.mark.parametrize(("own_pods", "is_empty"), [(None, True), (1, False)], ids=["Deployment", "workloadRef"])
+def test_a_deployment_without_pods_can_hold_the_template_of_a_rollout(own_pods, is_empty):
+    canary = samples.canary(explicit_backends=SERVICES, workload="cart", ready_pod_count=own_pods)
+    reach = follow(Destinations(canary, (), {"cart": deployment("v2", ready=0)}, {}), Backend("shop", "next"))
+    assert (reach is not None and reach.is_empty) is is_empty
+
+
 def http_route(namespace, name, **ports):
     references = [{"namespace": "shop", "name": service, "port": port} for service, port in ports.items()]
     document = {"metadata": {"namespace": namespace, "name": name}, "spec": {"rules": [{"backendRefs": references}]}}
