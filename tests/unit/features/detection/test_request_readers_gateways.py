@@ -7,9 +7,11 @@ import pytest
 from daemon import errors
 from daemon.features.detection import request_readers
 from daemon.features.detection.request_readers import GatewayReader, Measurement, PodReader, separate_services
+from daemon.features.detection.route_coverage import Coverage
 from daemon.model.canary import Canary, Workload
 from daemon.model.measurements import MeasuredPod, RequestCounters
 from daemon.model.route import Backend, CanaryBackends, Service
+from daemon.routing import routes
 from tests.support.builders import samples
 
 _SERVICES = {"canary": ("shop", "podinfo-canary"), "stable": ("shop", "podinfo-primary")}
@@ -67,6 +69,20 @@ def _numbers(found: Measurement | None) -> tuple[float, float, float, float] | N
 @pytest.fixture(autouse=True)
 def _list_pods_always(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(request_readers, "_LIST_AFTER_CHANGE_SECONDS", 0.0)
+
+
+@pytest.mark.parametrize(
+    ("kind", "has_stable_rule", "applies"),
+    [("TraefikService", False, True), ("TraefikService", True, False), ("HTTPRoute", False, False)],
+)
+async def test_only_traefik_certainly_applies_the_weight_itself(kind, has_stable_rule, applies):
+    cluster, document = _Cluster("gateway-0"), {"metadata": {"namespace": "shop", "name": "podinfo"}, "spec": {}}
+    cluster.reader.gateways.routes = [routes.parse(kind, document, "cluster.local")]
+    cluster.reader.gateways.coverage = Coverage(has_stable_rule=has_stable_rule)
+    await cluster.measure()
+    cluster.serve("canary", 10)
+    cluster.serve("stable", 90, gateway="gateway-0")
+    assert (await cluster.measure()).gateway.applies_weight is applies
 
 
 async def test_requests_to_a_crashed_pod_count_as_failures_of_the_canary() -> None:
