@@ -23,16 +23,16 @@ def test_healthy_releases_are_not_found_worse(model, seeds):
     many = 40 if model in list(MODELS)[:4] else 16
     for seed in {"few": range(1), "many": range(1, many), "all": range(many, 70)}[seeds]:
         controller, _ = observe_healthy(model, seed)
-        is_harm = model == "cold_cache" and controller.verdict.is_latency and _cold_cache_adds(seed) >= 0.5
+        is_harm = model in {"cold_cache", "overload"} and controller.verdict.is_latency and _is_far_slower(model, seed)
         assert controller.is_promoted or (controller.finding and is_harm), seed
 
 
-def _cold_cache_adds(seed):
-    """Seconds, on average. A canary that stays five times and half a second slower harms its users."""
+def _is_far_slower(model, seed):
+    """A canary that stays five times and half a second slower harms its users."""
     traffic = Traffic(seed)
-    MODELS["cold_cache"](traffic)
-    median, sigma = traffic.durations
-    return (traffic.canary[0].slowdown(0) - 1) * median * math.exp(sigma**2 / 2)
+    MODELS[model](traffic)
+    (median, sigma), times = traffic.durations, traffic.canary[0].slowdown(math.inf)
+    return times >= 5 and (times - 1) * median * math.exp(sigma**2 / 2) >= 0.5
 
 
 @pytest.mark.parametrize(
