@@ -11,6 +11,16 @@ from tests.cluster.target import ClusterError, named_router, named_target
 
 pytest.register_assert_rewrite("tests.cluster.stories")
 collect_ignore_glob = ["test_*.py"] if named_router() == "istio" else ["istio"]
+ATTEMPTS = 2
+
+
+async def run_validly(runner, scenario):
+    """Repeat a release only if the control service has failed meanwhile, because it then shows nothing."""
+    for _ in range(ATTEMPTS):
+        result = await runner.run(scenario, missed_targets=missed_targets)
+        if isinstance(result, Exception) or not any(one.failed for one in result.control_answers):
+            break
+    return result
 
 
 async def run_all(target, scenarios, report, *, has_sidecars):
@@ -18,8 +28,8 @@ async def run_all(target, scenarios, report, *, has_sidecars):
     together.sort(key=lambda one: (-one.seconds, one.behavior != "mildly-slow"))
     alone = [one for one in scenarios if one.loses_leader]  # that loss would affect other releases
     async with prepared(target, report, has_sidecars=has_sidecars) as runner:
-        results = [await runner.run(one, missed_targets=missed_targets) for one in alone]
-        results += await asyncio.gather(*(runner.run(one, missed_targets=missed_targets) for one in together))
+        results = [await run_validly(runner, one) for one in alone]
+        results += await asyncio.gather(*(run_validly(runner, one) for one in together))
     return dict(zip((*alone, *together), results, strict=True))
 
 
