@@ -4,7 +4,7 @@ import dataclasses
 import statistics
 from collections.abc import Sequence
 
-ACTING_SHARE, REPORTING_SHARE = 0.02, 0.004
+ACTING_SHARE, REPORTING_SHARE = 0.016, 0.004
 """Of the time of a pod. The average answer takes longer than the fastest, so these leave room below 3%."""
 EXTRA_SHARE = 0.005
 """For the histograms of a sidecar, and for the application behind it."""
@@ -14,7 +14,7 @@ _CERTAIN_ANSWERS, _MAX_UNCERTAIN_SECONDS = 5, 0.1
 """One busy moment can delay all of the first answers. It must not cause a long pause."""
 _MIN_PAUSE_SECONDS = 0.2
 """No measurement follows sooner than this anyway."""
-_MAX_CANARY_SECONDS = 0.1
+_MAX_CANARY_SECONDS = 0.08
 _OUTLIER = 3.0
 
 
