@@ -10,6 +10,8 @@ from daemon.parsing.matchers import Matcher as Matcher  # noqa: PLC0414 - also i
 
 WINDOW_ANNOTATION = "pullback_window"
 """For how long a failed request can make the alert fire. The expression of a recorded series does not show it."""
+BOUNDED_ANNOTATION = "pullback_bounded"
+"""Marks the generated latency alert, which shares its two minutes with the detection (invariant 19)."""
 
 
 class AlertSource(enum.StrEnum):

@@ -61,7 +61,7 @@ class Reason(enum.StrEnum):
     FIRING_AFTER_RESOLVED = "firing-after-resolved"
     """Alertmanager has sent a ``pause`` alert late. It is already resolved."""
     POLICY_IGNORES = "policy-ignores"
-    """A rule says ``ignore``."""
+    """A rule says ``ignore``. Or a warning has nothing to pause, for example after a hold for slowness."""
     NO_RULE_MATCHES = "no-rule-matches"
     """No rule in ``policy.rules`` matches the alert."""
     WATCHDOG = "watchdog"

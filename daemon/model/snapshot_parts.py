@@ -124,6 +124,8 @@ class TrafficFacts:
     """In this analysis, as far as its record shows."""
     first_request_at: datetime.datetime | None = None
     """When the weight first rose from 0. None if that was not observed, or if other rules reached the canary before."""
+    was_held_as_different: bool = False
+    """The detection has begun the one hold that this revision gets for slowness or missing answers."""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)

@@ -10,7 +10,7 @@ import textwrap
 from collections.abc import Collection, Iterator, Mapping, Sequence
 from typing import Any, NamedTuple
 
-from daemon.model.alert import WINDOW_ANNOTATION
+from daemon.model.alert import BOUNDED_ANNOTATION, WINDOW_ANNOTATION
 from daemon.model.gate import RuleThresholds
 from daemon.parsing import promql
 from daemon.request_metrics import shared_rules, unanswered
@@ -237,7 +237,8 @@ def _bound(subject: Subject, alert: Rule, pending_seconds: int) -> list[Rule]:
     """A firing warning pauses the release, and a canary that is only somewhat slower must ship."""
     slower, evaluations = subject.series("slower"), (pending_seconds + _PAUSE_SECONDS) // INTERVAL
     expression = f"{slower}\nunless count_over_time({slower}[{_duration(_PAUSE_AGAIN_SECONDS)}]) >= {evaluations}"
-    return [_record(subject, "slower", alert["expr"]), alert | {"expr": expression}]
+    annotations = alert["annotations"] | {BOUNDED_ANNOTATION: "true"}
+    return [_record(subject, "slower", alert["expr"]), alert | {"expr": expression, "annotations": annotations}]
 
 
 def _latency(subject: Subject, timing: _Timing, ratio: float, *, excuses_warm_up: bool) -> Iterator[Rule]:

@@ -8,6 +8,7 @@ from tests.cluster.scenarios import LATE_FAULTS, REQUESTS_BEFORE_FAULT, STEP_SEC
 # Traefik applies changes up to two seconds late, and the client knows the time of an increase within a second.
 INCREASE_SECONDS = 3
 AT_ONCE_SECONDS = 5
+HOLD_SECONDS = 120
 
 
 def rolled_back(outcome):
@@ -101,8 +102,15 @@ def ships(outcome):
         yield "no page"
 
 
-def mildly_slow(outcome):
+def ships_in_time(outcome):
+    """Flagger notices the end of a hold only at its next step."""
     yield from ships(outcome)
+    if outcome.answers[-1].sent - outcome.of_canary[0].sent > (len(STEPS) + 2) * STEP_SECONDS + HOLD_SECONDS:
+        yield "held for two minutes in all"
+
+
+def mildly_slow(outcome):
+    yield from ships_in_time(outcome)
     if outcome.answers[-1].sent - outcome.of_canary[0].sent < (len(STEPS) + 1) * STEP_SECONDS:
         yield "held before the promotion"
     if not any("slow" in text for text in outcome.messages):
@@ -120,7 +128,8 @@ def undisturbed(outcome):
 BY_BEHAVIOR = {
     **dict.fromkeys(("errors", "deadlock", "reset", "hang", "unreachable", "ejected"), stopped),
     **dict.fromkeys(("eviction", "outage"), promoted),
-    **dict.fromkeys(("scale-up", "slow-start", "stalling-start", "warm-up", "cold-cache"), ships),
+    **dict.fromkeys(("scale-up", "stalling-start", "warm-up"), ships),
+    **dict.fromkeys(("slow-start", "cold-cache"), ships_in_time),
     **dict.fromkeys(("revalidation", "rate-limit", "validation", "scanner", "assets", "declared"), ships),
     **dict.fromkeys(("forbidden", "login"), partial(harms_at_most, 100)),
     "cart": partial(harms_at_most, 30),

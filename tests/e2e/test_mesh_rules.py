@@ -7,6 +7,7 @@ import subprocess
 
 import pytest
 
+from daemon.model.alert import BOUNDED_ANNOTATION
 from daemon.request_metrics import alert_rules, families
 from daemon.request_metrics.description import SIDECAR, RequestDescription, describe_counter
 from daemon.request_metrics.rule_subjects import MeshWorkloads
@@ -98,3 +99,5 @@ def test_the_latency_alert_ends_within_two_minutes(is_bounded, alerting_binaries
     groups = generate(dataclasses.replace(WEB, histogram=histogram), bounds_latency=is_bounded)
     seconds = firing_seconds(alerting_binaries, tmp_path, groups, inputs)
     assert 90 <= seconds <= 120 if is_bounded else seconds > 300
+    marked = [one for group in groups for one in group["rules"] if BOUNDED_ANNOTATION in one.get("annotations", {})]
+    assert [one["alert"] for one in marked] == ["CanaryLatencyDegradation"] * is_bounded

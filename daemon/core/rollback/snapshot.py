@@ -101,6 +101,7 @@ class SnapshotBuilder:
                 _succession.find_unnoticed_template(canary, workload, revisions),
                 has_had_weight=current is not None and any(one.weight for one in current.weights),
                 first_request_at=_find_first_request(current),
+                was_held_as_different=_was_found_different(current),
             ),
             records=records,
             version=self._store.version(canary),
@@ -322,6 +323,13 @@ def _find_first_request(record: CanaryRevision | None) -> datetime.datetime | No
     if record is None or record.opt_in_rules or not record.weights or record.weights[0].weight:
         return None
     return next((one.since for one in record.weights if one.weight), None)
+
+
+def _was_found_different(record: CanaryRevision | None) -> bool:
+    if record is None or record.detection is None:
+        return False
+    verdict = record.detection.verdict
+    return verdict.is_latency or verdict.different_seconds > 0
 
 
 def _checksum(request: RollbackRequest | None, canary: Canary | None) -> str:

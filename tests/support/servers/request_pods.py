@@ -27,6 +27,8 @@ class RequestPod:
     delay: float = 0.0
     status: int = 200
     reads: int = 0
+    seconds: float = 0.0
+    """The duration of each request. With 0, the pod reports no durations."""
     _at: float = field(default_factory=time.monotonic)
     _requests: float = 0.0
     _failed: float = 0.0
@@ -65,9 +67,16 @@ class RequestPod:
             "# TYPE http_requests_total counter",
             f'http_requests_total{{status="200"}} {requests - failed}',
             f'http_requests_total{{status="500"}} {failed}',
-            "",
         ]
-        return web.Response(text="\n".join(lines), status=self.status)
+        if self.seconds:
+            lines += [
+                "# TYPE http_request_duration_seconds histogram",
+                f'http_request_duration_seconds_bucket{{le="0.1"}} {requests if self.seconds <= 0.1 else 0}',
+                f'http_request_duration_seconds_bucket{{le="+Inf"}} {requests}',
+                f"http_request_duration_seconds_sum {requests * self.seconds}",
+                f"http_request_duration_seconds_count {requests}",
+            ]
+        return web.Response(text="\n".join([*lines, ""]), status=self.status)
 
 
 @contextlib.asynccontextmanager

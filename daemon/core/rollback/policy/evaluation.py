@@ -6,7 +6,7 @@ from collections.abc import Iterable
 from daemon.core.cluster.policy.revisions import is_back_at_stable
 from daemon.core.correlation import versions
 from daemon.core.rollback.policy import _lasting_pause, _own_pods, application_alerts, preconditions
-from daemon.model.alert import Alert, AlertAction, LabelNames, PolicyRule
+from daemon.model.alert import BOUNDED_ANNOTATION, Alert, AlertAction, LabelNames, PolicyRule
 from daemon.model.canary import ANY_REVISION, NO_REVISION, AlertPause, Canary
 from daemon.model.decision import CanarySnapshot, Decision, Reason, RollbackRequest, Verdict
 from daemon.model.revision import CanaryRevision, RevisionPhase
@@ -171,6 +171,8 @@ def _evaluate_pause(snapshot: CanarySnapshot, alert: Alert) -> Decision:
         return Decision(Verdict.IGNORE, Reason.POLICY_IGNORES, "a canary without a weight cannot be paused")
     if alert.key in snapshot.alerts.resolved:
         return Decision(Verdict.IGNORE, Reason.FIRING_AFTER_RESOLVED, "the alert is already resolved")
+    if BOUNDED_ANNOTATION in alert.annotations and snapshot.traffic.was_held_as_different:
+        return Decision(Verdict.IGNORE, Reason.POLICY_IGNORES, "the detection has already held this slower revision")
     if snapshot.dry_run:
         return Decision(Verdict.IGNORE, Reason.DRY_RUN, f"{alert.name} would pause the canary")
     return Decision(Verdict.PAUSE, Reason.ALERT_PAUSES, f"{alert.name} fires")

@@ -6,6 +6,7 @@ import json
 import pytest
 
 from daemon.features.detection.policy import pods
+from daemon.model.alert import BOUNDED_ANNOTATION
 from daemon.protect import webhooks
 from tests.support.builders import objects as builders
 from tests.support.cluster import argo_rollout_setup as argo
@@ -76,6 +77,22 @@ async def test_flagger_waits_only_during_a_hold_and_the_printed_command_ends_it(
         await wait_for(daemon, setup, "podinfo", lambda shown: not shown["hold"])
         assert await answers(daemon, setup) == [200, 200]
         assert await setup.weights() == [90, 10]
+
+
+@pytest.mark.parametrize(("seconds", "decision"), [(0.06, "PAUSE alert-pauses"), (0.3, "IGNORE policy-ignores")])
+async def test_the_generated_latency_alert_does_not_repeat_a_hold(cluster, setup, tmp_path, seconds, decision):
+    canary, stable = RequestPod(50, seconds=seconds), RequestPod(450, seconds=0.04)
+    async with served(canary, stable):
+        await setup.add_canary()
+        await add_pods(setup, [canary], [stable])
+        for name in ("podinfo", "podinfo-primary"):
+            await set_ready(setup, name, 2)
+        async with running(cluster, tmp_path, detection=ACT) as daemon:
+            state = "suspect" if seconds > 0.1 else "healthy"
+            await wait_for(daemon, setup, "podinfo", lambda shown: (shown["verdict"] or {}).get("state") == state)
+            warning = builders.alert(setup.namespace, severity="warning", alertname="CanaryLatencyDegradation")
+            assert await daemon.deliver(warning | {"annotations": {BOUNDED_ANNOTATION: "true"}}) == decision
+            assert await daemon.deliver(warning) == "PAUSE alert-pauses"
 
 
 async def test_a_canary_without_a_ready_pod_loses_its_weight_only_to_a_ready_stable(cluster, setup, tmp_path):
