@@ -133,6 +133,11 @@ class _Scope:
         return any(one.level is not None and self.count_harmed(harm) > 1 for harm, one in self.watches.items())
 
     @property
+    def has_worked(self) -> bool:
+        """Whether the canary has given an answer without harm."""
+        return all(one.canary[1] < self.canary.requests for one in self.watches.values())
+
+    @property
     def works_on_stable(self) -> bool:
         return self.stable.failed + count_harmed(self.stable.statuses, Harm.REFUSED) < _MOST * self.stable.requests
 
@@ -144,7 +149,7 @@ class _Scope:
 @dataclasses.dataclass(frozen=True, slots=True)
 class Harms:
     """What one source has counted. ``endpoints`` are at most ``MAX_ENDPOINTS``. The ``untested`` ones harmed users
-    before the last restart, and have given no answer since."""
+    before the last restart, and have given no good answer since."""
 
     total: _Scope = _Scope()
     endpoints: Mapping[str, _Scope] = dataclasses.field(default_factory=dict)
@@ -172,14 +177,13 @@ class Harms:
         shared = context._replace(needed=context.needed + math.log(len(known) or 1), most_slow=most_slow)
         for name in new | old:
             served, baseline = _widen(new.get(name, _NO_REQUESTS)), _widen(old.get(name, _NO_REQUESTS))
-            is_real = served.failed or count_refused(baseline) < baseline.requests
+            is_real = served.failed or name in self.untested or count_refused(baseline) < baseline.requests
             if name not in known and served.failed and len(known) >= MAX_ENDPOINTS:
                 del known[min(reversed(known), key=lambda one: known[one].count_harmed(Harm.FAILED))]
             if name in known or (is_real and len(known) < MAX_ENDPOINTS):
                 known[name] = known.get(name, _Scope()).add(served, baseline, rules, shared)
-        return Harms(
-            self.total.add(canary, stable, rules, context), known, has_unmatched, self.untested.difference(new)
-        )
+        untested = self.untested.difference(name for name in new if name not in known or known[name].has_worked)
+        return Harms(self.total.add(canary, stable, rules, context), known, has_unmatched, untested)
 
     def find(
         self,
@@ -214,7 +218,7 @@ class Harms:
     def find_untested(self, limits: DetectionLimits) -> list[Sign]:
         """A rare endpoint can get no request for a whole step, which must not count as its recovery."""
         names = (one for one in sorted(self.untested) if not (limits.intends(one) or _ASSET.search(one)))
-        return [Sign(f"{name} has harmed users, and has given no answer since", Level.SUSPECTED) for name in names]
+        return [Sign(f"{name} has harmed users, and has given no good answer since", Level.SUSPECTED) for name in names]
 
     def excuses(self, harm: Harm, run: Run, limits: DetectionLimits) -> bool:
         """Whether endpoints that may change have most of the requests of this run."""

@@ -52,6 +52,17 @@ def test_after_a_strike_the_release_waits_for_a_request_to_the_endpoint_that_fai
     assert "/cart" in result.finding
 
 
+@pytest.mark.parametrize("seconds", [4, 7])
+def test_late_answers_from_before_a_strike_do_not_count_as_the_recovery_of_their_endpoint(seconds):
+    def delay(one):
+        return one.path == "/cart" and ({"path": "/"} if 50 < one.at < 260 else {"seconds": seconds})
+
+    for seed in range(2):
+        result = SmallService(seed, fault=delay, timeout=30, can_cut=True).release()
+        assert result.seconds > 260
+        assert "/cart" in result.finding
+
+
 @pytest.mark.parametrize("can_cut", [True, False])
 def test_ordinary_errors_do_not_delay_the_finding_of_closed_connections(can_cut):
     fault = FAULTS["The same, but the gateway retries: 11% get 502"]
