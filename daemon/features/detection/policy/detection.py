@@ -20,7 +20,7 @@ from daemon.features.detection.policy.recent_load import ByPod, Load
 from daemon.features.detection.policy.sequential_test import NO_REQUESTS, Counts
 from daemon.features.detection.policy.silence import Silence
 from daemon.features.detection.policy.slowness import Slowness
-from daemon.features.detection.policy.unanswered import Unanswered, count_hung
+from daemon.features.detection.policy.unanswered import NO_ANSWER, Unanswered, count_closed, count_hung
 from daemon.model.measurements import (
     NO_COUNTERS,
     DetectionLimits,
@@ -351,6 +351,10 @@ def _add_gateway(
     allowance = dataclasses.replace(allowance, has_retries=has_retries)
     sums, threshold = (gateway.canary, gateway.stable), _threshold(limits, _GATEWAY_PART)
     unanswered = before.unanswered.add_sent(sums, before.counted[1].mean, before.seconds)
+    are_closed = not has_retries and before.gateway_harms.total.name_status(Harm.FAILED) in NO_ANSWER
+    if are_closed and not has_stable_trouble(before):
+        # The ordinary errors of an application excuse no closed connection. The counters of the pods compare those.
+        sums = _with_only_closed(gateway.canary), _with_only_closed(gateway.stable)
     return dataclasses.replace(
         before,
         gateway_failures=test.add(_failures(canary), _failures(stable), seconds, allowance, threshold),
@@ -362,6 +366,10 @@ def _add_gateway(
         gateway_read_at=before.seconds,
         unanswered=Unanswered() if before.lost_pods.is_loss_recent else unanswered,
     )
+
+
+def _with_only_closed(counters: RequestCounters) -> RequestCounters:
+    return dataclasses.replace(counters, failed=count_closed(counters))
 
 
 def _are_connections_lost(at_pods: Load, at_gateway: Load) -> bool:

@@ -15,13 +15,18 @@ from daemon.features.detection.policy.harm_run import ATTEMPT_SECONDS, Level, ra
 from daemon.features.detection.policy.persistence import Tally, log_ratio, total
 from daemon.model.measurements import MAX_ENDPOINTS, Harm, RequestCounters, count_harmed
 
-_NO_ANSWER = frozenset({"502", "503", "504"})
+NO_ANSWER = frozenset({"502", "503", "504"})
 _NEEDED = {Level.LASTING: (7, 8.0), Level.CLEAR: (4, 5.0), Level.SUSPECTED: (2, 2.0)}
 """The attempts, and the log-likelihood ratio of each part."""
 _TIMES = 3.0
 """By this factor, the lost requests must exceed those of stable, and can differ from the missing answers."""
 _RARE = 0.1
 """The harm of a larger part of the requests is clear in the total."""
+
+
+def count_closed(counters: RequestCounters) -> float:
+    """The requests for which a gateway reports that no pod has answered."""
+    return sum(count for status, count in counters.statuses if status.name in NO_ANSWER)
 
 
 def count_hung(counters: RequestCounters, usual_seconds: float) -> float:
@@ -115,8 +120,7 @@ class Unanswered:
 
 
 def _tally(counters: RequestCounters, usual_seconds: float) -> Tally:
-    closed = sum(count for status, count in counters.statuses if status.name in _NO_ANSWER)
-    return counters.requests, closed + count_hung(counters, usual_seconds)
+    return counters.requests, count_closed(counters) + count_hung(counters, usual_seconds)
 
 
 def _since(now: Tally, before: Tally) -> Tally:

@@ -63,6 +63,20 @@ def test_late_answers_from_before_a_strike_do_not_count_as_the_recovery_of_their
         assert "/cart" in result.finding
 
 
+@pytest.mark.parametrize("seed", [54, 68, 76])
+def test_a_few_errors_of_stable_excuse_no_closed_connections(seed):
+    fault = FAULTS["The same, but the gateway retries: 11% get 502"]
+    assert SmallService(seed, fault=fault, usual=ordinary).release().seconds_to_finding < 30
+
+
+@pytest.mark.parametrize("share", [0.1, 1.0])
+def test_an_outage_is_shared_although_only_the_canary_closes_its_connections(share):
+    def fail(one):
+        return 30 < one.at < 70 and one.chance < share and {"status": 500 if "stable" in one.pod else 502}
+
+    assert SmallService(1, event=fail, usual=ordinary).release().is_promoted
+
+
 @pytest.mark.parametrize("can_cut", [True, False])
 def test_ordinary_errors_do_not_delay_the_finding_of_closed_connections(can_cut):
     fault = FAULTS["The same, but the gateway retries: 11% get 502"]
