@@ -202,3 +202,9 @@ def test_clients_that_move_to_stable_fail_no_release(can_cut):
 def test_the_application_does_not_excuse_answers_that_never_pass_the_gateway(after, can_cut):
     result = SmallService(1, fault=lambda _: {"breaks_off": True}, after=after, can_cut=can_cut).release()
     assert "completed 0 requests" in result.finding
+
+
+def test_a_canary_that_answers_far_less_than_its_weight_is_held_and_reported():
+    result = SmallService(1, fault=lambda one: one.chance < 0.55 and {"breaks_off": True}, after=0).release()
+    assert result.held[-1] - result.held[0] > 100
+    assert "its weight of" in result.report
