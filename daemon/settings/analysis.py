@@ -398,7 +398,7 @@ class DetectionSettings(Group):
     ``pullback protect`` adds those that it finds."""
     source: CounterSource = CounterSource.AUTO
     """``auto`` uses the pods, and also the gateways if at least half of the canary's requests come through them.
-    ``pods`` and ``gateways`` use only one source."""
+    For Traefik, the weight also shows this. ``pods`` and ``gateways`` use only one source."""
     metrics: tuple[RequestMetricSettings, ...] = ()
     """Your own metrics of requests. They have priority over the known ones."""
     min_share: _Fraction = 0.6
