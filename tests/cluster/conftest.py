@@ -11,14 +11,17 @@ from tests.cluster.target import ClusterError, named_router, named_target
 
 pytest.register_assert_rewrite("tests.cluster.stories")
 collect_ignore_glob = ["test_*.py"] if named_router() == "istio" else ["istio"]
-ATTEMPTS = 2
+ATTEMPTS = 3
+STALL_SECONDS = 1
 
 
 async def run_validly(runner, scenario):
-    """Repeat a release only if the control service has failed meanwhile, because it then shows nothing."""
+    """Repeat a release only if the control service has stalled too, which no release can cause."""
     for _ in range(ATTEMPTS):
         result = await runner.run(scenario, missed_targets=missed_targets)
-        if isinstance(result, Exception) or not any(one.failed for one in result.control_answers):
+        if isinstance(result, Exception) or not result.overloaded:
+            break
+        if not any(one.failed or one.seconds > STALL_SECONDS for one in result.control_answers):
             break
     return result
 
