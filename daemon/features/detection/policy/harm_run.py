@@ -29,7 +29,9 @@ _SUSPECTED, _CLEAR, _CLEAR_AGAIN = 5.5, 7.0, 4.5
 """Log-likelihood ratios. The last one applies to the first requests after a strike."""
 _FIRST_SECONDS, _FIRST_REQUESTS = 5.0, 30
 _SHARE_BY_CHANCE = 1.5
-_USUAL_RATE, _EXACT = 0.02, 1e6
+_FEW_REQUESTS = 100
+"""With fewer on stable, half of ``Rule.times`` applies. The likelihood ratio already allows for an uncertain rate."""
+_USUAL_RATE, _UNLIKELY, _EXACT = 0.02, 0.1, 1e6
 _HOLD_SECONDS_PER_ATTEMPT = 60.0
 """How long a suspicion waits for the next request."""
 
@@ -176,15 +178,16 @@ class Watch:
             if is_clear:
                 return Level.CLEAR
         # The release can end before the next request to an endpoint that has never worked.
-        has_never_worked = self.canary[0] == self.canary[1] and not self.stable[1]
+        has_never_worked = self.canary[0] == self.canary[1] and rate(self.stable) ** self.canary[1] < _UNLIKELY
         is_unusual = _compare_exactly(without_retries, max(_USUAL_RATE, allowed)) >= _SUSPECTED
         is_enough = rule.has_retries or harmed >= _MIN_HARMED
         return Level.SUSPECTED if has_never_worked or (is_unusual and is_enough and rate(seen) > rule.least) else None
 
     def _allowed_rate(self, run: Run, rule: Rule) -> float:
         usual = max(rate(run.stable), rate(self.stable))
+        times = max(1.0, rule.times / 2) if self.stable[0] < _FEW_REQUESTS else rule.times
         after_outage = _TIMES_PEAK * self.peak.rate if run.seconds < _RECOVERY_SECONDS else 0.0
-        return min(1.0, max(min(rule.times * usual, (1 + usual) / 2), after_outage) + rule.tolerance)
+        return min(1.0, max(min(times * usual, (1 + usual) / 2), after_outage) + rule.tolerance)
 
 
 def _compare_exactly(canary: Tally, allowed: float) -> float:

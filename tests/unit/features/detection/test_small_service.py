@@ -41,6 +41,22 @@ def test_a_rare_endpoint_is_held_by_its_fourth_failure_and_found_by_its_tenth(se
     assert "requests to /checkout failed" in result.finding
 
 
+@pytest.mark.parametrize(("seed", "usual_errors"), [(1, 0.05), (6, 0.05), (3, 0.1), (23, 0.1)])
+def test_a_dead_endpoint_is_found_although_it_sometimes_fails_on_stable(seed, usual_errors):
+    failed_on = []
+
+    def fail(one):
+        if one.path == "/checkout" and ("canary" in one.pod or one.chance < usual_errors):
+            failed_on.append(one.pod.partition("-")[0])
+            return {"status": 500}
+        return None
+
+    result = SmallService(seed, event=fail, pods=1 + seed % 2, usual=ordinary).release()
+    assert "requests to /checkout failed" in result.finding
+    assert "stable" in failed_on
+    assert failed_on.count("canary") <= 15
+
+
 @pytest.mark.parametrize("seed", range(3))
 def test_after_a_strike_the_release_waits_for_a_request_to_the_endpoint_that_failed(seed):
     def fail(one):
