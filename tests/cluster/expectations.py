@@ -53,11 +53,11 @@ def slow(outcome):
         yield from held(outcome, first.sent + 15, "15 s of slow answers")
 
 
-def sluggish(outcome):
+def sluggish(outcome, seconds=150):
     yield from rolled_back(outcome)
     for first in outcome.of_canary[REQUESTS_BEFORE_FAULT:][:1]:
-        if outcome.of_canary[-1].sent > first.sent + 150:
-            yield "0% within 150 s after the first slow answer"
+        if outcome.of_canary[-1].sent > first.sent + seconds:
+            yield f"0% within {seconds} s after the first slow answer"
 
 
 def late_errors(outcome):
@@ -136,6 +136,8 @@ BY_BEHAVIOR = {
     "tail": partial(harms_at_most, 50),
     "stalls": partial(harms_at_most, 200),
     "sluggish": sluggish,
+    # The endpoint gets a request every two seconds, so its hold begins later.
+    "slow-cart": partial(sluggish, seconds=200),
     **dict.fromkeys(LATE_FAULTS, late_errors),
     "throttled": partial(harms_at_most, 300),
     "unready": unready,

@@ -4,7 +4,7 @@ from dataclasses import dataclass
 
 CONTROLLERS = ("flagger", "argo", "none")
 FAULTS = ("errors", "crash", "unready", "deadlock", "reset", "slow", "checkout", "oom")
-HARMS = ("forbidden", "login", "cart", "tail", "sluggish", "stalls")
+HARMS = ("forbidden", "login", "cart", "tail", "sluggish", "slow-cart", "stalls")
 # The request that makes the promoted version fail.
 LATE_FAULTS = {"late-errors": "/begin-errors", "late-crashes": "/exit"}
 HEALTHY = ("undisturbed", "eviction", "scale-up", "slow-start", "outage")
@@ -43,4 +43,4 @@ class Scenario:
     @property
     def seconds(self):
         """The longest time that the client watches, from the first answer of the new version."""
-        return 330 if self.healthy or self.behavior in {"checkout", "stalls", *LATE_FAULTS} else 210
+        return 330 if self.healthy or self.behavior in {"checkout", "slow-cart", "stalls", *LATE_FAULTS} else 210

@@ -102,7 +102,7 @@ class Service:
                 time.sleep(3600)  # noqa: ASYNC251
             case "reset" if random.random() < 0.3:
                 raise ConnectionAbortedError
-        await asyncio.sleep(PAGES[path] * random.lognormvariate(0, 0.5) + self.added_seconds())
+        await asyncio.sleep(PAGES[path] * random.lognormvariate(0, 0.5) + self.added_seconds(path))
         if status := draw_status(HARMFUL_ANSWERS, self.fault, path):
             return status, False
         if random.random() < self.late_errors:
@@ -111,7 +111,7 @@ class Service:
             return 500, True
         return draw_status(INTENDED_ANSWERS, BEHAVIOR, path) or 200, True
 
-    def added_seconds(self):
+    def added_seconds(self, path):
         coldness = max(0, 1 - (time.monotonic() - self.first_served_at) / COLD_SECONDS)
         match BEHAVIOR:
             case "slow-start":
@@ -121,6 +121,8 @@ class Service:
                 return 6
             case "tail" if self.fault and random.random() < 0.15:
                 return 6
+            case "slow-cart" if self.fault and path == "/cart":
+                return 1.2
             case "stalls" if self.fault:
                 return max(0, STALL_SECONDS - (time.monotonic() - self.first_served_at) % STALL_PERIOD_SECONDS)
             case "cold-cache" if (key := random.randrange(CACHE_KEYS)) not in self.cached:

@@ -19,6 +19,7 @@ from daemon.features.detection.policy.persistence import Allowance, Tallies
 from daemon.features.detection.policy.recent_load import ByPod, Load
 from daemon.features.detection.policy.sequential_test import NO_REQUESTS, Counts
 from daemon.features.detection.policy.silence import Silence
+from daemon.features.detection.policy.slow_endpoints import SlowEndpoints
 from daemon.features.detection.policy.slowness import Slowness
 from daemon.features.detection.policy.unanswered import NO_ANSWER, Unanswered, count_closed, count_hung
 from daemon.model.measurements import (
@@ -109,6 +110,7 @@ class Comparison:
     has_hung: bool = False
     """Users waited in vain, or for seconds, for the requests that the canary still had at its strike."""
     unanswered: Unanswered = dataclasses.field(default_factory=Unanswered)
+    slow_endpoints: SlowEndpoints = dataclasses.field(default_factory=SlowEndpoints)
 
     def restart(self, *, is_after_strike: bool) -> "Comparison":
         """For a canary that gets its traffic, or loses it."""
@@ -295,6 +297,7 @@ def _add_pods(
         harms=_add_harms(before.harms, before, sums, limits, ratio),
         clear_requests=(before.clear_requests[0] + sums[0].requests - sums[0].unclear, before.clear_requests[1]),
         slowness=before.slowness.add(*sums, seconds),
+        slow_endpoints=before.slow_endpoints.add(*sums, seconds, before.harms),
         failed_by_pod=recent_load.add_by_pod(
             before.failed_by_pod, {pod.pod: pod.counters.failed for pod in canary}, seconds
         ),
@@ -499,15 +502,17 @@ def _find_slowness(comparison: Comparison, limits: DetectionLimits) -> Iterator[
             is_extreme = source.is_extreme(limits, is_overloaded=bool(recent_load.describe_overload(*comparison.loads)))
             text += "; the canary does not improve" if is_extreme else ""
             yield Sign(text, Level.LASTING if is_extreme else Level.DIFFERENT, is_latency=True)
+    yield from comparison.slow_endpoints.find(limits)
 
 
 def find_far_slower(comparison: Comparison, limits: DetectionLimits) -> Iterator[Sign]:
     """Slowness that is harm, once the canary has had its time to warm up."""
     sources = (comparison.slowness, comparison.pods_read_at), (comparison.gateway_slowness, comparison.gateway_read_at)
     for source, read_at in sources:
-        if source.is_far_slower and read_at == comparison.seconds:
+        if source.is_far_slower and read_at == comparison.seconds and not comparison.harms.is_slow_by_intent(limits):
             text = f"{source.describe()}, after {describe_duration(limits.longest_hold)} to warm up"
             yield Sign(text, Level.LASTING if source.stays_far_slower else Level.SUSPECTED, is_latency=True)
+    yield from comparison.slow_endpoints.find_lasting(limits)
 
 
 def _request_seconds(histogram: RequestCounters) -> float:

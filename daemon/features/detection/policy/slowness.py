@@ -20,7 +20,8 @@ class _Slowdown(NamedTuple):
     seconds: float
 
 
-_CLEAR, _NEARLY_EXTREME, _EXTREME = _Slowdown(2.0, 0.05), _Slowdown(5.0, 0.5), _Slowdown(10.0, 1.0)
+FAR_SLOWER_SECONDS = 0.5
+_CLEAR, _NEARLY_EXTREME, _EXTREME = _Slowdown(2.0, 0.05), _Slowdown(5.0, FAR_SLOWER_SECONDS), _Slowdown(10.0, 1.0)
 _TIMES_IF_OVERLOADED = 20.0
 """A queue alone explains as much on a pod that is busy 95% of the time."""
 _BLOCK_SECONDS, _BLOCK_REQUESTS = 2.0, 3
@@ -62,6 +63,10 @@ class _Means(NamedTuple):
 
     def shows(self, slowdown: _Slowdown) -> bool:
         return self.canary >= max(slowdown.times * self.stable, self.stable + slowdown.seconds)
+
+    def describe(self, subject: str) -> str:
+        canary, stable = round(self.canary * 1000), max(1, round(self.stable * 1000))
+        return f"{subject} take about {canary:,} ms on the canary, and {stable:,} ms on stable"
 
 
 def _average(means: Sequence[_Means]) -> _Means:
@@ -180,6 +185,10 @@ class Slowness:
             _average(part).shows(_NEARLY_EXTREME) for part in (self.recent[:half], self.recent[half:])
         )
 
+    def has_stayed_far_slower(self, seconds: float) -> bool:
+        """Whether it is beyond chance that the canary has been far slower for so long, without improving."""
+        return self.spell is not None and self.spell.seconds >= seconds and self.spell.stays_above(_NEARLY_EXTREME)
+
     def is_extreme(self, limits: DetectionLimits, *, is_overloaded: bool) -> bool:
         """Whether the canary stays ten times and a second slower, and does not improve."""
         slowdown = _EXTREME._replace(times=_TIMES_IF_OVERLOADED) if is_overloaded else _EXTREME
@@ -195,7 +204,9 @@ class Slowness:
 
     def describe(self) -> str:
         """The suspicion. Empty if there is none."""
-        if self.suspected is None:
-            return ""
-        canary, stable = (round(mean * 1000) for mean in (self.suspected.canary, self.suspected.stable))
-        return f"requests take about {canary:,} ms on the canary, and {max(1, stable):,} ms on stable"
+        return "" if self.suspected is None else self.suspected.describe("requests")
+
+    def describe_spell(self, subject: str) -> str:
+        """Empty unless the canary has been far slower in several blocks, and still is."""
+        slow = [one for one in self.spell.means if one.shows(_NEARLY_EXTREME)] if self.spell else []
+        return _average(slow).describe(subject) if len(slow) >= _FEW_BLOCKS else ""
