@@ -22,6 +22,8 @@ class _Slowdown(NamedTuple):
 
 FAR_SLOWER_SECONDS = 0.5
 _CLEAR, _NEARLY_EXTREME, _EXTREME = _Slowdown(2.0, 0.05), _Slowdown(5.0, FAR_SLOWER_SECONDS), _Slowdown(10.0, 1.0)
+_STILL_CLEAR = _Slowdown(1.7, 0.035)
+"""A suspicion ends only below this. Each new hold can cost the release a whole step."""
 _TIMES_IF_OVERLOADED = 20.0
 """A queue alone explains as much on a pod that is busy 95% of the time."""
 _BLOCK_SECONDS, _BLOCK_REQUESTS = 2.0, 3
@@ -161,7 +163,7 @@ class Slowness:
     def _add_block(self, block: _Block) -> "Slowness":
         means, latest = block.means, (*self.latest, block)[-_FEW_BLOCKS:]
         in_a_row = self.slow_in_a_row + 1 if means.shows(_CLEAR) else 0
-        slow = [one for one in latest if one.means.shows(_CLEAR)]
+        slow = [one for one in latest if one.means.shows(_STILL_CLEAR if self.suspected else _CLEAR)]
         is_suspected = bool(slow) and (
             self.suspected is not None
             or in_a_row >= _MANY_BLOCKS

@@ -1,5 +1,6 @@
 """At 25 requests per second, faults stop a release of 90 seconds, and healthy events do not."""
 
+import itertools
 import math
 import statistics
 
@@ -120,6 +121,17 @@ def test_clear_slowness_holds_until_it_ends(setup):
     assert 100 < result.held[-1] < 120
     assert result.is_promoted
     assert result.seconds > 160
+
+
+@pytest.mark.parametrize("seed", range(3))
+def test_a_canary_that_is_about_twice_as_slow_is_held_only_once(seed):
+    def delay(one):
+        extra = 0.05 + max(0, 1 - one.at / 30) if "canary" in one.pod else 0
+        return {"seconds": 0.02 + 0.05 * one.chance + extra}
+
+    result = SmallService(seed, event=delay).release()
+    assert result.is_promoted
+    assert max(later - earlier for earlier, later in itertools.pairwise(result.held)) < 1
 
 
 def test_an_extremely_slow_canary_that_keeps_improving_is_promoted():
