@@ -172,7 +172,7 @@ def _evaluate_pause(snapshot: CanarySnapshot, alert: Alert) -> Decision:
     if alert.key in snapshot.alerts.resolved:
         return Decision(Verdict.IGNORE, Reason.FIRING_AFTER_RESOLVED, "the alert is already resolved")
     if BOUNDED_ANNOTATION in alert.annotations and snapshot.traffic.was_held_as_different:
-        return Decision(Verdict.IGNORE, Reason.POLICY_IGNORES, "the detection has already held this slower revision")
+        return Decision(Verdict.IGNORE, Reason.POLICY_IGNORES, "the detection has already held this revision")
     if snapshot.dry_run:
         return Decision(Verdict.IGNORE, Reason.DRY_RUN, f"{alert.name} would pause the canary")
     return Decision(Verdict.PAUSE, Reason.ALERT_PAUSES, f"{alert.name} fires")
