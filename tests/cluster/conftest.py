@@ -16,7 +16,7 @@ STALL_SECONDS = 1
 
 
 async def run_validly(runner, scenario):
-    """Repeat a release only if the control service has stalled too, which no release can cause."""
+    """Repeat a release only if the control service has stalled too. It shares only the machine and the gateway."""
     for _ in range(ATTEMPTS):
         result = await runner.run(scenario, missed_targets=missed_targets)
         if isinstance(result, Exception) or not result.overloaded:
