@@ -558,7 +558,7 @@ class RequestMonitor:
             seconds=max(0.0, now - measured.judged_at),
             weight=measured.weight or 0.0,
             acts=self.acts_on(canary) and self._clock is not None,
-            can_cut=self._can_cut(canary) and measured.weight != 100,  # lasting harm to all users needs a page
+            can_cut=self._can_cut(canary),
         )
         verdict = probation.decide(before or measured.recalled, sources, self.limits(canary), moment)
         verdict = verdict if self.acts_on(canary) else dataclasses.replace(verdict, is_lasting=False)

@@ -75,6 +75,8 @@ def _strike(
     kept = dataclasses.replace(before, is_lasting=False, awaits_evidence=False, is_struck=False)
     clear, valid = [one for one in signs if one.level >= Level.CLEAR], _find_valid_strikes(before, moment)
     if not valid:
+        if moment.weight == 100:
+            return None  # lasting harm to all users needs a page
         new = clear[0] if clear and (clear[0].level is Level.CLEAR or moment.can_cut) else None
     elif final := _find_final_harm(valid, clear, sources, limits, moment):
         evidence = f"{final.text}; its first strike was at {valid[0].at:%H:%M:%SZ}"

@@ -43,6 +43,15 @@ def test_harm_after_a_strike(seconds, weight, sign, state, strikes):
     assert (verdict.state, len(verdict.strikes)) == (state, strikes)
 
 
+@pytest.mark.parametrize("can_cut", [True, False])
+@pytest.mark.parametrize(("level", "state"), [(Level.CLEAR, "suspect"), (Level.LASTING, "failing")])
+def test_a_canary_with_all_traffic_gets_a_rollback_and_no_strike(level, state, can_cut):
+    sources = Sources(PodHistory(), Comparison(), other_signs=(Sign("500", level),))
+    moment = probation.Moment(samples.after(0), 0, 1, 100, can_cut=can_cut)
+    verdict = probation.decide(CanaryVerdict(VerdictState.HEALTHY), sources, DetectionLimits(), moment)
+    assert (verdict.state, verdict.strikes) == (state, ())
+
+
 def test_the_record_keeps_every_field():
     flags = {one.name: True for one in dataclasses.fields(CanaryVerdict) if one.type is bool}
     verdict = dataclasses.replace(STRUCK, different_seconds=7, suspected_seconds=9, **flags)
