@@ -77,7 +77,8 @@ class Service:
             case "/begin-outage":
                 self.outage_ends = time.monotonic() + OUTAGE_SECONDS
             case "/begin-errors":
-                self.late_errors = 0.5
+                # After a rollback, this request reaches stable.
+                self.late_errors = 0 if VERSION == "v1" else 0.5
             case "/exit":
                 os._exit(1)
             case _:
