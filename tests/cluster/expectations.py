@@ -128,7 +128,7 @@ def undisturbed(outcome):
 BY_BEHAVIOR = {
     **dict.fromkeys(("errors", "deadlock", "reset", "hang", "unreachable", "ejected"), stopped),
     **dict.fromkeys(("eviction", "outage"), promoted),
-    **dict.fromkeys(("scale-up", "stalling-start", "warm-up"), ships),
+    **dict.fromkeys(("scale-up", "stalling-start", "warm-up", "new-endpoint"), ships),
     **dict.fromkeys(("slow-start", "cold-cache"), ships_in_time),
     **dict.fromkeys(("revalidation", "rate-limit", "validation", "scanner", "assets", "declared"), ships),
     **dict.fromkeys(("forbidden", "login"), partial(harms_at_most, 100)),

@@ -28,6 +28,7 @@ CONTROL, CONTROL_RATE = "control", 5
 SECONDS_BETWEEN_STARTS = 1.5
 PREPARED_AHEAD = 3
 TEST_NAMESPACE = "pullback-test"
+FURTHER_PATHS = {"assets": [LATEST_ASSET] * 30, "new-endpoint": ["/export"] * 10}
 
 
 def unique_name(prefix):
@@ -104,7 +105,7 @@ class Runner:
             async with self.users(controller.name, CONTROL_RATE):
                 files["protect.txt"] = await self.installation.protect(controller.name)
         frames = []
-        paths = ROUND + [LATEST_ASSET] * 30 if controller.scenario.behavior == "assets" else ROUND
+        paths = ROUND + FURTHER_PATHS.get(controller.scenario.behavior, [])
         async with contextlib.AsyncExitStack() as stack:
             await stack.enter_async_context(self.releasing)
             users = await stack.enter_async_context(self.users(controller.name, paths=paths))

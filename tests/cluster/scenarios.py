@@ -38,7 +38,7 @@ class Scenario:
 
     @property
     def healthy(self):
-        return self.behavior in {*HEALTHY, *HARMLESS, "stalling-start", "warm-up"}
+        return self.behavior in {*HEALTHY, *HARMLESS, "stalling-start", "warm-up", "new-endpoint"}
 
     @property
     def seconds(self):

@@ -59,6 +59,7 @@ def test_a_failure_after_the_promotion_pages(outcome):
     [
         *(Scenario(change, controller) for controller in CONTROLLERS for change in HARMLESS),
         Scenario("warm-up", "argo", runtime="jvm"),
+        Scenario("new-endpoint", "argo"),
         # Argo Rollouts cannot wait at 0% until such trouble has passed.
         *(Scenario("stalling-start", controller) for controller in ("flagger", "none")),
     ]

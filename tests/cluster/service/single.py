@@ -40,6 +40,7 @@ OUTAGE_SECONDS = START_SECONDS = 15
 COLD_SECONDS = 30
 STALL_SECONDS, STALL_PERIOD_SECONDS = 5, 20
 CACHE_KEYS, MISS_SECONDS = 400, 0.5
+EXPORT_SECONDS = 3.5
 
 
 def headers(is_expected):
@@ -90,6 +91,9 @@ class Service:
 
     async def serve(self, path):
         """Return the status, and whether it is expected."""
+        if path == "/export" and BEHAVIOR == "new-endpoint":
+            await asyncio.sleep(EXPORT_SECONDS)
+            return 200, True
         if path not in PAGES:
             return 200 if path == ASSET else 404, True
         self.served += 1

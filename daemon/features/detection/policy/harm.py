@@ -90,6 +90,10 @@ def _narrow(one: RequestCounters) -> EndpointCounters:
     return EndpointCounters(_ALL, one.requests, one.failed, one.statuses, one.duration)
 
 
+def _error_share(one: EndpointCounters) -> float:
+    return rate((one.requests, one.failed + count_harmed(one.statuses, Harm.REFUSED)))
+
+
 def _find_unmatched(counters: RequestCounters) -> EndpointCounters:
     """The refusals without an endpoint. Frameworks count the requests to a lost route in this way."""
     statuses = counters.statuses
@@ -139,7 +143,7 @@ class _Scope:
 
     @property
     def works_on_stable(self) -> bool:
-        return self.stable.failed + count_harmed(self.stable.statuses, Harm.REFUSED) < _MOST * self.stable.requests
+        return bool(self.stable.requests) and _error_share(self.stable) < _MOST
 
     @property
     def is_missing(self) -> bool:
@@ -177,7 +181,7 @@ class Harms:
         shared = context._replace(needed=context.needed + math.log(len(known) or 1), most_slow=most_slow)
         for name in new | old:
             served, baseline = _widen(new.get(name, _NO_REQUESTS)), _widen(old.get(name, _NO_REQUESTS))
-            is_real = served.failed or name in self.untested or count_refused(baseline) < baseline.requests
+            is_real = name in self.untested or any(count_refused(one) < one.requests for one in (served, baseline))
             if name not in known and served.failed and len(known) >= MAX_ENDPOINTS:
                 del known[min(reversed(known), key=lambda one: known[one].count_harmed(Harm.FAILED))]
             if name in known or (is_real and len(known) < MAX_ENDPOINTS):
@@ -222,12 +226,22 @@ class Harms:
 
     def excuses(self, harm: Harm, run: Run, limits: DetectionLimits) -> bool:
         """Whether endpoints that may change have most of the requests of this run."""
-        excused = (one for name, one in self.endpoints.items() if _may_change(name, one, harm, limits))
-        return sum(one.count_harmed(harm) for one in excused) > _MOST * run.canary[1]
+        return sum(one.count_harmed(harm) for one in self._list_excused(harm, limits)) > _MOST * run.canary[1]
 
     def is_slow_by_intent(self, limits: DetectionLimits) -> bool:
-        intended = sum(one.canary.duration for name, one in self.endpoints.items() if limits.intends(name))
+        intended = sum(one.canary.duration for one in self._list_excused(Harm.SLOW, limits))
         return limits.intends(_ALL) or intended > _MOST * self.total.canary.duration
+
+    def _list_excused(self, harm: Harm, limits: DetectionLimits) -> list[_Scope]:
+        added = self._find_added() if harm is Harm.SLOW else ()
+        return [one for name, one in self.endpoints.items() if name in added or _may_change(name, one, harm, limits)]
+
+    def _find_added(self) -> set[str]:
+        """The endpoints that only the canary serves: a slow answer is better than none. Unless stable turns their
+        requests away, they can be its own endpoints under new names."""
+        added = {name for name, one in self.endpoints.items() if not one.works_on_stable}
+        share = rate((self.total.canary.requests, sum(self.endpoints[name].canary.requests for name in added)))
+        return added if _error_share(self.total.stable) - _error_share(self.total.canary) > _MOST * share else set()
 
     def describe_endpoint(self, harm: Harm, counts: Counts) -> str:
         """A note on the endpoint that has most of this harm, but not most of the requests. Empty if none has."""
