@@ -22,7 +22,7 @@ from daemon.model.measurements import (
 
 _FAILED_SECONDS, _REFUSED_SECONDS, _ABANDONED_SECONDS, _SLOW_PART = 10.5, 7.0, 6.0, 0.6
 """How long a healthy canary can fail; refuse; hang; be slow, as a part of ``latency_warm_up``."""
-_TOLERANCE, _MOST = 0.02, 0.5
+_TOLERANCE, _SLOW_TOLERANCE, _MOST = 0.02, 0.01, 0.5
 _NEARLY_ALL = 0.95
 """Clients can cause many 429 by themselves. A canary that gives no other answer serves nobody."""
 _CAN_BE_INTENDED = frozenset({Harm.REFUSED, Harm.THROTTLED, Harm.SLOW})
@@ -54,7 +54,7 @@ def build_rules(limits: DetectionLimits, burst_seconds: float = 0.0) -> Rules:
         Harm.ABANDONED: Rule(10.0, _TOLERANCE, max(_ABANDONED_SECONDS, burst_seconds)),
         Harm.REFUSED: Rule(2.0, _TOLERANCE, _REFUSED_SECONDS, least=_MOST),
         Harm.THROTTLED: Rule(2.0, _TOLERANCE, _REFUSED_SECONDS, least=_NEARLY_ALL),
-        Harm.SLOW: Rule(2.0, _TOLERANCE, _SLOW_PART * limits.latency_warm_up),
+        Harm.SLOW: Rule(2.0, _SLOW_TOLERANCE, _SLOW_PART * limits.latency_warm_up),
     }
 
 
@@ -208,7 +208,9 @@ class Harms:
                     continue
                 counts = _round(run.canary, run.stable)
                 text = describe(counts, f"to {name} {harm}" if name else harm)
-                text += _describe_status(scope, harm) + ("" if name else application.describe_endpoint(harm, counts))
+                has_hung = harm is Harm.SLOW and scope.count_harmed(Harm.ABANDONED) > _MOST * run.canary[1]
+                text += _describe_status(scope, Harm.ABANDONED if has_hung else harm)
+                text += "" if name else application.describe_endpoint(harm, counts)
                 yield Sign(text, watch.level, harm is Harm.SLOW, run.is_from_start, seconds=now - run.began_at)
 
     def describe_waits(self, limits: DetectionLimits) -> str:

@@ -236,3 +236,14 @@ def test_a_canary_that_answers_far_less_than_its_weight_is_held_and_reported():
     result = SmallService(1, fault=lambda one: one.chance < 0.55 and {"breaks_off": True}, after=0).release()
     assert result.held[-1] - result.held[0] > 100
     assert "its weight of" in result.report
+
+
+@pytest.mark.parametrize("can_cut", [True, False])
+@pytest.mark.parametrize(("share", "seconds", "ships"), [(0.05, 4, False), (0.06, 3, False), (0.01, 4, True)])
+def test_a_few_percent_of_very_late_answers_are_harm(share, seconds, ships, can_cut):
+    def delay(one):
+        return one.chance < share and {"seconds": seconds}
+
+    result = SmallService(2, fault=delay, usual=ordinary, can_cut=can_cut).release()
+    assert result.is_promoted is ships
+    assert ships or "took seconds longer" in result.finding
