@@ -11,7 +11,7 @@ from collections.abc import Iterator, Sequence
 from daemon.compat import _old_calls, names
 from daemon.features.detection.policy import outcome_test, persistence, recent_load, sequential_test
 from daemon.features.detection.policy.availability import Backlog, Completions
-from daemon.features.detection.policy.harm import Harms, Sign, build_rules, describe_counts
+from daemon.features.detection.policy.harm import Harms, Sign, build_rules, count_refused, describe_counts
 from daemon.features.detection.policy.harm_run import Context, Level, rate
 from daemon.features.detection.policy.lost_pods import LostPods
 from daemon.features.detection.policy.outcome_test import OutcomeTest
@@ -48,8 +48,8 @@ _WARM_UP_RATE, _MAX_STRETCH = 10.0, 10.0
 as long."""
 _RELATIVE_TOLERANCE = 0.5
 _TIMES_ABANDONED = 3.0
-_MORE_REJECTED, _SIGNIFICANT = 0.1, 12.0
-"""Clients cause most rejections, so only a large difference is reported."""
+_MORE_REJECTED, _SIGNIFICANT = 0.03, 12.0
+"""Clients cause most rejections, so only a certain difference is reported."""
 _FEW_REQUESTS, _MANY_REQUESTS, _NOTABLE = 300, 3000, 2.0
 """Below the first number, any excess of failures delays the promotion. Below the second, this likelihood does."""
 _GOES_ON, _TROUBLE = 0.1, 0.02
@@ -167,7 +167,7 @@ def add_interval(
     added = _add_answers(added, sums, (len(canary), len(stable)), seconds, split, limits=limits)
     kept = min(math.exp(-seconds / _RATE_MEMORY_SECONDS), before.seconds / now)
     recent = math.exp(-seconds / recent_load.MEMORY_SECONDS)
-    rejected = (round(count) for one in sums for count in (one.requests, max(0.0, one.rejected - one.abandoned)))
+    rejected = (round(count) for one in sums for count in (one.requests, _count_rejected(one)))
     return dataclasses.replace(
         _add_gateway(added, gateway, seconds, limits, split),
         total=before.total + to_counts(served, baseline),
@@ -181,6 +181,10 @@ def add_interval(
         else added.loads,
         interval=before.interval * kept + seconds * (1 - kept),
     )
+
+
+def _count_rejected(counters: RequestCounters) -> float:
+    return max(counters.rejected - counters.abandoned, count_refused(counters))
 
 
 def _with_hung_as_failed(counters: RequestCounters, known: Comparison, limits: DetectionLimits) -> RequestCounters:
@@ -443,7 +447,7 @@ def describe_harmless(comparison: Comparison, limits: DetectionLimits) -> str:
     counts = comparison.rejected
     allowed = counts.stable, counts.stable_failed + _MORE_REJECTED * counts.stable
     if persistence.log_ratio((counts.canary, min(counts.canary, counts.canary_failed)), allowed) >= _SIGNIFICANT:
-        return describe_counts(counts, "got a client error")
+        return describe_counts(counts, "got a client error or a redirect")
     if not limits.intended_changes:
         return ""
     signs = find_signs(comparison, dataclasses.replace(limits, intended_changes=()))

@@ -247,3 +247,12 @@ def test_a_few_percent_of_very_late_answers_are_harm(share, seconds, ships, can_
     result = SmallService(2, fault=delay, usual=ordinary, can_cut=can_cut).release()
     assert result.is_promoted is ships
     assert ships or "took seconds longer" in result.finding
+
+
+@pytest.mark.parametrize("status", [404, 302])
+def test_people_hear_of_a_refused_endpoint_that_only_a_gateway_counts(status):
+    def refuse(one):
+        return one.path == "/cart" and {"status": status}
+
+    result = SmallService(1, fault=refuse, usual=ordinary, read_every=math.inf).release()
+    assert "got a client error or a redirect" in result.report
