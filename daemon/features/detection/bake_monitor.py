@@ -1,7 +1,7 @@
 """Chooses the protected canaries whose whole service is compared with its past, and keeps the results."""
 
 import asyncio
-from collections.abc import Callable
+from collections.abc import Callable, Collection
 
 from daemon import errors, protocols
 from daemon.core.cluster.store import Store
@@ -13,10 +13,11 @@ from daemon.features.detection.policy.harm_run import Level
 from daemon.features.detection.service_watch import ServiceWatch
 from daemon.model.canary import PRIMARY_CHANGING, Canary, CanaryRef
 from daemon.model.comparison import read_comparison
-from daemon.model.measurements import DetectionLimits, RequestCounters, RequestFinding
+from daemon.model.measurements import DetectionLimits, RequestCounters, RequestFinding, add_up
 from daemon.model.revision import newest
 
 _ROUND_SECONDS, _SERVICES_PER_ROUND = 2.0, 15
+_MAX_STABLE_PODS = 3
 _KEEP_SECONDS = 60.0
 """The record of a promotion can follow the end of the analysis by this time."""
 
@@ -46,8 +47,15 @@ class BakeMonitor:
     def is_baking(self, canary: Canary) -> bool:
         return self._snapshots.bake_ends_at(canary) is not None
 
-    def follow(self, canary: Canary, stable: RequestCounters | None = None, *, is_fix: bool = False) -> None:
-        """``stable``: its requests so far, if the canary is under analysis."""
+    def follow(
+        self,
+        canary: Canary,
+        stable: RequestCounters | None = None,
+        *,
+        is_fix: bool = False,
+        stable_pods: Collection[RequestCounters] = (),
+    ) -> None:
+        """``stable``: its requests so far, if the canary is under analysis. ``stable_pods``: their counters."""
         if stable is None and not self._is_promoted(canary):
             return
         watch = self._watches.get(canary.ref)
@@ -56,6 +64,7 @@ class BakeMonitor:
         watch.seen_at, watch.is_fix = asyncio.get_running_loop().time(), watch.is_fix or is_fix
         if stable is not None and not self._is_alone(canary):
             watch.stable = stable
+            watch.stable_pods = tuple(stable_pods)[:_MAX_STABLE_PODS] or watch.stable_pods
 
     def signs(self, canary: Canary) -> list[Sign]:
         watch = self._watches.get(canary.ref)
@@ -90,9 +99,10 @@ class BakeMonitor:
 
     async def _measure(self, canary: Canary, watch: ServiceWatch, now: float) -> None:
         watch.read_at, limits, baseline = now, self._limits(canary), None
+        lifetime = add_up(watch.stable_pods)
         if self._is_alone(canary):
             record = newest(one for one in self._store.revisions(canary.ref) if one.revision == canary.revision)
-            baseline = find_baseline(watch.stable, read_comparison(record))
+            baseline = find_baseline(watch.stable, read_comparison(record), lifetime)
             has_recovered = record is not None and record.detection is not None and record.detection.verdict.strikes
             if baseline is not None and has_recovered and self._is_promoted(canary):
                 # A promotion can start new pods, which repeat the trouble that has passed during the strike.

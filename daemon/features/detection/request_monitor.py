@@ -315,7 +315,8 @@ class RequestMonitor:
                 if not self.acts_on(canary):
                     continue
                 if (measured := self._measured.get(canary.ref)) is not None and measured.release == canary.release:
-                    self.bake.follow(canary, measured.totals[1], is_fix=measured.is_fix)
+                    pods = measured.reader.versions[1].answers.values()
+                    self.bake.follow(canary, measured.totals[1], is_fix=measured.is_fix, stable_pods=pods)
                 else:
                     self.bake.follow(canary)
             await asyncio.sleep(_FOLLOW_SECONDS * self._slowdown)

@@ -42,6 +42,8 @@ class ServiceWatch:
     def __init__(self, release: str, store: Store, metrics: protocols.PodMetrics) -> None:
         self.release, self._store = release, store
         self.stable: RequestCounters | None = None
+        self.stable_pods: tuple[RequestCounters, ...] = ()
+        """The counters of some of its pods, since their start."""
         self.is_fix = False
         self.seen_at = self.read_at = self._listed_at = -math.inf
         self._reader = VersionReader(metrics)

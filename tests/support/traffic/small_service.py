@@ -96,6 +96,15 @@ def ordinary(source):
     return seconds, 500 if source.random() < 0.003 else 200
 
 
+def count_at_pod(source, requests, at, change):
+    """What a pod counts for so many ordinary requests. ``change`` returns the changed fields of a request."""
+    drawn = [
+        Request(at, "pod", path, source.random(), *ordinary(source))
+        for path in source.choices(list(_PATHS), _PATHS.values(), k=requests)
+    ]
+    return _count([one._replace(**(change(one) or {})) for one in drawn], _POD_BUCKETS)
+
+
 def _flawless(source):
     return 0.005 * source.lognormvariate(0, 0.5), 200
 

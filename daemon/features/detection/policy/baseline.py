@@ -8,11 +8,20 @@ from daemon.features.detection.policy.harm_run import Context, Level
 from daemon.features.detection.policy.pods import PodHistory, judge_pods
 from daemon.features.detection.policy.sequential_test import Counts
 from daemon.model.comparison import StoredComparison
-from daemon.model.measurements import DetectionLimits, EndpointCounters, Harm, RequestCounters, Status, add_statuses
+from daemon.model.measurements import (
+    NO_COUNTERS,
+    DetectionLimits,
+    EndpointCounters,
+    Harm,
+    RequestCounters,
+    Status,
+    add_statuses,
+    count_harmed,
+)
 from daemon.model.verdict import VerdictState
 
-_DEPENDENCY = "a dependency can be the cause"
-_MIN_REQUESTS = 30
+_DEPENDENCY, _PREVIOUS = "a dependency can be the cause", "with the previous version"
+_MIN_REQUESTS, _MIN_ENDPOINT_REQUESTS = 30, 10
 _REPLACEMENT_SECONDS = 15.0
 """A promotion replaces pods, and a gateway can count errors for each of them."""
 _CERTAIN, _TIMES = 12.0, 4.0
@@ -21,14 +30,28 @@ _CERTAIN, _TIMES = 12.0, 4.0
 
 class Baseline(NamedTuple):
     """``rate``: the requests per second of the whole service. 0 if it is unknown. ``start_seconds``: how long new pods
-    of the version can harm users, and then recover."""
+    of the version can harm users, and then recover. ``lifetime`` has all that the pods of stable have served, for
+    endpoints that got too few requests in the analysis."""
 
     stable: RequestCounters
     rate: float = 0.0
     start_seconds: float = 0.0
+    lifetime: RequestCounters = NO_COUNTERS
 
 
-def find_baseline(stable: RequestCounters | None, stored: StoredComparison | None) -> Baseline | None:
+class _Sample(NamedTuple):
+    """The past of one endpoint, and the requests to all endpoints in that time."""
+
+    counters: EndpointCounters
+    all_requests: float
+
+    def scale_to(self, all_requests: float) -> EndpointCounters:
+        return EndpointCounters(self.counters.name, 0.0, 0.0).add(self.counters, all_requests / self.all_requests)
+
+
+def find_baseline(
+    stable: RequestCounters | None, stored: StoredComparison | None, lifetime: RequestCounters = NO_COUNTERS
+) -> Baseline | None:
     """A new leader has only the ``stored`` sums, which do not tell the kinds of harm apart."""
     course = stored.course if stored else ()
     requests = sum(one.canary.requests + one.stable.requests for one in course)
@@ -42,7 +65,18 @@ def find_baseline(stable: RequestCounters | None, stored: StoredComparison | Non
             abandoned=counts.harmed,
             statuses=((Status("", Harm.REFUSED), counts.harmed),),
         )
-    return Baseline(stable, rate) if stable is not None and stable.requests >= _MIN_REQUESTS else None
+    if stable is None or stable.requests < _MIN_REQUESTS:
+        return None
+    return Baseline(stable, rate, lifetime=lifetime)
+
+
+def _find_samples(baseline: Baseline) -> dict[str, _Sample]:
+    """An endpoint that has failed in the analysis can have lost its dependency, so its earlier life does not count."""
+    failing = {one.name for one in baseline.stable.endpoints if one.failed or count_harmed(one.statuses, Harm.REFUSED)}
+    earlier = [_Sample(one, baseline.lifetime.requests) for one in baseline.lifetime.endpoints]
+    recent = [_Sample(one, baseline.stable.requests) for one in baseline.stable.endpoints]
+    samples = (*(one for one in earlier if one.counters.name not in failing), *recent)
+    return {one.counters.name: one for one in samples if one.counters.requests >= _MIN_ENDPOINT_REQUESTS}
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
@@ -55,12 +89,16 @@ class Course:
     def add(self, served: RequestCounters, seconds: float, baseline: Baseline, limits: DetectionLimits) -> "Course":
         # A scanner adds requests, so the earlier rate limits how many good answers are expected.
         expected = min(served.requests, baseline.rate * seconds or served.requests)
-        past = _scale(
-            baseline.stable, _TIMES * expected / baseline.stable.requests, {one.name for one in served.endpoints}
-        )
+        # Nobody may be calling the other endpoints now.
+        in_use = {*self.harms.endpoints, *(one.name for one in served.endpoints)}
+        samples = {name: one for name, one in _find_samples(baseline).items() if name in in_use}
+        endpoints = tuple(one.scale_to(_TIMES * expected) for one in samples.values())
+        past = _scale(baseline.stable, _TIMES * expected / baseline.stable.requests, endpoints)
         now, rules = self.seconds + seconds, build_rules(limits, _REPLACEMENT_SECONDS)
         rules = {harm: one._replace(seconds=max(one.seconds, baseline.start_seconds)) for harm, one in rules.items()}
-        return Course(self.harms.add(served, past, rules, Context(now, 1 / _TIMES, 1.0, _CERTAIN)), now)
+        sizes = {name: one.counters.requests for name, one in samples.items()}
+        harms = self.harms.add(served, past, rules, Context(now, 1 / _TIMES, 1.0, _CERTAIN), sizes)
+        return Course(harms, now)
 
     def find(self, limits: DetectionLimits, application: "Course") -> list[Sign]:
         """Clear harm is only a suspicion, because nothing shows that the release is its cause."""
@@ -87,13 +125,10 @@ def find_dying_pods(history: PodHistory, now: float) -> list[Sign]:
 
 def _describe(counts: Counts, outcome: str) -> str:
     before = counts.stable_failed / max(1, counts.stable)
-    return (
-        f"{counts.canary_failed:,} of {counts.canary:,} requests {outcome}, and {before:.1%} with the previous version"
-    )
+    return f"{counts.canary_failed:,} of {counts.canary:,} requests {outcome}, and {before:.1%} {_PREVIOUS}"
 
 
-def _scale(counters: RequestCounters, times: float, endpoints: set[str]) -> RequestCounters:
-    known = (one for one in counters.endpoints if one.name in endpoints and one.requests >= _MIN_REQUESTS)
+def _scale(counters: RequestCounters, times: float, endpoints: tuple[EndpointCounters, ...]) -> RequestCounters:
     return RequestCounters(
         counters.requests * times,
         counters.failed * times,
@@ -102,6 +137,6 @@ def _scale(counters: RequestCounters, times: float, endpoints: set[str]) -> Requ
         other_rejected=counters.other_rejected * times,
         duration=counters.duration * times,
         abandoned=counters.abandoned * times,
-        endpoints=tuple(EndpointCounters(one.name, 0.0, 0.0).add(one, times) for one in known),
+        endpoints=endpoints,
         statuses=add_statuses((), counters.statuses, times),
     )

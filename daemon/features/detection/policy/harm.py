@@ -167,8 +167,18 @@ class Harms:
         harmful = {name for name, one in self.endpoints.items() if one.has_repeated_harm}
         return Harms(total, untested=self.untested.union(harmful, unanswered))
 
-    def add(self, canary: RequestCounters, stable: RequestCounters, rules: Rules, context: Context) -> "Harms":
-        """Adds one interval. An endpoint that fails takes the place of one that does not."""
+    def add(
+        self,
+        canary: RequestCounters,
+        stable: RequestCounters,
+        rules: Rules,
+        context: Context,
+        sample_sizes: Mapping[str, float] | None = None,
+    ) -> "Harms":
+        """Adds one interval. An endpoint that fails takes the place of one that does not.
+
+        ``sample_sizes``: by endpoint, if ``stable`` is an estimate from so many earlier requests.
+        """
         seen = self.total.canary.requests + canary.requests, self.total.stable.requests + stable.requests
         context = context._replace(ratio=min(context.ratio, seen[0] / max(1.0, seen[1])))
         new, old = ({one.name: one for one in version.endpoints} for version in (canary, stable))
@@ -185,7 +195,8 @@ class Harms:
             if name not in known and served.failed and len(known) >= MAX_ENDPOINTS:
                 del known[min(reversed(known), key=lambda one: known[one].count_harmed(Harm.FAILED))]
             if name in known or (is_real and len(known) < MAX_ENDPOINTS):
-                known[name] = known.get(name, _Scope()).add(served, baseline, rules, shared)
+                own = shared._replace(sample_size=sample_sizes.get(name, math.inf)) if sample_sizes else shared
+                known[name] = known.get(name, _Scope()).add(served, baseline, rules, own)
         untested = self.untested.difference(name for name in new if name not in known or known[name].has_worked)
         return Harms(self.total.add(canary, stable, rules, context), known, has_unmatched, untested)
 

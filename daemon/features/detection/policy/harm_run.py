@@ -111,6 +111,8 @@ class Context(NamedTuple):
     is_after_strike: bool = False
     most_slow: float = math.inf
     """An endpoint has only a mean duration, which one long request raises. This limit is from the histogram."""
+    sample_size: float = math.inf
+    """Stable's numbers are no more certain than those of so many requests."""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
@@ -158,7 +160,7 @@ class Watch:
         attempts = max(run.bursts, math.ceil(harmed / _ATTEMPT_REQUESTS)) if rule.has_retries else harmed
         seen, without_retries = (good + harmed, harmed), ((good + harmed) * attempts / harmed, attempts)
         allowed = self._allowed_rate(run, rule)
-        requests = min(self.stable[0], run.stable[0] + _EARLIER_PER_ANSWER * good_on_stable)
+        requests = min(self.stable[0], run.stable[0] + _EARLIER_PER_ANSWER * good_on_stable, context.sample_size)
 
         def strength(canary: Tally) -> float:
             found = log_ratio(canary, (requests, requests * allowed))

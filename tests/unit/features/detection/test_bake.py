@@ -1,0 +1,65 @@
+"""After the promotion, single requests are compared with those of the previous version."""
+
+import math
+import random
+import re
+
+import pytest
+
+from daemon.features.detection.policy.baseline import Course, find_baseline
+from daemon.features.detection.policy.harm_run import Level
+from daemon.model.measurements import DetectionLimits
+from tests.support.traffic.release_simulation import poisson
+from tests.support.traffic.small_service import count_at_pod
+
+
+def unchanged(_):
+    return None
+
+
+def bake(change, *, seed=1, rate=25, in_analysis=unchanged, lifetime=0, intended=(), seconds=300):
+    """The time and the text of the finding. Stable has served one minute of the analysis, and ``lifetime`` requests."""
+    source, course, limits = random.Random(seed), Course(), DetectionLimits(intended_changes=intended)
+    stable, earlier = count_at_pod(source, 60 * rate, 0, in_analysis), count_at_pod(source, lifetime, 0, unchanged)
+    baseline = find_baseline(stable, None, earlier)._replace(rate=rate)
+    while course.seconds < seconds:
+        served = count_at_pod(source, poisson(source, 2 * rate), course.seconds, change)
+        course = course.add(served, 2, baseline, limits)
+        for sign in course.find(limits, course):
+            if sign.level is Level.LASTING:
+                return course.seconds, sign.text
+    return math.inf, ""
+
+
+def at_checkout(share=1.0, **fields):
+    return lambda one: one.path == "/checkout" and one.chance < share and fields
+
+
+@pytest.mark.parametrize("seed", range(2))
+@pytest.mark.parametrize(("status", "outcome"), [(500, "failed"), (403, "were refused or redirected")])
+def test_a_rare_endpoint_that_dies_is_found(status, outcome, seed):
+    at, text = bake(at_checkout(status=status), seed=seed)
+    assert at < 150
+    assert re.search(
+        rf"requests to /checkout {outcome}, and \d\.\d% with the previous version \(status {status}\)", text
+    )
+
+
+def test_a_quiet_service_is_compared_with_the_earlier_life_of_stable():
+    assert "requests to /checkout failed" in bake(at_checkout(status=500), rate=3, lifetime=3000, seconds=600)[1]
+
+
+def test_an_endpoint_that_had_already_failed_on_stable_is_no_finding():
+    outage = at_checkout(status=500)
+    assert bake(outage, in_analysis=outage, rate=6, lifetime=3000, seconds=600)[1] == ""
+
+
+def test_a_few_good_answers_of_stable_do_not_show_that_an_endpoint_was_reliable():
+    assert bake(at_checkout(0.25, status=500), seconds=600)[1] == ""
+
+
+def test_a_scanner_is_not_taken_for_an_endpoint_that_nobody_calls():
+    def change(one):
+        return {"path": "/"} if one.path == "/checkout" else one.chance < 0.02 and {"path": "", "status": 404}
+
+    assert bake(change, lifetime=3000)[1] == ""
