@@ -61,8 +61,10 @@ def sluggish(outcome, seconds=150):
 
 
 def late_errors(outcome):
-    if not (outcome.paged_at and outcome.failures) or outcome.paged_at > outcome.disturbed_at + 30:
-        yield "a page within 30 s after the promoted version begins to fail"
+    _, seconds = LATE_FAULTS[outcome.scenario.behavior]
+    is_harmful = outcome.failures or outcome.scenario.behavior == "late-slowness"
+    if not (outcome.paged_at and is_harmful) or outcome.paged_at > outcome.disturbed_at + seconds:
+        yield f"a page within {seconds} s after the promoted version begins to fail"
 
 
 def checkout(outcome):

@@ -12,7 +12,7 @@ from tests.cluster.waiting import background, happens, until
 
 DISTURBANCE_AFTER_SECONDS = 15
 PROBE_SECONDS = 2
-PAGE_WAIT_SECONDS = 45
+LATE_PAGE_SECONDS = 15
 
 
 class Release:
@@ -83,8 +83,9 @@ class Release:
     async def fail_after_promotion(self):
         await happens(lambda: self.users.get_only(NEW, 5) and self.controller.has_promoted(), self.scenario.seconds)
         self.outcome.disturbed_at = time.time()
-        for _ in range(PAGE_WAIT_SECONDS):
-            await self.users.request(LATE_FAULTS[self.scenario.behavior], time.time())
+        path, seconds = LATE_FAULTS[self.scenario.behavior]
+        for _ in range(seconds + LATE_PAGE_SECONDS):
+            await self.users.request(path, time.time())
             if await channels.pages(self.api, self.controller.name):
                 self.outcome.paged_at = time.time()
                 break

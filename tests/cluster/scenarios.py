@@ -5,8 +5,13 @@ from dataclasses import dataclass
 CONTROLLERS = ("flagger", "argo", "none")
 FAULTS = ("errors", "crash", "unready", "deadlock", "reset", "slow", "checkout", "oom")
 HARMS = ("forbidden", "login", "cart", "tail", "sluggish", "slow-cart", "stalls")
-# The request that makes the promoted version fail.
-LATE_FAULTS = {"late-errors": "/begin-errors", "late-crashes": "/exit"}
+# The request that makes the promoted version fail, and the seconds within which a page must follow.
+LATE_FAULTS = {
+    "late-errors": ("/begin-errors", 30),
+    "late-crashes": ("/exit", 30),
+    "late-slowness": ("/begin-slowness", 150),
+    "late-checkout": ("/begin-checkout", 90),
+}
 HEALTHY = ("undisturbed", "eviction", "scale-up", "slow-start", "outage")
 HARMLESS = ("revalidation", "rate-limit", "validation", "scanner", "assets", "declared", "cold-cache", "mildly-slow")
 STABLE, NEW = "v1", "v2"

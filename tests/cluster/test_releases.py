@@ -49,6 +49,8 @@ def test_harm_without_a_server_error_is_rolled_back(outcome):
         *(Scenario("late-errors", controller) for controller in CONTROLLERS),
         # The stage driver has no bake before `pullback finish`.
         *(Scenario("late-crashes", controller) for controller in ("flagger", "argo")),
+        Scenario("late-slowness", "argo"),
+        Scenario("late-checkout", "flagger"),
     ]
 )
 def test_a_failure_after_the_promotion_pages(outcome):

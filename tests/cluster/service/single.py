@@ -30,6 +30,7 @@ HARMFUL_ANSWERS = {
     "login": (302, PAGES, 1),
     "cart": (404, ["/cart"], 1),
 }
+LATE_ANSWERS = {"errors": (500, PAGES, 0.5), "checkout": (500, ["/checkout"], 1)}
 INTENDED_ANSWERS = {
     "revalidation": (304, ["/", "/products"], 0.7),
     "rate-limit": (429, PAGES, 0.2),
@@ -60,7 +61,7 @@ class Service:
         self.leak = []
         self.cached = set()
         self.outage_ends = 0
-        self.late_errors = 0
+        self.late_fault = ""
 
     @property
     def fault(self):
@@ -77,9 +78,9 @@ class Service:
                 status = 503 if self.fault == "unready" or time.monotonic() < self.outage_ends else 200
             case "/begin-outage":
                 self.outage_ends = time.monotonic() + OUTAGE_SECONDS
-            case "/begin-errors":
+            case "/begin-errors" | "/begin-slowness" | "/begin-checkout":
                 # After a rollback, this request reaches stable.
-                self.late_errors = 0 if VERSION == "v1" else 0.5
+                self.late_fault = "" if VERSION == "v1" else path.removeprefix("/begin-")
             case "/exit":
                 os._exit(1)
             case _:
@@ -110,7 +111,7 @@ class Service:
         await asyncio.sleep(PAGES[path] * random.lognormvariate(0, 0.5) + self.added_seconds(path))
         if status := draw_status(HARMFUL_ANSWERS, self.fault, path):
             return status, False
-        if random.random() < self.late_errors:
+        if draw_status(LATE_ANSWERS, self.late_fault, path):
             return 500, False
         if random.random() < ORDINARY_ERRORS:
             return 500, True
@@ -126,6 +127,8 @@ class Service:
                 return 6
             case "tail" if self.fault and random.random() < 0.15:
                 return 6
+            case _ if self.late_fault == "slowness":
+                return DELAYS["sluggish"]
             case "slow-cart" if self.fault and path == "/cart":
                 return 1.2
             case "stalls" if self.fault:

@@ -1,12 +1,15 @@
 """Compares a whole service with what stable did before, where no stable version runs beside it. Pure."""
 
 import dataclasses
+from collections.abc import Iterator
 from typing import NamedTuple
 
 from daemon.features.detection.policy.harm import Harms, Sign, build_rules
 from daemon.features.detection.policy.harm_run import Context, Level
 from daemon.features.detection.policy.pods import PodHistory, judge_pods
 from daemon.features.detection.policy.sequential_test import Counts
+from daemon.features.detection.policy.slow_endpoints import SlowEndpoints
+from daemon.features.detection.policy.slowness import Slowness
 from daemon.model.comparison import StoredComparison
 from daemon.model.measurements import (
     NO_COUNTERS,
@@ -85,6 +88,8 @@ class Course:
 
     harms: Harms = dataclasses.field(default_factory=Harms)
     seconds: float = 0.0
+    slowness: Slowness = dataclasses.field(default_factory=Slowness)
+    slow_endpoints: SlowEndpoints = dataclasses.field(default_factory=SlowEndpoints)
 
     def add(self, served: RequestCounters, seconds: float, baseline: Baseline, limits: DetectionLimits) -> "Course":
         # A scanner adds requests, so the earlier rate limits how many good answers are expected.
@@ -98,11 +103,13 @@ class Course:
         rules = {harm: one._replace(seconds=max(one.seconds, baseline.start_seconds)) for harm, one in rules.items()}
         sizes = {name: one.counters.requests for name, one in samples.items()}
         harms = self.harms.add(served, past, rules, Context(now, 1 / _TIMES, 1.0, _CERTAIN), sizes)
-        return Course(harms, now)
+        slowness = self.slowness.add(served, past, seconds)
+        return Course(harms, now, slowness, self.slow_endpoints.add(served, past, seconds, harms))
 
     def find(self, limits: DetectionLimits, application: "Course") -> list[Sign]:
         """Clear harm is only a suspicion, because nothing shows that the release is its cause."""
-        signs = self.harms.find(self.seconds, limits, application.harms, describe=_describe)
+        harms = self.harms.find(self.seconds, limits, application.harms, describe=_describe)
+        signs = (*harms, *self._find_far_slower(limits, application))
         return [
             Sign(
                 f"{one.text}; {_DEPENDENCY}",
@@ -112,6 +119,13 @@ class Course:
             for one in signs
             if one.level >= Level.CLEAR
         ]
+
+    def _find_far_slower(self, limits: DetectionLimits, application: "Course") -> Iterator[Sign]:
+        """A version can be slow only with all of the load. It gets as long to warm up as a canary."""
+        total = {} if application.harms.is_slow_by_intent(limits) else {"requests": self.slowness}
+        for subject, slowness in (total | self.slow_endpoints.by_subject(limits)).items():
+            if slowness.has_stayed_far_slower(limits.longest_hold):
+                yield Sign(slowness.describe_spell(subject, ("now", _PREVIOUS)), Level.LASTING, is_latency=True)
 
 
 def find_dying_pods(history: PodHistory, now: float) -> list[Sign]:

@@ -40,9 +40,13 @@ class SlowEndpoints:
                 advice = f"if this is intended, name the endpoint in the annotation {INTENDED_CHANGE}"
                 yield Sign(f"{text}, after {waited} to warm up; {advice}", Level.LASTING, is_latency=True)
 
+    def by_subject(self, limits: DetectionLimits) -> dict[str, Slowness]:
+        """Those without an intended change."""
+        return {f"requests to {name}": one for name, one in self.by_name.items() if not limits.intends(name)}
+
     def _list(self, limits: DetectionLimits) -> Iterator[tuple[str, Slowness]]:
-        for name, slowness in self.by_name.items():
-            if (text := slowness.describe_spell(f"requests to {name}")) and not limits.intends(name):
+        for subject, slowness in self.by_subject(limits).items():
+            if text := slowness.describe_spell(subject):
                 yield text, slowness
 
 

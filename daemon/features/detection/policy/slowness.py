@@ -39,6 +39,7 @@ _START_PART, _LATER_PART = 0.6, 0.4
 _RECENT_BLOCKS = 10
 _FAST_SHARE = 0.25
 _SHORTEST_MEAN = 1e-6
+_VERSIONS = "on the canary", "on stable"
 
 
 def _timed(counters: RequestCounters) -> float:
@@ -66,9 +67,9 @@ class _Means(NamedTuple):
     def shows(self, slowdown: _Slowdown) -> bool:
         return self.canary >= max(slowdown.times * self.stable, self.stable + slowdown.seconds)
 
-    def describe(self, subject: str) -> str:
+    def describe(self, subject: str, versions: tuple[str, str] = _VERSIONS) -> str:
         canary, stable = round(self.canary * 1000), max(1, round(self.stable * 1000))
-        return f"{subject} take about {canary:,} ms on the canary, and {stable:,} ms on stable"
+        return f"{subject} take about {canary:,} ms {versions[0]}, and {stable:,} ms {versions[1]}"
 
 
 def _average(means: Sequence[_Means]) -> _Means:
@@ -208,7 +209,7 @@ class Slowness:
         """The suspicion. Empty if there is none."""
         return "" if self.suspected is None else self.suspected.describe("requests")
 
-    def describe_spell(self, subject: str) -> str:
+    def describe_spell(self, subject: str, versions: tuple[str, str] = _VERSIONS) -> str:
         """Empty unless the canary has been far slower in several blocks, and still is."""
         slow = [one for one in self.spell.means if one.shows(_NEARLY_EXTREME)] if self.spell else []
-        return _average(slow).describe(subject) if len(slow) >= _FEW_BLOCKS else ""
+        return _average(slow).describe(subject, versions) if len(slow) >= _FEW_BLOCKS else ""

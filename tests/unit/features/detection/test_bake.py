@@ -35,6 +35,35 @@ def at_checkout(share=1.0, **fields):
     return lambda one: one.path == "/checkout" and one.chance < share and fields
 
 
+def slow_cart(one):
+    return one.path == "/cart" and {"seconds": 2.0}
+
+
+@pytest.mark.parametrize("rate", [2, 25])
+@pytest.mark.parametrize("seconds", [0.7, 2.0])
+def test_a_version_that_stays_far_slower_is_found_after_two_minutes(seconds, rate):
+    at, text = bake(lambda _: {"seconds": seconds}, rate=rate)
+    assert 120 <= at < 135
+    assert text.startswith(f"requests take about {seconds * 1000:,.0f} ms now, and ")
+    assert text.endswith("ms with the previous version; a dependency can be the cause")
+
+
+def test_one_far_slower_endpoint_is_named_unless_it_is_declared():
+    assert "requests to /cart take about 2,000 ms now" in bake(slow_cart)[1]
+    assert bake(slow_cart, intended=("/cart",), seconds=150)[1] == ""
+
+
+@pytest.mark.parametrize(
+    "change",
+    [
+        pytest.param(lambda one: one.at < 100 and {"seconds": 2.0}, id="a cold cache"),
+        pytest.param(lambda one: {"seconds": one.seconds + 0.4}, id="less than half a second"),
+    ],
+)
+def test_harmless_slowness_is_no_finding(change):
+    assert bake(change, seconds=180)[1] == ""
+
+
 @pytest.mark.parametrize("seed", range(2))
 @pytest.mark.parametrize(("status", "outcome"), [(500, "failed"), (403, "were refused or redirected")])
 def test_a_rare_endpoint_that_dies_is_found(status, outcome, seed):
