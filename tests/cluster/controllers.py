@@ -60,6 +60,9 @@ class Controller:
     async def scale(self, pods):
         await self.api.patch(*self.workload_kind, self.workload, replicas=pods)
 
+    def weight(self):
+        return self.api.weight(self.name)
+
     def has_given_up(self):
         return self.api.has_rollback(self.name)
 
@@ -147,6 +150,30 @@ class Argo(Controller):
         return self.api.status("Rollout", self.name).get("abort") or super().has_given_up()
 
 
+class ArgoWithoutRouter(Argo):
+    """One Service selects both versions."""
+
+    def objects(self):
+        route = self.router.direct_route(self.name, self.name)
+        return [manifests.service(self.name, self.name), route, super().objects()[-1]]
+
+    def strategy(self):
+        return {"steps": super().strategy()["steps"]}
+
+    def weight(self):
+        return round(100 * len(self.ready_pods(NEW)) / self.scenario.pods)
+
+
+class BlueGreen(ArgoWithoutRouter):
+    def objects(self):
+        *others, rollout = super().objects()
+        rollout["spec"]["strategy"] = {"blueGreen": {"activeService": self.name, "autoPromotionSeconds": 10}}
+        return [*others, rollout]
+
+    def weight(self):
+        return 100 if self.has_promoted() else 0
+
+
 class StageDriver(Controller):
     workload_suffix = "-canary"
 
@@ -174,4 +201,10 @@ class StageDriver(Controller):
         return self.api.weight(self.name) == 100
 
 
-BY_NAME = {"flagger": Flagger, "argo": Argo, "none": StageDriver}
+BY_NAME = {
+    "flagger": Flagger,
+    "argo": Argo,
+    "none": StageDriver,
+    "replicas": ArgoWithoutRouter,
+    "blue-green": BlueGreen,
+}

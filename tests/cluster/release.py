@@ -46,7 +46,7 @@ class Release:
 
         A canary without requests can get them again, so the client goes on until a rollback is recorded.
         """
-        weight = self.api.weight(self.controller.name)
+        weight = self.controller.weight()
         if not self.outcome.weights or self.outcome.weights[-1][1] != weight:
             self.outcome.weights.append((time.time(), weight))
         for pod in self.api.pods(self.controller.name, NEW):

@@ -51,6 +51,7 @@ def test_harm_without_a_server_error_is_rolled_back(outcome):
         *(Scenario("late-crashes", controller) for controller in ("flagger", "argo")),
         Scenario("late-slowness", "argo"),
         Scenario("late-checkout", "flagger"),
+        Scenario("late-errors", "blue-green"),
     ]
 )
 def test_a_failure_after_the_promotion_pages(outcome):

@@ -111,6 +111,8 @@ class BakeMonitor:
             if self._gateways is not None:
                 watch.read_gateways(canary, self._gateways, baseline, limits)
             if self._pods is not None and self._is_alone(canary):
+                # The analysis of a blue-green release has no requests of users.
+                baseline = baseline or find_baseline(lifetime, None)
                 await watch.read_pods(canary, self._pods, baseline, limits, is_baking=self.is_baking(canary))
         except errors.ExternalError as error:
             self._observer.task_failed(canary.ref, "requests", error)

@@ -253,6 +253,7 @@ async def test_a_strike_is_stored_and_the_next_leader_rolls_back_at_the_second(c
 def quick_bake(monkeypatch):
     monkeypatch.setattr(baseline, "build_rules", lambda *_: {Harm.FAILED: Rule(2.0, 0.003, seconds=1.0)})
     monkeypatch.setattr(request_monitor, "_FOLLOW_SECONDS", 0.1)
+    monkeypatch.setattr(request_monitor, "_IDLE_INTERVAL_SECONDS", 0.2)
     monkeypatch.setattr(bake_monitor, "_ROUND_SECONDS", 0.2)
 
 
@@ -295,3 +296,22 @@ async def test_harm_after_the_promotion_asks_for_a_revert(cluster, setup, tmp_pa
             assert "Users are affected" in shown
             assert "pullback revert" in shown
             assert len(await setup.records()) == 1
+
+
+async def test_a_version_that_got_no_users_before_its_promotion_is_watched_too(cluster, setup, tmp_path, quick_bake):
+    canary, stable = RequestPod(0), RequestPod(450)
+    async with served(canary, stable):
+        await setup.add_canary()
+        await setup.set_weight(0)
+        await add_pods(setup, [canary], [stable])
+        async with running(cluster, tmp_path, detection={**_QUICK, "mode": "act"}):
+
+            async def knows_stable():
+                return stable.reads > 8
+
+            await eventually(knows_stable)
+            now = f"{datetime.datetime.now(datetime.UTC):%FT%TZ}"
+            await setup.set_status(phase="Succeeded", promoted="7b8cb8dc5d", weight=0, began=now)
+            stable.set_errors(0.5)
+            record = await setup.record("Failed")
+            assert "with the previous version (status 500)" in record["spec"]["reason"]
