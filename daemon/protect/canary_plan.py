@@ -6,7 +6,8 @@ from collections.abc import Sequence
 from daemon import errors
 from daemon.core.cluster.store import Store
 from daemon.features.detection.clients.pod_client import KubernetesPodClient
-from daemon.features.detection.gateway_reader import find_namesake, separate_services
+from daemon.features.detection.gateway_reader import find_namesake, is_undivided, separate_services
+from daemon.features.detection.whole_service import find_whole_service
 from daemon.kubernetes._gitops import find_field_owner
 from daemon.kubernetes.canary_client import KubernetesCanaryClient
 from daemon.model import annotations
@@ -120,7 +121,10 @@ class CanaryPlan:
         installation, canary = self.installation, self.canary
         search = earlier.for_namespace(canary.workload_namespace)
         try:
-            if separate_services(canary) is None and not canary.backends.mixed_services:
+            if is_undivided(canary):
+                routes = (*find_routes(store, canary), *find_whole_service(store, canary).routes)
+                self.gateways = await search.find(routes, installation.gateways_by_hand)
+            elif separate_services(canary) is None and not canary.backends.mixed_services:
                 search.problems.append("a gateway counts requests by Service, and both versions have the same one")
             else:
                 self.gateways = await search.find(find_routes(store, canary), installation.gateways_by_hand)

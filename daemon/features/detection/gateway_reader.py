@@ -80,7 +80,7 @@ class GatewayReader:
         """By pod: its requests to both versions together, and to ``further`` Services."""
         services = canary.services | controller_of(canary).stable_services(canary) | set(further)
         keys = _find_keys(services, routes, with_traefik=True)
-        if canary.is_by_replicas or (canary.traffic is not None and not canary.traffic.is_routed):
+        if is_undivided(canary):
             keys |= {(PLAIN_INGRESS, _name_traefik_service(*one)) for one in services}
         return {pod: _add(counters, keys) for pod, counters in self.counters_for(canary).items()}
 
@@ -272,6 +272,11 @@ def has_foreign_routes(store: Store, canary: Canary) -> bool:
     """Whether other namespaces send requests to the canary without its consent. Their route objects can make requests
     fail at the gateway, for example with a short time limit."""
     return len(store.own_routes(canary)) < len(store.routes(canary))
+
+
+def is_undivided(canary: Canary) -> bool:
+    """Whether no route divides the requests between the versions, as without a router and with blue-green."""
+    return canary.is_by_replicas or (canary.traffic is not None and not (canary.traffic.is_routed and canary.services))
 
 
 def separate_services(canary: Canary) -> tuple[frozenset[Service], frozenset[Service]] | None:

@@ -6,12 +6,13 @@ from collections.abc import Mapping
 
 from daemon import protocols
 from daemon.core.cluster.store import Store
-from daemon.features.detection.gateway_reader import GatewayReader, find_namesake, has_foreign_routes
+from daemon.features.detection.gateway_reader import GatewayReader
 from daemon.features.detection.policy import read_cost
 from daemon.features.detection.policy.baseline import Baseline, Course, find_baseline, find_dying_pods
 from daemon.features.detection.policy.harm import Sign
 from daemon.features.detection.policy.pods import PodHistory, observe_alone
 from daemon.features.detection.version_reader import VersionReader
+from daemon.features.detection.whole_service import count_whole_service
 from daemon.model.canary import Canary
 from daemon.model.measurements import DetectionLimits, RequestCounters, add_up
 
@@ -62,12 +63,7 @@ class ServiceWatch:
         self, canary: Canary, gateways: GatewayReader, baseline: Baseline | None, limits: DetectionLimits
     ) -> None:
         """Without a ``baseline``, it is what the gateways have counted before the first read."""
-        store, workload = self._store, self._store.workload(canary)
-        namespace, labels = canary.workload_namespace, workload.labels if workload else {}
-        shared = [(namespace, name) for name, one in store.services(namespace).items() if one.selects(labels)]
-        if has_foreign_routes(store, canary) or find_namesake(store, canary, *canary.services, *shared):
-            return
-        read = gateways.count_all(canary, tuple(store.own_routes(canary)), *shared)
+        read = count_whole_service(self._store, canary, gateways)
         if baseline is None and self._before_release is None:
             self._before_release = find_baseline(add_up(read.values()), None)
         if known := self._before_release or baseline:

@@ -5,10 +5,11 @@ from collections.abc import Callable
 
 from daemon import errors, protocols
 from daemon.core.cluster.store import Store
-from daemon.features.detection.gateway_reader import GatewayReader
+from daemon.features.detection.gateway_reader import GatewayReader, is_undivided
 from daemon.features.detection.policy import read_cost
 from daemon.features.detection.request_readers import PodReader
 from daemon.features.detection.version_reader import VersionReader
+from daemon.features.detection.whole_service import count_whole_service
 from daemon.features.protection.worker_survey import WorkerSurvey
 from daemon.model._protection import Link, is_expected, protect_command
 from daemon.model.canary import Canary, CanaryRef
@@ -24,6 +25,7 @@ _METRICS_FIX = "expose request metrics on the pods and send some requests; see d
 _CONNECTION_FIX = "check that the pod serves metrics there, and that network and mesh policies let Pullback connect"
 _GATEWAYS_FIX = "check detection.gateways"
 _WITHOUT_STATUS = Link(True, "the gateways count its gRPC calls, but cannot tell whether they succeed")
+_TOGETHER = Link(False, "the gateways count both versions together, so Pullback compares their counts with the past")
 _UNSEEN = "without a proxy, it cannot see closed connections or requests that reach no pod, and can miss hangs"
 
 
@@ -65,7 +67,7 @@ class RequestSignal:
         if proxy.holds:
             return Link(True, _join(proxy.text, pods.text), remedy)
         if pods.holds:
-            return Link(True, _join(pods.text, "" if has_sidecars else _UNSEEN, proxy.text))
+            return Link(True, _join(pods.text, "" if has_sidecars or proxy is _TOGETHER else _UNSEEN, proxy.text))
         is_unknown = None in (pods.holds, proxy.holds)
         return Link(None if is_unknown else False, _join(pods.text, proxy.text), pods.fix or _GATEWAYS_FIX)
 
@@ -83,6 +85,10 @@ class RequestSignal:
         sources = reader.gateways.find_sources(canary)
         if not reader.trusts_gateways:
             return Link(False, "the gateways do not count, because another namespace has a route without consent")
+        if not sources and is_undivided(canary):
+            counted = count_whole_service(self.store, canary, self.gateways)
+            if any(one.requests for one in counted.values()):
+                return _TOGETHER
         if not sources:
             return Link(False, reader.gateways.explain_absence(canary))
         if sources == {families.WAYPOINT} and any(map(_has_ingress, reader.gateways.routes)):

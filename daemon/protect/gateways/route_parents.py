@@ -62,6 +62,8 @@ def _select_labels(program: Program, namespace: str, *selectors: Mapping[str, st
 async def _follow_ingress(client: KubernetesClient, route: Route) -> Parent:
     name = text(route.spec.get("ingressClassName")) or route.annotations.get("kubernetes.io/ingress.class", "")
     controller = at(await _find_class(client, _INGRESS_CLASSES, name), "spec", "controller")
+    if "traefik" in (text(controller) or name):
+        return _select_traefik("kubernetesingress", route)
 
     def selects(pod: ProxyPod) -> bool:
         if controller:

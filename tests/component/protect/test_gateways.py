@@ -13,6 +13,7 @@ from daemon.protect import verification
 from daemon.protect.installation import Installation
 from tests.support.builders import objects as builders
 from tests.support.cluster.api import new_namespace
+from tests.support.cluster.argo_rollout_setup import ROLLOUTS
 from tests.support.cluster.canary_setup import CANARIES, DEPLOYMENTS, CanarySetup
 from tests.support.cluster.cli_runner import pullback
 from tests.support.servers.request_pods import PODS
@@ -138,3 +139,22 @@ async def test_unprotect_leaves_the_gateway_of_another_namespace_that_git_protec
                 0
             ] == 0
         assert await shop.read_gateways() == {shop.outer}
+
+
+@pytest.mark.parametrize(
+    ("strategy", "selected"),
+    [({"canary": {}}, {}), ({"blueGreen": {"activeService": "front"}}, {"rollouts-pod-template-hash": "5d8f7"})],
+    ids=["no router", "blue-green"],
+)
+async def test_the_service_of_a_rollout_without_weights_leads_to_the_gateway(shop, setup, strategy, selected):
+    spec = builders.deployment(setup.namespace, "plain")["spec"]
+    rollout = {"apiVersion": "argoproj.io/v1alpha1", "kind": "Rollout", "metadata": {"name": "plain"}}
+    await setup.create(ROLLOUTS, rollout | {"spec": spec | {"strategy": strategy}})
+    await setup.merge(ROLLOUTS, "plain/status", {"status": {"currentPodHash": "5d8f7", "stableRS": "5d8f7"}})
+    service = {"selector": spec["selector"]["matchLabels"] | selected, "ports": [{"port": 80}]}
+    await setup.create("/api/v1/namespaces/{}/services", {"metadata": {"name": "front"}, "spec": service})
+    backend = {"service": {"name": "front", "port": {"number": 80}}}
+    ingress = {"metadata": {"name": "front"}, "spec": {"ingressClassName": shop.inner, "defaultBackend": backend}}
+    await setup.create("/apis/networking.k8s.io/v1/namespaces/{}/ingresses", ingress)
+    await shop.run("protect", "plain")
+    assert await shop.read_gateways() == {shop.inner}

@@ -120,6 +120,14 @@ async def test_the_class_of_an_ingress_chooses_the_controller():
     assert found.labels == {"run": "inner"}
 
 
+@pytest.mark.parametrize(("provider", "is_found"), [("--providers.kubernetesingress", True), (CRD, False)])
+async def test_an_ingress_can_belong_to_traefik(provider, is_found):
+    chosen = document("IngressClass", "public", spec={"controller": "traefik.io/ingress-controller"})
+    proxies = pod("edge", "traefik", f"{provider} {METRICS}"), pod("edge", "own", NGINX, {"run": "other"})
+    found, _ = await search(route("Ingress", ingressClassName="public"), chosen, *proxies)
+    assert [one.labels for one in found] == [{"run": "edge"}] * is_found
+
+
 @pytest.mark.parametrize("gateways", [["edge/public", "mesh"], ["public.edge.svc.cluster.local"], []])
 async def test_a_virtual_service_or_its_root_names_the_gateway(gateways):
     root = {"gateways": ["public"], "http": [{"delegate": {"namespace": "shop", "name": "podinfo"}}]}

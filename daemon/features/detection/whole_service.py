@@ -1,0 +1,44 @@
+"""Finds how requests reach a service as a whole, and what gateways have counted for both versions together."""
+
+from typing import NamedTuple
+
+from daemon.core.cluster.store import Store
+from daemon.features.detection.gateway_reader import GatewayReader, find_namesake, has_foreign_routes
+from daemon.model.canary import Canary
+from daemon.model.measurements import RequestCounters
+from daemon.model.route import CanaryBackends, Route, Service
+from daemon.ownership import has_consent
+from daemon.rollouts.controllers import controller_of
+
+
+class WholeService(NamedTuple):
+    """``services`` select the pods of the newest revision. ``routes`` lead to them, and have the owner's consent."""
+
+    services: frozenset[Service]
+    routes: tuple[Route, ...] = ()
+    has_foreign_routes: bool = False
+
+
+def find_whole_service(store: Store, canary: Canary) -> WholeService:
+    """A Rollout without a router names no Service, and the active one of blue-green selects a revision."""
+    namespace, workload = canary.workload_namespace, store.workload(canary)
+    labels = dict(workload.labels) if workload else {}
+    if label := controller_of(canary).traits.revision_label:
+        labels[label] = canary.revision
+    services = frozenset((namespace, name) for name, one in store.services(namespace).items() if one.selects(labels))
+    if not services:
+        return WholeService(services)
+    backends = CanaryBackends(namespace, shared=services)
+    routes = store.routes_to(backends)
+    own = tuple(one for one in routes if has_consent(one, backends, store.grants))
+    return WholeService(services, own, len(own) < len(routes))
+
+
+def count_whole_service(store: Store, canary: Canary, gateways: GatewayReader) -> dict[str, RequestCounters]:
+    """By gateway pod. Empty if another namespace can add failures to these counters (invariant 11)."""
+    whole = find_whole_service(store, canary)
+    if whole.has_foreign_routes or has_foreign_routes(store, canary):
+        return {}
+    if find_namesake(store, canary, *canary.services, *whole.services):
+        return {}
+    return gateways.count_all(canary, (*store.own_routes(canary), *whole.routes), *whole.services)

@@ -1,0 +1,52 @@
+"""What gateways have counted for a service whose requests no route divides."""
+
+from types import SimpleNamespace
+
+import pytest
+
+from daemon.features.detection.gateway_reader import GatewayReader
+from daemon.features.detection.whole_service import count_whole_service
+from daemon.model.canary import Controller, ReportedTraffic
+from daemon.model.measurements import PLAIN_INGRESS, MeasuredPod, RequestCounters
+from daemon.model.route import CanaryBackends, Route, RouteRef
+from daemon.model.service import ServiceSpec
+from tests.support.builders import samples
+from tests.support.simulation.virtual_time import run_in_virtual_time
+
+BLUE_GREEN = samples.canary(
+    controller=Controller.ARGO, traffic=ReportedTraffic(100), explicit_backends=CanaryBackends("shop")
+)
+
+
+def count(revision, route_namespace):
+    """The requests that a plain Ingress of Traefik has sent to the Service of this revision."""
+
+    async def find():
+        return (MeasuredPod("gateway", ()),)
+
+    async def read(_):
+        return {(PLAIN_INGRESS, "shop-active"): RequestCounters(50), (PLAIN_INGRESS, "shop-other"): RequestCounters(7)}
+
+    selector = {"app": "podinfo", "rollouts-pod-template-hash": revision}
+    store = SimpleNamespace(
+        workload=lambda _: SimpleNamespace(labels={"app": "podinfo"}),
+        services=lambda namespace: (
+            {"active": ServiceSpec("shop", "active", selector, ())} if namespace == "shop" else {}
+        ),
+        routes_to=lambda _: [Route(RouteRef("Ingress", route_namespace, "front"), "group/v1", "1", 1, {})],
+        routes=lambda _: [],
+        own_routes=lambda _: [],
+        grants=SimpleNamespace(allow_reference=lambda *_: False),
+    )
+    gateways = GatewayReader(find, read)
+    run_in_virtual_time(gateways.refresh())
+    return sum(one.requests for one in count_whole_service(store, BLUE_GREEN, gateways).values())
+
+
+@pytest.mark.parametrize(("revision", "requests"), [(BLUE_GREEN.revision, 50), ("earlier", 0)])
+def test_the_active_service_counts_once_it_selects_the_revision(revision, requests):
+    assert count(revision, "shop") == requests
+
+
+def test_a_route_of_another_namespace_voids_the_counters():
+    assert count(BLUE_GREEN.revision, "tenant") == 0
