@@ -40,6 +40,11 @@ def stopped(outcome, seconds=30):
         yield "the fault reaches a user"
 
 
+def reset(outcome):
+    """Without a router, the gateway counts both versions together. It shows few failures only at a later step."""
+    yield from rolled_back(outcome) if outcome.scenario.controller == "replicas" else stopped(outcome)
+
+
 def unready(outcome):
     if len(outcome.of_canary) < REQUESTS_BEFORE_FAULT or not outcome.unready_at:
         yield "the pods become unready under traffic"
@@ -128,7 +133,7 @@ def undisturbed(outcome):
 
 
 BY_BEHAVIOR = {
-    **dict.fromkeys(("errors", "deadlock", "reset", "hang", "unreachable", "ejected"), stopped),
+    **dict.fromkeys(("errors", "deadlock", "hang", "unreachable", "ejected"), stopped),
     **dict.fromkeys(("eviction", "outage"), promoted),
     **dict.fromkeys(("scale-up", "stalling-start", "warm-up", "new-endpoint"), ships),
     **dict.fromkeys(("slow-start", "cold-cache"), ships_in_time),
@@ -142,6 +147,7 @@ BY_BEHAVIOR = {
     "slow-cart": partial(sluggish, seconds=200),
     **dict.fromkeys(LATE_FAULTS, late_errors),
     "throttled": partial(harms_at_most, 300),
+    "reset": reset,
     "unready": unready,
     "slow": slow,
     "mildly-slow": mildly_slow,

@@ -24,6 +24,7 @@ def test_a_fault_stops_the_release(outcome):
         Scenario("errors", "argo", runtime="node"),
         Scenario("errors", "none", runtime="no-metrics"),
         Scenario("hang", "argo"),
+        Scenario("reset", "replicas", 4),
     ]
 )
 def test_a_fault_that_only_the_proxy_counts_stops_the_release(outcome):
@@ -76,6 +77,7 @@ def test_a_harmless_difference_ships(outcome):
         *(Scenario(event, controller) for controller in CONTROLLERS for event in HEALTHY),
         Scenario("undisturbed", "argo", runtime="gunicorn"),
         Scenario("undisturbed", "none", runtime="node"),
+        Scenario("slow-start", "replicas", 2),
     ]
 )
 def test_a_healthy_release_is_promoted(outcome):

@@ -109,7 +109,8 @@ class BakeMonitor:
                 baseline = baseline._replace(start_seconds=limits.strike_duration)
         try:
             if self._gateways is not None:
-                watch.read_gateways(canary, self._gateways, baseline, limits)
+                weight = None if self._is_alone(canary) else self._snapshots.weight(canary)
+                watch.read_gateways(canary, self._gateways, baseline, limits, (weight or 100) / 100)
             if self._pods is not None and self._is_alone(canary):
                 # The analysis of a blue-green release has no requests of users.
                 baseline = baseline or find_baseline(lifetime, None)

@@ -27,13 +27,15 @@ class _Source:
         self._last: dict[str, RequestCounters] = {}
         self._read_at = 0.0
 
-    def add(self, read: Mapping[str, RequestCounters], baseline: Baseline, limits: DetectionLimits) -> None:
+    def add(
+        self, read: Mapping[str, RequestCounters], baseline: Baseline, limits: DetectionLimits, share: float = 1.0
+    ) -> None:
         if not read:
             return
         now = asyncio.get_running_loop().time()
         new = [one.since(last) for pod, one in read.items() if (last := self._last.get(pod)) and not one.is_below(last)]
         if new:
-            self.course = self.course.add(add_up(new), now - self._read_at, baseline, limits)
+            self.course = self.course.add(add_up(new), now - self._read_at, baseline, limits, share)
         self._last, self._read_at = self._last | dict(read), now
 
 
@@ -60,14 +62,20 @@ class ServiceWatch:
         return [one for one in signs if not (one.is_latency and self.is_fix)] + self._by_states
 
     def read_gateways(
-        self, canary: Canary, gateways: GatewayReader, baseline: Baseline | None, limits: DetectionLimits
+        self,
+        canary: Canary,
+        gateways: GatewayReader,
+        baseline: Baseline | None,
+        limits: DetectionLimits,
+        share: float = 1.0,
     ) -> None:
-        """Without a ``baseline``, it is what the gateways have counted before the first read."""
+        """Without a ``baseline``, it is what the gateways have counted before the first read. ``share`` is that of the
+        new version."""
         read = count_whole_service(self._store, canary, gateways)
         if baseline is None and self._before_release is None:
             self._before_release = find_baseline(add_up(read.values()), None)
         if known := self._before_release or baseline:
-            self._gateways.add(read, known, limits)
+            self._gateways.add(read, known, limits, share)
 
     async def read_pods(
         self,

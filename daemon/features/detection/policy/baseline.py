@@ -10,6 +10,7 @@ from daemon.features.detection.policy.pods import PodHistory, judge_pods
 from daemon.features.detection.policy.sequential_test import Counts
 from daemon.features.detection.policy.slow_endpoints import SlowEndpoints
 from daemon.features.detection.policy.slowness import Slowness
+from daemon.features.detection.policy.unanswered import NO_ANSWER, with_only_closed
 from daemon.model.comparison import StoredComparison
 from daemon.model.measurements import (
     NO_COUNTERS,
@@ -91,7 +92,10 @@ class Course:
     slowness: Slowness = dataclasses.field(default_factory=Slowness)
     slow_endpoints: SlowEndpoints = dataclasses.field(default_factory=SlowEndpoints)
 
-    def add(self, served: RequestCounters, seconds: float, baseline: Baseline, limits: DetectionLimits) -> "Course":
+    def add(
+        self, served: RequestCounters, seconds: float, baseline: Baseline, limits: DetectionLimits, share: float = 1.0
+    ) -> "Course":
+        """``share``: the part of these requests that the new version has got."""
         # A scanner adds requests, so the earlier rate limits how many good answers are expected.
         expected = min(served.requests, baseline.rate * seconds or served.requests)
         # Nobody may be calling the other endpoints now.
@@ -101,6 +105,10 @@ class Course:
         past = _scale(baseline.stable, _TIMES * expected / baseline.stable.requests, endpoints)
         now, rules = self.seconds + seconds, build_rules(limits, _REPLACEMENT_SECONDS)
         rules = {harm: one._replace(seconds=max(one.seconds, baseline.start_seconds)) for harm, one in rules.items()}
+        if share < 1 and self.harms.total.name_status(Harm.FAILED) in NO_ANSWER:
+            # Both versions run, so the counters of their pods compare the other failures.
+            served, past = with_only_closed(served), with_only_closed(past)
+            rules[Harm.FAILED] = rules[Harm.FAILED]._replace(share=share)
         sizes = {name: one.counters.requests for name, one in samples.items()}
         harms = self.harms.add(served, past, rules, Context(now, 1 / _TIMES, 1.0, _CERTAIN), sizes)
         slowness = self.slowness.add(served, past, seconds)

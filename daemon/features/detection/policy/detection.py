@@ -21,7 +21,7 @@ from daemon.features.detection.policy.sequential_test import NO_REQUESTS, Counts
 from daemon.features.detection.policy.silence import Silence
 from daemon.features.detection.policy.slow_endpoints import SlowEndpoints
 from daemon.features.detection.policy.slowness import Slowness
-from daemon.features.detection.policy.unanswered import NO_ANSWER, Unanswered, count_closed, count_hung
+from daemon.features.detection.policy.unanswered import NO_ANSWER, Unanswered, count_hung, with_only_closed
 from daemon.model.measurements import (
     NO_COUNTERS,
     DetectionLimits,
@@ -361,7 +361,7 @@ def _add_gateway(
     are_closed = not has_retries and before.gateway_harms.total.name_status(Harm.FAILED) in NO_ANSWER
     if are_closed and not has_stable_trouble(before):
         # The ordinary errors of an application excuse no closed connection. The counters of the pods compare those.
-        sums = _with_only_closed(gateway.canary), _with_only_closed(gateway.stable)
+        sums = with_only_closed(gateway.canary), with_only_closed(gateway.stable)
     return dataclasses.replace(
         before,
         gateway_failures=test.add(_failures(canary), _failures(stable), seconds, allowance, threshold),
@@ -373,10 +373,6 @@ def _add_gateway(
         gateway_read_at=before.seconds,
         unanswered=Unanswered() if before.lost_pods.is_loss_recent else unanswered,
     )
-
-
-def _with_only_closed(counters: RequestCounters) -> RequestCounters:
-    return dataclasses.replace(counters, failed=count_closed(counters))
 
 
 def _are_connections_lost(at_pods: Load, at_gateway: Load) -> bool:

@@ -47,13 +47,14 @@ class Level(enum.IntEnum):
 
 class Rule(NamedTuple):
     """The canary may harm ``times`` stable's fraction of the requests plus ``tolerance``, and always the fraction
-    ``least``. Harm is lasting after ``seconds``."""
+    ``least``. Harm is lasting after ``seconds``. ``share``: the canary serves only this part of the requests."""
 
     times: float
     tolerance: float
     seconds: float
     least: float = 0.0
     has_retries: bool = False
+    share: float = 1.0
 
 
 def rate(tally: Tally) -> float:
@@ -97,7 +98,7 @@ class Run:
         usual_gap = (self.canary[0] - self.answers) / self.canary[1]
         patience = 1 if rule.has_retries else 2  # separate clusters of retries must not join
         is_over = self.answers >= patience * max(_MIN_REFUTING, _REFUTING_GAPS * usual_gap)
-        return is_over or rate(self.canary) < max(rule.least, rate(self.stable)) + _MIN_EXCESS
+        return is_over or rate(self.canary) < max(rule.least, rate(self.stable)) + _MIN_EXCESS * rule.share
 
 
 class Context(NamedTuple):

@@ -29,6 +29,10 @@ def count_closed(counters: RequestCounters) -> float:
     return sum(count for status, count in counters.statuses if status.name in NO_ANSWER)
 
 
+def with_only_closed(counters: RequestCounters) -> RequestCounters:
+    return dataclasses.replace(counters, failed=count_closed(counters))
+
+
 def count_hung(counters: RequestCounters, usual_seconds: float) -> float:
     """The requests whose clients gave up after they had waited for seconds."""
     return counters.abandoned and min(counters.abandoned, count_slow_answers(counters, usual_seconds, at_most=False)[1])

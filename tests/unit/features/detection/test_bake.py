@@ -17,14 +17,14 @@ def unchanged(_):
     return None
 
 
-def bake(change, *, seed=1, rate=25, in_analysis=unchanged, lifetime=0, intended=(), seconds=300):
+def bake(change, *, seed=1, rate=25, in_analysis=unchanged, lifetime=0, intended=(), seconds=300, share=1.0):
     """The time and the text of the finding. Stable has served one minute of the analysis, and ``lifetime`` requests."""
     source, course, limits = random.Random(seed), Course(), DetectionLimits(intended_changes=intended)
     stable, earlier = count_at_pod(source, 60 * rate, 0, in_analysis), count_at_pod(source, lifetime, 0, unchanged)
     baseline = find_baseline(stable, None, earlier)._replace(rate=rate)
     while course.seconds < seconds:
         served = count_at_pod(source, poisson(source, 2 * rate), course.seconds, change)
-        course = course.add(served, 2, baseline, limits)
+        course = course.add(served, 2, baseline, limits, share)
         for sign in course.find(limits, course):
             if sign.level is Level.LASTING:
                 return course.seconds, sign.text
@@ -92,3 +92,16 @@ def test_a_scanner_is_not_taken_for_an_endpoint_that_nobody_calls():
         return {"path": "/"} if one.path == "/checkout" else one.chance < 0.02 and {"path": "", "status": 404}
 
     assert bake(change, lifetime=3000)[1] == ""
+
+
+@pytest.mark.parametrize("seed", range(2))
+@pytest.mark.parametrize(
+    ("status", "share", "is_found"),
+    [
+        pytest.param(502, 0.2, True, id="a fifth of the pods closes connections"),
+        pytest.param(500, 0.2, False, id="errors that the pods compare"),
+    ],
+)
+def test_without_a_router_the_excess_counts_for_the_share_of_the_canary(status, share, is_found, seed):
+    at, _ = bake(lambda one: one.chance < 0.02 and {"status": status}, share=share, seed=seed, seconds=240)
+    assert (at < math.inf) is is_found
