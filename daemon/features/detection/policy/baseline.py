@@ -4,7 +4,7 @@ import dataclasses
 from collections.abc import Iterator
 from typing import NamedTuple
 
-from daemon.features.detection.policy.harm import Harms, Sign, build_rules
+from daemon.features.detection.policy.harm import FAILS_FAR_MORE, Harms, Sign, build_rules
 from daemon.features.detection.policy.harm_run import Context, Level
 from daemon.features.detection.policy.pods import PodHistory, judge_pods
 from daemon.features.detection.policy.sequential_test import Counts
@@ -118,6 +118,7 @@ class Course:
         """Clear harm is only a suspicion, because nothing shows that the release is its cause."""
         harms = self.harms.find(self.seconds, limits, application.harms, describe=_describe)
         signs = (*harms, *self._find_far_slower(limits, application))
+        is_fix = self.harms.repaired_share >= FAILS_FAR_MORE
         return [
             Sign(
                 f"{one.text}; {_DEPENDENCY}",
@@ -125,7 +126,7 @@ class Course:
                 one.is_latency,
             )
             for one in signs
-            if one.level >= Level.CLEAR
+            if one.level >= Level.CLEAR and not (one.is_latency and is_fix)
         ]
 
     def _find_far_slower(self, limits: DetectionLimits, application: "Course") -> Iterator[Sign]:

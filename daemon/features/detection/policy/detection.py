@@ -11,7 +11,14 @@ from collections.abc import Iterator, Sequence
 from daemon.compat import _old_calls, names
 from daemon.features.detection.policy import outcome_test, persistence, recent_load, sequential_test
 from daemon.features.detection.policy.availability import Backlog, Completions
-from daemon.features.detection.policy.harm import Harms, Sign, build_rules, count_refused, describe_counts
+from daemon.features.detection.policy.harm import (
+    FAILS_FAR_MORE,
+    Harms,
+    Sign,
+    build_rules,
+    count_refused,
+    describe_counts,
+)
 from daemon.features.detection.policy.harm_run import Context, Level, rate
 from daemon.features.detection.policy.lost_pods import LostPods
 from daemon.features.detection.policy.outcome_test import OutcomeTest
@@ -41,8 +48,6 @@ _BURST_SECONDS, _LONG_BURST_SECONDS = 5.0, 10.0
 """How long a healthy pod can fail; be lost."""
 _EVICTION_SECONDS = 15.0
 """How long a gateway can count errors for a pod that has gone, including the time for which clients wait."""
-_FAILS_FAR_MORE = 0.25
-"""Errors are fast. If stable has this many more, they explain a difference in the durations."""
 _WARM_UP_RATE, _MAX_STRETCH = 10.0, 10.0
 """Requests fill caches, time does not. Below so many requests per second, a warm-up takes longer, up to so many times
 as long."""
@@ -387,7 +392,7 @@ def find_signs(comparison: Comparison, limits: DetectionLimits) -> list[Sign]:
     signs = [*_find_errors(comparison, limits), *_find_hangs(comparison, limits), *_find_slowness(comparison, limits)]
     for harms in (comparison.harms, comparison.gateway_harms):
         signs += harms.find(comparison.seconds, limits, comparison.harms)
-    if comparison.counted[1].error_share - comparison.counted[0].error_share >= _FAILS_FAR_MORE:
+    if comparison.counted[1].error_share - comparison.counted[0].error_share >= FAILS_FAR_MORE:
         signs = [one for one in signs if not one.is_latency]
     return sorted(signs, key=lambda one: -one.level)
 
@@ -423,7 +428,7 @@ def has_stable_trouble(comparison: Comparison) -> bool:
     watches = comparison.harms.total.watches
     peak = max((watches[one].peak.rate for one in (Harm.FAILED, Harm.SLOW) if one in watches), default=0.0)
     stable = comparison.loads[1]
-    return peak > _TROUBLE or stable.failed > _TROUBLE * stable.requests or stable.error_share > _FAILS_FAR_MORE
+    return peak > _TROUBLE or stable.failed > _TROUBLE * stable.requests or stable.error_share > FAILS_FAR_MORE
 
 
 def needs_more_requests(comparison: Comparison, limits: DetectionLimits) -> bool:

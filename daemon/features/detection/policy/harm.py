@@ -23,6 +23,8 @@ from daemon.model.measurements import (
 _FAILED_SECONDS, _REFUSED_SECONDS, _ABANDONED_SECONDS, _SLOW_PART = 10.5, 7.0, 6.0, 0.6
 """How long a healthy canary can fail; refuse; hang; be slow, as a part of ``latency_warm_up``."""
 _TOLERANCE, _SLOW_TOLERANCE, _MOST = 0.02, 0.01, 0.5
+FAILS_FAR_MORE = 0.25
+"""Errors are fast. If stable has this many more, they explain a difference in the durations."""
 _NEARLY_ALL = 0.95
 """Clients can cause many 429 by themselves. A canary that gives no other answer serves nobody."""
 _CAN_BE_INTENDED = frozenset({Harm.REFUSED, Harm.THROTTLED, Harm.SLOW})
@@ -254,7 +256,12 @@ class Harms:
         requests away, they can be its own endpoints under new names."""
         added = {name for name, one in self.endpoints.items() if not one.works_on_stable}
         share = rate((self.total.canary.requests, sum(self.endpoints[name].canary.requests for name in added)))
-        return added if _error_share(self.total.stable) - _error_share(self.total.canary) > _MOST * share else set()
+        return added if self.repaired_share > _MOST * share else set()
+
+    @property
+    def repaired_share(self) -> float:
+        """How many more of its requests stable fails or refuses."""
+        return _error_share(self.total.stable) - _error_share(self.total.canary)
 
     def describe_endpoint(self, harm: Harm, counts: Counts) -> str:
         """A note on the endpoint that has most of this harm, but not most of the requests. Empty if none has."""

@@ -64,6 +64,14 @@ def test_harmless_slowness_is_no_finding(change):
     assert bake(change, seconds=180)[1] == ""
 
 
+@pytest.mark.parametrize("seconds", [0.8, 3.0])
+def test_a_fix_is_not_slower_than_a_version_that_failed_fast(seconds):
+    def broken(_):
+        return {"path": "", "status": 500}
+
+    assert bake(lambda _: {"path": "", "seconds": seconds}, in_analysis=broken, seconds=150)[1] == ""
+
+
 @pytest.mark.parametrize("seed", range(2))
 @pytest.mark.parametrize(("status", "outcome"), [(500, "failed"), (403, "were refused or redirected")])
 def test_a_rare_endpoint_that_dies_is_found(status, outcome, seed):
