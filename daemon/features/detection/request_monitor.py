@@ -315,7 +315,7 @@ class RequestMonitor:
                 if not self.acts_on(canary):
                     continue
                 if (measured := self._measured.get(canary.ref)) is not None and measured.release == canary.release:
-                    pods = measured.reader.versions[1].answers.values()
+                    pods = measured.reader.versions[1].history
                     self.bake.follow(canary, measured.totals[1], is_fix=measured.is_fix, stable_pods=pods)
                 else:
                     self.bake.follow(canary)

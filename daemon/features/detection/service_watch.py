@@ -46,7 +46,7 @@ class ServiceWatch:
         self.release, self._store = release, store
         self.stable: RequestCounters | None = None
         self.stable_pods: tuple[RequestCounters, ...] = ()
-        """The counters of some of its pods, since their start."""
+        """The ``history`` of some of its pods."""
         self.is_fix = False
         self.seen_at = self.read_at = self._listed_at = -math.inf
         self._reader = VersionReader(metrics)

@@ -55,6 +55,11 @@ class VersionReader:
         return {name: one.counter.last for name, one in self.reads.items() if one.counter.last and one.error is None}
 
     @property
+    def history(self) -> list[RequestCounters]:
+        """The requests of users to each pod since its start, or since the first read if it counts probes too."""
+        return [one for one in self.answers.values() if not one.includes_probes] or [*self.counters.values()]
+
+    @property
     def split_counter(self) -> str:
         """The counter that each worker of some pod keeps for itself. Empty if none was seen."""
         counters = (one.counter for one in self.reads.values())

@@ -7,6 +7,7 @@ import pytest
 
 from daemon.features.detection.clients.request_counters import read_counters
 from daemon.features.detection.pod_counter import PodCounter
+from daemon.features.detection.version_reader import VersionReader
 from daemon.model.measurements import MeasuredPod, RequestCounters
 from tests.support.simulation.network import in_virtual_time
 
@@ -68,3 +69,15 @@ async def test_a_second_worker_is_found_although_the_first_accepts_connections_t
     await counter.read(pod, 0)
     await counter.look_for_workers(pod)
     assert counter.has_workers
+
+
+@pytest.mark.parametrize(("labels", "requests"), [('code="200",path="/cart"', 900), ('code="200"', 0)])
+async def test_earlier_requests_are_those_of_users_only_if_a_label_tells_probes_apart(labels, requests):
+    class Idle:
+        async def read(self, _):
+            return read_counters(f"http_requests_total{{{labels}}} 900")
+
+    reader = VersionReader(Idle())
+    reader.set_pods((MeasuredPod("web", ()),))
+    reader.counters = await reader.read(1, 1.0)
+    assert [one.requests for one in reader.history] == [requests]
