@@ -298,20 +298,32 @@ async def test_harm_after_the_promotion_asks_for_a_revert(cluster, setup, tmp_pa
             assert len(await setup.records()) == 1
 
 
-async def test_a_version_that_got_no_users_before_its_promotion_is_watched_too(cluster, setup, tmp_path, quick_bake):
-    canary, stable = RequestPod(0), RequestPod(450)
+async def test_a_version_that_got_no_users_before_its_promotion_is_watched_too(
+    cluster, setup, tmp_path, quick_bake, monkeypatch
+):
+    canary, stable, known = RequestPod(0), RequestPod(450), []
+    follow = bake_monitor.BakeMonitor.follow
+
+    def note_and_follow(monitor, *arguments, stable_pods=(), **options):
+        known.append(sum(one.requests for one in stable_pods))
+        follow(monitor, *arguments, stable_pods=stable_pods, **options)
+
+    async def knows_stable():
+        return max(known, default=0) > 100
+
+    async def has_ended_analysis():
+        return not known[-1]
+
+    monkeypatch.setattr(bake_monitor.BakeMonitor, "follow", note_and_follow)
     async with served(canary, stable):
         await setup.add_canary()
         await setup.set_weight(0)
         await add_pods(setup, [canary], [stable])
         async with running(cluster, tmp_path, detection={**_QUICK, "mode": "act"}):
-
-            async def knows_stable():
-                return stable.reads > 8
-
             await eventually(knows_stable)
             now = f"{datetime.datetime.now(datetime.UTC):%FT%TZ}"
             await setup.set_status(phase="Succeeded", promoted="7b8cb8dc5d", weight=0, began=now)
+            await eventually(has_ended_analysis)
             stable.set_errors(0.5)
             record = await setup.record("Failed")
             assert "with the previous version (status 500)" in record["spec"]["reason"]
