@@ -12,6 +12,7 @@ from daemon.features.detection.subset_counters import CANARY, NO_POD, STABLE, Su
 from daemon.model.canary import Canary
 from daemon.model.measurements import PLAIN_INGRESS, GatewayInterval, MeasuredPod, RequestCounters, add_up
 from daemon.model.route import Route, Rule, Service
+from daemon.parsing.lenient import at
 from daemon.rollouts.controllers import controller_of
 
 _MAX_PODS = 25
@@ -201,7 +202,7 @@ class GatewayIntervals:
         if self.coverage.has_stable_rule:
             old = as_bypassed(old)
         since = now if self._serving_since is None else self._serving_since
-        is_traefik = bool(self.routes) and all(one.ref.kind in _TRAEFIK_KINDS for one in self.routes)
+        is_traefik = bool(self.routes) and all(map(_takes_turns, self.routes))
         return GatewayInterval(new, old, now - since, has_lost_pod, is_traefik and not self.coverage.has_stable_rule)
 
     def begin(self) -> None:
@@ -227,6 +228,11 @@ class GatewayIntervals:
         if services is None:
             return [set(), set(), set()]
         return [*(_find_keys(one, self.routes, with_traefik=not self.namesake) for one in services), set()]
+
+
+def _takes_turns(route: Route) -> bool:
+    """Whether Traefik divides the requests exactly by the weights. With a cookie, earlier clients stay on stable."""
+    return route.ref.kind in _TRAEFIK_KINDS and at(route.spec, "weighted", "sticky") is None
 
 
 def _add(counters: _ByService, keys: Iterable[Service]) -> RequestCounters:

@@ -72,11 +72,16 @@ def _list_pods_always(monkeypatch: pytest.MonkeyPatch) -> None:
 
 
 @pytest.mark.parametrize(
-    ("kind", "has_stable_rule", "applies"),
-    [("TraefikService", False, True), ("TraefikService", True, False), ("HTTPRoute", False, False)],
+    ("kind", "spec", "has_stable_rule", "applies"),
+    [
+        ("TraefikService", {}, False, True),
+        ("TraefikService", {}, True, False),
+        ("TraefikService", {"weighted": {"sticky": {"cookie": {}}}}, False, False),
+        ("HTTPRoute", {}, False, False),
+    ],
 )
-async def test_only_traefik_certainly_applies_the_weight_itself(kind, has_stable_rule, applies):
-    cluster, document = _Cluster("gateway-0"), {"metadata": {"namespace": "shop", "name": "podinfo"}, "spec": {}}
+async def test_only_traefik_certainly_applies_the_weight_itself(kind, spec, has_stable_rule, applies):
+    cluster, document = _Cluster("gateway-0"), {"metadata": {"namespace": "shop", "name": "podinfo"}, "spec": spec}
     cluster.reader.gateways.routes = [routes.parse(kind, document, "cluster.local")]
     cluster.reader.gateways.coverage = Coverage(has_stable_rule=has_stable_rule)
     await cluster.measure()
