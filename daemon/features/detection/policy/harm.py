@@ -164,8 +164,8 @@ class Harms:
 
     def restart(self, unanswered: Iterable[str] = ()) -> "Harms":
         """Keeps how often stable has failed, so that the first failures of the canary meet a known rate."""
-        stable = self.total.stable
-        total = _Scope(watches={Harm.FAILED: Watch(stable=(stable.requests, stable.failed))})
+        stable, before = self.total.stable, self.total.watches.get(Harm.FAILED, Watch())
+        total = _Scope(watches={Harm.FAILED: Watch(stable=(stable.requests, stable.failed), refuting=before.refuting)})
         harmful = {name for name, one in self.endpoints.items() if one.has_repeated_harm}
         return Harms(total, untested=self.untested.union(harmful, unanswered))
 

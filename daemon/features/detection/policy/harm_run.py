@@ -94,10 +94,14 @@ class Run:
         """Whether the harm has kept coming for longer than a healthy canary can show it."""
         return self.seconds >= rule.seconds and self.bursts > min(_MIN_HARMED, rule.seconds // ATTEMPT_SECONDS)
 
-    def is_refuted(self, rule: Rule) -> bool:
+    def count_refuting(self, rule: Rule) -> float:
+        """How many good answers in a row end the run."""
         usual_gap = (self.canary[0] - self.answers) / self.canary[1]
         patience = 1 if rule.has_retries else 2  # separate clusters of retries must not join
-        is_over = self.answers >= patience * max(_MIN_REFUTING, _REFUTING_GAPS * usual_gap)
+        return patience * max(_MIN_REFUTING, _REFUTING_GAPS * usual_gap)
+
+    def is_refuted(self, rule: Rule) -> bool:
+        is_over = self.answers >= self.count_refuting(rule)
         return is_over or rate(self.canary) < max(rule.least, rate(self.stable)) + _MIN_EXCESS * rule.share
 
 
@@ -126,20 +130,25 @@ class Watch:
     peak: Peak = dataclasses.field(default_factory=Peak)
     run: Run | None = None
     level: Level | None = None
+    refuting: float = 0.0
+    """After a strike for harm that no retries explain: until so many good answers, new harm is the same one."""
 
     def add(self, canary: Tally, stable: Tally, rule: Rule, context: Context) -> "Watch":
         now, run = context.now, self.run
         if run is not None or canary[1]:
-            run = (run or Run(now, self.canary[0])).add(canary, stable, now)
+            earlier = self.canary[0] if self.canary[0] > self.refuting else 0.0
+            run = (run or Run(now, earlier)).add(canary, stable, now)
         peak = self.peak.add(stable, now - self.at)
-        added = Watch(total((self.canary, canary)), total((self.stable, stable)), now, peak)
+        added = Watch(total((self.canary, canary)), total((self.stable, stable)), now, peak, refuting=self.refuting)
         if run is None or run.is_refuted(rule):
             return added
         level = added.weigh(run, rule, context)
         if level is not None and not canary[1]:
             # Later good answers of stable can be the end of a shared outage.
             level = min(level, self.level or Level.SUSPECTED)
-        return dataclasses.replace(added, run=run, level=level)
+        is_struck = level is not None and level >= Level.CLEAR and not rule.has_retries
+        refuting = run.count_refuting(rule) if is_struck else self.refuting
+        return dataclasses.replace(added, run=run, level=level, refuting=refuting)
 
     def is_current(self, now: float) -> bool:
         return self.run is not None and now - self.run.harmed_at <= _HOLD_SECONDS_PER_ATTEMPT * self.run.bursts

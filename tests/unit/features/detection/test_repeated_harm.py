@@ -66,3 +66,15 @@ def test_an_extremely_slow_canary_gets_its_time_to_warm_up_only_once(seconds):
     result = release(lambda _: {"seconds": seconds}, can_cut=True, after=0)
     assert "does not improve" in result.finding
     assert result.seconds_to_finding - DetectionLimits().strike_duration < 60
+
+
+@pytest.mark.parametrize("seed", [3, 14, 16])
+def test_closed_connections_that_return_at_their_rate_need_no_second_strike(seed):
+    """With these seeds, the harm begins only after the first requests."""
+
+    def fault(one):
+        return one.chance < 0.08 and {"status": 502}
+
+    result = release(fault, seed, can_cut=True, route_seconds=2)
+    assert result.finding
+    assert result.strikes == 1
