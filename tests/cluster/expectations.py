@@ -138,7 +138,7 @@ BY_BEHAVIOR = {
     **dict.fromkeys(("scale-up", "stalling-start", "warm-up", "new-endpoint"), ships),
     **dict.fromkeys(("slow-start", "cold-cache"), ships_in_time),
     **dict.fromkeys(("revalidation", "rate-limit", "validation", "scanner", "assets", "declared"), ships),
-    **dict.fromkeys(("forbidden", "login"), partial(harms_at_most, 100)),
+    **dict.fromkeys(("forbidden", "login", "broken-off"), partial(harms_at_most, 100)),
     "cart": partial(harms_at_most, 30),
     "tail": partial(harms_at_most, 50),
     "stalls": partial(harms_at_most, 200),

@@ -4,7 +4,7 @@ from dataclasses import dataclass
 
 CONTROLLERS = ("flagger", "argo", "none")
 FAULTS = ("errors", "crash", "unready", "deadlock", "reset", "slow", "checkout", "oom")
-HARMS = ("forbidden", "login", "cart", "tail", "sluggish", "slow-cart", "stalls")
+HARMS = ("forbidden", "login", "cart", "tail", "sluggish", "slow-cart", "stalls", "broken-off")
 # The request that makes the promoted version fail, and the seconds within which a page must follow.
 LATE_FAULTS = {
     "late-errors": ("/begin-errors", 30),

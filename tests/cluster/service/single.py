@@ -88,6 +88,8 @@ class Service:
                 status, is_expected = await self.serve(path)
                 DURATION.labels(path).observe(time.monotonic() - began)
                 TOTAL.labels("GET", path, status).inc()
+                if self.fault == "broken-off" and random.random() < 0.3:
+                    return status, headers(is_expected) | {"content-length": 100}, b"the first part"
         return status, headers(is_expected), b""
 
     async def serve(self, path):
@@ -145,11 +147,13 @@ async def listen(answer):
             while await reader.readexactly(4) == b"GET ":
                 head = await reader.readuntil(b"\r\n\r\n")
                 status, fields, body = await answer(head.split()[0].decode().partition("?")[0])
-                fields |= {"content-length": len(body), "content-type": "text/plain; version=0.0.4"}
+                fields = {"content-length": len(body), "content-type": "text/plain; version=0.0.4"} | fields
                 if status == 302:
                     fields["location"] = "/login"
                 lines = "".join(f"{name}: {value}\r\n" for name, value in fields.items())
                 writer.write(f"HTTP/1.1 {status} -\r\n{lines}\r\n".encode() + body)
+                if len(body) < fields["content-length"]:
+                    break
 
     # A sidecar of Istio reads the metrics at the loopback address.
     server = await asyncio.start_server(connected, [os.environ["POD_IP"], "127.0.0.1"], 8080)

@@ -117,6 +117,7 @@ class SmallService:
     """``fault`` and ``event`` return the changed fields of a request. A fault reaches each canary pod ``after`` so many
     requests, an event all pods. ``ready`` gives the number of ready canary pods at a time. ``read_every``: seconds
     between two reads of the pods. ``usual`` draws the duration and status of a request. Nothing counts status 0.
+    With ``takes_turns``, the gateway divides the requests exactly, as Traefik does.
     ``control`` is for the ``Controller``."""
 
     def __init__(
@@ -133,6 +134,7 @@ class SmallService:
         rate=25,
         usual=_flawless,
         can_cut=False,
+        takes_turns=False,
         **control,
     ):
         self._controller = Controller(_WEIGHTS, _STEP_SECONDS, can_cut=can_cut, **control)
@@ -141,7 +143,7 @@ class SmallService:
         self._ready, self._after, self._timeout = ready or (lambda _: pods), after, timeout
         self._read_every, self._read_at, self._next_at = read_every, 0.0, 0.0
         self._served, self._blocked, self._at_gateway, self._at_pods = {}, set(), [], []
-        self._result = Result()
+        self._result, self._takes_turns, self._turn = Result(), takes_turns, 0
 
     def release(self):
         controller, result, now = self._controller, self._result, 0.0
@@ -163,7 +165,8 @@ class SmallService:
 
     def _send(self, at, weight):
         source = self._source
-        is_canary = source.random() < weight / 100
+        turns, self._turn = divmod(self._turn + weight, 100)
+        is_canary = bool(turns) if self._takes_turns else source.random() < weight / 100
         pod = f"canary-{source.randrange(max(1, self._ready(at)))}" if is_canary else source.choice(_STABLE)
         path = source.choices(list(_PATHS), _PATHS.values())[0]
         request = Request(at, pod, path, source.random(), *self._usual(source))

@@ -29,6 +29,7 @@ from daemon.features.detection.policy.silence import Silence
 from daemon.features.detection.policy.slow_endpoints import SlowEndpoints
 from daemon.features.detection.policy.slowness import Slowness
 from daemon.features.detection.policy.unanswered import NO_ANSWER, Unanswered, count_hung, with_only_closed
+from daemon.features.detection.policy.uncounted import Uncounted
 from daemon.model.measurements import (
     NO_COUNTERS,
     DetectionLimits,
@@ -116,6 +117,7 @@ class Comparison:
     """Users waited in vain, or for seconds, for the requests that the canary still had at its strike."""
     unanswered: Unanswered = dataclasses.field(default_factory=Unanswered)
     slow_endpoints: SlowEndpoints = dataclasses.field(default_factory=SlowEndpoints)
+    uncounted: Uncounted = dataclasses.field(default_factory=Uncounted)
 
     def restart(self, *, is_after_strike: bool) -> "Comparison":
         """For a canary that gets its traffic, or loses it."""
@@ -125,6 +127,7 @@ class Comparison:
             silence=self.silence.restart(),
             slowness=self.slowness.restart(),
             gateway_slowness=self.gateway_slowness.restart(),
+            uncounted=self.uncounted.restart(),
             is_after_strike=is_after_strike,
             has_hung=is_after_strike and bool(describe_waits(self, DetectionLimits())),
         )
@@ -163,7 +166,9 @@ def add_interval(
     their counters cover.
     """
     of_pods, now = (_total(canary), _total(stable)), before.seconds + seconds
-    added = dataclasses.replace(before, seconds=now, is_by_gateway=_is_by_gateway(before, of_pods[0], gateway, split))
+    uncounted, gateway = _add_uncounted(before, of_pods[0], gateway, seconds, split if limits.min_share else None)
+    is_by_gateway = _is_by_gateway(before, of_pods[0], gateway, split)
+    added = dataclasses.replace(before, seconds=now, is_by_gateway=is_by_gateway, uncounted=uncounted)
     if canary or stable or (gateway and now - before.pods_read_at > _UNREAD_SECONDS):
         covered = (pod_seconds or seconds) if canary or stable else now - before.pods_read_at
         added = _add_pods(added, canary, stable, of_pods, covered, limits, split=split)
@@ -186,6 +191,23 @@ def add_interval(
         else added.loads,
         interval=before.interval * kept + seconds * (1 - kept),
     )
+
+
+def _add_uncounted(
+    before: Comparison,
+    served: RequestCounters,
+    gateway: GatewayInterval | None,
+    seconds: float,
+    split: TrafficSplit | None,
+) -> tuple[Uncounted, GatewayInterval | None]:
+    ratio = _find_ratio(split)
+    # Traefik counts nothing for a Service without pods.
+    if gateway is None or not gateway.applies_weight or ratio == math.inf or before.lost_pods.is_loss_recent:
+        return before.uncounted.restart(), gateway
+    stable = before.gateway_harms.total.stable
+    usual_seconds = stable.duration / (stable.requests or math.inf)
+    uncounted = before.uncounted.add(served.requests, gateway, ratio, seconds)
+    return uncounted.complete(served.requests, gateway, before.rates[1], usual_seconds)
 
 
 def _count_rejected(counters: RequestCounters) -> float:

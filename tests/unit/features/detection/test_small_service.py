@@ -229,11 +229,23 @@ def test_clients_that_move_to_stable_fail_no_release(can_cut):
 @pytest.mark.parametrize("after", [0, 40])
 def test_the_application_does_not_excuse_answers_that_never_pass_the_gateway(after, can_cut):
     result = SmallService(1, fault=lambda _: {"breaks_off": True}, after=after, can_cut=can_cut).release()
-    assert "completed 0 requests" in result.finding
+    assert "the answer did not end" in result.finding
+    assert len(result.harmed) < 150
+
+
+@pytest.mark.parametrize("can_cut", [True, False])
+@pytest.mark.parametrize(("share", "read_every"), [(0.55, 0), (0.3, 4), (0.2, 0)])
+def test_a_part_of_the_answers_that_breaks_off_is_rolled_back(share, read_every, can_cut):
+    def fault(one):
+        return one.chance < share and {"breaks_off": True}
+
+    options = {"read_every": read_every, "can_cut": can_cut, "takes_turns": True}
+    result = SmallService(2, fault=fault, usual=ordinary, **options).release()
+    assert "the answer did not end" in result.finding
 
 
 def test_a_canary_that_answers_far_less_than_its_weight_is_held_and_reported():
-    result = SmallService(1, fault=lambda one: one.chance < 0.55 and {"breaks_off": True}, after=0).release()
+    result = SmallService(1, fault=lambda one: one.chance < 0.55 and {"status": 0}, after=0).release()
     assert result.held[-1] - result.held[0] > 100
     assert "its weight of" in result.report
 
