@@ -124,6 +124,7 @@ MODULES: dict[str, tuple[str, ...]] = {
         "features.detection.policy.detection",
         "features.detection.policy._sampling",
         "features.detection.policy.requests_check",
+        "legacy.findings",
     ),
     "policy.discovery": ("core.cluster.policy.discovery",),
     "policy.empty_routes": ("core.cluster.policy.empty_routes",),
@@ -178,7 +179,7 @@ MODULES: dict[str, tuple[str, ...]] = {
 }
 
 RETIRED: dict[str, str] = {
-    "features.detection.policy.detection": "features.detection.policy.requests_check",
+    "features.detection.policy.detection": "legacy.findings",
     "features.stage_driver.policy": "legacy.stage_plan",
 }
 """Modules that still exist, each with the module that has the names which it has lost."""

@@ -37,7 +37,6 @@ from daemon.model.measurements import (
     Harm,
     PodInterval,
     RequestCounters,
-    RequestFinding,
     TrafficSplit,
     add_up,
 )
@@ -419,27 +418,6 @@ def find_signs(comparison: Comparison, limits: DetectionLimits) -> list[Sign]:
     return sorted(signs, key=lambda one: -one.level)
 
 
-def _find_first(comparison: Comparison, limits: DetectionLimits, level: Level) -> RequestFinding | None:
-    signs = (one for one in find_signs(comparison, limits) if one.level is level)
-    return next((RequestFinding(one.text, one.is_latency) for one in signs), None)
-
-
-def find_fault(comparison: Comparison, limits: DetectionLimits) -> RequestFinding | None:
-    """The finding, if the evidence suffices and persists."""
-    return _find_first(comparison, limits, Level.LASTING)
-
-
-def find_lasting_difference(comparison: Comparison, limits: DetectionLimits) -> RequestFinding | None:
-    """A difference that a healthy canary can have too."""
-    note = describe_harmless(comparison, limits)
-    return _find_first(comparison, limits, Level.DIFFERENT) or (RequestFinding(note) if note else None)
-
-
-def find_suspicion(comparison: Comparison, limits: DetectionLimits) -> str:
-    """Why the weight should not rise now. Empty if there is no reason."""
-    return next((one.text for one in find_signs(comparison, limits)), "")
-
-
 def describe_waits(comparison: Comparison, limits: DetectionLimits) -> str:
     """What shows that a silent canary did get requests, and that their users waited. Empty if nothing does."""
     return comparison.gateway_harms.describe_waits(limits) or comparison.harms.describe_waits(limits)
@@ -591,10 +569,6 @@ def _failure_allowance(
     cold = sum(pod.counters.requests * max(0.0, 1 - pod.seconds_serving / limits.warm_up) for pod in canary)
     warm_up = limits.warm_up_tolerance * cold / requests if requests else 0.0
     return Allowance(limits.tolerance + warm_up, burst_seconds, relative=_RELATIVE_TOLERANCE, warm_up=warm_up)
-
-
-def summarize(comparison: Comparison, limits: DetectionLimits) -> str:
-    return f"no finding: {describe_health(comparison, limits)}"
 
 
 def describe_health(comparison: Comparison, limits: DetectionLimits) -> str:
