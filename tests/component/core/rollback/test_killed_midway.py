@@ -202,6 +202,7 @@ async def test_after_a_kill_at_any_time_the_next_daemon_completes_the_rollback(t
 
 
 @pytest.mark.slow
+@pytest.mark.nightly
 async def test_two_hundred_kills(tmp_path: Path, capsys: Any) -> None:
     kills, seed = max(KILLS, 200), 20261123
     state_counts = await run(kills, seed, tmp_path)

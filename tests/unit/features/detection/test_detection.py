@@ -26,6 +26,7 @@ def _false_alarms(releases: int, seconds: float) -> list[str]:
 
 
 @pytest.mark.slow
+@pytest.mark.nightly
 def test_at_most_one_of_1_000_healthy_releases_is_found_worse() -> None:
     assert len(_false_alarms(1_000, 75.0)) <= 1
 
