@@ -59,7 +59,8 @@ class Uncounted:
             return dataclasses.replace(self, has_direct_callers=True), sent
         # After a stall, many answers leave at once. Only a later read of the gateway shows whether they have arrived.
         new = math.floor(min(self.by_pods - served, self.by_weight) - under_way) - self.added
-        if new <= 0 or not sent.stable.requests:
+        has_stable_other_callers = self.by_weight > _TIMES * self.by_pods
+        if new <= 0 or not sent.stable.requests or has_stable_other_callers:
             return self, sent
         canary = add_up((sent.canary, RequestCounters(new, new, statuses=((_INCOMPLETE, new),))))
         confirmed = dataclasses.replace(self, added=self.added + new, is_confirmed=True)

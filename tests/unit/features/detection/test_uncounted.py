@@ -67,6 +67,11 @@ def test_a_load_tester_does_not_stand_in_for_a_gateway_that_is_late():
     assert count_failures(25, direct=10, lag=15) == 0
 
 
+@pytest.mark.parametrize(("rate", "direct"), [(25, 0.3), (100, 1), (500, 10)])
+def test_a_few_direct_calls_do_not_explain_a_share_that_is_far_too_low(rate, direct):
+    assert count_failures(rate, direct=direct, routed=5) == 0
+
+
 def test_nothing_counts_unless_the_share_is_certain():
     assert count_failures(25, broken=0.5, applies_weight=False) == 0
     assert count_failures(25, broken=0.5, limits=dataclasses.replace(DetectionLimits(), min_share=0)) == 0
