@@ -4,7 +4,7 @@ objects:
   object:
     apiVersion: apps/v1
     kind: Deployment
-    metadata: {creationTimestamp: '2026-12-30T05:03:59Z', name: summit-server-canary, namespace: held, uid: 92cf689e-1d4f-40c7-9035-90079a06b27a}
+    metadata: {creationTimestamp: '2026-12-30T05:10:19Z', name: summit-server-canary, namespace: held, uid: 11f49eb7-a936-48bb-b6a1-ad8aff5d1a90}
     spec:
       progressDeadlineSeconds: 600
       replicas: 0
@@ -27,7 +27,7 @@ objects:
   object:
     apiVersion: apps/v1
     kind: Deployment
-    metadata: {creationTimestamp: '2026-12-30T05:03:59Z', name: summit-server-stable, namespace: held, uid: 7bae5fa6-18e3-4983-a242-42bd71674697}
+    metadata: {creationTimestamp: '2026-12-30T05:10:19Z', name: summit-server-stable, namespace: held, uid: c461c506-c122-4c78-815d-b513c648162d}
     spec:
       progressDeadlineSeconds: 600
       replicas: 2
@@ -50,7 +50,7 @@ objects:
   object:
     apiVersion: networking.istio.io/v1
     kind: DestinationRule
-    metadata: {creationTimestamp: '2026-12-30T05:03:59Z', name: summit-server, namespace: held, uid: 07b9b357-3ea9-497d-a1e8-60285909fd7e}
+    metadata: {creationTimestamp: '2026-12-30T05:10:19Z', name: summit-server, namespace: held, uid: 74de67e2-8ec1-4ca4-857e-ded17e87ac95}
     spec:
       host: summit-server
       subsets:
@@ -63,11 +63,11 @@ objects:
     apiVersion: networking.istio.io/v1
     kind: VirtualService
     metadata:
-      annotations: {paused-by.pullback.dev/a790beef2dcf050a: '* 2026-12-30T05:04:03.536051Z CanaryHighErrorRate'}
-      creationTimestamp: '2026-12-30T05:03:59Z'
+      annotations: {paused-by.pullback.dev/a790beef2dcf050a: '* 2026-12-30T05:10:24.151736Z CanaryHighErrorRate'}
+      creationTimestamp: '2026-12-30T05:10:19Z'
       name: summit-server
       namespace: held
-      uid: ee4977d6-bbf4-45a2-8846-5fe227f05d52
+      uid: 4b888f52-7afa-438f-9ae5-b77037fc5bdf
     spec:
       hosts: [api.summit.internal]
       http:
@@ -86,7 +86,7 @@ objects:
   object:
     apiVersion: networking.istio.io/v1
     kind: VirtualService
-    metadata: {creationTimestamp: '2026-12-30T05:03:59Z', name: summit-server-opt-in, namespace: held, uid: cfe9f2be-ad01-4478-99eb-5b9632be5901}
+    metadata: {creationTimestamp: '2026-12-30T05:10:19Z', name: summit-server-opt-in, namespace: held, uid: 6c76cfcf-06f1-41d8-ba5d-c3491304a76e}
     spec:
       hosts: [api.summit.internal]
       http:
@@ -103,10 +103,10 @@ objects:
     kind: HorizontalPodAutoscaler
     metadata:
       annotations: {pullback.dev/paused-autoscaler: 'null'}
-      creationTimestamp: '2026-12-30T05:03:59Z'
+      creationTimestamp: '2026-12-30T05:10:19Z'
       name: canary
       namespace: held
-      uid: 3282e5b4-009e-4f7f-9460-532f8a01b150
+      uid: 1c40fe99-388d-464c-be7e-f23bcd99e3b6
     spec:
       behavior:
         scaleUp: {selectPolicy: Disabled}
@@ -123,12 +123,12 @@ objects:
     apiVersion: pullback.dev/v1alpha1
     kind: Rollback
     metadata:
-      annotations: {pullback.dev/decided-at: '2026-12-30T05:04:03.538676Z', pullback.dev/received-at: '2026-12-30T05:04:03.536918Z'}
-      creationTimestamp: '2026-12-30T05:04:03Z'
+      annotations: {pullback.dev/decided-at: '2026-12-30T05:10:24.154344Z', pullback.dev/received-at: '2026-12-30T05:10:24.152664Z'}
+      creationTimestamp: '2026-12-30T05:10:24Z'
       labels: {app.kubernetes.io/managed-by: pullback}
       name: summit-server-d6efc1cea73e0ad5
       namespace: held
-      uid: eaed5402-aef1-4aaf-85ad-ffec27c2b581
+      uid: cdad8c76-e6a1-47fd-ab71-3e1289268521
     spec:
       alert:
         annotations: {summary: summit-server fails, threshold: 0.5%, value: 5%}
@@ -137,7 +137,7 @@ objects:
         generatorURL: http://prometheus.example/graph
         labels: {alertname: CanaryHighErrorRate, canary: summit-server, namespace: held, severity: critical}
         matchedBy: canary="summit-server" in namespace held
-        startsAt: '2026-12-30T05:04:03.536051Z'
+        startsAt: '2026-12-30T05:10:24.151736Z'
       canaryRef: {apiVersion: networking.istio.io/v1, kind: VirtualService, name: summit-server}
       drill: false
       dryRun: false
@@ -148,7 +148,7 @@ objects:
       trigger: Alert
     status:
       cleanup:
-        at: '2026-12-30T05:04:04.771545Z'
+        at: '2026-12-30T05:10:25.411297Z'
         autoscalers:
         - {kind: HorizontalPodAutoscaler, name: canary, namespace: held, original: 'null'}
         detail: summit-server-canary scaled from 2 to 0
@@ -157,63 +157,63 @@ objects:
         state: Done
         templateHash: d6efc1cea73e0ad5
       conditions:
-      - {lastTransitionTime: '2026-12-30T05:04:03Z', message: 'routes at 0: VirtualService held/summit-server, VirtualService held/summit-server-opt-in', reason: RollbackActive,
+      - {lastTransitionTime: '2026-12-30T05:10:24Z', message: 'routes at 0: VirtualService held/summit-server, VirtualService held/summit-server-opt-in', reason: RollbackActive,
         status: 'True', type: Zeroed}
-      - {lastTransitionTime: '2026-12-30T05:04:04Z', message: 'routes read back at 0 for 0.2 s: VirtualService held/summit-server at resourceVersion 277, VirtualService
-          held/summit-server-opt-in at resourceVersion 278; only the routes were read: no metrics show that the requests have stopped', reason: RollbackActive, status: 'True',
+      - {lastTransitionTime: '2026-12-30T05:10:24Z', message: 'routes read back at 0 for 0.2 s: VirtualService held/summit-server at resourceVersion 276, VirtualService
+          held/summit-server-opt-in at resourceVersion 277; only the routes were read: no metrics show that the requests have stopped', reason: RollbackActive, status: 'True',
         type: Proved}
-      decidedAt: '2026-12-30T05:04:03.538676Z'
+      decidedAt: '2026-12-30T05:10:24.154344Z'
       evidence:
         configMap: summit-server-d6efc1cea73e0ad5-evidence
         missing: []
         pods: 0
-        storedAt: '2026-12-30T05:04:03.803138Z'
-      message: 'routes read back at 0 for 0.2 s: VirtualService held/summit-server at resourceVersion 277, VirtualService held/summit-server-opt-in at resourceVersion
-        278; only the routes were read: no metrics show that the requests have stopped'
+        storedAt: '2026-12-30T05:10:24.337669Z'
+      message: 'routes read back at 0 for 0.2 s: VirtualService held/summit-server at resourceVersion 276, VirtualService held/summit-server-opt-in at resourceVersion
+        277; only the routes were read: no metrics show that the requests have stopped'
       notices:
       - attempts: 1
         channel: pager
-        dedupKey: pullback/held/summit-server-d6efc1cea73e0ad5/eaed5402-aef1-4aaf-85ad-ffec27c2b581
+        dedupKey: pullback/held/summit-server-d6efc1cea73e0ad5/cdad8c76-e6a1-47fd-ab71-3e1289268521
         delivered: [decided]
-        deliveredAt: '2026-12-30T05:04:04.085674Z'
+        deliveredAt: '2026-12-30T05:10:24.494472Z'
         error: ''
         inFlight: []
         pending: []
-        plannedAt: '2026-12-30T05:04:03.796967Z'
-        reference: pullback/held/summit-server-d6efc1cea73e0ad5/eaed5402-aef1-4aaf-85ad-ffec27c2b581
+        plannedAt: '2026-12-30T05:10:24.339750Z'
+        reference: pullback/held/summit-server-d6efc1cea73e0ad5/cdad8c76-e6a1-47fd-ab71-3e1289268521
         rejected: []
       - attempts: 4
         channel: team
-        dedupKey: pullback/held/summit-server-d6efc1cea73e0ad5/eaed5402-aef1-4aaf-85ad-ffec27c2b581
+        dedupKey: pullback/held/summit-server-d6efc1cea73e0ad5/cdad8c76-e6a1-47fd-ab71-3e1289268521
         delivered: [zeroed, decided, evidence-stored, proved, cleaned-up]
-        deliveredAt: '2026-12-30T05:04:04.844920Z'
+        deliveredAt: '2026-12-30T05:10:25.536515Z'
         error: ''
         inFlight: []
         pending: []
-        plannedAt: '2026-12-30T05:04:04.804443Z'
+        plannedAt: '2026-12-30T05:10:25.459871Z'
         reference: C0DEPLOYS:4000000001.000100
         rejected: []
       - attempts: 5
         channel: events
-        dedupKey: pullback/held/summit-server-d6efc1cea73e0ad5/eaed5402-aef1-4aaf-85ad-ffec27c2b581
+        dedupKey: pullback/held/summit-server-d6efc1cea73e0ad5/cdad8c76-e6a1-47fd-ab71-3e1289268521
         delivered: [decided, zeroed, evidence-stored, proved, cleaned-up]
-        deliveredAt: '2026-12-30T05:04:04.862248Z'
+        deliveredAt: '2026-12-30T05:10:25.571533Z'
         error: ''
         inFlight: []
         pending: []
-        plannedAt: '2026-12-30T05:04:04.862248Z'
-        reference: summit-server-d6efc1cea73e0ad5.ca37d2e4ec84ee7e
+        plannedAt: '2026-12-30T05:10:25.571533Z'
+        reference: summit-server-d6efc1cea73e0ad5.d2bdcd1bc128c9a2
         rejected: []
       - attempts: 5
         channel: machine
-        dedupKey: pullback/held/summit-server-d6efc1cea73e0ad5/eaed5402-aef1-4aaf-85ad-ffec27c2b581
+        dedupKey: pullback/held/summit-server-d6efc1cea73e0ad5/cdad8c76-e6a1-47fd-ab71-3e1289268521
         delivered: [decided, zeroed, evidence-stored, proved, cleaned-up]
-        deliveredAt: '2026-12-30T05:04:04.879023Z'
+        deliveredAt: '2026-12-30T05:10:25.602412Z'
         error: ''
         inFlight: []
         pending: []
-        plannedAt: '2026-12-30T05:04:04.827256Z'
-        reference: pullback/held/summit-server-d6efc1cea73e0ad5/eaed5402-aef1-4aaf-85ad-ffec27c2b581/cleaned-up
+        plannedAt: '2026-12-30T05:10:25.495716Z'
+        reference: pullback/held/summit-server-d6efc1cea73e0ad5/cdad8c76-e6a1-47fd-ab71-3e1289268521/cleaned-up
         rejected: []
       originals:
       - field: backend
@@ -241,30 +241,30 @@ objects:
         section: http
         value: {host: summit-server, subset: canary}
       phase: Proved
-      proof: ['routes read back at 0 for 0.2 s: VirtualService held/summit-server at resourceVersion 277, VirtualService held/summit-server-opt-in at resourceVersion
-          278', 'only the routes were read: no metrics show that the requests have stopped']
-      provedAt: '2026-12-30T05:04:04.021379Z'
+      proof: ['routes read back at 0 for 0.2 s: VirtualService held/summit-server at resourceVersion 276, VirtualService held/summit-server-opt-in at resourceVersion
+          277', 'only the routes were read: no metrics show that the requests have stopped']
+      provedAt: '2026-12-30T05:10:24.590225Z'
       revision: d6efc1cea73e0ad5
-      secondsToZero: 0.039275
-      startedAt: '2026-12-30T05:04:03.536918Z'
+      secondsToZero: 0.032563
+      startedAt: '2026-12-30T05:10:24.152664Z'
       version: v4
       weights:
       - {after: 0.0, before: 100.0, path: 'http[0]', route: VirtualService held/summit-server}
       - {after: 0.0, before: 5.0, path: 'http[1]', route: VirtualService held/summit-server}
       - {after: 0.0, before: 100.0, path: 'http[0]', route: VirtualService held/summit-server-opt-in}
-      zeroedAt: '2026-12-30T05:04:03.576193Z'
+      zeroedAt: '2026-12-30T05:10:24.185227Z'
 - collection: /apis/pullback.dev/v1alpha1/namespaces/held/canaryrevisions
   object:
     apiVersion: pullback.dev/v1alpha1
     kind: CanaryRevision
     metadata:
-      creationTimestamp: '2026-12-30T05:03:59Z'
+      creationTimestamp: '2026-12-30T05:10:20Z'
       labels: {app.kubernetes.io/managed-by: pullback}
       name: summit-server-d6efc1cea7
       namespace: held
       ownerReferences:
-      - {apiVersion: networking.istio.io/v1, kind: VirtualService, name: summit-server, uid: ee4977d6-bbf4-45a2-8846-5fe227f05d52}
-      uid: ce67c0bf-aa5d-4a3d-8ca9-25e356e972d5
+      - {apiVersion: networking.istio.io/v1, kind: VirtualService, name: summit-server, uid: 4b888f52-7afa-438f-9ae5-b77037fc5bdf}
+      uid: d96b828e-322e-4a37-939c-a45494a2a001
     spec:
       canaryRef: {apiVersion: networking.istio.io/v1, kind: VirtualService, name: summit-server}
       images: ['registry.example:5000/summit-server-canary:v4']
@@ -273,7 +273,7 @@ objects:
     status:
       attempt: 1
       checks:
-      - at: '2026-12-30T05:04:00.556275Z'
+      - at: '2026-12-30T05:10:21.163549Z'
         detail: not compared, because no pod of canary runs
         gate: detection
         name: requests
@@ -310,30 +310,30 @@ objects:
       routeAnnotations: {pullback.dev/canary: summit-server.held/canary, pullback.dev/stable: summit-server.held/stable, pullback.dev/stable-workload: summit-server-stable,
         pullback.dev/workload: summit-server-canary}
       stableTemplateHash: 0db28a2323cb2027
-      startedAt: '2026-12-30T05:03:59.000000Z'
+      startedAt: '2026-12-30T05:10:19.000000Z'
       timeline:
-      - {at: '2026-12-30T05:03:59.575823Z', count: 1, key: run 1, kind: phase, text: analysis of revision d6efc1cea73e0ad5 started}
-      - {at: '2026-12-30T05:03:59.575823Z', count: 1, key: '5', kind: stage, text: 5% of traffic}
-      - {at: '2026-12-30T05:04:03.560441Z', count: 1, key: a790beef2dcf050a True alert-fires, kind: alert, text: 'CanaryHighErrorRate fires: Pullback rolls the canary
+      - {at: '2026-12-30T05:10:20.186117Z', count: 1, key: run 1, kind: phase, text: analysis of revision d6efc1cea73e0ad5 started}
+      - {at: '2026-12-30T05:10:20.186117Z', count: 1, key: '5', kind: stage, text: 5% of traffic}
+      - {at: '2026-12-30T05:10:24.169909Z', count: 1, key: a790beef2dcf050a True alert-fires, kind: alert, text: 'CanaryHighErrorRate fires: Pullback rolls the canary
           back (alert-fires)'}
-      - {at: '2026-12-30T05:04:03.575896Z', count: 1, key: summit-server-d6efc1cea73e0ad5 Pending, kind: rollback, text: the rollback begins}
-      - {at: '2026-12-30T05:04:03.591391Z', count: 1, key: '0', kind: stage, text: 5% -> 0% of traffic}
-      - {at: '2026-12-30T05:04:03.608094Z', count: 1, key: summit-server-d6efc1cea73e0ad5 Zeroed, kind: rollback, text: 'the canary is at 0%: routes at 0: VirtualService
+      - {at: '2026-12-30T05:10:24.184981Z', count: 1, key: summit-server-d6efc1cea73e0ad5 Pending, kind: rollback, text: the rollback begins}
+      - {at: '2026-12-30T05:10:24.198352Z', count: 1, key: '0', kind: stage, text: 5% -> 0% of traffic}
+      - {at: '2026-12-30T05:10:24.213780Z', count: 1, key: summit-server-d6efc1cea73e0ad5 Zeroed, kind: rollback, text: 'the canary is at 0%: routes at 0: VirtualService
           held/summit-server, VirtualService held/summit-server-opt-in'}
-      - {at: '2026-12-30T05:04:04.423331Z', count: 1, key: summit-server-d6efc1cea73e0ad5 Proved, kind: rollback, text: 'no traffic, proved: routes read back at 0
-          for 0.2 s: VirtualService held/summit-server at resourceVersion 277, VirtualService held/summit-server-opt-in at resourceVersion 278; only the routes were
+      - {at: '2026-12-30T05:10:24.965548Z', count: 1, key: summit-server-d6efc1cea73e0ad5 Proved, kind: rollback, text: 'no traffic, proved: routes read back at 0
+          for 0.2 s: VirtualService held/summit-server at resourceVersion 276, VirtualService held/summit-server-opt-in at resourceVersion 277; only the routes were
           read: no metrics show that the requests have stopped'}
       weight: 0.0
       weights:
-      - {since: '2026-12-30T05:03:59.575823Z', version: '231', weight: 5.0}
-      - {since: '2026-12-30T05:04:03.591391Z', version: '278', weight: 0.0}
+      - {since: '2026-12-30T05:10:20.186117Z', version: '231', weight: 5.0}
+      - {since: '2026-12-30T05:10:24.198352Z', version: '277', weight: 0.0}
 - collection: /api/v1/namespaces/held/configmaps
   object:
     apiVersion: v1
     data: {events.txt: 'there are no events
 
         ', summary.txt: "canary      held/summit-server (AtZero)\nrevision    d6efc1cea73e0ad5\nrollback    held/summit-server-d6efc1cea73e0ad5\nreason      alert-fires:\
-        \ CanaryHighErrorRate\ncollected   2026-12-30T05:04:03.803138Z\ncanary      summit-server-canary: 0 of 2 pods ready\n            app: registry.example:5000/summit-server-canary:v4\n\
+        \ CanaryHighErrorRate\ncollected   2026-12-30T05:10:24.337669Z\ncanary      summit-server-canary: 0 of 2 pods ready\n            app: registry.example:5000/summit-server-canary:v4\n\
         stable      summit-server-stable: 0 of 2 pods ready\n            app: registry.example:5000/summit-server-stable:v3\npods        0, 0 of them below\n\nnothing\
         \ is missing\n", template.diff: "--- stable\n+++ canary\n@@ -1,11 +1,11 @@\n metadata:\n   labels:\n     app: summit-server\n-    track: stable\n-    version:\
         \ v3\n+    track: canary\n+    version: v4\n spec:\n   containers:\n-  - image: registry.example:5000/summit-server-stable:v3\n+  - image: registry.example:5000/summit-server-canary:v4\n\
@@ -341,19 +341,19 @@ objects:
     immutable: true
     kind: ConfigMap
     metadata:
-      annotations: {pullback.dev/evidence-at: '2026-12-30T05:04:03.803138Z', pullback.dev/evidence-missing: '[]', pullback.dev/evidence-pods: '0'}
-      creationTimestamp: '2026-12-30T05:04:03Z'
+      annotations: {pullback.dev/evidence-at: '2026-12-30T05:10:24.337669Z', pullback.dev/evidence-missing: '[]', pullback.dev/evidence-pods: '0'}
+      creationTimestamp: '2026-12-30T05:10:24Z'
       labels: {app.kubernetes.io/managed-by: pullback, pullback.dev/canary: summit-server}
       name: summit-server-d6efc1cea73e0ad5-evidence
       namespace: held
       ownerReferences:
-      - {apiVersion: pullback.dev/v1alpha1, blockOwnerDeletion: false, controller: false, kind: Rollback, name: summit-server-d6efc1cea73e0ad5, uid: eaed5402-aef1-4aaf-85ad-ffec27c2b581}
-      uid: 38c79b9e-a54a-414a-9de2-166ce0584ce7
+      - {apiVersion: pullback.dev/v1alpha1, blockOwnerDeletion: false, controller: false, kind: Rollback, name: summit-server-d6efc1cea73e0ad5, uid: cdad8c76-e6a1-47fd-ab71-3e1289268521}
+      uid: 32949471-0325-4dc3-a9e5-0745d4d48c8f
 - collection: /apis/apps/v1/namespaces/running/deployments
   object:
     apiVersion: apps/v1
     kind: Deployment
-    metadata: {creationTimestamp: '2026-12-30T05:03:59Z', name: summit-server-canary, namespace: running, uid: c19be0ff-6560-4308-8942-b8ce871fd4ed}
+    metadata: {creationTimestamp: '2026-12-30T05:10:19Z', name: summit-server-canary, namespace: running, uid: c347504d-6c94-4d12-8279-f58fe7e41fcb}
     spec:
       progressDeadlineSeconds: 600
       replicas: 2
@@ -376,7 +376,7 @@ objects:
   object:
     apiVersion: apps/v1
     kind: Deployment
-    metadata: {creationTimestamp: '2026-12-30T05:03:59Z', name: summit-server-stable, namespace: running, uid: d412427e-87d2-43f3-8354-9d72bdbbe58e}
+    metadata: {creationTimestamp: '2026-12-30T05:10:19Z', name: summit-server-stable, namespace: running, uid: 212e9268-c056-458f-8fde-469324cfe3f8}
     spec:
       progressDeadlineSeconds: 600
       replicas: 2
@@ -399,7 +399,7 @@ objects:
   object:
     apiVersion: networking.istio.io/v1
     kind: DestinationRule
-    metadata: {creationTimestamp: '2026-12-30T05:03:59Z', name: summit-server, namespace: running, uid: 97c9e885-d400-4e03-bdd7-851dbe409d2e}
+    metadata: {creationTimestamp: '2026-12-30T05:10:19Z', name: summit-server, namespace: running, uid: 24d0cf4d-20fc-4751-94bf-01def31f95d0}
     spec:
       host: summit-server
       subsets:
@@ -411,7 +411,7 @@ objects:
   object:
     apiVersion: networking.istio.io/v1
     kind: VirtualService
-    metadata: {creationTimestamp: '2026-12-30T05:03:59Z', name: summit-server, namespace: running, uid: e752a198-46c5-4d9b-8fef-0ad05843abc7}
+    metadata: {creationTimestamp: '2026-12-30T05:10:19Z', name: summit-server, namespace: running, uid: cad3dc2b-b475-4397-bcad-14c9e37fde43}
     spec:
       hosts: [api.summit.internal]
       http:
@@ -430,7 +430,7 @@ objects:
   object:
     apiVersion: networking.istio.io/v1
     kind: VirtualService
-    metadata: {creationTimestamp: '2026-12-30T05:03:59Z', name: summit-server-opt-in, namespace: running, uid: 11372ec0-9516-48bc-858e-a8b2f2cd359a}
+    metadata: {creationTimestamp: '2026-12-30T05:10:19Z', name: summit-server-opt-in, namespace: running, uid: e5f8ac5e-f844-468c-9bd8-4daf31e49310}
     spec:
       hosts: [api.summit.internal]
       http:
@@ -446,13 +446,13 @@ objects:
     apiVersion: pullback.dev/v1alpha1
     kind: CanaryRevision
     metadata:
-      creationTimestamp: '2026-12-30T05:03:59Z'
+      creationTimestamp: '2026-12-30T05:10:20Z'
       labels: {app.kubernetes.io/managed-by: pullback}
       name: summit-server-d6efc1cea7
       namespace: running
       ownerReferences:
-      - {apiVersion: networking.istio.io/v1, kind: VirtualService, name: summit-server, uid: e752a198-46c5-4d9b-8fef-0ad05843abc7}
-      uid: ef0e7ed5-8c60-4108-8d90-0a1fc732971b
+      - {apiVersion: networking.istio.io/v1, kind: VirtualService, name: summit-server, uid: cad3dc2b-b475-4397-bcad-14c9e37fde43}
+      uid: f5cd28ae-d64b-4128-96ba-8f4a9875b6f4
     spec:
       canaryRef: {apiVersion: networking.istio.io/v1, kind: VirtualService, name: summit-server}
       images: ['registry.example:5000/summit-server-canary:v4']
@@ -461,7 +461,7 @@ objects:
     status:
       attempt: 1
       checks:
-      - at: '2026-12-30T05:04:00.556985Z'
+      - at: '2026-12-30T05:10:21.165531Z'
         detail: not compared, because no pod of canary runs
         gate: detection
         name: requests
@@ -498,18 +498,18 @@ objects:
       routeAnnotations: {pullback.dev/canary: summit-server.running/canary, pullback.dev/stable: summit-server.running/stable, pullback.dev/stable-workload: summit-server-stable,
         pullback.dev/workload: summit-server-canary}
       stableTemplateHash: 0db28a2323cb2027
-      startedAt: '2026-12-30T05:03:59.000000Z'
+      startedAt: '2026-12-30T05:10:19.000000Z'
       timeline:
-      - {at: '2026-12-30T05:03:59.587792Z', count: 1, key: run 1, kind: phase, text: analysis of revision d6efc1cea73e0ad5 started}
-      - {at: '2026-12-30T05:03:59.587792Z', count: 1, key: '5', kind: stage, text: 5% of traffic}
+      - {at: '2026-12-30T05:10:20.197082Z', count: 1, key: run 1, kind: phase, text: analysis of revision d6efc1cea73e0ad5 started}
+      - {at: '2026-12-30T05:10:20.197082Z', count: 1, key: '5', kind: stage, text: 5% of traffic}
       weight: 5.0
       weights:
-      - {since: '2026-12-30T05:03:59.587792Z', version: '237', weight: 5.0}
+      - {since: '2026-12-30T05:10:20.197082Z', version: '237', weight: 5.0}
 - collection: /apis/apps/v1/namespaces/gateway/deployments
   object:
     apiVersion: apps/v1
     kind: Deployment
-    metadata: {creationTimestamp: '2026-12-30T05:03:59Z', name: podinfo, namespace: gateway, uid: 0f3156a2-8167-4d88-9242-0efbb0fd427d}
+    metadata: {creationTimestamp: '2026-12-30T05:10:19Z', name: podinfo, namespace: gateway, uid: aaa745db-478c-417a-853c-3cfe9b044afe}
     spec:
       progressDeadlineSeconds: 600
       replicas: 2
@@ -532,7 +532,7 @@ objects:
   object:
     apiVersion: apps/v1
     kind: Deployment
-    metadata: {creationTimestamp: '2026-12-30T05:03:59Z', name: podinfo-primary, namespace: gateway, uid: 6af956fc-a2e4-4634-8c60-f9231fad1553}
+    metadata: {creationTimestamp: '2026-12-30T05:10:19Z', name: podinfo-primary, namespace: gateway, uid: 1fe4e578-3ff7-4687-a5f8-0c77eae4ecbc}
     spec:
       progressDeadlineSeconds: 600
       replicas: 2
@@ -556,12 +556,12 @@ objects:
     apiVersion: networking.istio.io/v1
     kind: VirtualService
     metadata:
-      creationTimestamp: '2026-12-30T05:03:59Z'
+      creationTimestamp: '2026-12-30T05:10:19Z'
       name: podinfo
       namespace: gateway
       ownerReferences:
       - {apiVersion: flagger.app/v1beta1, blockOwnerDeletion: true, controller: true, kind: Canary, name: podinfo, uid: 5e3fa0b2-7c58-4a43-b8b6-1f2c6f9ad0c4}
-      uid: 387b0393-be26-4b06-a8b0-68940347dea1
+      uid: fe14bc47-85ed-465a-ba1e-8c54d62c2ede
     spec:
       gateways: [mesh]
       hosts: [podinfo]
@@ -575,7 +575,7 @@ objects:
   object:
     apiVersion: gateway.networking.k8s.io/v1
     kind: HTTPRoute
-    metadata: {creationTimestamp: '2026-12-30T05:03:59Z', name: testers, namespace: gateway, uid: 00927fc1-cf47-4f2c-b19c-09986e5bf1b7}
+    metadata: {creationTimestamp: '2026-12-30T05:10:19Z', name: testers, namespace: gateway, uid: 526381b0-99a8-4cb3-94c8-91c3cea84ad1}
     spec:
       rules:
       - backendRefs:
@@ -588,7 +588,7 @@ objects:
   object:
     apiVersion: networking.k8s.io/v1
     kind: Ingress
-    metadata: {creationTimestamp: '2026-12-30T05:03:59Z', name: testers, namespace: gateway, uid: d5fe00dd-1d7b-400f-a2da-0c7d0a489db3}
+    metadata: {creationTimestamp: '2026-12-30T05:10:19Z', name: testers, namespace: gateway, uid: ddb7bf92-4ab8-40a0-b827-03beab67bcb1}
     spec:
       rules:
       - host: shop.example.com
@@ -611,11 +611,11 @@ objects:
     apiVersion: flagger.app/v1beta1
     kind: Canary
     metadata:
-      annotations: {paused-by.pullback.dev/a790beef2dcf050a: '* 2026-12-30T05:04:03.579643Z CanaryHighErrorRate'}
-      creationTimestamp: '2026-12-30T05:03:59Z'
+      annotations: {paused-by.pullback.dev/a790beef2dcf050a: '* 2026-12-30T05:10:24.190438Z CanaryHighErrorRate'}
+      creationTimestamp: '2026-12-30T05:10:19Z'
       name: podinfo
       namespace: gateway
-      uid: 2808f679-a6e6-444a-af46-36e5b1ac2119
+      uid: 8c1536cc-03bd-479f-aaed-00186192531d
     spec:
       analysis:
         interval: 10s
@@ -643,12 +643,12 @@ objects:
     apiVersion: pullback.dev/v1alpha1
     kind: Rollback
     metadata:
-      annotations: {pullback.dev/decided-at: '2026-12-30T05:04:03.584068Z', pullback.dev/received-at: '2026-12-30T05:04:03.580645Z'}
-      creationTimestamp: '2026-12-30T05:04:03Z'
+      annotations: {pullback.dev/decided-at: '2026-12-30T05:10:24.192723Z', pullback.dev/received-at: '2026-12-30T05:10:24.191364Z'}
+      creationTimestamp: '2026-12-30T05:10:24Z'
       labels: {app.kubernetes.io/managed-by: pullback}
       name: podinfo-7b8cb8dc5d
       namespace: gateway
-      uid: 30b0cbd7-282c-4137-8561-28d30175e1db
+      uid: 7c34fa63-7518-4cb0-b144-caf8800465ac
     spec:
       alert:
         annotations: {summary: podinfo fails, threshold: 0.5%, value: 5%}
@@ -657,7 +657,7 @@ objects:
         generatorURL: http://prometheus.example/graph
         labels: {alertname: CanaryHighErrorRate, canary: podinfo, namespace: gateway, severity: critical}
         matchedBy: canary="podinfo" in namespace gateway
-        startsAt: '2026-12-30T05:04:03.579643Z'
+        startsAt: '2026-12-30T05:10:24.190438Z'
       canaryRef: {apiVersion: flagger.app/v1beta1, kind: Canary, name: podinfo}
       drill: false
       dryRun: false
@@ -669,7 +669,7 @@ objects:
     status:
       checksum: 56bc8d7c66
       cleanup:
-        at: '2026-12-30T05:04:03.745275Z'
+        at: '2026-12-30T05:10:24.305315Z'
         autoscalers: []
         detail: for Flagger to accept the failure and scale the canary down
         scaledDown: 0
@@ -677,63 +677,64 @@ objects:
         state: Waiting
         templateHash: 0f5b5af57aba9e74
       conditions:
-      - {lastTransitionTime: '2026-12-30T05:04:03Z', message: 'routes at 0: HTTPRoute gateway/testers, Ingress gateway/testers, VirtualService gateway/podinfo', reason: RollbackActive,
+      - {lastTransitionTime: '2026-12-30T05:10:24Z', message: 'routes at 0: HTTPRoute gateway/testers, Ingress gateway/testers, VirtualService gateway/podinfo', reason: RollbackActive,
         status: 'True', type: Zeroed}
-      - {lastTransitionTime: '2026-12-30T05:04:04Z', message: 'routes read back at 0 for 0.3 s: HTTPRoute gateway/testers at resourceVersion 281, Ingress gateway/testers
-          at resourceVersion 282, VirtualService gateway/podinfo at resourceVersion 283; only the routes were read: no metrics show that the requests have stopped',
+      - {lastTransitionTime: '2026-12-30T05:10:24Z', message: 'routes read back at 0 for 0.2 s: HTTPRoute gateway/testers at resourceVersion 280, Ingress gateway/testers
+          at resourceVersion 281, VirtualService gateway/podinfo at resourceVersion 282; only the routes were read: no metrics show that the requests have stopped',
         reason: RollbackActive, status: 'True', type: Proved}
-      decidedAt: '2026-12-30T05:04:03.584068Z'
+      decidedAt: '2026-12-30T05:10:24.192723Z'
+      driftCorrections: 1
       evidence:
         configMap: podinfo-7b8cb8dc5d-evidence
         missing: []
         pods: 0
-        storedAt: '2026-12-30T05:04:03.832338Z'
-      message: 'routes read back at 0 for 0.3 s: HTTPRoute gateway/testers at resourceVersion 281, Ingress gateway/testers at resourceVersion 282, VirtualService
-        gateway/podinfo at resourceVersion 283; only the routes were read: no metrics show that the requests have stopped'
+        storedAt: '2026-12-30T05:10:24.362762Z'
+      message: 'routes read back at 0 for 0.2 s: HTTPRoute gateway/testers at resourceVersion 280, Ingress gateway/testers at resourceVersion 281, VirtualService
+        gateway/podinfo at resourceVersion 282; only the routes were read: no metrics show that the requests have stopped'
       notices:
       - attempts: 1
         channel: pager
-        dedupKey: pullback/gateway/podinfo-7b8cb8dc5d/30b0cbd7-282c-4137-8561-28d30175e1db
+        dedupKey: pullback/gateway/podinfo-7b8cb8dc5d/7c34fa63-7518-4cb0-b144-caf8800465ac
         delivered: [decided]
-        deliveredAt: '2026-12-30T05:04:04.086668Z'
+        deliveredAt: '2026-12-30T05:10:24.509852Z'
         error: ''
         inFlight: []
         pending: []
-        plannedAt: '2026-12-30T05:04:03.916956Z'
-        reference: pullback/gateway/podinfo-7b8cb8dc5d/30b0cbd7-282c-4137-8561-28d30175e1db
+        plannedAt: '2026-12-30T05:10:24.392207Z'
+        reference: pullback/gateway/podinfo-7b8cb8dc5d/7c34fa63-7518-4cb0-b144-caf8800465ac
         rejected: []
-      - attempts: 4
+      - attempts: 5
         channel: events
-        dedupKey: pullback/gateway/podinfo-7b8cb8dc5d/30b0cbd7-282c-4137-8561-28d30175e1db
-        delivered: [decided, zeroed, evidence-stored, proved]
-        deliveredAt: '2026-12-30T05:04:04.591840Z'
+        dedupKey: pullback/gateway/podinfo-7b8cb8dc5d/7c34fa63-7518-4cb0-b144-caf8800465ac
+        delivered: [decided, zeroed, evidence-stored, proved, drift-corrected]
+        deliveredAt: '2026-12-30T05:10:25.456933Z'
         error: ''
         inFlight: []
         pending: []
-        plannedAt: '2026-12-30T05:04:04.591840Z'
-        reference: podinfo-7b8cb8dc5d.f61a712f3f71e286
+        plannedAt: '2026-12-30T05:10:25.456933Z'
+        reference: podinfo-7b8cb8dc5d.dadbfbeacea141ac
         rejected: []
-      - attempts: 3
-        channel: team
-        dedupKey: pullback/gateway/podinfo-7b8cb8dc5d/30b0cbd7-282c-4137-8561-28d30175e1db
-        delivered: [zeroed, decided, evidence-stored, proved]
-        deliveredAt: '2026-12-30T05:04:04.666626Z'
-        error: ''
-        inFlight: []
-        pending: []
-        plannedAt: '2026-12-30T05:04:04.554890Z'
-        reference: C0DEPLOYS:4000000002.000100
-        rejected: []
-      - attempts: 4
+      - attempts: 5
         channel: machine
-        dedupKey: pullback/gateway/podinfo-7b8cb8dc5d/30b0cbd7-282c-4137-8561-28d30175e1db
-        delivered: [decided, zeroed, evidence-stored, proved]
-        deliveredAt: '2026-12-30T05:04:04.711165Z'
+        dedupKey: pullback/gateway/podinfo-7b8cb8dc5d/7c34fa63-7518-4cb0-b144-caf8800465ac
+        delivered: [decided, zeroed, evidence-stored, proved, drift-corrected]
+        deliveredAt: '2026-12-30T05:10:25.523677Z'
         error: ''
         inFlight: []
         pending: []
-        plannedAt: '2026-12-30T05:04:04.631099Z'
-        reference: pullback/gateway/podinfo-7b8cb8dc5d/30b0cbd7-282c-4137-8561-28d30175e1db/proved
+        plannedAt: '2026-12-30T05:10:25.373952Z'
+        reference: pullback/gateway/podinfo-7b8cb8dc5d/7c34fa63-7518-4cb0-b144-caf8800465ac/drift-corrected
+        rejected: []
+      - attempts: 5
+        channel: team
+        dedupKey: pullback/gateway/podinfo-7b8cb8dc5d/7c34fa63-7518-4cb0-b144-caf8800465ac
+        delivered: [zeroed, decided, evidence-stored, proved, drift-corrected, reply-drift-corrected]
+        deliveredAt: '2026-12-30T05:10:25.563250Z'
+        error: ''
+        inFlight: []
+        pending: []
+        plannedAt: '2026-12-30T05:10:25.340874Z'
+        reference: C0DEPLOYS:4000000002.000100
         rejected: []
       originals:
       - field: backend
@@ -766,30 +767,30 @@ objects:
             name: podinfo-canary
             port: {number: 80}
       phase: Proved
-      proof: ['routes read back at 0 for 0.3 s: HTTPRoute gateway/testers at resourceVersion 281, Ingress gateway/testers at resourceVersion 282, VirtualService gateway/podinfo
-          at resourceVersion 283', 'only the routes were read: no metrics show that the requests have stopped']
-      provedAt: '2026-12-30T05:04:04.157569Z'
+      proof: ['routes read back at 0 for 0.2 s: HTTPRoute gateway/testers at resourceVersion 280, Ingress gateway/testers at resourceVersion 281, VirtualService gateway/podinfo
+          at resourceVersion 282', 'only the routes were read: no metrics show that the requests have stopped']
+      provedAt: '2026-12-30T05:10:24.673647Z'
       revision: 7b8cb8dc5d
-      secondsToZero: 0.084325
-      startedAt: '2026-12-30T05:04:03.580645Z'
+      secondsToZero: 0.06775
+      startedAt: '2026-12-30T05:10:24.191364Z'
       version: v2
       weights:
       - {after: 0.0, before: 100.0, path: 'rules[0]', route: HTTPRoute gateway/testers}
       - {after: 0.0, before: 100.0, path: 'rules[0].http.paths[1]', route: Ingress gateway/testers}
       - {after: 0.0, before: 10.0, path: 'http[0]', route: VirtualService gateway/podinfo}
-      zeroedAt: '2026-12-30T05:04:03.664970Z'
+      zeroedAt: '2026-12-30T05:10:24.259114Z'
 - collection: /apis/pullback.dev/v1alpha1/namespaces/gateway/canaryrevisions
   object:
     apiVersion: pullback.dev/v1alpha1
     kind: CanaryRevision
     metadata:
-      creationTimestamp: '2026-12-30T05:03:59Z'
+      creationTimestamp: '2026-12-30T05:10:20Z'
       labels: {app.kubernetes.io/managed-by: pullback}
       name: podinfo-0f5b5af57a
       namespace: gateway
       ownerReferences:
-      - {apiVersion: flagger.app/v1beta1, kind: Canary, name: podinfo, uid: 2808f679-a6e6-444a-af46-36e5b1ac2119}
-      uid: f6a7ba90-7b9c-463d-8cae-af8d721aeb5e
+      - {apiVersion: flagger.app/v1beta1, kind: Canary, name: podinfo, uid: 8c1536cc-03bd-479f-aaed-00186192531d}
+      uid: edbeb1c5-6b4c-4344-9428-29e4ad2b4db9
     spec:
       canaryRef: {apiVersion: flagger.app/v1beta1, kind: Canary, name: podinfo}
       images: ['registry.example:5000/podinfo:v2']
@@ -798,7 +799,7 @@ objects:
     status:
       attempt: 1
       checks:
-      - at: '2026-12-30T05:04:00.556709Z'
+      - at: '2026-12-30T05:10:21.164606Z'
         detail: not compared, because no pod of canary runs
         gate: detection
         name: requests
@@ -840,28 +841,34 @@ objects:
       stableTemplateHash: 5cdfc66d4d
       startedAt: '2026-11-23T07:00:00.000000Z'
       timeline:
-      - {at: '2026-12-30T05:03:59.576489Z', count: 1, key: run 1, kind: phase, text: analysis of revision 7b8cb8dc5d started}
-      - {at: '2026-12-30T05:03:59.576489Z', count: 1, key: '10', kind: stage, text: 10% of traffic}
-      - {at: '2026-12-30T05:04:03.629525Z', count: 1, key: a790beef2dcf050a True alert-fires, kind: alert, text: 'CanaryHighErrorRate fires: Pullback rolls the canary
+      - {at: '2026-12-30T05:10:20.187080Z', count: 1, key: run 1, kind: phase, text: analysis of revision 7b8cb8dc5d started}
+      - {at: '2026-12-30T05:10:20.187080Z', count: 1, key: '10', kind: stage, text: 10% of traffic}
+      - {at: '2026-12-30T05:10:24.225011Z', count: 1, key: a790beef2dcf050a True alert-fires, kind: alert, text: 'CanaryHighErrorRate fires: Pullback rolls the canary
           back (alert-fires)'}
-      - {at: '2026-12-30T05:04:03.661032Z', count: 1, key: podinfo-7b8cb8dc5d Pending, kind: rollback, text: the rollback begins}
-      - {at: '2026-12-30T05:04:03.665893Z', count: 1, key: '0', kind: stage, text: 10% -> 0% of traffic}
-      - {at: '2026-12-30T05:04:03.739950Z', count: 1, key: podinfo-7b8cb8dc5d Zeroed, kind: rollback, text: 'the canary is at 0%: routes at 0: HTTPRoute gateway/testers,
+      - {at: '2026-12-30T05:10:24.258406Z', count: 1, key: podinfo-7b8cb8dc5d Pending, kind: rollback, text: the rollback begins}
+      - {at: '2026-12-30T05:10:24.261832Z', count: 1, key: '0', kind: stage, text: 10% -> 0% of traffic}
+      - {at: '2026-12-30T05:10:24.303463Z', count: 1, key: podinfo-7b8cb8dc5d Zeroed, kind: rollback, text: 'the canary is at 0%: routes at 0: HTTPRoute gateway/testers,
           Ingress gateway/testers, VirtualService gateway/podinfo'}
-      - {at: '2026-12-30T05:04:04.458203Z', count: 1, key: podinfo-7b8cb8dc5d Proved, kind: rollback, text: 'no traffic, proved: routes read back at 0 for 0.3 s:
-          HTTPRoute gateway/testers at resourceVersion 281, Ingress gateway/testers at resourceVersion 282, VirtualService gateway/podinfo at resourceVersion 283;
+      - {at: '2026-12-30T05:10:25.006307Z', count: 1, key: podinfo-7b8cb8dc5d Proved, kind: rollback, text: 'no traffic, proved: routes read back at 0 for 0.2 s:
+          HTTPRoute gateway/testers at resourceVersion 280, Ingress gateway/testers at resourceVersion 281, VirtualService gateway/podinfo at resourceVersion 282;
           only the routes were read: no metrics show that the requests have stopped'}
+      - {at: '2026-12-30T05:10:25.136538Z', count: 1, key: '30', kind: stage, text: 0% -> 30% of traffic}
+      - {at: '2026-12-30T05:10:25.146540Z', count: 1, key: raised VirtualService gateway/podinfo, kind: rollback, text: 'somebody raised VirtualService gateway/podinfo
+          to 30%, and Pullback set it to 0 again'}
+      - {at: '2026-12-30T05:10:25.181393Z', count: 1, key: '0', kind: stage, text: 30% -> 0% of traffic}
       weight: 0.0
       weights:
-      - {since: '2026-12-30T05:03:59.576489Z', version: '242', weight: 10.0}
-      - {since: '2026-12-30T05:04:03.665893Z', version: '283', weight: 0.0}
+      - {since: '2026-12-30T05:10:20.187080Z', version: '242', weight: 10.0}
+      - {since: '2026-12-30T05:10:24.261832Z', version: '282', weight: 0.0}
+      - {since: '2026-12-30T05:10:25.136538Z', version: '351', weight: 30.0}
+      - {since: '2026-12-30T05:10:25.181393Z', version: '354', weight: 0.0}
 - collection: /api/v1/namespaces/gateway/configmaps
   object:
     apiVersion: v1
     data: {events.txt: 'there are no events
 
         ', summary.txt: "canary      gateway/podinfo (Progressing)\nrevision    7b8cb8dc5d\nrollback    gateway/podinfo-7b8cb8dc5d\nreason      alert-fires: CanaryHighErrorRate\n\
-        collected   2026-12-30T05:04:03.832338Z\ncanary      podinfo: 0 of 2 pods ready\n            app: registry.example:5000/podinfo:v2\nstable      podinfo-primary:\
+        collected   2026-12-30T05:10:24.362762Z\ncanary      podinfo: 0 of 2 pods ready\n            app: registry.example:5000/podinfo:v2\nstable      podinfo-primary:\
         \ 0 of 2 pods ready\n            app: registry.example:5000/podinfo-primary:v1\npods        0, 0 of them below\n\nnothing is missing\n", template.diff: "---\
         \ stable\n+++ canary\n@@ -1,10 +1,10 @@\n metadata:\n   labels:\n-    app: podinfo-primary\n-    version: v1\n+    app: podinfo\n+    version: v2\n spec:\n\
         \   containers:\n-  - image: registry.example:5000/podinfo-primary:v1\n+  - image: registry.example:5000/podinfo:v2\n     name: app\n     resources: {}\n\
@@ -869,12 +876,12 @@ objects:
     immutable: true
     kind: ConfigMap
     metadata:
-      annotations: {pullback.dev/evidence-at: '2026-12-30T05:04:03.832338Z', pullback.dev/evidence-missing: '[]', pullback.dev/evidence-pods: '0'}
-      creationTimestamp: '2026-12-30T05:04:03Z'
+      annotations: {pullback.dev/evidence-at: '2026-12-30T05:10:24.362762Z', pullback.dev/evidence-missing: '[]', pullback.dev/evidence-pods: '0'}
+      creationTimestamp: '2026-12-30T05:10:24Z'
       labels: {app.kubernetes.io/managed-by: pullback, pullback.dev/canary: podinfo}
       name: podinfo-7b8cb8dc5d-evidence
       namespace: gateway
       ownerReferences:
-      - {apiVersion: pullback.dev/v1alpha1, blockOwnerDeletion: false, controller: false, kind: Rollback, name: podinfo-7b8cb8dc5d, uid: 30b0cbd7-282c-4137-8561-28d30175e1db}
-      uid: 29506e18-e8dc-4cab-abac-3c6edee8d723
-recordedAt: '2026-12-30T05:04:14.642511+00:00'
+      - {apiVersion: pullback.dev/v1alpha1, blockOwnerDeletion: false, controller: false, kind: Rollback, name: podinfo-7b8cb8dc5d, uid: 7c34fa63-7518-4cb0-b144-caf8800465ac}
+      uid: cf46fe1a-3fe6-4e86-8ca3-8006b0b03f1a
+recordedAt: '2026-12-30T05:10:39.273432+00:00'
