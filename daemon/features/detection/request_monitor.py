@@ -203,8 +203,15 @@ class RequestMonitor:
 
     def limits(self, canary: Canary) -> DetectionLimits:
         """An undo takes back whatever the stable version has changed."""
-        limits, intended = self.profile(canary).limits, ("*",) if canary.is_way_back else canary.intended_changes
+        limits, intended = self.profile(canary).limits, ("*",) if self._is_undo(canary) else canary.intended_changes
         return dataclasses.replace(limits, intended_changes=intended) if intended else limits
+
+    def _is_undo(self, canary: Canary) -> bool:
+        """``is_way_back`` ends with the analysis, and the record lasts through the bake."""
+        if canary.is_under_analysis:
+            return canary.is_way_back
+        record = find_current(self._store.revisions(canary.ref), canary)
+        return record is not None and record.milestones.is_undo
 
     def reader(self, canary: Canary) -> PodReader | None:
         """None if this replica does not measure the revision."""

@@ -112,6 +112,21 @@ def _find_promotion(record: CanaryRevision) -> datetime.datetime | None:
     return record.milestones.promoted_at or record.started_at
 
 
+def is_return(revision: str, records: Iterable[CanaryRevision]) -> bool:
+    """Whether people have gone back to this revision from a later one, which a revert would deploy again.
+
+    The undo of an undo is a new start: its predecessor was only the way back.
+    """
+    return any(
+        record.milestones.is_undo
+        if record.revision == revision
+        else record.stable_template == revision
+        and bool(record.milestones.promoted_at)
+        and not record.milestones.is_undo
+        for record in records
+    )
+
+
 def refuse_config_revert(state: RevertState, records: Iterable[CanaryRevision], served: Sequence[PodTemplate]) -> str:
     """Why no pod template can undo the last release: it has changed only ConfigMaps or Secrets. Otherwise empty."""
     canary = state.canary

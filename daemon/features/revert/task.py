@@ -218,7 +218,7 @@ class RevertTask:
     def _is_requested(self, canary: Canary) -> bool:
         """Whether an alert about the promoted revision requests a revert.
 
-        The result of a revert is never reverted without a person.
+        The result of a revert or of an undo is never reverted without a person (invariant 20).
         """
         if canary.phase is not CanaryPhase.SUCCEEDED:
             return False
@@ -230,6 +230,8 @@ class RevertTask:
         reverted = workload if canary.has_controller else self._store.stable_workload(canary)
         if reverted is not None and reverted.undone_revert is not None:
             return False  # the deployment would undo it again; a person is paged
+        if policy.is_return(canary.revision, self._store.revisions(canary.ref)):
+            return False
         return any(_is_alert_after_promotion(record, canary) for record in self._store.records(canary.ref))
 
     async def _begin(self, canary: Canary) -> None:

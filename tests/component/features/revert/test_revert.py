@@ -109,6 +109,20 @@ async def test_an_alert_after_the_promotion_reverts_the_version_if_configured(
         assert await image(system, "podinfo") == "podinfo:2"
 
 
+async def test_an_alert_after_an_undo_does_not_bring_the_undone_version_back(cluster, setup, tmp_path):
+    groups = {"policy": {"promotion": {"on_alert": "revert", "bake": "3650d", "approval": "none"}}}
+    async with promoted(cluster, setup, tmp_path, groups=groups) as system:
+        for version in ("3", "2"):
+            await system.simulator.deploy(version)
+            await system.tick()
+            await system.tick_until("Succeeded")
+
+        assert await system.alert(canary="", deployment="podinfo-primary") == "ESCALATE alert-after-promotion"
+
+        await setup.record("Failed")
+        await stays_false(lambda: _has_image(system, "podinfo", "podinfo:3"), within=1.5)
+
+
 async def _has_image(system: DaemonWithFlagger, name: str, expected: str) -> bool:
     return await image(system, name) == expected
 

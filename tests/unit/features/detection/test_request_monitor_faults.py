@@ -11,6 +11,7 @@ from daemon.core.rollback.reconcile_state import ReconcileStates
 from daemon.features.detection.clients.pod_client import read_pod
 from daemon.features.detection.clients.request_counters import read_counters
 from daemon.features.detection.request_monitor import MonitorTiming, RequestMonitor
+from daemon.model.canary import NO_REVISION, AlertPause
 from daemon.model.gate import CheckState
 from daemon.model.measurements import HOLD_PREFIX, DetectionLimits
 from tests.support.builders import samples
@@ -29,6 +30,7 @@ class Pod:
     restarts: int = 0
     is_down: bool = False
     gauges: str = ""
+    seconds: float = 0.0
     at: float = 0.0
     counts: dict = dataclasses.field(default_factory=lambda: {200: 0})
 
@@ -49,7 +51,12 @@ class Pod:
             self.counts[status] = self.counts.get(status, 0) + int(now * rate) - int(self.at * rate)
         self.at = now
         self.counts[200] += 1
-        return "\n".join(f'http_requests_total{{code="{code}"}} {count}' for code, count in self.counts.items() if code)
+        lines = [f'http_requests_total{{code="{code}"}} {count}' for code, count in self.counts.items() if code]
+        if self.seconds:
+            timed = int(now * self.rate)
+            lines += [f'http_request_duration_seconds_bucket{{le="+Inf"}} {timed}']
+            lines += [f"http_request_duration_seconds_sum {timed * self.seconds}"]
+        return "\n".join(lines)
 
 
 class Release(protocols.Observer):
@@ -67,6 +74,9 @@ class Release(protocols.Observer):
             store=self, states=ReconcileStates(), snapshots=self, leader=self, pods=self, metrics=self, observer=self,
             cpu_time=lambda: 0.0, limits=DetectionLimits(), timing=MonitorTiming(), holds_weight=True,
         )  # fmt: skip
+
+    def use(self, canary):
+        self.canaries, self.canary = lambda: [canary], lambda _: canary
 
     def requests_compared(self, canary, result):
         self.reports.append(result.detail)
@@ -260,3 +270,24 @@ async def test_a_canary_that_no_request_reaches_is_only_held(release, in_progres
     release.new[0].answer, release.new[0].gauges = None, f"http_requests_in_flight {in_progress}\n"
     assert (CheckState.FAILED in await release.states(30)) is is_found
     assert "completed 0 requests" in release.check().detail
+
+
+@pytest.mark.parametrize(("is_hotfix", "state"), [(True, "healthy"), (False, "failing")])
+@monitored
+async def test_the_slowness_of_a_hotfix_does_not_count(release, is_hotfix, state):
+    alerts = (AlertPause("a", samples.after(-600), NO_REVISION, "WrongPrices"),) * is_hotfix
+    release.use(dataclasses.replace(CANARY, alert_pauses=alerts))
+    for pod in release.old:
+        pod.seconds = 0.04
+    release.new[0].seconds = 3.0
+    await asyncio.sleep(45)
+    assert release.monitor.verdict(CANARY).state == state
+
+
+@pytest.mark.parametrize(("is_undo", "state"), [(True, "healthy"), (False, "failing")])
+@monitored
+async def test_the_refusals_of_an_undo_do_not_count(release, is_undo, state):
+    release.use(dataclasses.replace(CANARY, is_way_back=is_undo))
+    release.new[0].answer = 404
+    await asyncio.sleep(20)
+    assert release.monitor.verdict(CANARY).state == state

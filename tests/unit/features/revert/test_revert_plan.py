@@ -20,7 +20,15 @@ from daemon.features.revert.policy import (
     UnknownVersion,
 )
 from daemon.model.canary import Canary, CanaryPhase, Controller, Revert, SkippedAnalysis, Workload
-from daemon.model.revision import CanaryRevision, EntryKind, PodTemplate, RevertState, RevisionPhase, TimelineEntry
+from daemon.model.revision import (
+    CanaryRevision,
+    EntryKind,
+    Milestones,
+    PodTemplate,
+    RevertState,
+    RevisionPhase,
+    TimelineEntry,
+)
 from daemon.model.steps import Wait
 from tests.support.builders import revision_samples, samples
 
@@ -175,3 +183,24 @@ def test_a_version_is_known_good_after_a_recorded_promotion() -> None:
     assert is_known_good(workload(1), [record(1)])
     assert is_known_good(workload(1), [again])  # the version is analysed again
     assert not is_known_good(workload(1), [record(1, FAILED), record(2)])
+
+
+@pytest.mark.parametrize(
+    ("releases", "is_return"),
+    [
+        pytest.param("1>2 2>3", False, id="new versions"),
+        pytest.param("1>2 2<1", True, id="an undo"),
+        pytest.param("1>2 2>3 3>1", True, id="back over two releases"),
+        pytest.param("2<1 1>2", False, id="forward again after an undo"),
+        pytest.param("1>2 2<1 1>3", False, id="a fix after an undo"),
+    ],
+)
+def test_a_return_to_an_earlier_version_is_recognised(releases, is_return):
+    """Each release is the stable version, an arrow, and the new one. ``<`` marks an undo."""
+    records = [
+        revision_samples.record(
+            revision=new, stable_template=old, milestones=Milestones(samples.after(0), is_undo=arrow == "<")
+        )
+        for old, arrow, new in releases.split()
+    ]
+    assert revert_plan.is_return(records[-1].revision, records) is is_return
