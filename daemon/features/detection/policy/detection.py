@@ -19,7 +19,7 @@ from daemon.features.detection.policy.harm import (
     count_refused,
     describe_counts,
 )
-from daemon.features.detection.policy.harm_run import Context, Level, rate
+from daemon.features.detection.policy.harm_run import Context, Level, Routing, rate
 from daemon.features.detection.policy.lost_pods import LostPods
 from daemon.features.detection.policy.outcome_test import OutcomeTest
 from daemon.features.detection.policy.persistence import Allowance, Tallies
@@ -280,6 +280,7 @@ def _add_harms(
     limits: DetectionLimits,
     ratio: float,
     *,
+    routing: Routing,
     has_retries: bool = True,
 ) -> Harms:
     rules = dict(build_rules(limits, _EVICTION_SECONDS * known.lost_pods.is_loss_recent))
@@ -288,7 +289,8 @@ def _add_harms(
         rules[Harm.ABANDONED] = rules[Harm.ABANDONED]._replace(seconds=rules[Harm.SLOW].seconds)
     cluster = max(known.failures.clusters.size, known.gateway_failures.clusters.size)
     needed = math.log(_threshold(limits, _OTHER_PART))
-    return harms.add(*sums, rules, Context(known.seconds, ratio, cluster, needed, known.is_after_strike))
+    context = Context(known.seconds, ratio, cluster, needed, known.is_after_strike, routing=routing)
+    return harms.add(*sums, rules, context)
 
 
 def _find_ratio(split: TrafficSplit | None) -> float:
@@ -321,10 +323,11 @@ def _add_pods(
     ratio = _find_ratio(split)
     if split is not None and split.canary_pods and split.stable_pods and canary and stable:
         ratio *= len(canary) / split.canary_pods * split.stable_pods / len(stable)
+    routing = Routing.BY_REQUEST if split is not None and split.is_binding else Routing.BY_CONNECTION
     return dataclasses.replace(
         before,
         failures=failures,
-        harms=_add_harms(before.harms, before, sums, limits, ratio),
+        harms=_add_harms(before.harms, before, sums, limits, ratio, routing=routing),
         clear_requests=(before.clear_requests[0] + sums[0].requests - sums[0].unclear, before.clear_requests[1]),
         slowness=before.slowness.add(*sums, seconds),
         slow_endpoints=before.slow_endpoints.add(*sums, seconds, before.harms),
@@ -392,7 +395,13 @@ def _add_gateway(
         before,
         gateway_failures=test.add(_failures(canary), _failures(stable), seconds, allowance, threshold),
         gateway_harms=_add_harms(
-            before.gateway_harms, before, sums, limits, _find_ratio(split), has_retries=has_retries
+            before.gateway_harms,
+            before,
+            sums,
+            limits,
+            _find_ratio(split),
+            routing=Routing.BY_REQUEST,
+            has_retries=has_retries,
         ),
         gateway_slowness=before.gateway_slowness.add(*sums, seconds),
         clear_requests=(before.clear_requests[0], before.clear_requests[1] + sums[0].requests - sums[0].unclear),

@@ -6,9 +6,10 @@ import re
 from collections.abc import Callable, Iterable, Iterator, Mapping
 from typing import NamedTuple
 
+from daemon.features.detection.policy._denials import Denial, Denials
 from daemon.features.detection.policy.durations import count_slow_answers
 from daemon.features.detection.policy.harm_run import Context, Level, Rule, Run, Watch, rate
-from daemon.features.detection.policy.persistence import Tally
+from daemon.features.detection.policy.persistence import Tally, log_ratio
 from daemon.features.detection.policy.sequential_test import Counts
 from daemon.model.measurements import (
     MAX_ENDPOINTS,
@@ -29,6 +30,8 @@ _NEARLY_ALL = 0.95
 """Clients can cause many 429 by themselves. A canary that gives no other answer serves nobody."""
 _CAN_BE_INTENDED = frozenset({Harm.REFUSED, Harm.THROTTLED, Harm.SLOW})
 _ASSET = re.compile(r"/(assets|static|_next|_nuxt)/|\.(m?js|css|map|woff2?|ttf|png|jpe?g|gif|svg|webp|avif|wasm)$")
+_MORE_UNMATCHED, _LOST_ROUTE = 3.0, 6.0
+"""Log-likelihood ratios: of more refusals without an endpoint, and of these together with an endpoint's silence."""
 _ALL = ""
 _NO_REQUESTS = EndpointCounters(_ALL, 0.0, 0.0)
 
@@ -149,7 +152,8 @@ class _Scope:
 
     @property
     def is_missing(self) -> bool:
-        return self.works_on_stable and count_harmed(self.canary.statuses, Harm.REFUSED) >= self.canary.requests
+        """Whether the canary has refused each of its requests, and it has had some."""
+        return self.works_on_stable and 0 < self.canary.requests <= count_harmed(self.canary.statuses, Harm.REFUSED)
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
@@ -161,13 +165,17 @@ class Harms:
     endpoints: Mapping[str, _Scope] = dataclasses.field(default_factory=dict)
     has_unmatched: bool = False
     untested: frozenset[str] = frozenset()
+    unmatched: tuple[float, float] = (0.0, 0.0)
+    """The refusals of canary and stable that have no endpoint."""
+    denials: Denials = dataclasses.field(default_factory=Denials)
 
     def restart(self, unanswered: Iterable[str] = ()) -> "Harms":
         """Keeps how often stable has failed, so that the first failures of the canary meet a known rate."""
         stable, before = self.total.stable, self.total.watches.get(Harm.FAILED, Watch())
         total = _Scope(watches={Harm.FAILED: Watch(stable=(stable.requests, stable.failed), refuting=before.refuting)})
         harmful = {name for name, one in self.endpoints.items() if one.has_repeated_harm}
-        return Harms(total, untested=self.untested.union(harmful, unanswered))
+        denials = self.denials.restart(stable.requests, stable.statuses)
+        return Harms(total, untested=self.untested.union(harmful, unanswered), denials=denials)
 
     def add(
         self,
@@ -181,12 +189,15 @@ class Harms:
 
         ``sample_sizes``: by endpoint, if ``stable`` is an estimate from so many earlier requests.
         """
+        denials = self.denials.add(canary, stable, context)
         seen = self.total.canary.requests + canary.requests, self.total.stable.requests + stable.requests
         context = context._replace(ratio=min(context.ratio, seen[0] / max(1.0, seen[1])))
         new, old = ({one.name: one for one in version.endpoints} for version in (canary, stable))
         known, unmatched = dict(self.endpoints), (_find_unmatched(canary), _find_unmatched(stable))
-        if has_unmatched := self.has_unmatched or unmatched[0].requests > 0:
-            for name in [name for name, one in known.items() if name not in new and one.is_missing]:
+        all_unmatched = self.unmatched[0] + unmatched[0].requests, self.unmatched[1] + unmatched[1].requests
+        if has_unmatched := all_unmatched[0] > 0:
+            lost = self._find_lost_routes((seen[0], all_unmatched[0]), (seen[1], all_unmatched[1]), context.ratio)
+            for name in lost - new.keys():
                 new[name], old[name] = unmatched[0], old.get(name, _NO_REQUESTS).add(unmatched[1])
         most_slow = math.floor(count_slow_answers(canary, 0.0, at_most=True)[1]) if canary.duration else math.inf
         # All endpoints share one probability of a false alarm.
@@ -200,7 +211,26 @@ class Harms:
                 own = shared._replace(sample_size=sample_sizes.get(name, math.inf)) if sample_sizes else shared
                 known[name] = known.get(name, _Scope()).add(served, baseline, rules, own)
         untested = self.untested.difference(name for name in new if name not in known or known[name].has_worked)
-        return Harms(self.total.add(canary, stable, rules, context), known, has_unmatched, untested)
+        total = self.total.add(canary, stable, rules, context)
+        return Harms(total, known, has_unmatched, untested, all_unmatched, denials)
+
+    def _find_lost_routes(self, canary: Tally, stable: Tally, ratio: float) -> set[str]:
+        """The endpoints to which the refusals without an endpoint belong. The tallies have all requests, and these.
+
+        Every site gets requests for unknown paths, and a rare endpoint can get no request by chance. So an endpoint
+        without requests is lost only if the canary has clearly more of these refusals, about as many as it lacks.
+        """
+        lost = {name for name, scope in self.endpoints.items() if scope.is_missing}
+        of_refusals, surplus = log_ratio(canary, stable), canary[1] - rate(stable) * canary[0]
+        if of_refusals < _MORE_UNMATCHED:
+            return lost
+        on_stable = {
+            name: scope.stable.requests
+            for name, scope in self.endpoints.items()
+            if scope.works_on_stable and not scope.canary.requests and _MOST * ratio * scope.stable.requests <= surplus
+        }
+        needed = _LOST_ROUTE + math.log(len(self.endpoints) or 1) - of_refusals
+        return lost | {name for name, requests in on_stable.items() if requests * math.log1p(ratio) >= max(1, needed)}
 
     def find(
         self,
@@ -215,7 +245,7 @@ class Harms:
                 if watch.run is None or watch.level is None or not watch.is_current(now):
                     continue
                 run = watch.run
-                if _is_harmless(name, scope, harm, run, limits):
+                if _is_harmless(name, scope, harm, run, limits, has_new_assets=self.denials.can_be_renamed_assets):
                     continue
                 if not name and (watch.level < Level.CLEAR or application.excuses(harm, run, limits)):
                     continue
@@ -225,6 +255,29 @@ class Harms:
                 text += _describe_status(scope, Harm.ABANDONED if has_hung else harm)
                 text += "" if name else application.describe_endpoint(harm, counts)
                 yield Sign(text, watch.level, harm is Harm.SLOW, run.is_from_start, seconds=now - run.began_at)
+        # A gateway cannot tell which denials were declared. The comparison of each endpoint still finds the others.
+        if not limits.intended_changes:
+            yield from self._find_denials(now, application)
+
+    def _find_denials(self, now: float, application: "Harms") -> Iterator[Sign]:
+        for kind, watch in self.denials.find():
+            if watch.run is None or watch.level is None or watch.level < Level.CLEAR or not watch.is_current(now):
+                continue
+            run = watch.run
+            if kind is Denial.MISSING and application.lacks_assets(run):
+                continue
+            counts = _round(run.canary, run.stable)
+            text = f"{describe_counts(counts, Harm.REFUSED)} (status {kind.name_status(self.total.canary.statuses)})"
+            text += application.describe_endpoint(Harm.REFUSED, counts)
+            yield Sign(text, watch.level, is_from_start=run.is_from_start, seconds=now - run.began_at)
+
+    def lacks_assets(self, run: Run) -> bool:
+        """Whether static files explain most of the missing pages that the canary has beyond stable's in this run."""
+        assets = (scope for name, scope in self.endpoints.items() if _ASSET.search(name))
+        missing = sum(Denial.MISSING.count(scope.canary.statuses) for scope in assets)
+        # The pods can have been read less recently than the gateway.
+        missing = max(missing, rate((self.total.canary.requests, missing)) * run.canary[0])
+        return missing > _MOST * (run.canary[1] - rate(run.stable) * run.canary[0])
 
     def describe_waits(self, limits: DetectionLimits) -> str:
         """The requests since the last restart that were given up or very late. Empty unless stable has far fewer."""
@@ -286,9 +339,12 @@ def _may_change(name: str, scope: _Scope, harm: Harm, limits: DetectionLimits) -
     return harm in _CAN_BE_INTENDED and limits.intends(name)
 
 
-def _is_harmless(name: str, scope: _Scope, harm: Harm, run: Run, limits: DetectionLimits) -> bool:
+def _is_harmless(
+    name: str, scope: _Scope, harm: Harm, run: Run, limits: DetectionLimits, *, has_new_assets: bool
+) -> bool:
     if harm in _CAN_BE_INTENDED and not scope.works_on_stable:
         return True
     # If the names of assets change, each version lacks those of the other, and both refuse equally many requests.
-    is_mutual = run.stable[1] >= _MOST**2 * run.canary[1] and rate(scope.watches[harm].canary) < 1 - _TOLERANCE
+    is_mutual = run.stable[1] >= _MOST**2 * run.canary[1] or (has_new_assets and not name)
+    is_mutual = is_mutual and rate(scope.watches[harm].canary) < 1 - _TOLERANCE
     return (is_mutual and scope.name_status(harm) == "404") or _may_change(name, scope, harm, limits)

@@ -45,6 +45,15 @@ class Level(enum.IntEnum):
     LASTING = enum.auto()
 
 
+class Routing(enum.Enum):
+    """How the counted requests were divided between the versions."""
+
+    UNKNOWN = enum.auto()
+    BY_CONNECTION = enum.auto()
+    """A client can stay on one pod, or call it directly."""
+    BY_REQUEST = enum.auto()
+
+
 class Rule(NamedTuple):
     """The canary may harm ``times`` stable's fraction of the requests plus ``tolerance``, and always the fraction
     ``least``. Harm is lasting after ``seconds``. ``share``: the canary serves only this part of the requests."""
@@ -118,6 +127,7 @@ class Context(NamedTuple):
     """An endpoint has only a mean duration, which one long request raises. This limit is from the histogram."""
     sample_size: float = math.inf
     """Stable's numbers are no more certain than those of so many requests."""
+    routing: Routing = Routing.UNKNOWN
 
 
 @dataclasses.dataclass(frozen=True, slots=True)

@@ -262,7 +262,15 @@ def test_a_few_percent_of_very_late_answers_are_harm(share, seconds, ships, can_
 
 
 @pytest.mark.parametrize("status", [404, 302])
-def test_people_hear_of_a_refused_endpoint_that_only_a_gateway_counts(status):
+def test_a_refused_endpoint_that_only_a_gateway_counts_is_rolled_back(status):
+    def refuse(one):
+        return one.path == "/cart" and {"status": status}
+
+    assert f"(status {status})" in SmallService(1, fault=refuse, usual=ordinary, read_every=math.inf).release().finding
+
+
+@pytest.mark.parametrize("status", [400, 422])
+def test_people_hear_of_a_stricter_validation_that_only_a_gateway_counts(status):
     def refuse(one):
         return one.path == "/cart" and {"status": status}
 
