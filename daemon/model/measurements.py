@@ -29,6 +29,9 @@ class Status(NamedTuple):
     harm: Harm | None
 
 
+GIVEN_UP = Status("499", Harm.ABANDONED)
+INCOMPLETE = Status("unknown: the answer did not end", Harm.FAILED)
+
 Statuses = tuple[tuple[Status, float], ...]
 """The requests by status, without plain successes."""
 
@@ -112,6 +115,8 @@ class RequestCounters:
     """The part of ``requests`` that counts as a success, although the source cannot tell."""
     bypassed: float = 0.0
     """The part of ``requests`` that may not have passed the weighted route."""
+    unanswered: float = dataclasses.field(default=0.0, compare=False)
+    """Requests that have begun and have no answer, if the source counts both. In an interval, the change of this."""
 
     def is_below(self, before: "RequestCounters") -> bool:
         """Whether a counter has decreased."""
@@ -133,6 +138,7 @@ class RequestCounters:
             abandoned=max(0.0, self.abandoned - before.abandoned), endpoints=_endpoints_since(self, before),
             statuses=add_statuses(self.statuses, before.statuses, -1),
             unclear=max(0.0, self.unclear - before.unclear), bypassed=max(0.0, self.bypassed - before.bypassed),
+            unanswered=self.unanswered - before.unanswered,
         )  # fmt: skip
 
     def slower_than(self, limit: float) -> tuple[int, int] | None:
@@ -163,7 +169,7 @@ SOURCE_SEPARATOR = " + "
 
 def add_up(counters: Iterable[RequestCounters]) -> RequestCounters:
     """The sums of all numbers. The histogram has the limits that all histograms share."""
-    requests = failed = rejected = other = duration = abandoned = unclear = bypassed = 0.0
+    requests = failed = rejected = other = duration = abandoned = unclear = bypassed = unanswered = 0.0
     endpoints: dict[str, EndpointCounters] = {}
     buckets: dict[float, float] | None = None
     statuses: Statuses = ()
@@ -172,6 +178,7 @@ def add_up(counters: Iterable[RequestCounters]) -> RequestCounters:
         requests, failed = requests + one.requests, failed + one.failed
         rejected, other, duration = rejected + one.rejected, other + one.other_rejected, duration + one.duration
         abandoned, unclear, bypassed = abandoned + one.abandoned, unclear + one.unclear, bypassed + one.bypassed
+        unanswered += one.unanswered
         for part in one.endpoints:
             endpoints[part.name] = endpoints[part.name].add(part) if part.name in endpoints else part
         if one.buckets and buckets is not None:
@@ -191,6 +198,7 @@ def add_up(counters: Iterable[RequestCounters]) -> RequestCounters:
         statuses=statuses,
         unclear=unclear,
         bypassed=bypassed,
+        unanswered=unanswered,
     )
 
 

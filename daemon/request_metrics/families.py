@@ -46,6 +46,8 @@ LINKERD = Family(
     "response_total", "response_latency_ms_bucket", ("status_code", "grpc_status", "classification"), 0.001,
     ("direction", "inbound"),
 )  # fmt: skip
+LINKERD_REQUESTS = "request_total"
+"""Counts a request when it begins. It is the only count of one whose client gives up."""
 PROXY_FAMILIES = (
     ISTIO,
     LINKERD,

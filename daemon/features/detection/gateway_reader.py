@@ -271,7 +271,10 @@ def _name_traefik_service(*parts: str) -> str:
 
 
 def _name_envoy_rule(route: Route, rule: Rule) -> str:
-    return f"{route.ref.kind.lower()}/{route.ref.namespace}/{route.ref.name}/rule/{rule.index}"
+    """What follows the first dot of a route's name is part of the metric's name, which has only underscores."""
+    first, dot, rest = route.ref.name.partition(".")
+    name = first + dot + re.sub(r"\W", "_", rest)
+    return f"{route.ref.kind.lower()}/{route.ref.namespace}/{name}/rule/{rule.index}"
 
 
 def has_foreign_routes(store: Store, canary: Canary) -> bool:

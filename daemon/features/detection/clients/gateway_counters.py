@@ -13,6 +13,8 @@ from collections.abc import Callable, Iterator, Mapping
 from typing import NamedTuple
 
 from daemon import errors
+from daemon.features.detection.clients import _envoy_clusters
+from daemon.features.detection.clients._envoy_clusters import Lost, Totals
 from daemon.features.detection.clients.request_counters import read_count, split_series
 from daemon.features.detection.clients.status_names import name_status
 from daemon.model.measurements import PLAIN_INGRESS, RequestCounters, Status
@@ -97,22 +99,41 @@ class _Sums:
         )
 
 
-def read_services(text: str, *, by_workload: bool = False) -> dict[Service, RequestCounters]:
+def read_services(
+    text: str, *, by_workload: bool = False, count_lost: Callable[[dict[str, Totals]], dict[str, Lost]] | None = None
+) -> dict[Service, RequestCounters]:
     """Empty if the gateway has sent no request yet. Raises Rejected for too many series.
 
     ``by_workload`` adds the parts of each Service of Istio, with the name SERVICE/WORKLOAD/REVISION. The last two are
     empty for requests that have found no healthy pod. It also keeps the requests of ``PLAIN_INGRESS`` apart.
+
+    ``count_lost`` follows the clusters of an Envoy from read to read. Without it, the histograms must be up to date.
     """
     lines = defaultdict[str, list[str]](list)
     for line in text.split("\n"):
         if (name := line[: line.find("{")]) in _NAMES:
             lines[name].append(line)
+        elif "_rule_" in name and (repaired := _envoy_clusters.repair_name(line)) is not line:
+            lines[repaired[: repaired.find("{")]].append(repaired)
+    found: dict[Service, RequestCounters] = {}
     for counter in _GATEWAYS:
         if len(lines[counter]) > _MAX_SERIES:
             raise errors.Rejected(f"more than {_MAX_SERIES:,} series of {counter}")
         if lines[counter]:
-            return _add_up(counter, lines, by_workload=by_workload)
-    return {}
+            found = _add_up(counter, lines, by_workload=by_workload)
+            if counter != _envoy_clusters.COUNTER:
+                return found
+    totals = _envoy_clusters.read_totals(lines)
+    lost = count_lost(totals) if count_lost else {cluster: counts.lost for cluster, counts in totals.items()}
+    return _add_lost(found, lost)
+
+
+def _add_lost(found: dict[Service, RequestCounters], lost: Mapping[str, Lost]) -> dict[Service, RequestCounters]:
+    """A cluster whose requests all hang has no series with a status."""
+    for cluster, requests in lost.items():
+        if any(requests) and (service := _find_envoy_service({"envoy_cluster_name": cluster})) is not None:
+            found[service] = requests.add_to(found.get(service, RequestCounters(source=_envoy_clusters.COUNTER)))
+    return found
 
 
 def _add_up(counter: str, lines: defaultdict[str, list[str]], *, by_workload: bool) -> dict[Service, RequestCounters]:
@@ -243,9 +264,10 @@ _GATEWAYS = {
     "traefik_service_requests_total": _Gateway(
         _find_traefik_service, ("code",), "traefik_service_request_duration_seconds"
     ),
-    "envoy_cluster_upstream_rq": _Gateway(
+    _envoy_clusters.COUNTER: _Gateway(
         _find_envoy_service, ("envoy_response_code",), "envoy_cluster_upstream_rq_time", 0.001
     ),
 }
 """By the name of the counter."""
 _NAMES = {*_GATEWAYS, *(f"{one.histogram}_{part}" for one in _GATEWAYS.values() for part in ("bucket", "sum"))}
+_NAMES.update(_envoy_clusters.TOTALS)

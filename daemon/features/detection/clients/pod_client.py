@@ -32,7 +32,10 @@ _SIDECAR, _SIDECAR_PORT, _SIDECAR_PATH = "istio-proxy", 15090, "/stats/prometheu
 _SIDECAR_FILTER = "istio_requests_total($|.*reporter.destination)"
 """Envoy returns only metrics whose internal name matches. The labels follow the name, so this leaves out the requests
 that the pod sends. In old releases of Istio, the labels come first."""
-_GATEWAY_FILTERS = {_SIDECAR_PORT: "istio_requests_total", 19001: "upstream_rq_([0-9]+|time)$"}
+_GATEWAY_FILTERS = {
+    _SIDECAR_PORT: "istio_requests_total",
+    19001: "upstream_rq_([0-9]+|time|total|completed|active|retry|pending_failure_eject)$",
+}
 """For Istio and Envoy Gateway, by port. Without a filter, Envoy returns a hundred metrics for each backend."""
 _MAX_REASON_LENGTH = 40
 _OWN_USE = re.compile(r"exceed(s the|ed its) [a-z ]{0,30}limit|request (is|of) [1-9]")

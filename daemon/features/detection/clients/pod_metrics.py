@@ -13,6 +13,7 @@ import yarl
 
 from daemon import errors
 from daemon.clients.http_client import send
+from daemon.features.detection.clients._envoy_clusters import LostRequests
 from daemon.features.detection.clients.gateway_counters import read_services
 from daemon.features.detection.clients.istio_histograms import IstioHistograms
 from daemon.features.detection.clients.request_counters import read_count, read_counters
@@ -48,6 +49,7 @@ _DENIED = (401, 403)
 _GUESS_AGAIN_SECONDS = 30.0
 """After no port of a pod had metrics. The application counts each wrong guess as a request."""
 _MAX_REMEMBERED_PODS = 10_000
+_GATEWAY_MEMORY_SECONDS = 3600.0
 _MERGED_PATH, _WITHOUT_PROXY = "/stats/prometheus", "?filter=%5E$"
 """Istio's agent serves the metrics of proxy and application together, and passes the query to the proxy."""
 _PROXY_LINE = re.compile(r"^(?:istio|envoy)_.*\n", re.MULTILINE)
@@ -95,6 +97,8 @@ class PodMetricsClient:
         self._reads_in_a_row: dict[str, tuple[int, float]] = {}
         """By endpoint: their number, and the time of the last one."""
         self._histograms = IstioHistograms()
+        self._lost_requests: dict[tuple[str, str], LostRequests] = {}
+        """By the name and the endpoint of a gateway."""
 
     async def read(self, pod: MeasuredPod) -> RequestCounters:
         """The counters since the pod's start. Raises Unavailable, or Rejected if it has no metrics of requests."""
@@ -206,12 +210,22 @@ class PodMetricsClient:
             async with asyncio.timeout(self._timeout):
                 answer = await self._request(pod, url, max_bytes)
             seconds = now() - began
-            return await self._parse(pod.namespace, answer, functools.partial(read_services, by_workload=True)), seconds
+            count_lost = functools.partial(self._find_lost_requests(pod, began).add, now=began)
+            parse = functools.partial(read_services, by_workload=True, count_lost=count_lost)
+            return await self._parse(pod.namespace, answer, parse), seconds
 
         try:
             return await self._histograms.read(pod.name, endpoint, read)
         except TimeoutError:
             raise errors.Unavailable(self._describe_timeout(pod, endpoint)) from None
+
+    def _find_lost_requests(self, gateway: MeasuredPod, now: float) -> LostRequests:
+        key = gateway.name, gateway.endpoints[0]
+        if key not in self._lost_requests:
+            known = self._lost_requests.items()
+            self._lost_requests = {pod: lost for pod, lost in known if now - lost.read_at < _GATEWAY_MEMORY_SECONDS}
+            self._lost_requests[key] = LostRequests()
+        return self._lost_requests[key]
 
     async def _request(self, pod: MeasuredPod, endpoint: str, max_bytes: int, *, closes: bool = False) -> bytes:
         url = yarl.URL(endpoint, encoded=True)

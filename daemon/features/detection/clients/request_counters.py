@@ -98,6 +98,7 @@ class _Answer:
         wanted = {
             name for one in known for name in (one.counter, one.histogram, _sum_name(one), one.exceptions) if name
         }
+        wanted.add(families.LINKERD_REQUESTS)
         for line in spellings.escape_exposition(text.removeprefix("\ufeff")).split("\n"):
             if line.startswith("#"):
                 if (declared := _NAME.match(line)) is not None:
@@ -182,7 +183,17 @@ class _Answer:
             statuses=_count_statuses(of_users),
             unclear=sum(value for meaning, value in of_users if meaning.is_unclear),
             bypassed=sum(value for meaning, value in of_users if meaning.is_bypassed),
+            unanswered=self._count_unanswered(family) if family is families.LINKERD else 0.0,
         )  # fmt: skip
+
+    def _count_unanswered(self, family: Family) -> float:
+        """Probes are in both counts. The histogram has a stream from its first byte, the counter only at its end."""
+        if families.LINKERD_REQUESTS not in self._lines:
+            return 0.0
+        begun = sum(value for _, _, value in self._series(family, families.LINKERD_REQUESTS))
+        ended = sum(value for _, _, value in self._series(family, family.counter))
+        timed = sum(value for _, bound, value in self._series(family, family.histogram) if bound == "+Inf")
+        return begun - max(ended, timed)
 
     def _series(self, family: Family, name: str) -> Iterator[tuple[_Meaning, str, float]]:
         """The meaning, the label ``le`` and the value of each series."""

@@ -3,7 +3,7 @@
 import re
 from collections.abc import Mapping
 
-from daemon.model.measurements import Harm, Status
+from daemon.model.measurements import GIVEN_UP, Harm, Status
 from daemon.request_metrics import families
 from daemon.request_metrics.families import Outcome
 
@@ -25,7 +25,7 @@ def name_status(labels: Mapping[str, str], names: tuple[str, ...], outcome: Outc
     if outcome is Outcome.FAILED:
         return Status(name or "error", Harm.FAILED)
     if outcome is Outcome.REJECTED and families.is_abandoned(labels, names):
-        return Status("499", Harm.ABANDONED)
+        return GIVEN_UP
     if outcome is Outcome.REJECTED:
         return Status(name, None if _CAUSED_BY_CLIENT.fullmatch(name) else Harm.REFUSED)
     if outcome is Outcome.SUCCEEDED and name.startswith("3"):

@@ -10,6 +10,7 @@ from collections.abc import Iterator, Sequence
 
 from daemon.compat import _old_calls, names
 from daemon.features.detection.policy import outcome_test, persistence, recent_load, sequential_test
+from daemon.features.detection.policy._given_up import GivenUp
 from daemon.features.detection.policy.availability import Backlog, Completions
 from daemon.features.detection.policy.harm import (
     FAILS_FAR_MORE,
@@ -117,6 +118,7 @@ class Comparison:
     unanswered: Unanswered = dataclasses.field(default_factory=Unanswered)
     slow_endpoints: SlowEndpoints = dataclasses.field(default_factory=SlowEndpoints)
     uncounted: Uncounted = dataclasses.field(default_factory=Uncounted)
+    given_up: tuple[GivenUp, GivenUp] = (GivenUp(), GivenUp())
 
     def restart(self, *, is_after_strike: bool) -> "Comparison":
         """For a canary that gets its traffic, or loses it."""
@@ -165,6 +167,8 @@ def add_interval(
     their counters cover.
     """
     of_pods, now = (_total(canary), _total(stable)), before.seconds + seconds
+    if canary and stable and limits.min_share:
+        before, of_pods = _add_given_up(before, of_pods, pod_seconds or seconds)
     uncounted, gateway = _add_uncounted(before, of_pods[0], gateway, seconds, split if limits.min_share else None)
     is_by_gateway = _is_by_gateway(before, of_pods[0], gateway, split)
     added = dataclasses.replace(before, seconds=now, is_by_gateway=is_by_gateway, uncounted=uncounted)
@@ -190,6 +194,15 @@ def add_interval(
         else added.loads,
         interval=before.interval * kept + seconds * (1 - kept),
     )
+
+
+def _add_given_up(
+    before: Comparison, sums: tuple[RequestCounters, RequestCounters], seconds: float
+) -> tuple[Comparison, tuple[RequestCounters, RequestCounters]]:
+    usual_seconds = before.loads[1].mean
+    of_canary, canary = before.given_up[0].add(sums[0], seconds, usual_seconds)
+    of_stable, stable = before.given_up[1].add(sums[1], seconds, usual_seconds)
+    return dataclasses.replace(before, given_up=(of_canary, of_stable)), (canary, stable)
 
 
 def _add_uncounted(

@@ -7,9 +7,8 @@ the same effect. But Traefik takes turns by weight, so only lost answers are als
 import dataclasses
 import math
 
-from daemon.model.measurements import GatewayInterval, Harm, RequestCounters, Status, add_up
+from daemon.model.measurements import INCOMPLETE, GatewayInterval, RequestCounters, add_up
 
-_INCOMPLETE = Status("unknown: the answer did not end", Harm.FAILED)
 _ROUTE_SECONDS = 10.0
 """How long a gateway can still apply the earlier weight."""
 _READ_SECONDS, _FEW = 1.5, 3
@@ -62,6 +61,6 @@ class Uncounted:
         has_stable_other_callers = self.by_weight > _TIMES * self.by_pods
         if new <= 0 or not sent.stable.requests or has_stable_other_callers:
             return self, sent
-        canary = add_up((sent.canary, RequestCounters(new, new, statuses=((_INCOMPLETE, new),))))
+        canary = add_up((sent.canary, RequestCounters(new, new, statuses=((INCOMPLETE, new),))))
         confirmed = dataclasses.replace(self, added=self.added + new, is_confirmed=True)
         return confirmed, dataclasses.replace(sent, canary=canary)
