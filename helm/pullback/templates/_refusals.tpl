@@ -27,6 +27,7 @@
 {{- end -}}
 {{- end -}}
 {{- include "pullback.refusedFiles" . -}}
+{{- include "pullback.refusedName" . -}}
 {{- if not (eq (int (default 8080 $config.web.port)) 8080) -}}
 {{- fail "config.web.port: the container's port is 8080; the Service's is service.port" -}}
 {{- end -}}
@@ -84,6 +85,31 @@
 {{- $path := trimAll "\"" . -}}
 {{- if not (has $path $provided) -}}
 {{- fail (printf "config: names %s, which has no entry in secretFiles; existing files: %s" $path (join ", " $provided)) -}}
+{{- end -}}
+{{- end -}}
+{{- end -}}
+
+{{/*
+The names of ClusterRoles have no namespace, so two installations cannot have the same name. Helm's own error suggests to
+change the owner of the role, which would take it from the other installation.
+*/}}
+{{- define "pullback.refusedName" -}}
+{{- $name := include "pullback.fullname" . -}}
+{{- $roles := list -}}
+{{- if .Values.people.create -}}
+{{- $roles = append $roles (printf "%s-viewer" $name) -}}
+{{- end -}}
+{{- if and .Values.rbac.create .Values.rbac.clusterWide -}}
+{{- $roles = append $roles $name -}}
+{{- end -}}
+{{- if and .Values.rbac.create .Values.people.allowImpersonation (include "pullback.buttonUsers" . | fromYamlArray) -}}
+{{- $roles = append $roles (printf "%s-impersonation" $name) -}}
+{{- end -}}
+{{- range $role := $roles -}}
+{{- $found := lookup "rbac.authorization.k8s.io/v1" "ClusterRole" "" $role -}}
+{{- $owner := dig "metadata" "annotations" "meta.helm.sh/release-namespace" $.Release.Namespace $found -}}
+{{- if ne $owner $.Release.Namespace -}}
+{{- fail (printf "the ClusterRole %s belongs to the installation in the namespace %s. Give this installation another name: use another release name, or add --set fullnameOverride=%s" $role $owner (printf "%s-%s" (trunc 24 $.Release.Namespace | trimSuffix "-") $name | trunc 44 | trimSuffix "-")) -}}
 {{- end -}}
 {{- end -}}
 {{- end -}}
