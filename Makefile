@@ -82,8 +82,8 @@ test-controllers: $(VENV)/installed  ## releases with real Flagger, Argo Rollout
 	@test -n "$$CONTROLLER_ASSETS" || { echo "CONTROLLER_ASSETS must be a directory with flagger, rollouts-controller and crds/; see CONTRIBUTING.md"; exit 2; }
 	$(PYTEST) tests/controllers -n 2 --dist worksteal $(ARGS)
 
-test-cluster: $(VENV)/installed  ## releases with real pods and requests on the cluster CLUSTER_CONTEXT; ARGS selects some
-	$(PYTEST) tests/cluster --capture=no --tb=line $(ARGS)
+test-cluster: $(VENV)/installed  ## releases with real pods and requests on the cluster CLUSTER_CONTEXT; ALL=1 runs all, ARGS selects some
+	$(PYTEST) tests/cluster --capture=no --tb=line $(if $(ALL)$(ARGS),$(ARGS),--main-releases)
 
 simulate: $(VENV)/installed  ## releases with crashes and faults in virtual time; SEEDS (1-500), SECONDS (default 300)
 	PYTHONHASHSEED=0 $(BIN)/python -m tests.histories --seeds $(or $(SEEDS),0-) --seconds $(or $(SECONDS),300) $(ARGS)

@@ -73,7 +73,7 @@ jobs:
       - name: Run the releases
         run: |
           node=$(docker inspect --format '{{.NetworkSettings.Networks.kind.IPAddress}}' kind-control-plane)
-          CLUSTER_GATEWAY="$node:30080" CLUSTER_PREVIOUS_CHECKOUT="$RUNNER_TEMP/previous" make test-cluster
+          CLUSTER_GATEWAY="$node:30080" CLUSTER_PREVIOUS_CHECKOUT="$RUNNER_TEMP/previous" make test-cluster ALL=1
       - name: Show the releases that missed a target
         if: failure()
         run: find .cache/cluster -name status.txt -execdir tail -n 100 result.txt status.txt daemon.log ';'

@@ -6,6 +6,7 @@ import time
 import pytest
 
 from tests.cluster.expectations import missed_targets
+from tests.cluster.main_releases import MAIN_RELEASES
 from tests.cluster.runner import prepared
 from tests.cluster.target import ClusterError, named_router, named_target
 
@@ -13,6 +14,21 @@ pytest.register_assert_rewrite("tests.cluster.stories")
 collect_ignore_glob = ["test_*.py"] if named_router() == "istio" else ["istio"]
 ATTEMPTS = 3
 STALL_SECONDS = 1
+
+
+def pytest_addoption(parser):
+    parser.addoption("--main-releases", action="store_true", help="behind Traefik, run only those of main_releases.py")
+
+
+def pytest_collection_modifyitems(config, items):
+    if not config.getoption("--main-releases") or named_router() == "istio":
+        return
+    by_release = {item.callspec.id: item for item in items if hasattr(item, "callspec")}
+    if unknown := [name for name in MAIN_RELEASES if name not in by_release]:
+        raise pytest.UsageError(f"main_releases.py names releases that no test has: {', '.join(unknown)}")
+    main = [by_release[name] for name in MAIN_RELEASES]
+    config.hook.pytest_deselected(items=[item for item in items if item not in main])
+    items[:] = main
 
 
 async def run_validly(runner, scenario):
