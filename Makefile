@@ -80,7 +80,8 @@ test-apiserver: $(VENV)/installed  ## component and chart tests with a real kube
 
 test-controllers: $(VENV)/installed  ## releases with real Flagger, Argo Rollouts, Argo CD and Flux; needs CONTROLLER_ASSETS
 	@test -n "$$CONTROLLER_ASSETS" || { echo "CONTROLLER_ASSETS must be a directory with flagger, rollouts-controller and crds/; see CONTRIBUTING.md"; exit 2; }
-	$(PYTEST) tests/controllers -n 2 --dist worksteal $(ARGS)
+	$(PYTEST) tests/controllers --ignore tests/controllers/twins -n 2 --dist worksteal $(ARGS) $(OR_NONE)
+	$(PYTEST) tests/controllers/twins $(ARGS) $(OR_NONE)
 
 test-cluster: $(VENV)/installed  ## releases with real pods and requests on the cluster CLUSTER_CONTEXT; ALL=1 runs all, ARGS selects some
 	$(PYTEST) tests/cluster --capture=no --tb=line $(if $(ALL)$(ARGS),$(ARGS),--main-releases)

@@ -32,11 +32,21 @@ API_VERSIONS = {
     "Rollback": "pullback.dev/v1alpha1",
     "CanaryRevision": "pullback.dev/v1alpha1",
 }
+_FURTHER_VERSIONS = {
+    "AnalysisRun": "argoproj.io/v1alpha1",
+    "Experiment": "argoproj.io/v1alpha1",
+    "MetricTemplate": "flagger.app/v1beta1",
+}
+"""Kinds that a ``RealRelease`` does not watch."""
 WAIT_SECONDS = 90
 
 
+def api_version(kind):
+    return (API_VERSIONS | _FURTHER_VERSIONS)[kind]
+
+
 def collection(kind):
-    version = API_VERSIONS[kind]
+    version = api_version(kind)
     plural = {"Canary": "canaries", "Ingress": "ingresses", "HTTPProxy": "httpproxies"}.get(kind, f"{kind.lower()}s")
     return f"/{'apis' if '/' in version else 'api'}/{version}/namespaces/{{}}/{plural}"
 
@@ -68,7 +78,7 @@ class RealRelease:
 
     async def start(self, stack, assets):
         tasks = [asyncio.create_task(one) for one in (self._run_kubelet(), *map(self._watch, API_VERSIONS))]
-        stack.push_async_callback(_cancel, tasks)
+        stack.push_async_callback(cancel_all, tasks)
         if self.driver.program:
             flags = [f"--kubeconfig={self._cluster.kubeconfig}", f"--namespace={self.namespace}", *self.driver.flags()]
             self.controller = stack.enter_context(process(self._folder, assets / self.driver.program, *flags))
@@ -256,7 +266,7 @@ class RealRelease:
                 assert response.status in {200, 404}, await response.text()
 
 
-async def _cancel(tasks):
+async def cancel_all(tasks):
     for task in tasks:
         task.cancel()
     results = await asyncio.gather(*tasks, return_exceptions=True)

@@ -15,12 +15,15 @@ FOLDER = Path(__file__).parents[2] / "data/controllers"
 _LEFT_OUT = frozenset({"Pod", "Service", "Rollback", "CanaryRevision", "TrafficSplit", "AnalysisTemplate"})
 
 
-def write(name, namespace, events, marks):
-    """``events`` are (time, type, object) as they arrived, and ``marks`` are (number of events, name, percent)."""
+def write(name, namespace, events, marks, kinds=None):
+    """``events`` are (time, type, object) as they arrived, and ``marks`` are (number of events, name, percent).
+
+    ``kinds`` limits the recording to these.
+    """
     lines, known = [], {}
     for count, (at, type_, document) in enumerate(events[: marks[-1][0]], 1):
         key, time = f"{document['kind']}/{document['metadata']['name']}", at.isoformat(timespec="milliseconds")
-        if document["kind"] not in _LEFT_OUT:
+        if document["kind"] not in _LEFT_OUT and (kinds is None or document["kind"] in kinds):
             before, known[key] = known.get(key), None if type_ == "DELETED" else _reduce(document)
             if before != known[key]:
                 lines.append({"at": time, "object": key, "patch": _difference(before, known[key])})

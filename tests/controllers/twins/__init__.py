@@ -1,0 +1,1 @@
+"""Each release runs twice under a real controller: alone, and with a restriction of Pullback."""

@@ -1,0 +1,160 @@
+"""One release in its own namespace, from the installation of v1 until v2 is promoted, is aborted, or waits."""
+
+import asyncio
+import time
+
+from tests.controllers import drivers
+from tests.controllers.real_release import NAME, api_version, collection, now
+from tests.controllers.twins import controllers, team
+from tests.controllers.twins.observation import End, Observation, Split
+from tests.support.cluster import controller_recordings
+from tests.support.cluster.canary_setup import CanarySetup
+from tests.support.cluster.scripted_verdicts import HEALTHY, STRUCK, SUSPECT
+from tests.support.traffic.traffic_observer import apply_event
+
+_PATIENCE_SECONDS = 75
+"""A release that should end, but does nothing for this time, is stuck."""
+_MAX_SECONDS = 300
+_RECORDED_KINDS = frozenset({"Rollout", "ReplicaSet", "Canary", "Deployment", "VirtualService"})
+
+
+class TwinRelease:
+    def __init__(self, twin, stage):
+        self.twin, self.namespace, self.observation = twin, str(twin), Observation()
+        self._stage, self._setup = stage, CanarySetup(stage.http, self.namespace)
+        self._objects, self._events, self._marks = {}, [], []
+        self._controller = controllers.BY_NAME[twin.plan.controller](twin.plan, self._objects)
+        self._deployed_at, self._changed_at, self._state = None, 0.0, ""
+        self._has_news = asyncio.Event()
+
+    async def run(self):
+        await self._install()
+        self._deployed_at = time.monotonic()
+        await self._patch(self._controller.workload, spec={"template": drivers.template("v2")})
+        async with asyncio.TaskGroup() as group:
+            acts = [group.create_task(act) for act in (self._restrict(), self._pause_as_person())]
+            await self._until(self._is_over)
+            for act in acts:
+                act.cancel()
+        self.observation.ended_at = min(self.observation.ended_at, self._seconds())
+        self.observation.pre_rollout_calls = self._stage.team.calls[self.namespace, team.PRE_ROLLOUT]
+        if self.observation.pre_rollout_calls:
+            self._note(f"calls of the team's pre-rollout hook: {self.observation.pre_rollout_calls}")
+        self._deployed_at = None
+        await self._remove()
+        return self.observation
+
+    def has_traffic(self):
+        return bool(self._controller.shares())
+
+    def save(self):
+        kind = self._controller.key.partition("/")[0]
+        # Under Flagger, the ReplicaSets only repeat what the Deployments say.
+        kinds = _RECORDED_KINDS - ({"ReplicaSet"} if kind == "Canary" else set())
+        controller_recordings.write(f"twin-{self.twin.plan.name}", self.namespace, self._events, self._marks, kinds)
+
+    # What the API server shows
+
+    def notice(self, type_, document):
+        apply_event(self._objects, type_, document)
+        self._events.append((now(), type_, document))
+        if self._deployed_at is not None and self.observation.end is End.WAITING:
+            self._observe()
+        self._has_news.set()
+
+    def _observe(self):
+        seen, controller, seconds = self.observation, self._controller, self._seconds()
+        shares = controller.shares()
+        if not seen.splits or seen.splits[-1].shares != shares:
+            seen.splits.append(Split(seconds, shares))
+        seen.last_step = max(seen.last_step, controller.step())
+        if seen.doomed_at is None and controller.is_doomed():
+            seen.doomed_at = seconds
+        seen.is_noticed |= self._has_annotation_of_pullback()
+        if end := controller.end():
+            seen.end, seen.ended_at = end, seconds
+        state = f"{end or controller.progress()}, shares {shares}"
+        if state != self._state:
+            self._state = state
+            self._note(state)
+            self._marks.append((len(self._events), state, max(shares.values(), default=0)))
+
+    def _has_annotation_of_pullback(self):
+        annotations = self._objects[self._controller.key]["metadata"].get("annotations", {})
+        return not annotations.keys().isdisjoint({"pullback.dev/hold", "pullback.dev/held-at"})
+
+    def _note(self, text):
+        self._changed_at = self._seconds()
+        self.observation.trace.append(f"{self._changed_at:6.1f} s  {text}")
+
+    def _seconds(self):
+        return time.monotonic() - self._deployed_at
+
+    def _is_over(self):
+        seen = self.observation
+        if seen.end is not End.WAITING:
+            return True
+        is_due_to_wait = self.twin.plan.end is End.WAITING and seen.last_step >= self.twin.plan.steps - 1
+        is_free = seen.restricted_at is None or seen.freed_at <= self._seconds()
+        patience = self._controller.quiet_seconds if is_due_to_wait and is_free else _PATIENCE_SECONDS
+        return self._seconds() - self._changed_at > patience
+
+    async def _until(self, condition):
+        async with asyncio.timeout(_MAX_SECONDS):
+            while not condition():
+                self._has_news.clear()
+                timer = asyncio.get_running_loop().call_later(0.5, self._has_news.set)
+                await self._has_news.wait()
+                timer.cancel()
+
+    async def _until_controller_rests(self):
+        """Argo Rollouts can miss a change that closely follows its own write."""
+        await self._until(lambda: (now() - self._events[-1][0]).total_seconds() > 1)
+
+    # What people and Pullback do
+
+    async def _install(self):
+        await self._stage.create_namespace(self.namespace)
+        webhooks = self._stage.pullback_webhooks(self.namespace) if self.twin.restriction else []
+        for kind, name, spec in self._controller.manifests(self._stage.team_url(self.namespace), webhooks):
+            document = {"apiVersion": api_version(kind), "kind": kind, "metadata": {"name": name}, "spec": spec}
+            await self._setup.create(collection(kind), document)
+        await self._until(self._controller.is_installed)
+        await self._until_controller_rests()
+
+    async def _restrict(self):
+        if not self.twin.restriction:
+            return
+        await self._until(lambda: self.observation.last_step >= self.twin.step)
+        self.observation.restricted_at = self._seconds()
+        self._note(f"the {self.twin.restriction} begins")
+        await self._set_restriction(is_active=True)
+        await asyncio.sleep(self._controller.restricted_seconds)
+        await self._set_restriction(is_active=False)
+        self.observation.freed_at = self._seconds()
+        self._note(f"the {self.twin.restriction} ends")
+
+    async def _set_restriction(self, *, is_active):
+        if self.twin.restriction == "pause":
+            annotations = {"pullback.dev/paused": "true" if is_active else None}
+            await self._patch(self._controller.key, metadata={"annotations": annotations})
+        else:
+            verdict = {"hold": SUSPECT, "strike": STRUCK}[self.twin.restriction]
+            self._stage.verdicts.set(self.namespace, verdict if is_active else HEALTHY)
+
+    async def _pause_as_person(self):
+        if self.twin.plan.person_pauses_at is not None:
+            await self._until(lambda: self.observation.last_step >= self.twin.plan.person_pauses_at)
+            await self._until_controller_rests()
+            await self._patch(self._controller.key, spec={"paused": True})
+
+    async def _patch(self, key, **body):
+        kind, name = key.split("/")
+        await self._setup.merge(collection(kind), name, body, manager="pipeline")
+
+    async def _remove(self):
+        """No garbage collector runs, and an aborted Rollout or an endless analysis would keep its controller busy."""
+        await self._setup.delete(collection(self._controller.key.partition("/")[0]), NAME)
+        for key, document in list(self._objects.items()):
+            if document["kind"] in {"Experiment", "AnalysisRun"}:
+                await self._setup.delete(collection(document["kind"]), key.partition("/")[2])

@@ -1,0 +1,72 @@
+"""A release is never less safe with Pullback than without it (invariant 20).
+
+The first test runs the releases of all selected tests together, so do not distribute this file over processes.
+"""
+
+import asyncio
+
+import pytest
+
+from tests.controllers.twins import controllers
+from tests.controllers.twins.observation import End, find_violations
+from tests.controllers.twins.plans import PLANS, TWINS, Twin
+from tests.controllers.twins.stage import run_twins
+from tests.support.cluster.api import Cluster
+
+pytestmark = pytest.mark.timeout(1800)
+
+
+@pytest.fixture(scope="module")
+def observe(request, assets, control_plane, tmp_path_factory):
+    """Returns what the API server has shown of a twin."""
+    selected = [item.callspec.params["twin"] for item in request.session.items if item.module is request.module]
+    cluster = Cluster(control_plane.kubeconfig, control_plane.url, None, control_plane.token)
+    results = asyncio.run(run_twins(selected, cluster, assets, tmp_path_factory.mktemp("twins")))
+
+    def find(twin):
+        if isinstance(results[twin], BaseException):
+            raise results[twin]
+        return results[twin]
+
+    return find
+
+
+def find_other_faults(twin, alone, seen):
+    """A restriction must also take effect, and must end."""
+    is_flagger = twin.plan.controller == "flagger"
+    if seen.restricted_at is None:
+        yield "it does not reach the step"
+        return
+    if seen.ended_at > seen.freed_at and not seen.is_noticed:
+        yield "Pullback does not notice the restriction"
+    if alone.end is End.PROMOTED and seen.end is End.WAITING:
+        yield "it does not continue after the restriction"
+    if alone.end is not End.ABORTED and seen.end is End.ABORTED and twin.restriction != "strike":
+        yield "it is aborted without harm"
+    if is_flagger and twin.restriction == "strike":
+        for shares in filter(None, seen.lasting_shares(seen.restricted_at, seen.freed_at)):
+            yield f"during the strike, the rules have {shares}"
+    # Flagger calls these hooks at every interval at 0%.
+    keeps_traffic = twin.restriction != "strike" and twin.step > 0
+    if keeps_traffic and seen.pre_rollout_calls > alone.pre_rollout_calls:
+        yield f"Flagger calls the pre-rollout hook {seen.pre_rollout_calls} times"
+
+
+@pytest.mark.parametrize("twin", [Twin(plan) for plan in PLANS], ids=str)
+def test_the_controller_follows_the_plan(observe, twin):
+    seen = observe(twin)
+    assert seen.end is twin.plan.end, "\n".join(seen.trace)
+    assert seen.last_step >= twin.plan.steps - 1, "\n".join(seen.trace)
+
+
+@pytest.mark.parametrize("twin", TWINS, ids=str)
+def test_pullback_only_takes_away(observe, twin):
+    alone, seen = observe(Twin(twin.plan)), observe(twin)
+    interval = controllers.BY_NAME[twin.plan.controller].interval
+    report = "\n".join(["Alone:", *alone.trace, "With Pullback:", *seen.trace])
+    print(report)
+
+    faults = [*find_violations(alone, seen, interval), *find_other_faults(twin, alone, seen)]
+
+    if faults:
+        pytest.fail("; ".join(faults), pytrace=False)
