@@ -5,6 +5,7 @@ The daemon reads these annotations. RBAC decides who may write them.
 
 import argparse
 import asyncio
+import dataclasses
 from typing import Any
 
 from daemon import errors
@@ -27,6 +28,7 @@ from daemon.model._field_owner import FieldOwner
 from daemon.model.canary import Canary, CanaryRef, Controller
 from daemon.model.weights import FULL_PERCENT, is_same_weight
 from daemon.parsing import text
+from daemon.rollouts import argo_hold
 from daemon.rollouts.controllers import CONTROLLERS, NO_CONTROLLER
 from daemon.settings import Settings
 
@@ -129,8 +131,11 @@ async def _apply_to_rollout(client: KubernetesClient, canary: Canary) -> None:
         plan = plan_limit(latest, holds.NextHold(latest.hold), find_limit(LimitFacts(latest)), None, now)
         if plan.annotations:
             latest = await canaries.annotate(latest, plan.annotations)
-        if plan.enforcement.changes_controller:
-            await canaries.restrain(latest, plan.enforcement)
+        enforcement = plan.enforcement
+        if latest.paused and argo_hold.needs_daemon(latest):
+            enforcement = dataclasses.replace(enforcement, is_paused=True)  # a daemon that runs lets the checks go on
+        if enforcement.changes_controller:
+            await canaries.restrain(latest, enforcement)
 
     now = Dependencies().clock.now()
     try:

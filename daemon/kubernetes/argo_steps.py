@@ -1,11 +1,11 @@
 """Reads and changes the position of a Rollout in its steps."""
 
 import datetime
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 
 from daemon.kubernetes.adapter import Json
 from daemon.kubernetes.argo_traffic import read_count, read_max_weight
-from daemon.model.rollout_steps import RolloutProgress, RolloutStep, StepChange
+from daemon.model.rollout_steps import RolloutProgress, RolloutStep, StepChange, StepCheck
 from daemon.parsing import formats
 from daemon.parsing.lenient import mapping, sequence, text
 
@@ -18,6 +18,7 @@ def read_progress(document: Json, *, has_own_pause: bool) -> RolloutProgress:
     strategy = mapping(mapping(mapping(document.get("spec")).get("strategy")).get("canary"))
     conditions = [mapping(one) for one in sequence(status.get("pauseConditions"))]
     start = next((one.get("startTime") for one in conditions if one.get("reason") == _PAUSE_REASON), None)
+    step_analysis = mapping(mapping(status.get("canary")).get("currentStepAnalysisRunStatus"))
     return RolloutProgress(
         steps=tuple(_read_steps(strategy)),
         index=read_count(status.get("currentStepIndex")),
@@ -26,6 +27,9 @@ def read_progress(document: Json, *, has_own_pause: bool) -> RolloutProgress:
         is_resumed=bool(status.get("controllerPause")) and not conditions,
         skips_steps=bool(status.get("promoteFull")),
         has_own_pause=has_own_pause,
+        has_passed_analysis=step_analysis.get("status") == "Successful",
+        background_start=read_count(mapping(strategy.get("analysis")).get("startingStep")),
+        other_pauses=tuple(condition for condition in conditions if condition.get("reason") != _PAUSE_REASON),
     )
 
 
@@ -39,14 +43,29 @@ def _read_steps(strategy: Json) -> Iterator[RolloutStep]:
             duration = f"{duration}s" if str(duration).isdigit() else duration
             seconds = max(0.0, min(_MAX_PAUSE_SECONDS, formats.duration_or_default(duration, 0.0)))
             duration = datetime.timedelta(seconds=seconds)
-        yield RolloutStep(weight, step.get("pause") is not None, duration)
+        check = next((kind for kind in StepCheck if step.get(kind.value) is not None), None)
+        yield RolloutStep(weight, step.get("pause") is not None, duration, check, _opens_route(step))
 
 
-def write_step(change: StepChange) -> Json:
-    """The merge patch of the status. ``controllerPause`` without a condition tells Argo Rollouts to continue."""
-    conditions = None
+def _opens_route(step: Json) -> bool:
+    """A header or mirror step without a match removes its rule."""
+    has_rule = any(mapping(step.get(name)).get("match") for name in ("setHeaderRoute", "setMirrorRoute"))
+    templates = sequence(mapping(step.get("experiment")).get("templates"))
+    return has_rule or any(mapping(template).get("weight") for template in templates)
+
+
+def write_step(change: StepChange, other_pauses: Sequence[Json] = ()) -> Json:
+    """The merge patch of the status. ``controllerPause`` without a condition tells Argo Rollouts to continue.
+
+    A merge patch replaces the whole list of conditions, so it must repeat ``other_pauses``.
+    """
+    conditions = list(other_pauses)
     if change.paused_at is not None:
         start = formats.format_time(change.paused_at.replace(microsecond=0))
-        conditions = [{"reason": _PAUSE_REASON, "startTime": start}]
-    is_pause = change.resumes or conditions is not None
-    return {"currentStepIndex": change.index, "controllerPause": is_pause or None, "pauseConditions": conditions}
+        conditions.append({"reason": _PAUSE_REASON, "startTime": start})
+    is_pause = change.resumes or bool(conditions)
+    return {
+        "currentStepIndex": change.index,
+        "controllerPause": is_pause or None,
+        "pauseConditions": conditions or None,
+    }

@@ -2,7 +2,17 @@
 
 import dataclasses
 import datetime
+import enum
 import re
+from collections.abc import Mapping
+
+
+class StepCheck(enum.Enum):
+    """A step whose result can stop the release."""
+
+    ANALYSIS = "analysis"
+    EXPERIMENT = "experiment"
+    PLUGIN = "plugin"
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
@@ -13,6 +23,9 @@ class RolloutStep:
     is_pause: bool = False
     duration: datetime.timedelta | None = None
     """A pause without a duration waits for a person."""
+    check: StepCheck | None = None
+    opens_route: bool = False
+    """The step sends requests to the new version beside its weight: by a header, a mirror or an experiment."""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
@@ -32,6 +45,18 @@ class RolloutProgress:
     """The ReplicaSets do not follow a change of ``spec.replicas`` yet."""
     has_own_pause: bool = False
     """Pullback has set ``spec.paused``."""
+    has_passed_analysis: bool = False
+    """The analysis of the present step was successful."""
+    background_start: int = 0
+    """The step at which the background analysis starts. The controller cancels it in an earlier step."""
+    other_pauses: tuple[Mapping[str, object], ...] = dataclasses.field(default=(), hash=False)
+    """The pause conditions that belong to no pause step, such as the one after an inconclusive analysis."""
+
+    @property
+    def running_check(self) -> StepCheck | None:
+        """The check of the present step, unless it is known to have passed."""
+        check = self.steps[self.index].check if self.index < len(self.steps) else None
+        return None if check is StepCheck.ANALYSIS and self.has_passed_analysis else check
 
     @property
     def awaits_person(self) -> bool:

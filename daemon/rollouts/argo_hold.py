@@ -1,7 +1,10 @@
-"""Keeps a Rollout within its limit.
+"""Keeps a Rollout within its limit, without overruling Argo Rollouts or a person (invariant 20).
 
 The Rollout waits in one of its own pause steps, where Argo Rollouts still scales stable and starts a fix. A later start
 time prolongs that pause. Only a Rollout without such a step gets ``spec.paused``, and never while it must scale.
+
+Argo Rollouts ignores an analysis whose step the Rollout has left, and repeats it later. A failed release could then
+pass. So ``_hold_step`` chooses a step that lets each check of the Rollout run and count.
 """
 
 import dataclasses
@@ -9,7 +12,8 @@ import datetime
 
 from daemon.model.canary import Canary
 from daemon.model.limit import Cause, TrafficLimit
-from daemon.model.rollout_steps import Enforcement, HeldAt, RolloutProgress, StepChange
+from daemon.model.rollout_steps import Enforcement, HeldAt, RolloutProgress, StepChange, StepCheck
+from daemon.rollouts import _hold_step
 
 _LEASE = datetime.timedelta(seconds=60)
 """A hold of the detection ends this long after its last renewal. That outlasts a change of the leader."""
@@ -17,6 +21,8 @@ _RENEWAL = datetime.timedelta(seconds=15)
 _UNBOUNDED = datetime.timedelta(days=3650)
 """Added to the start for the pause of a person or an alert, which outlasts Pullback. Its end subtracts it again."""
 _CLOCK_TOLERANCE = datetime.timedelta(seconds=5)
+_NOTICE = datetime.timedelta(seconds=10)
+"""A pause before a check gets its own start back this long before its end. That is two passes of the limit task."""
 
 
 def plan_hold(canary: Canary, limit: TrafficLimit, now: datetime.datetime) -> Enforcement:
@@ -26,41 +32,79 @@ def plan_hold(canary: Canary, limit: TrafficLimit, now: datetime.datetime) -> En
     held = canary.current_held_at
     if limit.blocker is None:
         return _plan_end(canary, progress, held, now)
-    step = _find_step(progress, held, restarts=limit.find(Cause.STRIKE) is not None)
+    step = _hold_step.find(progress, held, restarts=limit.find(Cause.STRIKE) is not None)
     reached = max(progress.index + progress.is_resumed, held.reached if held is not None else 0)
-    is_pause = _is_pause(progress, step)
-    change = StepChange(step) if step < progress.index else None
-    if is_pause and step <= progress.index:
-        change = _plan_pause(progress, step, now, is_unbounded=limit.find(Cause.PERSON, Cause.ALERT) is not None)
-    needs_spec_pause = not is_pause and bool(canary.pod_count) and not progress.is_scaling
-    is_paused = _plan_spec_pause(canary, progress, is_needed=needs_spec_pause)
-    return Enforcement(HeldAt(canary.run, step, reached), step=change, is_paused=is_paused)
+    is_unbounded = limit.find(Cause.PERSON, Cause.ALERT) is not None
+    if step > progress.index:
+        change = _plan_passage(progress, now, is_unbounded=is_unbounded)
+    elif _is_pause(progress, step):
+        change = _plan_pause(progress, step, now, is_unbounded=is_unbounded)
+    else:
+        change = StepChange(step) if step < progress.index else None
+    needs_spec_pause = step <= progress.index and not _is_pause(progress, step) and _may_pause(canary, progress, step)
+    return Enforcement(
+        HeldAt(canary.run, step, reached),
+        step=change or _plan_stray_pause(progress),
+        is_paused=_plan_spec_pause(canary, progress, is_needed=needs_spec_pause),
+    )
 
 
 def has_pause_step(canary: Canary) -> bool:
     """Whether the Rollout can wait without ``spec.paused``."""
     progress = canary.progress or RolloutProgress()
-    return _is_pause(progress, _find_step(progress, canary.current_held_at, restarts=False))
+    return _is_pause(progress, _hold_step.find(progress, canary.current_held_at, restarts=False))
+
+
+def is_in_checks(canary: Canary) -> bool:
+    """Whether the Rollout still has checks to run at its weight. The limit task stops it when they have passed."""
+    progress = canary.progress or RolloutProgress()
+    step = _hold_step.find(progress, canary.current_held_at, restarts=False)
+    return step > progress.index or progress.running_check is not None
+
+
+def needs_daemon(canary: Canary) -> bool:
+    """Whether nothing stops the Rollout after its checks, unless the limit task runs at that time."""
+    is_waiting = canary.paused_in_controller or (canary.progress is not None and canary.progress.paused_at is not None)
+    is_released = canary.is_under_analysis and not canary.abort_requested and bool(canary.pod_count)
+    return is_released and is_in_checks(canary) and not is_waiting
 
 
 def _is_pause(progress: RolloutProgress, index: int) -> bool:
     return index < len(progress.steps) and progress.steps[index].is_pause
 
 
-def _find_step(progress: RolloutProgress, held: HeldAt | None, *, restarts: bool) -> int:
-    """The last pause that the Rollout has reached, else a pause at its first weight, else its last complete weight."""
-    steps = progress.steps
-    if not steps:
-        return 0
-    first_weight = next((one.weight for one in steps if one.weight), 0.0)
-    first_raise = next((index for index, one in enumerate(steps) if one.weight > first_weight), len(steps))
-    last = min(progress.index, (first_raise if restarts else len(steps)) - 1)
-    if held is not None and held.step is not None:
-        last = min(last, held.step)
-    elif 0 < last == progress.index and steps[last].weight > steps[last - 1].weight:
-        last -= 1  # a step that raises the weight does so even in a paused Rollout
-    candidates = (*range(last, -1, -1), *range(last, first_raise))
-    return next((index for index in candidates if steps[index].is_pause), last)
+def _may_pause(canary: Canary, progress: RolloutProgress, step: int) -> bool:
+    """Whether ``spec.paused`` leaves Argo Rollouts able to scale, and to stop the release by itself.
+
+    A paused Rollout runs no plugin. After a failed check, it neither switches the active Service of ``blueGreen`` back,
+    nor removes the pods of a canary that has no router.
+    """
+    check = progress.running_check if step == progress.index else None
+    is_routed = canary.traffic is None or canary.traffic.is_routed
+    blocks_check = check is StepCheck.PLUGIN or (check is not None and not is_routed) or bool(canary.switched_service)
+    return bool(canary.pod_count) and not progress.is_scaling and not blocks_check
+
+
+def _plan_passage(progress: RolloutProgress, now: datetime.datetime, *, is_unbounded: bool) -> StepChange | None:
+    """A pause before a check ends at its own time, so that the check stops a bad release no later.
+
+    Until then, the pause of a person or an alert is prolonged, so that it stays if Pullback stops.
+    """
+    present = progress.paused_at
+    duration = progress.steps[progress.index].duration
+    if present is None or duration is None:
+        return None
+    start = min(now, _find_real_start(present, now)) if present > now + _CLOCK_TOLERANCE else present
+    if is_unbounded and start + duration > now + _NOTICE:
+        start += _UNBOUNDED
+    return None if start == present else StepChange(progress.index, start)
+
+
+def _plan_stray_pause(progress: RolloutProgress) -> StepChange | None:
+    """Argo Rollouts writes its status without a precondition. So it can enter a check just after Pullback has added
+    the condition of a pause step. It ignores the check until that condition is gone."""
+    is_stray = progress.paused_at is not None and progress.running_check is not None
+    return StepChange(progress.index) if is_stray else None
 
 
 def _plan_pause(
@@ -82,9 +126,9 @@ def _plan_pause(
 def _plan_end(canary: Canary, progress: RolloutProgress, held: HeldAt | None, now: datetime.datetime) -> Enforcement:
     index, start = progress.index, progress.paused_at
     rest = dataclasses.replace(held, step=None) if held is not None and index < held.reached else None
-    change = None
+    change = _plan_stray_pause(progress) if held is not None else None
     if start is not None and _is_pause(progress, index):
-        if rest is not None and progress.steps[index].duration is None:
+        if rest is not None and progress.steps[index].duration is None and not progress.other_pauses:
             change = StepChange(index, resumes=True)
         elif start > now + _CLOCK_TOLERANCE:
             change = StepChange(index, min(now, _find_real_start(start, now)))

@@ -133,9 +133,13 @@ class ArgoRolloutsAdapter:
         """A pause is first, so that Argo Rollouts does not leave the step again. Its end is last."""
         version = canary.resource_version
         if enforcement.is_paused:
-            version = await self._change(canary, version, {"spec": {"paused": True}})
+            # During an analysis, Argo Rollouts writes the status often. A pause alone only restricts, so it needs no
+            # precondition (invariant 17).
+            expected = version if enforcement.step is not None else ""
+            version = await self._change(canary, expected, {"spec": {"paused": True}})
         if enforcement.step is not None:
-            version = await self._change(canary, version, {"status": argo_steps.write_step(enforcement.step)})
+            status = argo_steps.write_step(enforcement.step, canary.progress.other_pauses if canary.progress else ())
+            version = await self._change(canary, version, {"status": status})
         if enforcement.is_paused is False:
             version = await self._change(canary, version, {"spec": {"paused": None}})
         await asyncio.sleep(_PASS_SECONDS)
@@ -146,7 +150,7 @@ class ArgoRolloutsAdapter:
 
     async def _change(self, canary: Canary, version: str, body: Json) -> str:
         """Returns the next resource version."""
-        guarded = {"metadata": {"resourceVersion": version}, **body}
+        guarded = {"metadata": {"resourceVersion": version}, **body} if version else body
         request = self._actor, ROLLOUTS, canary.ref.namespace, canary.ref.name, guarded
         try:
             document = await self._client.merge(*request, subresource="status" if "status" in body else "")

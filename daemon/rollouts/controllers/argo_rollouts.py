@@ -127,7 +127,8 @@ class ArgoRollouts:
         return frozenset(one.key for one in canary.backends.stable)
 
     def can_stop(self, canary: Canary) -> bool:
-        return not canary.is_in_rollback_window and (argo_hold.has_pause_step(canary) or canary.paused_in_controller)
+        can_wait = argo_hold.has_pause_step(canary) or canary.paused_in_controller or argo_hold.is_in_checks(canary)
+        return can_wait and not canary.is_in_rollback_window
 
     def enforce(self, canary: Canary, limit: TrafficLimit, weight: float, now: datetime.datetime) -> Enforcement:
         """Argo Rollouts undoes each write of a weight, except 0 for a canary without a ready pod."""

@@ -5,27 +5,32 @@ import datetime
 
 import pytest
 
-from daemon.kubernetes.argo_steps import read_progress
-from daemon.model.canary import Controller
+from daemon.kubernetes.argo_steps import read_progress, write_step
+from daemon.model.canary import Controller, ReportedTraffic
 from daemon.model.limit import Cause, Restriction, TrafficLimit
-from daemon.model.rollout_steps import Enforcement, StepChange, read_held_at
+from daemon.model.rollout_steps import Enforcement, HeldAt, StepChange, read_held_at
 from daemon.rollouts.argo_hold import plan_hold
 from tests.support.builders import samples
 
 NOW = samples.after(10_000)
 TIMED, MANUAL, ANALYSIS = {"pause": {"duration": "30s"}}, {"pause": {}}, {"analysis": {}}
+EXPERIMENT, PLUGIN = {"experiment": {"templates": [{"name": "new"}]}}, {"plugin": {"name": "approval"}}
+HEADER = {"setHeaderRoute": {"name": "staff", "match": [{"headerName": "staff"}]}}
+INCONCLUSIVE = {"reason": "InconclusiveAnalysisRun", "startTime": "2026-01-01T00:00:00Z"}
+HOLDING = [Cause.SUSPICION, Cause.STRIKE, Cause.ALERT, Cause.PERSON]
 
 
 def ago(seconds):
     return NOW - datetime.timedelta(seconds=seconds)
 
 
-def plan(steps, cause, *, held=None, **progress):
+def plan(steps, cause, *, held=None, traffic=None, **progress):
     listed = [{"setWeight": one} if isinstance(one, int) else one for one in steps]
     read = read_progress({"spec": {"strategy": {"canary": {"steps": listed}}}}, has_own_pause=False)
     canary = samples.canary(
         controller=Controller.ARGO,
         pod_count=1,
+        traffic=traffic,
         progress=dataclasses.replace(read, **progress),
         held_at=held and read_held_at(held.dump()),
         paused_in_controller=progress.get("has_own_pause", False),
@@ -96,3 +101,85 @@ def test_a_promotion_by_one_step_does_not_end_the_hold():
 )
 def test_its_own_spec_pause_stays_only_where_nothing_else_holds_and_nothing_scales(steps, cause, is_scaling, is_paused):
     assert plan(steps, cause, index=1, has_own_pause=True, is_scaling=is_scaling).is_paused is is_paused
+
+
+@pytest.mark.parametrize("cause", HOLDING)
+@pytest.mark.parametrize("check", [ANALYSIS, EXPERIMENT, PLUGIN], ids=lambda step: next(iter(step)))
+@pytest.mark.parametrize("held", [None, HeldAt("rev2/", 1, 1)], ids=["new", "passed"])
+def test_a_running_check_is_never_left(cause, check, held):
+    planned = plan((20, TIMED, 50, check, 80), cause, index=3, held=held)
+    assert (planned.held_at.step, planned.step) == (3, None)
+    assert planned.is_paused is (None if check is PLUGIN else True)
+
+
+@pytest.mark.parametrize("cause", HOLDING)
+def test_after_its_analysis_has_passed_the_rollout_waits_where_stable_scales(cause):
+    planned = plan((20, TIMED, ANALYSIS, 50), cause, index=2, has_passed_analysis=True, has_own_pause=True)
+    assert (planned.step.index, planned.is_paused) == (1, False)
+    assert plan((20, TIMED, ANALYSIS, 50), cause, index=1, held=planned.held_at, paused_at=NOW).held_at.step == 1
+
+
+@pytest.mark.parametrize(
+    ("steps", "step"),
+    [
+        ((20, TIMED, ANALYSIS, 50), 2),
+        ((20, TIMED, ANALYSIS, EXPERIMENT, 50), 3),
+        ((20, TIMED, ANALYSIS, MANUAL, 50), 3),
+        ((20, TIMED, 50, ANALYSIS), 1),
+        ((20, TIMED, HEADER, ANALYSIS), 1),
+        ((20, TIMED, {"experiment": {"templates": [{"name": "new", "weight": 5}]}}), 1),
+    ],
+)
+def test_a_hold_delays_no_check_that_needs_no_more_traffic(steps, step):
+    planned = plan(steps, Cause.SUSPICION, index=1, paused_at=ago(25))
+    assert (planned.held_at.step, planned.is_paused) == (step, None)
+    assert (planned.step is None) is (step > 1)
+
+
+def test_a_pause_before_a_check_outlasts_pullback_but_ends_at_its_own_time():
+    steps = (20, TIMED, ANALYSIS, 50)
+    prolonged = plan(steps, Cause.ALERT, index=1, paused_at=ago(5)).step.paused_at
+    assert prolonged > NOW + datetime.timedelta(days=365)
+    assert plan(steps, Cause.ALERT, index=1, paused_at=prolonged).step is None
+    near_its_end = prolonged - datetime.timedelta(seconds=20)
+    assert plan(steps, Cause.ALERT, index=1, paused_at=near_its_end).step == StepChange(1, ago(25))
+
+
+@pytest.mark.parametrize("cause", [*HOLDING, None])
+@pytest.mark.parametrize("index", [1, 2, 3])
+def test_the_wait_for_a_person_after_an_inconclusive_analysis_stays(cause, index):
+    state = {"index": index, "other_pauses": (INCONCLUSIVE,), "paused_at": None if index == 2 else ago(20)}
+    change = plan((20, MANUAL, 50, TIMED, 80), cause, held=HeldAt("rev2/", 1, 4), **state).step
+    if change is not None:
+        written = write_step(change, (INCONCLUSIVE,))
+        assert (written["currentStepIndex"], written["pauseConditions"][0]) == (index, INCONCLUSIVE)
+        assert not change.resumes
+
+
+@pytest.mark.parametrize(("start", "step"), [(0, 1), (1, 1), (2, 3), (3, 3), (5, 1)])
+def test_a_strike_does_not_return_to_a_step_that_cancels_the_background_analysis(start, step):
+    planned = plan((20, TIMED, 50, TIMED, 80, TIMED), Cause.STRIKE, index=3, background_start=start, paused_at=NOW)
+    assert planned.held_at.step == step
+
+
+@pytest.mark.parametrize(
+    ("steps", "traffic"),
+    [((20, ANALYSIS), ReportedTraffic(20, is_routed=False)), ((), ReportedTraffic(100, switched_service="active"))],
+    ids=["no router", "blue-green after the switch"],
+)
+def test_no_spec_pause_keeps_argo_rollouts_from_taking_the_traffic_after_a_failed_check(steps, traffic):
+    assert plan(steps, Cause.SUSPICION, index=len(steps) // 2, traffic=traffic, has_own_pause=True).is_paused is False
+
+
+@pytest.mark.parametrize("cause", [Cause.SUSPICION, None])
+def test_a_late_pause_condition_does_not_hide_the_result_of_an_analysis(cause):
+    planned = plan((20, TIMED, 50, ANALYSIS), cause, index=3, paused_at=NOW, held=HeldAt("rev2/", 1, 2))
+    assert planned.step == StepChange(3)
+
+
+def test_the_checks_and_pauses_are_read_from_the_rollout():
+    strategy = {"analysis": {"startingStep": 2}, "steps": [ANALYSIS]}
+    analysis = {"currentStepAnalysisRunStatus": {"name": "run", "status": "Successful"}}
+    status = {"pauseConditions": [INCONCLUSIVE], "controllerPause": True, "canary": analysis}
+    read = read_progress({"spec": {"strategy": {"canary": strategy}}, "status": status}, has_own_pause=False)
+    assert (read.background_start, read.other_pauses, read.running_check) == (2, (INCONCLUSIVE,), None)

@@ -1,0 +1,68 @@
+"""Chooses the step in which a held Rollout waits.
+
+With the steps ``setWeight: 20, pause, analysis, setWeight: 50``, a hold that begins in the pause lets the analysis run,
+because that adds no traffic and can stop the release. The Rollout waits in the analysis until it has passed, and
+then in the pause.
+"""
+
+from collections.abc import Sequence
+
+from daemon.model.rollout_steps import HeldAt, RolloutProgress, RolloutStep
+
+
+def find(progress: RolloutProgress, held: HeldAt | None, *, restarts: bool) -> int:
+    """The step after which the traffic would rise. ``restarts`` returns the Rollout to its first weight.
+
+    It is the next pause at this traffic that follows all checks. Without one, it is the last of these checks. Without
+    checks, it is the last pause that the Rollout has reached, else a pause at its first weight, else its last complete
+    weight.
+    """
+    steps = progress.steps
+    if not steps:
+        return 0
+    first_weight = next((step.weight for step in steps if step.weight), 0.0)
+    first_raise = next((index for index, step in enumerate(steps) if step.weight > first_weight), len(steps))
+    earliest = _find_earliest(progress)
+    position = max(earliest, _find_position(progress, held, first_raise if restarts else len(steps)))
+    next_increase = _find_next_increase(steps, position)
+
+    reached = max(progress.index, held.reached if held is not None else 0)
+    checks = [index for index in range(position, next_increase) if _is_left(progress, index, reached)]
+    step = checks[-1] if checks else position
+    candidates = [*range(step, next_increase)]
+    if not checks:
+        candidates += [*range(step, earliest - 1, -1), *range(step, first_raise)]
+    return next((index for index in candidates if steps[index].is_pause), step)
+
+
+def _find_earliest(progress: RolloutProgress) -> int:
+    """The first step to which the Rollout can return without ending a check or a wait for a person."""
+    if progress.running_check is not None or progress.other_pauses:
+        earliest = progress.index
+    else:
+        earliest = progress.background_start if progress.background_start <= progress.index else 0
+    return min(earliest, len(progress.steps) - 1)
+
+
+def _find_position(progress: RolloutProgress, held: HeldAt | None, end: int) -> int:
+    """The last step before ``end`` whose traffic the canary may have."""
+    steps, position = progress.steps, min(progress.index, end - 1)
+    if held is not None and held.step is not None:
+        return min(position, held.step)
+    is_rising = 0 < position == progress.index and steps[position].weight > steps[position - 1].weight
+    # A step that raises the weight does so even in a paused Rollout.
+    return position - 1 if is_rising else position
+
+
+def _find_next_increase(steps: Sequence[RolloutStep], position: int) -> int:
+    """The first later step that gives the new version more requests. Without one, the promotion does."""
+    later = range(position + 1, len(steps))
+    weight = steps[position].weight
+    return next((index for index in later if steps[index].weight > weight or steps[index].opens_route), len(steps))
+
+
+def _is_left(progress: RolloutProgress, index: int, reached: int) -> bool:
+    """Whether the step is a check that the Rollout runs now, or has not reached yet."""
+    if index == progress.index:
+        return progress.running_check is not None
+    return index > reached and progress.steps[index].check is not None
