@@ -36,8 +36,8 @@ def find(progress: RolloutProgress, held: HeldAt | None, *, restarts: bool) -> i
 
 
 def _find_earliest(progress: RolloutProgress) -> int:
-    """The first step to which the Rollout can return without ending a check or a wait for a person."""
-    if progress.running_check is not None or progress.other_pauses:
+    """The first step to which the Rollout can return without ending a check."""
+    if progress.running_check is not None:
         earliest = progress.index
     else:
         earliest = progress.background_start if progress.background_start <= progress.index else 0

@@ -152,7 +152,7 @@ def test_the_wait_for_a_person_after_an_inconclusive_analysis_stays(cause, index
     change = plan((20, MANUAL, 50, TIMED, 80), cause, held=HeldAt("rev2/", 1, 4), **state).step
     if change is not None:
         written = write_step(change, (INCONCLUSIVE,))
-        assert (written["currentStepIndex"], written["pauseConditions"][0]) == (index, INCONCLUSIVE)
+        assert (written["controllerPause"], written["pauseConditions"][0]) == (True, INCONCLUSIVE)
         assert not change.resumes
 
 
