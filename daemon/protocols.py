@@ -147,8 +147,10 @@ class CanaryClient(Protocol):
         """
         ...
 
-    async def request_weight(self, canary: CanaryRef, revision: str, weight: float, by: str) -> Canary:
-        """Writes ``advance-to`` for this revision."""
+    async def request_weight(
+        self, canary: CanaryRef, revision: str, weight: float, by: str, rules: Sequence[tuple[str, float]] = ()
+    ) -> Canary:
+        """Writes ``advance-to`` for this revision, and with ``rules`` only for these."""
         ...
 
     async def bind_advance_request(self, canary: Canary) -> Canary:

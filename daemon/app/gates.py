@@ -27,7 +27,8 @@ if TYPE_CHECKING:
     import aiohttp
 
     from daemon.features.history.revision_recorder import RevisionRecorder
-    from daemon.features.stage_driver.tasks import FinishTask, StageDriver
+    from daemon.features.stage_driver.release_end import ReleaseEndTask
+    from daemon.features.stage_driver.tasks import StageDriver
 
 _MIN_RESULT_AGE_SECONDS = 10.0
 
@@ -187,18 +188,17 @@ def build_finish_task(
     view: ClusterView,
     client: KubernetesClient,
     gates: GateService,
-) -> "FinishTask":
+) -> "ReleaseEndTask":
     from daemon.core.cluster.record_updater import RevisionUpdater
-    from daemon.features.stage_driver.tasks import FinishTask
+    from daemon.features.stage_driver.release_end import ReleaseEndTask
     from daemon.kubernetes.workload_client import KubernetesWorkloadClient
 
-    return FinishTask(
+    return ReleaseEndTask(
         live=build_live_reader(view, client),
         store=view.store,
         snapshots=view.snapshots,
         context=gates.context,
         recorder=RevisionUpdater(store=view.store, revisions=KubernetesRevisionClient(client)),
-        routes=view.routes,
         workloads=KubernetesWorkloadClient(client),
         clock=dependencies.clock,
         dry_run=settings.rollback.dry_run,

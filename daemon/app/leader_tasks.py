@@ -18,7 +18,6 @@ from daemon.features.actions.button_service import ApprovalRequestTask
 from daemon.features.cleanup.restore_tasks import (
     FieldReleaseTask,
     OrphanedRedirectTask,
-    RouteRestoreTask,
     ServiceRestoreTask,
 )
 from daemon.features.cleanup.task import CleanupTask
@@ -74,7 +73,7 @@ def build_leader_task_runner(
         *release_tasks,
         *_build_rollback_tasks(settings, dependencies, view, client, recorder, notes),
         *_build_follow_up_tasks(settings, dependencies, view, client, recorder),
-        *_build_restore_tasks(dependencies, view, client, recorder),
+        *_build_restore_tasks(view, client),
         *_build_notice_tasks(settings, dependencies, view, client, channels, recorder, observer),
     ]
     if settings.rollback.fallback is not Fallback.NONE and not settings.rollback.dry_run:
@@ -237,20 +236,10 @@ def _build_follow_up_tasks(
     return tasks
 
 
-def _build_restore_tasks(
-    dependencies: Dependencies, view: ClusterView, client: KubernetesClient, recorder: RecordUpdater
-) -> list[LeaderTask]:
+def _build_restore_tasks(view: ClusterView, client: KubernetesClient) -> list[LeaderTask]:
     """Tasks after the end of a rollback."""
     routes = view.routes.using(client)
     return [
-        RouteRestoreTask(
-            live=build_live_reader(view, client),
-            store=view.store,
-            snapshots=view.snapshots,
-            recorder=recorder,
-            routes=routes,
-            clock=dependencies.clock,
-        ),
         # Also if the fallback is disabled: a Service can have been redirected with earlier settings.
         ServiceRestoreTask(
             live=build_live_reader(view, client), store=view.store, fallback_client=KubernetesFallbackClient(client)

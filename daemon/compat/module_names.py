@@ -181,5 +181,8 @@ MODULES: dict[str, tuple[str, ...]] = {
 RETIRED: dict[str, str] = {
     "features.detection.policy.detection": "legacy.findings",
     "features.stage_driver.policy": "legacy.stage_plan",
+    "features.stage_driver.tasks": "legacy.finish_task",
+    "features.cleanup.restore_tasks": "legacy.route_restore",
+    "features.limit.policy.holds": "legacy.hold_weights",
 }
 """Modules that still exist, each with the module that has the names which it has lost."""

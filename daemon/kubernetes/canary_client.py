@@ -71,11 +71,15 @@ class KubernetesCanaryClient:
 
     async def remove_advance_request(self, canary: Canary) -> Canary:
         names = (model_annotations.ADVANCE_TO, model_annotations.ADVANCE_BY, model_annotations.ADVANCE_REVISION)
-        return await self.annotate(canary, dict.fromkeys(names))
+        return await self.annotate(canary, dict.fromkeys((*names, model_annotations.ADVANCE_RULES)))
 
-    async def request_weight(self, canary: CanaryRef, revision: str, weight: float, by: str) -> Canary:
+    async def request_weight(
+        self, canary: CanaryRef, revision: str, weight: float, by: str, rules: Sequence[tuple[str, float]] = ()
+    ) -> Canary:
         names = (model_annotations.ADVANCE_TO, model_annotations.ADVANCE_BY, model_annotations.ADVANCE_REVISION)
-        return await self._annotate(canary, dict(zip(names, (f"{weight:g}", by, revision), strict=True)))
+        request: dict[str, str | None] = dict(zip(names, (f"{weight:g}", by, revision), strict=True))
+        request[model_annotations.ADVANCE_RULES] = model_annotations.write_advance_rules(by, rules) if rules else None
+        return await self._annotate(canary, request)
 
     async def bind_advance_request(self, canary: Canary) -> Canary:
         return await self.annotate(canary, {model_annotations.ADVANCE_REVISION: canary.revision})

@@ -13,8 +13,9 @@ from daemon.core.rollback.reconcile_state import ReconcileStates
 from daemon.core.rollback.snapshot import SnapshotBuilder
 from daemon.features.detection.request_monitor import RequestMonitor
 from daemon.features.history.revision_recorder import RevisionRecorder
-from daemon.features.limit.policy.holds import HoldFacts, NextHold, derive_hold, write_hold
+from daemon.features.limit.policy.holds import HoldFacts, NextHold, write_hold
 from daemon.features.limit.task import LimitTask
+from daemon.legacy.hold_weights import derive_hold
 from daemon.limit.restrictions import LimitFacts
 from daemon.limit.traffic_limit import find_limit
 from daemon.model import annotations
@@ -98,6 +99,10 @@ class HoldTask(LimitTask):
             observer=observer,
             name=name,
         )
+
+    @property
+    def route_client(self) -> protocols.RouteClient:
+        return self.writer.client
 
 
 async def _refuse(canary: Canary, _enforcement: Enforcement) -> Canary:

@@ -13,7 +13,7 @@ from daemon.model.weights import FULL_PERCENT
 
 _HOLD_ENDS = {
     Cause.NO_READY_POD: "when a pod is ready, and is rolled back if the pods stay unready",
-    Cause.STRIKE: "from its first step after a minute. More harm rolls it back",
+    Cause.STRIKE: "from its first step after a minute, if the service is well. More harm rolls it back",
     Cause.SUSPICION: "by itself, or is rolled back if the canary harms users",
     Cause.FEW_REQUESTS: "after more requests, or after five minutes at this weight",
     Cause.RETURN: "after a minute without harm",
@@ -35,10 +35,16 @@ class LimitFacts:
     is_finishing: bool = False
     """Without a controller: the stable Deployment takes over the revision."""
     dry_run: bool = False
+    is_finished: bool = False
+    """Without a controller: the stable Deployment has taken over the revision, and Pullback ends the release."""
+    is_reached: bool = False
+    """A route sends requests to the canary."""
+    suspicion: str = ""
+    """The evidence of a stored verdict that calls for a hold."""
 
 
 def state_all(facts: LimitFacts) -> Iterator[Restriction]:
-    for state in (_of_rollback, _of_person, _of_alerts, _of_hold, _of_checks, _of_stage, _of_promotion):
+    for state in (_of_rollback, _of_person, _of_alerts, _of_hold, _of_verdict, _of_checks, _of_stage, _of_promotion):
         yield from state(facts)
 
 
@@ -89,9 +95,16 @@ def _of_hold(facts: LimitFacts) -> Iterator[Restriction]:
         _HOLD_ENDS[cause],
         max_weight=max_weight,
         closes_opt_in=hold.takes_traffic,
-        closes_gates=cause is not Cause.RETURN,
+        closes_gates=cause is not Cause.RETURN or hold.limit is None,
         since=hold.since,
     )
+
+
+def _of_verdict(facts: LimitFacts) -> Iterator[Restriction]:
+    """The gates do not wait for the annotation of the hold, because the API server can refuse that write."""
+    if facts.suspicion and facts.canary.current_hold is None:
+        ends = _HOLD_ENDS[Cause.SUSPICION]
+        yield Restriction(Cause.SUSPICION, facts.canary.release, facts.suspicion, ends, max_weight=FULL_PERCENT)
 
 
 def _of_checks(facts: LimitFacts) -> Iterator[Restriction]:
@@ -102,7 +115,7 @@ def _of_checks(facts: LimitFacts) -> Iterator[Restriction]:
     checks = record.checks if record is not None else ()
     failed = {one.name for one in checks if one.state is CheckState.FAILED and one.gate in ACCEPTANCE_GATES}
     restrict = functools.partial(Restriction, release=canary.release, ends="when the check passes", closes_gates=False)
-    closes = not facts.weight or (record is not None and bool(record.closed_rules))
+    closes = not facts.weight or (record is not None and not all(copy.is_weights for copy in record.closed_rules))
     asks_gates = WebhookType.CONFIRM_TRAFFIC_INCREASE in canary.webhook_types and bool(canary.weight_steps)
     runs_checks = not canary.has_controller or (asks_gates and not facts.weight)
     for name in _find_unpassed(canary, profile, record):
@@ -146,8 +159,25 @@ def _of_stage(facts: LimitFacts) -> Iterator[Restriction]:
 
 
 def _of_promotion(facts: LimitFacts) -> Iterator[Restriction]:
-    """Flagger leaves the opt-in rules of other route objects as they are. They would then lead to no pods."""
+    """The canary's pods end with the promotion, so a rule that still names the canary would lead to no pods.
+
+    Flagger leaves the opt-in rules of other route objects as they are. If it skips the analysis, as in a revert, it
+    removes the pods without the phase ``Finalising``.
+    """
     canary = facts.canary
-    if canary.phase is CanaryPhase.FINALISING and canary.webhook_types:
-        detail, ends = "stable runs this version", "with the next revision"
-        yield Restriction(Cause.PROMOTED, canary.release, detail, ends, closes_opt_in=True, closes_gates=False)
+    restrict = functools.partial(
+        Restriction,
+        Cause.PROMOTED,
+        canary.release,
+        ends="with the next revision",
+        closes_opt_in=True,
+        closes_gates=False,
+    )
+    if facts.is_finished:
+        yield restrict("stable runs this version", max_weight=0.0)
+    elif not canary.webhook_types:
+        return
+    elif canary.phase is CanaryPhase.FINALISING or (canary.phase is CanaryPhase.SUCCEEDED and facts.is_reached):
+        yield restrict("stable runs this version", max_weight=FULL_PERCENT)
+    elif canary.is_under_analysis and (canary.skips_analysis or canary.analysis_skipped is not None):
+        yield restrict("Flagger promotes this version without an analysis", max_weight=FULL_PERCENT)

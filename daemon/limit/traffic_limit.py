@@ -8,18 +8,20 @@ from daemon.model.weights import FULL_PERCENT
 
 _ORDER = tuple(Cause)
 _OF_PEOPLE = frozenset({Cause.ROLLBACK, Cause.PERSON})
-"""These also apply in a dry run, in which only a person starts a real rollback, and between two releases."""
+"""These also apply in a dry run, in which only a person starts a real rollback."""
+_BETWEEN_RELEASES = _OF_PEOPLE | {Cause.PROMOTED}
+"""These also limit the weight while no release runs."""
 
 
 def find_limit(facts: LimitFacts) -> TrafficLimit:
     """The strictest of all restrictions. If stable cannot take the requests, they only close the gates."""
     stated = (one for one in state_all(facts) if _applies(one, facts))
     restrictions = tuple(sorted(stated, key=lambda one: _ORDER.index(one.cause)))
-    if not restrictions or not can_take_requests(facts.canary, facts.stable):
-        return TrafficLimit(restrictions)
-    is_released = facts.canary.is_under_analysis and not facts.is_finishing
-    demanded = [one.max_weight for one in restrictions if is_released or one.cause in _OF_PEOPLE]
+    is_running = facts.canary.is_under_analysis and not facts.is_finishing
+    demanded = [one.max_weight for one in restrictions if is_running or one.cause in _BETWEEN_RELEASES]
     kept = _find_kept_weight(facts) if None in demanded else None
+    if not restrictions or not can_take_requests(facts.canary, facts.stable):
+        return TrafficLimit(restrictions, kept_weight=kept)  # that weight applies again when stable is back
     weight = min((one for one in (*demanded, kept) if one is not None and one < FULL_PERCENT), default=None)
     return TrafficLimit(restrictions, weight, any(one.closes_opt_in for one in restrictions), kept)
 

@@ -6,13 +6,15 @@ They have the same names on every kind of object that can describe a canary.
 import dataclasses
 import datetime
 import itertools
-from collections.abc import Callable, Iterator, Mapping
+import json
+from collections.abc import Callable, Iterable, Iterator, Mapping
 from typing import TypedDict
 
 from daemon.model.canary import AdvanceRequest, AlertPause, Approval, ResolvedAlert
 from daemon.model.hold import Hold, read_hold
 from daemon.model.rollout_steps import HeldAt, read_held_at
-from daemon.parsing import formats, text
+from daemon.parsing import formats, json_reader, text
+from daemon.parsing.lenient import mapping
 
 PAUSED = "pullback.dev/paused"
 PAUSED_BY = "pullback.dev/paused-by"
@@ -53,6 +55,8 @@ ADVANCE_TO = "pullback.dev/advance-to"
 ADVANCE_BY = "pullback.dev/advance-by"
 ADVANCE_REVISION = "pullback.dev/advance-revision"
 """The revision that ``advance-to`` applies to. Pullback adds it if it is missing."""
+ADVANCE_RULES = "pullback.dev/advance-rules"
+"""Written by Pullback beside ``advance-to``: the weight of each rule, if a rollback has undone a deployment."""
 ACTION_REASON = "pullback.dev/action-reason"
 """Why a person has last resumed or advanced the canary."""
 FINISH = "pullback.dev/finish"
@@ -173,7 +177,22 @@ def _read_advance_request(annotations: Mapping[str, str]) -> AdvanceRequest | No
     weight = _parse_percent(raw)
     if raw is None or weight is None:
         return None
-    return AdvanceRequest(weight, annotations.get(ADVANCE_REVISION, ""), _read_text(annotations, ADVANCE_BY), raw)
+    revision, by = annotations.get(ADVANCE_REVISION, ""), _read_text(annotations, ADVANCE_BY)
+    return AdvanceRequest(weight, revision, by, raw, _read_advance_rules(annotations, by))
+
+
+def write_advance_rules(by: str, rules: Iterable[tuple[str, float]]) -> str:
+    return json.dumps({"by": by, "rules": dict(rules)})
+
+
+def _read_advance_rules(annotations: Mapping[str, str], by: str) -> tuple[tuple[str, float], ...]:
+    """They do not apply to a request that somebody else has written after them."""
+    try:
+        fields = mapping(json_reader.loads(str(annotations.get(ADVANCE_RULES) or "{}").encode()))
+    except (RecursionError, ValueError):
+        return ()
+    rules = mapping(fields.get("rules")) if fields.get("by") == by else {}
+    return tuple((name, _parse_percent(percent) or 0.0) for name, percent in rules.items())
 
 
 def _parse_percent(value: str | None) -> float | None:

@@ -133,6 +133,8 @@ class AdvanceRequest:
     revision: str
     by: str
     raw: str
+    rules: tuple[tuple[str, float], ...] = ()
+    """For a deployment: the rules that it has written, each with its percentage. Other rules stay as they are."""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)

@@ -24,9 +24,9 @@ class Hold:
     has_no_ready_pod: bool = False
     """The canary gets no requests, if stable can serve them."""
     limit: float | None = None
-    """Without a controller: the highest weight."""
+    """Without a controller: the highest weight after a strike."""
     requested: float | None = None
-    """Without a controller: the weight that Pullback has set back. The canary gets it after the hold."""
+    """The weight to ask the gates for after the hold: the stage that a canary had before it lost its pods."""
     ended_by: str = ""
     """The person who has let the release continue. Only a lack of ready pods or a strike holds it again."""
     cause: Cause = Cause.SUSPICION

@@ -19,13 +19,13 @@ class Cause(enum.StrEnum):
     FEW_REQUESTS = "few-requests"
     """The promotion waits for evidence."""
     RETURN = "return"
-    """After a strike, a canary whose weight a pipeline sets stays at its first weight for a time."""
+    """After a strike, a canary whose steps nobody repeats must first serve requests again for a time."""
     FAILED_CHECK = "failed-check"
     PENDING_CHECK = "pending-check"
     STAGE = "stage"
     """The profile enforces the stages of the stage driver."""
     PROMOTED = "promoted"
-    """Flagger is about to remove the canary's pods."""
+    """The canary's pods are about to be removed, because stable takes over their version."""
 
 
 PROMOTED_WHILE_HELD = "promoted-while-held"

@@ -316,6 +316,9 @@ class PatchOperation:
         return {"op": self.op, "path": self.path, "value": self.value}
 
 
+OWNER_WEIGHTS = "weights"
+
+
 @dataclasses.dataclass(frozen=True, slots=True)
 class OriginalValue:
     """What a replaced or removed field held before, so that a release can restore it.
@@ -333,6 +336,11 @@ class OriginalValue:
     index: int
     value: Any
     replaced_with: Any
+
+    @property
+    def is_weights(self) -> bool:
+        """Whether it has the weights of a rule that the traffic limit has lowered. See ``routing.owner_weights``."""
+        return self.field == OWNER_WEIGHTS
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
@@ -411,6 +419,11 @@ def percent(routes: Iterable[RouteStatus]) -> float:
     paths = [path for route in routes for path in route.paths]
     weighted = [path.fraction for path in paths if path.weighted]
     return round(100 * max(weighted or [path.fraction for path in paths], default=0.0), 4)
+
+
+def name_rule(route: RouteRef, path: str) -> str:
+    """``VirtualService shop/cart http[0]``"""
+    return f"{route} {path}"
 
 
 def is_last_writer(routes: Iterable[Route | RouteStatus]) -> bool:

@@ -130,6 +130,8 @@ class RequestWeight:
     revision: str
     weight: float
     by: str
+    rules: tuple[tuple[str, float], ...] = ()
+    """See ``AdvanceRequest.rules``."""
 
 
 Step = (SetRouteToZero | RestoreRoute | AbortRollout | RedirectService | ScaleCanaryToZero | CreateRollback

@@ -5,7 +5,8 @@ backends of a rule share its requests by weight, a single backend gets all of th
 none. So a weight is enough where a stable backend is in the same rule, and the backend is replaced where none is.
 """
 
-from collections.abc import Collection, Iterable, Sequence
+import dataclasses
+from collections.abc import Collection, Iterable, Iterator, Sequence
 
 from daemon.model.resources import CANARIES, ROLLOUTS
 from daemon.model.route import (
@@ -74,28 +75,51 @@ def _is_without_subset(backend: Backend | None, services: Collection[Service]) -
 def plan_weight(route: Route, backends: CanaryBackends, percent: float) -> RoutePlan:
     """Gives the canary ``percent`` of every rule in which canary and stable share requests by weight.
 
-    This is the only function that raises a canary, on request of a person or a stage, never of an alert. The guards
-    cover every backend and weight of the rule, so the write fails if the rule has changed since it was read.
+    It raises a canary only on request of a person or a stage, never of an alert.
+    """
+    splits = find_splits(route, backends)
+    return plan_splits(route, [(split, split_weights(split.weights, split.roles, percent)) for split in splits])
+
+
+@dataclasses.dataclass(frozen=True, slots=True)
+class Split:
+    """A rule in which canary and stable share requests by weight. ``index`` is its place in ``Route.rules``."""
+
+    index: int
+    roles: list[Role]
+    weights: list[int]
+
+    def percent(self, weights: Sequence[int]) -> float:
+        """What the canary gets of the rule's requests with these weights."""
+        return round(100 * _canary_fraction(weights, self.roles), 4)
+
+
+def find_splits(route: Route, backends: CanaryBackends) -> Iterator[Split]:
+    for index in route.find_rules(backends.services):
+        roles, weights = _roles(route.rules[index], backends), _readable_weights(route.rules[index])
+        if Role.CANARY in roles and Role.STABLE in roles and weights is not None:
+            yield Split(index, roles, weights)
+
+
+def plan_splits(route: Route, targets: Iterable[tuple[Split, list[int]]]) -> RoutePlan:
+    """Gives each rule its weights.
+
+    The guards cover every backend and weight of the rule, so the write fails if the rule has changed since it was read.
     """
     guards: list[Guard] = []
     edits: list[Edit] = []
     changes: list[WeightChange] = []
-    for index, rule in enumerate(route.rules):
-        roles = _roles(rule, backends)
-        weights = _readable_weights(rule)
-        if Role.CANARY not in roles or Role.STABLE not in roles or weights is None:
+    for split, wanted in targets:
+        rule = route.rules[split.index]
+        if wanted == split.weights or max(wanted) > rule.weight_semantics.largest:
             continue
-        wanted = split_weights(weights, roles, percent)
-        if wanted == weights or max(wanted) > rule.weight_semantics.largest:
-            continue
-        guards += [Guard(index, place, weight=True) for place in range(len(roles))]
+        guards += [Guard(split.index, place, weight=True) for place in range(len(wanted))]
         edits += [
-            SetWeight(index, place, weight)
-            for place, (weight, role, entry) in enumerate(zip(wanted, roles, rule.backends, strict=True))
+            SetWeight(split.index, place, weight)
+            for place, (weight, role, entry) in enumerate(zip(wanted, split.roles, rule.backends, strict=True))
             if role is not Role.OTHER and entry.writable
         ]
-        before, after = (100 * _canary_fraction(values, roles) for values in (weights, wanted))
-        changes.append(WeightChange(route.ref, rule.path, round(before, 4), round(after, 4)))
+        changes.append(WeightChange(route.ref, rule.path, split.percent(split.weights), split.percent(wanted)))
     return build_plan(route, guards, edits, changes)
 
 
@@ -111,7 +135,7 @@ def plan_restore(route: Route, backends: CanaryBackends | None, originals: Itera
     replaced: dict[int, list[OriginalValue]] = {}
     rules = _RuleFinder(route)
     for original in sorted(originals, key=lambda one: one.index):
-        if original.route != route.ref:
+        if original.route != route.ref or original.is_weights:
             continue
         rule = rules.find(original)
         if original.field != BACKEND:

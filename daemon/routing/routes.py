@@ -5,7 +5,16 @@ import dataclasses
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from typing import Any
 
-from daemon.model.route import CanaryBackends, OriginalValue, PatchOperation, PathWeight, Route, RoutePatch, RouteStatus
+from daemon.model.route import (
+    CanaryBackends,
+    OriginalValue,
+    PatchOperation,
+    PathWeight,
+    Route,
+    RoutePatch,
+    RouteStatus,
+    name_rule,
+)
 from daemon.routing import planner
 from daemon.routing.kinds import ROUTE_KINDS
 
@@ -31,6 +40,17 @@ def skip(route: Route) -> RouteStatus:
 def plan_weight(route: Route, backends: CanaryBackends, percent: float) -> RoutePatch | None:
     """The patch that gives the canary ``percent``. ``None`` if the weight is right, or no rule shares requests."""
     plan = planner.plan_weight(route, backends, percent)
+    return ROUTE_KINDS[route.ref.kind].patch(route, plan) if plan.edits else None
+
+
+def plan_rule_weights(route: Route, backends: CanaryBackends, percents: Mapping[str, float]) -> RoutePatch | None:
+    """Like ``plan_weight``, with a percentage for each ``name_rule``. Other rules do not change."""
+    targets = [
+        (split, planner.split_weights(split.weights, split.roles, percent))
+        for split in planner.find_splits(route, backends)
+        if (percent := percents.get(name_rule(route.ref, route.rules[split.index].path))) is not None
+    ]
+    plan = planner.plan_splits(route, targets)
     return ROUTE_KINDS[route.ref.kind].patch(route, plan) if plan.edits else None
 
 

@@ -1,6 +1,7 @@
 """One application for each way to release. Each has a namespace, and tells the observer where to find its state."""
 
 import asyncio
+import copy
 
 from daemon.kubernetes.flagger import build_webhooks
 from daemon.sandbox.flagger.canary import Canary, revision_hash
@@ -252,7 +253,8 @@ class WithArgoRollouts(Application):
 
 
 class WithPipeline(Application):
-    """It has an opt-in rule. The pipeline sets the weight when the pods are ready."""
+    """It has an opt-in rule, and one for `/checkout` with a lower weight. The pipeline sets the weights when the pods
+    are ready."""
 
     name, has_controller, releases_stable_version = discovered_canary.NAME, False, True
     stable, canary_workload = (DEPLOYMENTS, f"{name}-stable"), (DEPLOYMENTS, f"{name}-canary")
@@ -260,6 +262,8 @@ class WithPipeline(Application):
     async def install(self):
         annotations = builders.pullback_annotations(stage_driver="true") if self.is_staged else {}
         route = discovered_canary.routes(self.namespace, 0, annotations=annotations)
+        checkout = {"match": [{"uri": {"prefix": "/checkout"}}], "route": route["spec"]["http"][-1]["route"]}
+        route["spec"]["http"].insert(1, copy.deepcopy(checkout))
         route["spec"]["http"][-1]["timeout"] = "7s"
         for track in ("stable", "canary"):
             workload = discovered_canary.workload(self.namespace, track, "v1")
@@ -268,6 +272,10 @@ class WithPipeline(Application):
             self.api.create(workload)
         self.api.create(discovered_canary.destination_rule(self.namespace))
         self.api.create(route)
+
+    def set_weight(self, weight, manager):
+        patch = argo.weight_patch(1, weight if weight == 100 else weight // 5) + argo.weight_patch(2, weight)
+        self.api.patch(ROUTES, self.name, self.namespace, patch, manager=manager)
 
     def deploy(self, version, weight_after=8):
         super().deploy(version)

@@ -55,6 +55,8 @@ class Observer:
         self.owed_weights = set()
         """The weights of the pipeline that Pullback may give back, because the hold has ended."""
         self._lowered_at = None
+        self._given = []
+        """The shares after each write of a route that is not Pullback's, with its time."""
 
     async def follow_requests(self):
         """From the route to the ready pods and their version, after the faults have ended."""
@@ -82,6 +84,8 @@ class Observer:
         elif resource == DEPLOYMENTS and (resource, change.key[1]) == self._application.canary_workload:
             self._check_scale_down(before, after)
         if process is None:
+            if resource == ROUTES and before.get("spec") != after["spec"]:
+                self._given.append((now, shares(after)))
             return
         if resource == ROUTES:
             self._check_route(before, after)
@@ -110,6 +114,7 @@ class Observer:
         is_wanted = _is_requested(before, pairs[-1][1]) or pairs[-1][1] in self.owed_weights
         if pairs[-1][1] > pairs[-1][0] and not application.is_staged and not is_wanted:
             self.report(1, f"Pullback has raised the weight: {pairs}")
+        self._check_owner(pairs)
         if any(new > old for old, new in pairs) and self._run.is_known(self.acknowledged_at):
             self.report(1, f"Pullback has raised the traffic during a rollback: {pairs}")
         if any(new < old for old, new in pairs):
@@ -117,6 +122,19 @@ class Observer:
                 self.report(9, f"Pullback has moved traffic to a stable version without pods: {pairs}")
             if not (application.is_staged or self.may_roll_back or self.is_restricted or application.rollbacks()):
                 self.report(4, f"Pullback has lowered the traffic of a healthy canary: {pairs}")
+
+    def _check_owner(self, pairs):
+        """No rule gets more than its owner gave it. The stage driver owns its weights, but not the opt-in rule.
+
+        The owner's write leaves the opt-in rule as Pullback has closed it, so the first one counts for that rule.
+        A fault can hide the owner's last write from Pullback, so each one since the last known one counts.
+        """
+        known = [given for at, given in self._given if self._run.is_known(at)][-1:]
+        recent = [given for at, given in self._given if not self._run.is_known(at)]
+        for rule, (old, new) in enumerate(pairs[:1] if self._application.is_staged else pairs):
+            owned = max(given[rule] for given in (self._given[0][1], *known, *recent))
+            if new > max(old, owned):
+                self.report(20, f"rule {rule} gets {new}%, and its owner gave it {owned}%: {pairs}")
 
     def _check_record(self, before, after):
         if not before and not self.may_roll_back:

@@ -66,6 +66,7 @@ class ClusterCache(abc.ABC):
             found,
             replicas=canary.pod_count,
             ready_replicas=ready,
+            earlier_pods=0,  # the other pods in the status of a Rollout are those of stable
             has_status=bool(canary.revision),
             pending_rollout="" if 0 < canary.pod_count <= ready else "not all of its pods are ready",
         )
@@ -169,8 +170,12 @@ class ClusterCache(abc.ABC):
         return controller_of(canary).describe_unread_paths(canary, self.routes(canary) if canary.has_controller else ())
 
     def original_values(self, route: RouteRef) -> list[OriginalValue]:
-        """What Pullback has replaced in this route object and not restored yet."""
+        """What Pullback has replaced in this route object and not restored yet.
+
+        The rules of a finished release count only when the next revision runs. Until then, the canary can be removed.
+        """
         records = (one for ref in sorted(self._closed_rules.get(route, ())) for one in self.revisions(ref))
+        records = (record for record in records if record.finish is None)
         closed = (original for one in records for original in one.closed_rules if original.route == route)
         return [*self._records.original_values(route), *closed]
 

@@ -14,7 +14,7 @@ from daemon import ownership
 from daemon.concurrency.time_slices import END_SLICE, UpdatePriority, UpdateQueue
 from daemon.core.cluster.cache import ClusterCache
 from daemon.core.cluster.indexes import discard
-from daemon.core.cluster.policy import discovery
+from daemon.core.cluster.policy import discovery, revisions
 from daemon.core.cluster.policy.discovery import RouteClaim
 from daemon.model import annotations
 from daemon.model.canary import Canary, CanaryPhase, CanaryRef, Workload
@@ -78,6 +78,8 @@ class CanaryDiscovery:
             return bool(route.controller_owner) and canary is not None and canary.has_controller
         workload, stable = self._store.workload(canary), self._store.stable_workload(canary)
         if workload is None or canary.hold is not None or claim.backends != discovery.declared_backends(route):
+            return False
+        if self._awaits_weight(canary):
             return False
         if canary.resource_version != claim.route.resource_version:
             return False  # it has the annotations from the answer to a write
@@ -453,11 +455,16 @@ class CanaryDiscovery:
             route_names=frozenset(one.route.ref.name for one in claims if one.route.ref.namespace == one.owner),
             **annotations.read(route.annotations),
         )
-        if canary.is_held or (canary.current_hold is not None and canary.current_hold.requested):
+        if self._awaits_weight(canary):
             canary = dataclasses.replace(canary, phase=CanaryPhase.PROGRESSING)  # a hold at 0% does not end a release
         if canary.detection_acts and at_zero and workload is None:
             canary = dataclasses.replace(canary, workload=primary.workload)  # alert rules need its future name
         return discovery.keep_known_revision(canary, known, recorded)
+
+    def _awaits_weight(self, canary: Canary) -> bool:
+        """Whether the canary is held, or gets a weight back when its limit ends."""
+        is_held = canary.is_held or (canary.current_hold is not None and bool(canary.current_hold.requested))
+        return is_held or bool(revisions.find_owner_weights(self._store.revisions(canary.ref), canary))
 
     def _has_weight(self, backends: CanaryBackends) -> bool:
         statuses = (status for status in self._store.statuses(backends) if status.has_consent)

@@ -165,8 +165,8 @@ class Executor:
                     if resolved is None
                     else self._canaries.resolve_alert(canary, resolved, fingerprints)
                 )
-            case RequestWeight(canary, revision, weight, by):
-                await self._store.put_answer(self._canaries.request_weight(canary, revision, weight, by))
+            case RequestWeight(canary, revision, weight, by, rules):
+                await self._store.put_answer(self._canaries.request_weight(canary, revision, weight, by, rules))
             case ForgetResolvedAlerts(canary, fingerprints):
                 await self._store.put_answer(self._canaries.forget_resolved_alerts(canary, fingerprints))
             case _:

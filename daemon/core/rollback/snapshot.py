@@ -14,7 +14,9 @@ from daemon.core.cluster.policy.revisions import (
     find_by_template,
     find_current,
     find_traffic_end,
+    is_finished,
     is_finishing,
+    is_under_way,
 )
 from daemon.core.cluster.store import Store
 from daemon.core.cluster.unreadable_objects import UnreadableObjects
@@ -33,7 +35,7 @@ from daemon.model.gate import GateProfile, PromotionPolicy
 from daemon.model.limit import TrafficLimit
 from daemon.model.resources import FLAGGER_CANARY
 from daemon.model.revision import CanaryRevision
-from daemon.model.rollback import Rollback
+from daemon.model.rollback import Rollback, Trigger
 from daemon.model.route import OriginalValue, RoutePatch, RouteStatus, percent
 from daemon.model.snapshot_parts import AbsenceFacts, AlertFacts, DriftFacts, PromotionFacts, TrafficFacts
 from daemon.ownership import Grants
@@ -45,6 +47,8 @@ from daemon.routing.route_plan import BACKEND
 
 _POD_START_SECONDS = 60.0
 """A released rollback waits for this time for the canary's pods. Later, a leader task restores the routes."""
+_VERDICT_LIFETIME = datetime.timedelta(minutes=3)
+"""The leader renews a verdict every minute. An older one is left from a detection that no longer runs."""
 
 
 class SnapshotBuilder:
@@ -234,6 +238,8 @@ class SnapshotBuilder:
         """How much traffic the canary may have now (invariant 18). ``state`` knows a rollback before its record."""
         workload, stable = self._store.workload(canary), self._store.reachable_stable(canary)
         differs = workload is not None and (stable is None or is_new_version(workload, stable))
+        current = find_current(self._store.revisions(canary.ref), canary)
+        is_promoted = canary.phase is CanaryPhase.SUCCEEDED
         facts = LimitFacts(
             canary=canary,
             weight=self.weight(canary),
@@ -244,8 +250,26 @@ class SnapshotBuilder:
             is_new_version=canary.is_under_analysis if canary.has_controller else differs,
             is_finishing=self.is_finishing(canary),
             dry_run=self._dry_run,
+            is_finished=is_finished(canary, current),
+            is_reached=is_promoted and not all(status.at_zero for status in self.route_statuses(canary)),
+            suspicion=self._find_suspicion(canary, current),
         )
         return find_limit(facts)
+
+    def _find_suspicion(self, canary: Canary, record: CanaryRevision | None) -> str:
+        result = record.detection if record is not None and canary.is_under_analysis else None
+        if result is None or not result.holds_weight or self._clock.now() - result.at > _VERDICT_LIFETIME:
+            return ""
+        stable = self._store.reachable_stable(canary)
+        is_only_copy = stable is not None and not stable.can_serve
+        is_exempt = is_only_copy or self.is_overruled(canary) or self.is_finishing(canary)
+        return "" if is_exempt else result.verdict.evidence
+
+    def is_overruled(self, canary: Canary) -> bool:
+        """Whether a person has ended a rollback of the detection, or has reverted to this revision."""
+        rollbacks = (rollback for rollback in self._store.records(canary.ref) if rollback.revision == canary.revision)
+        is_released = any(rollback.released_by for rollback in rollbacks if rollback.trigger is Trigger.DETECTION)
+        return is_released or is_under_way(canary, self._store.workload(canary))
 
     def template_record(self, canary: Canary) -> CanaryRevision | None:
         """The record of the workload's pod template. A controller can still name the previous revision."""

@@ -2,34 +2,33 @@
 
 import asyncio
 import dataclasses
+import functools
 from collections.abc import Awaitable, Callable, Mapping
 
 from daemon import errors, protocols
 from daemon.concurrency.ranks import Rank, ranked
 from daemon.core.cluster.policy import revisions
-from daemon.core.cluster.record_updater import RevisionUpdater
+from daemon.core.cluster.record_updater import RecordUpdater, RevisionUpdater
 from daemon.core.cluster.route_writer import RouteWriter
 from daemon.core.cluster.store import Store
 from daemon.core.leader.election import Leadership
 from daemon.core.rollback.live_reader import LiveReader
-from daemon.core.rollback.policy.rollback_records import merge_originals
 from daemon.core.rollback.reconcile_state import ReconcileStates
 from daemon.core.rollback.snapshot import SnapshotBuilder
 from daemon.features.detection.request_monitor import RequestMonitor
 from daemon.features.history.policy import timeline
 from daemon.features.history.revision_recorder import CURRENT_REVISION, RevisionRecorder
+from daemon.features.limit._rule_writer import RuleWork, RuleWriter
 from daemon.features.limit.policy import limit_plan
-from daemon.features.limit.policy.holds import HoldFacts, NextHold, derive_hold
+from daemon.features.limit.policy.holds import HoldFacts, NextHold, find_next_hold
 from daemon.features.limit.policy.limit_plan import LimitPlan
 from daemon.model.canary import Canary, CanaryRef
 from daemon.model.gate import ENFORCED_STAGE
 from daemon.model.limit import PROMOTED_WHILE_HELD, Cause, TrafficLimit
 from daemon.model.revision import CanaryRevision, EntryKind, TimelineEntry
-from daemon.model.rollback import Trigger
 from daemon.model.rollout_steps import Enforcement
-from daemon.model.route import RoutePatch
 from daemon.model.verdict import CanaryVerdict, VerdictState
-from daemon.routing import routes
+from daemon.routing import owner_weights
 
 _CONFLICT_SECONDS = 0.2
 _REWRITE_SECONDS = 0.5
@@ -57,28 +56,45 @@ class LimitTask:
     dry_run: bool = False
     name: str = "hold"
 
+    @functools.cached_property
+    def _rules(self) -> RuleWriter:
+        return RuleWriter(
+            store=self.store,
+            snapshots=self.snapshots,
+            writer=self.writer,
+            revisions=self.records,
+            rollbacks=RecordUpdater(store=self.store, rollback_client=self.live.rollbacks),
+            clock=self.clock,
+            find_limit=lambda canary: self._plan(canary).limit,
+            is_taken_over=self._is_taken_over,
+            dry_run=self.dry_run,
+        )
+
     def concerns(self, ref: CanaryRef) -> bool:
         canary = self.store.canary(ref)
         if canary is None or canary.is_by_replicas or canary.deleting:
             return False
         if canary.hold is None and self.snapshots.active_rollback(canary, self.states.get(ref)):
-            return False
+            return bool(revisions.find_owner_weights(self.store.revisions(ref), canary))
         plan = self._plan(canary)
-        has_rules = self._plan_closing(canary, plan.limit) or self._find_reopened(canary, plan.limit)
-        return plan.has_writes or canary.is_held or bool(has_rules)
+        # A hold, and a pause on the way to a check of a Rollout, also end by time.
+        is_waiting = canary.is_held or (canary.progress is not None and canary.current_held_at is not None)
+        return plan.has_writes or is_waiting or self._rules.plan(canary, plan.limit).has_writes
 
     async def work(self, ref: CanaryRef, leadership: Leadership) -> float | None:
         canary = self.store.canary(ref)
         if canary is None or not self.concerns(ref):
             return None
         plan = self._plan(canary)
-        if plan.needs_live_read or self._find_reopened(canary, plan.limit):
+        rules = self._rules.plan(canary, plan.limit)
+        is_read = plan.needs_live_read or (rules.permits and not rules.plan.lowering)
+        if is_read:
             await self.live.read(ref)
         if (canary := self.store.canary(ref)) is None:
             return None
         leadership.check()
         try:
-            await self._apply(canary, self._plan(canary))
+            await self._apply(canary, self._plan(canary), is_read=is_read)
         except errors.Conflict:
             await self.live.read(ref)
             return _CONFLICT_SECONDS
@@ -102,7 +118,7 @@ class LimitTask:
         verdict = monitor.verdict(canary) if monitor is not None else CanaryVerdict(VerdictState.UNKNOWN)
         if verdict is None:
             return NextHold(canary.current_hold)
-        is_released = any(one.released_by for one in rollbacks if one.trigger is Trigger.DETECTION)
+        lowered = revisions.find_owner_weights(self.store.revisions(canary.ref), canary)
         record = self._find_record(canary)
         facts = HoldFacts(
             now=self.clock.now(),
@@ -110,12 +126,13 @@ class LimitTask:
             verdict=verdict,
             weight=self.snapshots.weight(canary) or 0.0,
             stable=self.store.reachable_stable(canary),
-            is_overruled=is_released or revisions.is_under_way(canary, self.store.workload(canary)),
+            is_overruled=self.snapshots.is_overruled(canary),
             is_taken_over=self._is_taken_over(canary),
             weights=record.weights if record is not None else (),
             steps=self.snapshots.weight_steps(canary),
+            owner_weight=max(map(owner_weights.read_percent, lowered), default=0.0),
         )
-        return derive_hold(facts)
+        return find_next_hold(facts)
 
     def _find_record(self, canary: Canary) -> CanaryRevision | None:
         return revisions.find_current(self.store.revisions(canary.ref), canary)
@@ -127,35 +144,21 @@ class LimitTask:
             return False
         return revisions.has_taken_over(canary, workload, stable, record)
 
-    def _may_write_rules(self, canary: Canary) -> bool:
-        return not self.dry_run and not any(one.is_active for one in self.store.records(canary.ref))
-
-    def _plan_closing(self, canary: Canary, limit: TrafficLimit) -> list[RoutePatch]:
-        """Skips the routes that a controller has created, because it opens them only with a weight."""
-        is_due = limit.closes_opt_in and not limit.find(Cause.ROLLBACK) and not self.snapshots.weight(canary)
-        if not (is_due and self._may_write_rules(canary) and self.snapshots.template_record(canary)):
-            return []
-        own = {route.ref for route in self.store.own_routes(canary) if not route.controller_owner}
-        return [one.zero for one in self.snapshots.route_statuses(canary) if one.zero is not None and one.ref in own]
-
-    def _find_reopened(self, canary: Canary, limit: TrafficLimit) -> CanaryRevision | None:
-        record = limit_plan.find_reopened(canary, limit, self.store.workload(canary), self.store.revisions(canary.ref))
-        return record if self._may_write_rules(canary) else None
-
     # -- the writes
 
-    async def _apply(self, canary: Canary, plan: LimitPlan) -> None:
-        reopened = self._find_reopened(canary, plan.limit)
+    async def _apply(self, canary: Canary, plan: LimitPlan, *, is_read: bool) -> None:
+        """``is_read``: the plan follows from a live read, so it may give traffic back."""
+        rules = self._rules.plan(canary, plan.limit)
         await self._report_breach(canary)
         if canary.has_controller:
-            await _both(self._lower(canary, plan), self._store_limit(canary, plan))
+            await _both(self._lower(rules, plan.limit), self._store_limit(canary, plan))
         else:
-            await self._store_limit(canary, plan)  # it has the weight to give back
-            await self._lower(canary, plan)
-        await self._close_rules(canary, plan.limit)
-        if reopened is not None:
-            await self._open_rules(canary, reopened)
-        if plan.enforcement.lower_to is not None or plan.enforcement.is_paused:
+            # The annotations are first, because they are on a route and have its version as their precondition.
+            await _in_turn(lambda: self._store_limit(canary, plan), lambda: self._lower(rules, plan.limit))
+        await self._rules.forget(rules)
+        if is_read and not rules.plan.lowering:
+            await self._rules.give_back(canary.ref)
+        if plan.enforcement.lower_to is not None or plan.enforcement.is_paused or rules.plan.lowering:
             await asyncio.sleep(_REWRITE_SECONDS)
 
     async def _store_limit(self, canary: Canary, plan: LimitPlan) -> None:
@@ -165,45 +168,27 @@ class LimitTask:
         with ranked(Rank.PROGRESS if plan.needs_live_read else Rank.TRAFFIC):
             if plan.annotations:
                 expected = dataclasses.replace(canary, resource_version="") if only_restricts else canary
-                latest = await self.store.put_answer(self.annotate(expected, plan.annotations))
+                try:
+                    latest = await self.store.put_answer(self.annotate(expected, plan.annotations))
+                except (errors.Rejected, errors.RateLimited):
+                    # A Rollout asks no gate, so it must stop also without the annotation.
+                    if plan.enforcement.changes_controller and plan.limit.blocker is not None:
+                        await self.store.put_answer(self.restrain(canary, plan.enforcement))
+                    raise
                 self._record_hold(canary, latest)
             if plan.enforcement.changes_controller and (latest.run, latest.progress) == (canary.run, canary.progress):
                 await self.store.put_answer(self.restrain(latest, plan.enforcement))
 
-    async def _lower(self, canary: Canary, plan: LimitPlan) -> None:
-        weight, before = plan.enforcement.lower_to, self.snapshots.weight(canary)
-        if weight is None or self.dry_run:
-            return
-        above = {one.ref for one in self.snapshots.route_statuses(canary) if one.weight > weight}
-        found = (route for route in self.store.own_routes(canary) if route.ref in above)
-        patches = [patch for route in found if (patch := routes.plan_weight(route, canary.backends, weight))]
-        await self.writer.set_weight(canary, patches, weight, Rank.TRAFFIC)
-        if patches:
-            strictest = next(one for one in plan.limit.restrictions if one.max_weight in {None, weight})
+    async def _lower(self, rules: RuleWork, limit: TrafficLimit) -> None:
+        canary, weight = rules.canary, limit.weight or 0.0
+        before = self.snapshots.weight(canary) or 0.0
+        await self._rules.lower(rules, weight)
+        if rules.plan.lowering and not limit.permits(before) and limit.find(Cause.PROMOTED) is None:
+            strictest = next(one for one in limit.restrictions if one.max_weight in {None, weight})
             key = ENFORCED_STAGE if strictest.cause is Cause.STAGE else f"set back to {weight:g}"
             subject = "the canary is " if strictest.cause in {Cause.PERSON, Cause.ALERT} else ""
-            text = f"{before or 0:g}% was set back to {weight:g}%: {subject}{strictest.detail}"
+            text = f"{before:g}% was set back to {weight:g}%: {subject}{strictest.detail}"
             self._record(canary, EntryKind.ACTION, key, text)
-
-    async def _close_rules(self, canary: Canary, limit: TrafficLimit) -> None:
-        """The record is first, so that the rules open again after a crash."""
-        patches, record = self._plan_closing(canary, limit), self.snapshots.template_record(canary)
-        if not patches or record is None:
-            return
-
-        def change(latest: CanaryRevision) -> CanaryRevision:
-            originals = merge_originals(latest.closed_rules, *(one.originals for one in patches))
-            return dataclasses.replace(latest, closed_rules=originals)
-
-        with ranked(Rank.TRAFFIC):
-            record = await self.records.update(canary.ref, record.name, change)
-        if not record.closed_rules:
-            raise errors.Rejected(f"CanaryRevision {record.name} cannot store the opt-in rules, so they stay open")
-        await self.writer.close(patches, canary.backends)
-
-    async def _open_rules(self, canary: Canary, record: CanaryRevision) -> None:
-        await self.writer.restore(self.snapshots.plan_restorations(canary, record.closed_rules), canary.backends)
-        await self.records.update(canary.ref, record.name, lambda one: limit_plan.record_opening(one, self.clock.now()))
 
     async def _report_breach(self, canary: Canary) -> None:
         """Before the annotations that show it are removed. The entry of the timeline pages a person."""
@@ -232,3 +217,13 @@ async def _both(first: Awaitable[None], second: Awaitable[None]) -> None:
     for result in await asyncio.gather(first, second, return_exceptions=True):
         if isinstance(result, BaseException):
             raise result
+
+
+async def _in_turn(first: Callable[[], Awaitable[None]], second: Callable[[], Awaitable[None]]) -> None:
+    """The second write follows also if the API server refuses the first."""
+    try:
+        await first()
+    except (errors.Rejected, errors.RateLimited):
+        await second()
+        raise
+    await second()

@@ -1,10 +1,9 @@
-"""Manages canaries without a controller: runs checks, raises the weight by stages or on request, and ends releases.
+"""Manages canaries without a controller: runs checks, and raises the weight by stages or on request.
 
-Leader tasks. Each pass starts from the current routes and the revision record, so it continues after a restart or a
+A leader task. Each pass starts from the current routes and the revision record, so it continues after a restart or a
 change of the leader. A write fails if a route has changed since it was read, for example because of a rollback.
 """
 
-import contextlib
 import dataclasses
 import datetime
 from collections.abc import Awaitable, Callable, Iterable
@@ -13,8 +12,6 @@ from daemon import errors, protocols
 from daemon.compat import _old_calls
 from daemon.compat.live_reads import had_no_reader
 from daemon.concurrency.ranks import Rank
-from daemon.core.cluster.policy import discovery, revisions
-from daemon.core.cluster.record_updater import RevisionUpdater
 from daemon.core.cluster.route_writer import RouteWriter
 from daemon.core.cluster.store import Store
 from daemon.core.leader.election import Leadership
@@ -23,7 +20,7 @@ from daemon.core.rollback.policy import rollback_plan
 from daemon.core.rollback.reconcile_state import ReconcileStates
 from daemon.core.rollback.rollback_start import start_rollback
 from daemon.core.rollback.snapshot import SnapshotBuilder
-from daemon.features.gates.gate_context import GateContext, check_names
+from daemon.features.gates.gate_context import check_names
 from daemon.features.gates.gate_service import GateService
 from daemon.features.history.policy.timeline import PendingEntries
 from daemon.features.history.revision_recorder import CURRENT_REVISION, RevisionRecorder
@@ -42,9 +39,9 @@ from daemon.model._field_owner import MANAGERS, FieldOwner
 from daemon.model.canary import Canary, CanaryRef
 from daemon.model.decision import Reason
 from daemon.model.gate import ACCEPTANCE_GATES, WebhookType
-from daemon.model.revision import CanaryRevision, EntryKind, Finish, TimelineEntry
+from daemon.model.revision import EntryKind, TimelineEntry
 from daemon.model.rollback import NewRollback, Rollback, Trigger
-from daemon.model.route import CanaryBackends, Route, describe_needed_pods
+from daemon.model.route import Route
 from daemon.model.weights import exceeds, is_same_weight
 from daemon.routing import routes
 
@@ -286,7 +283,14 @@ class StageDriver:
             return
         if self._snapshots.weight(latest) != expected or self._store.has_updates(latest.workload_namespace):
             return
-        patches = [routes.plan_weight(route, latest.backends, weight) for route in self._store.routes(latest)]
+        request = None if latest.stage_driven else latest.advance_request
+        rules = dict(request.rules) if request is not None else {}
+        patches = [
+            routes.plan_rule_weights(route, latest.backends, rules)
+            if rules
+            else routes.plan_weight(route, latest.backends, weight)
+            for route in self._store.routes(latest)
+        ]
         planned = [patch for patch in patches if patch is not None]
         if not planned:
             raise errors.Rejected(f"no route of {canary.ref} splits traffic by weight between stable and canary")
@@ -320,144 +324,3 @@ class StageDriver:
 def _is_same_dry_run(record: Rollback, revision: str) -> bool:
     """A dry run changes nothing, so the criteria fail again and again. One record for each revision is enough."""
     return record.dry_run and record.trigger is Trigger.CRITERIA and record.revision == revision
-
-
-# -- the end of a release
-#
-# `pullback finish` uses the same input as this leader task.
-
-_STEP_SECONDS = 2.0
-"""Between two steps."""
-_IDLE_SECONDS = 10.0
-"""Between two checks while there is nothing to do."""
-
-
-class FinishTask:
-    """Implements ``LeaderTask``."""
-
-    name = "finish"
-
-    @had_no_reader()
-    def __init__(
-        self,
-        *,
-        store: Store,
-        snapshots: SnapshotBuilder,
-        context: GateContext,
-        live: LiveReader,
-        recorder: RevisionUpdater,
-        routes: protocols.RouteClient,
-        workloads: protocols.WorkloadClient,
-        clock: protocols.Clock,
-        dry_run: bool,
-    ) -> None:
-        self._store = store
-        self._snapshots = snapshots
-        self._context = context
-        self._live = live
-        self._recorder = recorder
-        self._writer = RouteWriter(store, routes)
-        self._workloads = workloads
-        self._clock = clock
-        self._dry_run = dry_run
-
-    def concerns(self, ref: CanaryRef) -> bool:
-        canary = self._store.canary(ref)
-        if canary is None or self._dry_run or canary.has_controller:
-            return False
-        if canary.is_removed and not all(status.at_zero for status in self._snapshots.route_statuses(canary)):
-            return True
-        return policy.needs_finish_plan(canary) or self._find_finished(canary) is not None
-
-    async def work(self, ref: CanaryRef, leadership: Leadership) -> float | None:
-        canary = self._store.canary(ref)
-        if canary and self.concerns(ref) and not isinstance(policy.plan_finish(self.build_input(canary)), steps.Wait):
-            await self._live.read(ref)
-            canary = self._store.canary(ref)
-        if canary is None or not self.concerns(ref):
-            return None
-        state = self.build_input(canary)
-        step = policy.plan_finish(state)
-        if isinstance(step, steps.Wait):
-            return _IDLE_SECONDS if step.seconds is None else step.seconds
-        leadership.check()
-        match step:
-            case policy.CloseRoutes(record):
-                await self._send_to_stable(canary, record)
-            case steps.ScaleCanaryToZero(_, workload):
-                assert state.record is not None  # noqa: S101 - this step needs a record
-                for autoscaler in await self._workloads.list_autoscalers(workload):
-                    await self._workloads.pause_autoscaler(ref, autoscaler)
-                # Recorded first, so that the next revision gets its pods even after a crash.
-                await self._record_replicas(state.record, workload.replicas)
-                await self._workloads.scale(ref, workload, 0)
-            case steps.RestoreReplicas(_, workload, replicas):
-                await self._workloads.scale(ref, workload, replicas)
-            case policy.RestoreOptInRules(finished):
-                await self._restore_routes(canary, finished)
-        return _STEP_SECONDS
-
-    def build_input(self, canary: Canary) -> policy.FinishInput:
-        return policy.FinishInput(
-            now=self._clock.now(),
-            canary=canary,
-            weight=self._snapshots.weight(canary),
-            at_zero=all(status.at_zero for status in self._snapshots.route_statuses(canary)),
-            workload=self._store.workload(canary),
-            stable=self._store.reachable_stable(canary),
-            record=revisions.find_current(self._store.revisions(canary.ref), canary),
-            finished=self._find_finished(canary),
-            needed_pods=describe_needed_pods(self._snapshots.route_statuses(canary)),
-            rollback=self._context.active_rollback(canary),
-            fresh=self._context.is_current(canary),
-            keeps_opt_in_closed=self._context.limit(canary).keeps_opt_in_closed,
-        )
-
-    def _find_finished(self, canary: Canary) -> CanaryRevision | None:
-        """Returns the record of an earlier revision whose changes are not restored yet."""
-        records = self._store.revisions(canary.ref)
-        return next((one for one in records if one.finish is not None and one.revision != canary.revision), None)
-
-    async def _send_to_stable(self, canary: Canary, record: CanaryRevision) -> None:
-        """Raises Conflict if a route has changed since it was read."""
-        statuses = self._snapshots.route_statuses(canary)
-        patches = [status.zero for status in statuses if status.zero is not None]
-        originals = tuple(original for patch in patches for original in patch.originals)
-
-        def change(latest: CanaryRevision) -> CanaryRevision:
-            # After the scale-down, a deployment can have written the routes again. The first original values stay.
-            finish = latest.finish or Finish(self._clock.now())
-            new = (one for one in originals if one not in finish.originals)
-            kept = rollback_plan.limit_originals((*finish.originals, *new))
-            return dataclasses.replace(latest, finish=dataclasses.replace(finish, at=self._clock.now(), originals=kept))
-
-        await self._recorder.update(canary.ref, record.name, change)
-        await self._writer.close(patches, canary.backends)
-
-    async def _record_replicas(self, record: CanaryRevision, replicas: int) -> None:
-        def change(latest: CanaryRevision) -> CanaryRevision:
-            if latest.finish is None:
-                return latest
-            return dataclasses.replace(latest, finish=dataclasses.replace(latest.finish, scaled_from=replicas))
-
-        await self._recorder.update(record.canary, record.name, change)
-
-    async def _restore_routes(self, canary: Canary, finished: CanaryRevision) -> None:
-        originals = finished.finish.originals if finished.finish is not None else ()
-        for ref in dict.fromkeys(one.route for one in originals):
-            route = self._store.route(ref)
-            if route is None:
-                continue
-            backends = _add_replaced_backends(canary.backends, routes.undo_rollback(route, originals))
-            patch = routes.plan_restore(route, backends, originals)
-            if patch is not None:
-                with contextlib.suppress(errors.Rejected):  # a refused write does not concern the other routes
-                    await self._writer.restore([patch], backends)
-        await self._recorder.update(canary.ref, finished.name, lambda latest: dataclasses.replace(latest, finish=None))
-
-
-def _add_replaced_backends(backends: CanaryBackends, before: Route | None) -> CanaryBackends:
-    """A canary loses a Service when the last rule that names it is replaced. ``before`` still has that rule."""
-    declared = discovery.declared_backends(before) if before is not None else None
-    own = {one for one in declared.canary if one.namespace == backends.namespace} if declared is not None else set()
-    return dataclasses.replace(backends, canary=backends.canary | own)

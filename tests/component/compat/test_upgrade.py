@@ -9,10 +9,11 @@ from daemon.sandbox.kubernetes_api import KubernetesApi
 from tests.support.builders import objects as builders
 from tests.support.cluster import released
 from tests.support.cluster.api import CRDS, Cluster
-from tests.support.cluster.canary_setup import AUTOSCALERS, CANARIES, CanarySetup
+from tests.support.cluster.canary_setup import AUTOSCALERS, CANARIES, ROUTES, CanarySetup
 from tests.support.cluster.cli_runner import pullback
 from tests.support.cluster.daemon_runner import eventually, running
-from tests.support.cluster.discovered_canary import NAME, weights_by_rule
+from tests.support.cluster.discovered_canary import NAME, routes, weights_by_rule
+from tests.support.cluster.scripted_verdicts import HEALTHY, STRUCK, ScriptedVerdicts
 from tests.support.servers.notice_setup import notice_servers
 
 __all__ = ["pullback"]
@@ -90,6 +91,24 @@ async def test_holds_and_verdicts_of_an_earlier_release_are_read(http, pullback)
         assert canary["verdict"]["state"] == "suspect"
         assert canary["verdict"]["evidence"].startswith("no pod of canary can be read")
         assert "HTTP 503" in canary["hold"]["evidence"]
+
+
+async def test_a_strike_and_a_pause_of_an_earlier_release_continue_and_end(cluster, http, tmp_path, monkeypatch):
+    await released.load_state(http, released.LIMITS)
+    struck, paused = CanarySetup(http, "plain"), CanarySetup(http, "held")
+    verdicts = ScriptedVerdicts(monkeypatch)
+    verdicts.set("plain", STRUCK)
+
+    async def has_weight(setup, opt_in, weight):
+        expected = {"x-canary": {opt_in: 100}, "ordinary": {"stable": 100 - weight, "canary": weight}}
+        return await weights_by_rule(setup) == expected
+
+    async with running(cluster, tmp_path, gates={"stage_driver_interval": 0.1}):
+        await paused.merge(ROUTES, NAME, {"spec": routes("held", 80)["spec"]})
+        await eventually(lambda: has_weight(paused, "canary", 20))
+        assert await has_weight(struck, "stable", 0)
+        verdicts.set("plain", HEALTHY)
+        await eventually(lambda: has_weight(struck, "canary", 20))
 
 
 async def test_unprotect_removes_what_an_earlier_protect_has_left(http, pullback):

@@ -3,6 +3,7 @@
 import dataclasses
 import importlib
 import inspect
+from types import SimpleNamespace
 
 import pytest
 
@@ -17,6 +18,14 @@ from daemon.core.rollback.rollback_start import start_rollback
 from daemon.features.detection.policy.detection import Comparison
 from daemon.model.decision import CanarySnapshot
 from tests.support.builders import samples
+
+
+def test_the_route_client_of_a_hold_task_can_be_read():
+    from daemon.features.holds.task import HoldTask  # noqa: PLC0415
+
+    others = dict.fromkeys(("store", "snapshots", "monitor", "annotate", "revision_recorder", "clock", "observer"))
+    client = object()
+    assert HoldTask(route_client=client, live=SimpleNamespace(revisions=None), **others).route_client is client
 
 
 @pytest.mark.parametrize("name", MODULES)

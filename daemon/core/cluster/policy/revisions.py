@@ -9,6 +9,7 @@ from daemon.model.revision import (
     RevisionPhase,
     newest,
 )
+from daemon.model.route import OriginalValue
 from daemon.model.weights import FULL_PERCENT, is_same_weight
 from daemon.rollouts.controllers import controller_of
 
@@ -128,6 +129,18 @@ def is_finishing(
     if workload is None or stable is None or record is None or not has_reached_full(record):
         return False
     return has_taken_over(canary, workload, stable, record)
+
+
+def is_finished(canary: Canary, record: CanaryRevision | None) -> bool:
+    """Whether Pullback has found that stable runs the revision of a canary whose release it ends itself."""
+    is_requested = canary.stage_driven or canary.is_removed or canary.finish_revision == canary.revision
+    return record is not None and record.finish is not None and is_requested and not canary.has_controller
+
+
+def find_owner_weights(records: Iterable[CanaryRevision], canary: Canary) -> list[OriginalValue]:
+    """The weights that the owner of the routes has given the canary's revision, and that Pullback has lowered."""
+    current = (record for record in records if record.revision == canary.revision)
+    return [copy for record in current for copy in record.closed_rules if copy.is_weights]
 
 
 def has_changed_only_config(canary: Canary, records: Iterable[CanaryRevision]) -> bool:

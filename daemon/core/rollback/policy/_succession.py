@@ -12,7 +12,7 @@ from daemon.model.canary import Canary, CanaryPhase, Workload
 from daemon.model.decision import CanarySnapshot, RollbackRequest
 from daemon.model.revision import CanaryRevision
 from daemon.model.rollback import Rollback, Trigger
-from daemon.model.route import RouteStatus, percent
+from daemon.model.route import RouteStatus, name_rule
 from daemon.model.steps import RequestWeight
 from daemon.rollouts.controllers import controller_of
 
@@ -115,11 +115,22 @@ def plan_weight_request(snapshot: CanarySnapshot) -> tuple[RequestWeight, ...]:
     if canary is None or canary.stage_driven or not awaits_pods(snapshot):
         return ()
     raised = _find_raised(canary, snapshot.routes) or _find_raised(canary, _find_undone(snapshot))
-    weight, known = percent(raised), canary.advance_request
     has_arrived = snapshot.record is not None and snapshot.record.timeline.zeroed_at is not None
-    if not (raised and has_arrived) or (known and (known.weight, known.revision) == (weight, canary.revision)):
+    if not (raised and has_arrived):
         return ()
-    return (RequestWeight(canary.ref, canary.revision, weight, next(iter(raised[0].writers), "a deployment")),)
+    # A deployment writes its route objects one after the other, so the rules of the earlier ones are known already.
+    request = canary.advance_request
+    known = dict(request.rules) if request is not None and request.revision == canary.revision else {}
+    rules = known | {
+        name_rule(route.ref, path.path): round(100 * path.fraction, 4)
+        for route in raised
+        for path in route.paths
+        if path.weighted
+    }
+    if rules == known:
+        return ()
+    by = next(iter(raised[0].writers), "a deployment")
+    return (RequestWeight(canary.ref, canary.revision, max(rules.values()), by, tuple(rules.items())),)
 
 
 def _find_undone(snapshot: CanarySnapshot) -> tuple[RouteStatus, ...]:

@@ -3,7 +3,6 @@
 import dataclasses
 import datetime
 
-from daemon.limit.traffic_limit import can_take_requests
 from daemon.model import annotations
 from daemon.model.canary import Canary, Workload
 from daemon.model.hold import Hold
@@ -11,10 +10,14 @@ from daemon.model.limit import Cause
 from daemon.model.revision import WeightRecord
 from daemon.model.verdict import CanaryVerdict, VerdictState
 from daemon.model.weights import FULL_PERCENT, exceeds, is_same_weight
+from daemon.parsing import formats
+from daemon.rollouts.controllers import controller_of
 
 REQUESTED_BY = "pullback hold"
 _EVIDENCE_TIME = datetime.timedelta(minutes=5)
 _RETURN_TIME = datetime.timedelta(minutes=1)
+_FLAGGER_INTERVAL_SECONDS = 60.0
+"""The default of ``analysis.interval``."""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
@@ -33,6 +36,8 @@ class HoldFacts:
     """Those of this analysis, oldest first."""
     steps: tuple[float, ...] = ()
     """The weights that the controller or the stage driver sets."""
+    owner_weight: float = 0.0
+    """The highest weight that a rule gets back when no limit is left."""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
@@ -42,20 +47,21 @@ class NextHold:
     """The weight to ask the gates for."""
 
 
-def derive_hold(facts: HoldFacts) -> NextHold:
+def find_next_hold(facts: HoldFacts) -> NextHold:
     canary, verdict, old = facts.canary, facts.verdict, facts.canary.current_hold
     cause = _find_cause(facts, old)
     if cause is None and not verdict.has_no_ready_pod:
         return _end(facts, old)
     hold = old or Hold(canary.release, facts.now, verdict.evidence)
     if cause is Cause.RETURN and hold.cause is Cause.STRIKE:
-        first = _find_first_weight(facts)
-        return NextHold(dataclasses.replace(hold, cause=cause, since=facts.now, limit=first), request=first)
+        first = None if canary.has_controller else _find_first_weight(facts)
+        returning = dataclasses.replace(hold, cause=cause, since=facts.now, limit=first)
+        return NextHold(returning, request=first if hold.requested else None)
     if cause is not None and cause is not hold.cause:
         hold = dataclasses.replace(hold, cause=cause, since=facts.now, evidence=verdict.evidence, ended_by="")
     if hold.has_no_ready_pod != verdict.has_no_ready_pod:
         hold = dataclasses.replace(hold, evidence=verdict.evidence, has_no_ready_pod=verdict.has_no_ready_pod)
-    return NextHold(hold if canary.has_controller else _follow_weight(facts, hold))
+    return NextHold(_remember_stage(canary, hold) if canary.stage_driven else hold)
 
 
 def _find_cause(facts: HoldFacts, old: Hold | None) -> Cause | None:
@@ -76,10 +82,21 @@ def _find_cause(facts: HoldFacts, old: Hold | None) -> Cause | None:
 
 
 def _returns(facts: HoldFacts, old: Hold) -> bool:
-    """A pipeline does not repeat its steps after a strike, so the hold stands in for the first one."""
+    """Whether the canary must serve requests for a time before its release continues after a strike.
+
+    A pipeline does not repeat its steps, so the hold stands in for the first one. Flagger counts the iterations of an
+    A/B test or a mirror also while the canary gets no requests. Without the hold, it would promote a version that its
+    own checks have hardly seen.
+    """
+    canary = facts.canary
+    has_iterations = controller_of(canary).traits.polls_gates and not facts.steps
     if old.cause is Cause.RETURN:
-        return facts.now - old.since < _RETURN_TIME
-    return old.cause is Cause.STRIKE and exceeds(old.requested or 0.0, _find_first_weight(facts))
+        interval = formats.duration_or_default(canary.analysis_interval, _FLAGGER_INTERVAL_SECONDS)
+        # At its closed promotion gate, Flagger needs two intervals to send requests to the canary again.
+        delay = datetime.timedelta(seconds=2 * interval if has_iterations else 0)
+        return facts.now - old.since < _RETURN_TIME + delay
+    skips_first = not canary.has_controller and exceeds(old.requested or facts.owner_weight, _find_first_weight(facts))
+    return old.cause is Cause.STRIKE and (has_iterations or skips_first)
 
 
 def _find_first_weight(facts: HoldFacts) -> float:
@@ -93,21 +110,13 @@ def _is_new_at_last_step(facts: HoldFacts) -> bool:
     return is_known and bool(reached) and not exceeds(last, facts.weight) and facts.now - reached[0] < _EVIDENCE_TIME
 
 
-def _follow_weight(facts: HoldFacts, hold: Hold) -> Hold:
-    """Without a controller, a hold keeps its lowest weight, and remembers the one to give back."""
-    canary, can_move = facts.canary, can_take_requests(facts.canary, facts.stable)
-    if hold.cause is Cause.RETURN and not facts.weight and canary.advance_request is not None:
-        return hold  # the gates have not given it the first weight yet
-    lowest = facts.weight if hold.limit is None else min(hold.limit, facts.weight)
-    limit = 0.0 if hold.takes_traffic and can_move else lowest
-    requested = _find_requested(hold, facts.weight)
-    if requested is None and can_move and exceeds(facts.weight, limit):
-        requested = facts.weight
-    if canary.stage_driven and requested:
-        # A request skips soak times, so it must not exceed the stage that the driver has reached.
-        reached = hold.requested or min(requested, canary.reached_stage)
-        requested = None if hold.cause is Cause.STRIKE else reached or None
-    return dataclasses.replace(hold, limit=limit, requested=requested)
+def _remember_stage(canary: Canary, hold: Hold) -> Hold:
+    """The stage driver repeats its stages after a strike. After a lack of pods, it continues where it was."""
+    if hold.cause is Cause.STRIKE:
+        return dataclasses.replace(hold, requested=None)
+    if hold.has_no_ready_pod:
+        return dataclasses.replace(hold, requested=hold.requested or canary.reached_stage or None)
+    return hold
 
 
 def _end(facts: HoldFacts, old: Hold | None) -> NextHold:

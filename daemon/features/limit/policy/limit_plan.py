@@ -48,14 +48,22 @@ def plan_limit(
     return LimitPlan(limit, enforcement, changes)
 
 
+def may_reach_canary(canary: Canary, limit: TrafficLimit, workload: Workload | None) -> bool:
+    """Whether a rule that Pullback has taken from the canary can return: only ready pods of this release answer it."""
+    if workload is None or not workload.can_serve or workload.earlier_pods or limit.keeps_opt_in_closed:
+        return False
+    if canary.pod_count is not None and workload.pending_rollout:
+        return False  # the canary's Service of a Rollout selects the previous pods until all new ones are ready
+    return not canary.has_controller or (canary.is_under_analysis and not canary.abort_requested)
+
+
 def find_reopened(
     canary: Canary, limit: TrafficLimit, workload: Workload | None, records: Iterable[CanaryRevision]
 ) -> CanaryRevision | None:
-    """A record whose closed opt-in rules can lead to the canary again."""
-    has_pods = workload is not None and workload.can_serve and not workload.earlier_pods
-    if not has_pods or limit.keeps_opt_in_closed or canary.phase is CanaryPhase.FAILED:
-        return None
-    return next((one for one in records if one.closed_rules), None)
+    """A record whose closed opt-in rules can lead to the canary again. After a finish, they wait for its end."""
+    closed = (record for record in records if not all(copy.is_weights for copy in record.closed_rules))
+    due = next((record for record in closed if record.finish is None), None)
+    return due if due is not None and may_reach_canary(canary, limit, workload) else None
 
 
 def record_opening(record: CanaryRevision, now: datetime.datetime) -> CanaryRevision:
@@ -63,7 +71,8 @@ def record_opening(record: CanaryRevision, now: datetime.datetime) -> CanaryRevi
     weights = record.weights
     if len(weights) == 1 and not weights[0].weight:
         weights = (dataclasses.replace(weights[0], since=now),)
-    return dataclasses.replace(record, closed_rules=(), weights=weights)
+    lowered = tuple(copy for copy in record.closed_rules if copy.is_weights)
+    return dataclasses.replace(record, closed_rules=lowered, weights=weights)
 
 
 def describe_breach(canary: Canary, stored: TrafficLimit, *, is_taken_over: bool) -> str:

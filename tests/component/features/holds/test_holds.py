@@ -11,10 +11,11 @@ from daemon.protect import webhooks
 from tests.support.builders import objects as builders
 from tests.support.cluster import argo_rollout_setup as argo
 from tests.support.cluster import discovered_canary
-from tests.support.cluster.canary_setup import CANARIES, DEPLOYMENTS, ROUTES
+from tests.support.cluster.canary_setup import CANARIES, ROUTES
 from tests.support.cluster.cli_runner import pullback
 from tests.support.cluster.daemon_runner import eventually, running
 from tests.support.cluster.discovered_canary import NAME, weights_by_rule
+from tests.support.cluster.limit_setup import set_ready
 from tests.support.cluster.stage_driver_setup import create_staged_canary, wait_for_weight
 from tests.support.servers.request_pods import PODS, RequestPod, add_pod, add_pods, served
 
@@ -22,12 +23,6 @@ __all__ = ["pullback"]
 
 ACT = {"mode": "act", "interval": 0.2, "strike_duration": 0}
 HOLD = "pullback.dev/hold"
-
-
-async def set_ready(setup, name, ready):
-    status = {"observedGeneration": 1, "replicas": 2, "updatedReplicas": 2}
-    status |= {"readyReplicas": ready, "availableReplicas": ready}
-    await setup.merge(DEPLOYMENTS, f"{name}/status", {"status": status})
 
 
 async def wait_for(daemon, setup, name, condition):
@@ -77,6 +72,21 @@ async def test_flagger_waits_only_during_a_hold_and_the_printed_command_ends_it(
         await wait_for(daemon, setup, "podinfo", lambda shown: not shown["hold"])
         assert await answers(daemon, setup) == [200, 200]
         assert await setup.weights() == [90, 10]
+
+
+@pytest.mark.parametrize("code", [403, 429])
+async def test_a_suspect_canary_is_not_promoted_if_its_hold_cannot_be_written(cluster, setup, tmp_path, code):
+    """A policy engine or a rate limit refuses the annotation."""
+    if cluster.emulator is None:
+        pytest.skip("needs the faults of the embedded API")
+    async with protected_by_flagger(cluster, setup, tmp_path) as (daemon, canary):
+        where = {"verb": "patch", "resource": "canaries", "namespace": setup.namespace}
+        refusal = cluster.emulator.faults.fail(code, times=None, **where)
+        canary.status = 503
+        await wait_for(daemon, setup, "podinfo", lambda shown: shown["verdict"]["state"] == "suspect")
+        assert await answers(daemon, setup) == [403, 403]
+        assert HOLD not in (await setup.get(CANARIES, "podinfo"))["metadata"].get("annotations", {})
+        cluster.emulator.faults.remove(refusal)
 
 
 @pytest.mark.parametrize(("seconds", "decision"), [(0.06, "PAUSE alert-pauses"), (0.3, "IGNORE policy-ignores")])

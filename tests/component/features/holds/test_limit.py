@@ -3,31 +3,21 @@
 import pytest
 
 from daemon.model.resources import FIELD_MANAGER
-from daemon.protect import webhooks
 from tests.support.builders import objects as builders
 from tests.support.cluster import argo_rollout_setup as argo
 from tests.support.cluster import discovered_canary, documented_release
-from tests.support.cluster.canary_setup import CANARIES, DEPLOYMENTS, ROUTES
+from tests.support.cluster.canary_setup import DEPLOYMENTS, ROUTES
 from tests.support.cluster.daemon_runner import eventually, running
 from tests.support.cluster.daemon_with_flagger import stays_false
 from tests.support.cluster.discovered_canary import NAME, weights_by_rule
-from tests.support.cluster.scripted_verdicts import HEALTHY, STRUCK, SUSPECT, ScriptedVerdicts
+from tests.support.cluster.limit_setup import protect, verdicts
+from tests.support.cluster.scripted_verdicts import HEALTHY, STRUCK, SUSPECT
 from tests.support.servers.notice_setup import notice_servers
+
+__all__ = ["verdicts"]
 
 SERVICES, HTTP_ROUTES = (documented_release.COLLECTIONS[kind] for kind in ("Service", "HTTPRoute"))
 READY = dict.fromkeys(("replicas", "updatedReplicas", "readyReplicas", "availableReplicas"), 2)
-
-
-@pytest.fixture
-def verdicts(monkeypatch):
-    return ScriptedVerdicts(monkeypatch)
-
-
-async def protect(setup):
-    await setup.add_canary()
-    hooks = webhooks.add([], "pullback.pullback", "http://pullback.pullback", setup.namespace, "x", gates=False)
-    assert [one.get("muteAlert") for one in hooks] == [None, True, True]
-    await setup.merge(CANARIES, "podinfo", {"spec": {"analysis": {"webhooks": hooks}}})
 
 
 def answers(daemon, setup, status):

@@ -18,6 +18,7 @@ from daemon.features.revert.task import Reverter
 from daemon.kubernetes.workload_client import REVERTED, read_deployment, write_revert
 from daemon.model.canary import Revert
 from daemon.rollouts.controllers import flagger
+from tests.support.builders import route_samples
 from tests.support.builders.analyses import STEEP
 from tests.support.builders.objects import Json
 from tests.support.cluster import argo_rollout_setup, discovered_canary
@@ -55,6 +56,28 @@ async def test_with_flagger_the_command_in_the_notice_restores_the_previous_vers
             code, out, err = await pullback(*command[1:], "--yes")
         assert code == 0, (out, err)
         assert await image(system, "podinfo-primary") == "podinfo:1"
+
+
+async def test_a_revert_opens_no_rule_to_the_pods_that_flagger_then_removes(cluster, setup, tmp_path, pullback):
+    async def read_employee_route():
+        return await setup.get(route_samples.collection("HTTPRoute"), "staff")
+
+    async def is_closed():
+        return "podinfo-canary" not in str((await read_employee_route())["spec"])
+
+    rule = {"matches": [{"headers": [{"name": "staff", "value": "yes"}]}]}
+    rule["backendRefs"] = [{"name": "podinfo-canary", "port": 80}]
+    staff = {"apiVersion": "gateway.networking.k8s.io/v1", "kind": "HTTPRoute", "metadata": {"name": "staff"}}
+    async with run_with_flagger(cluster, setup, tmp_path, until=AT_5, settings=STEEP, replica_sets=True) as system:
+        await setup.create(route_samples.collection("HTTPRoute"), staff | {"spec": {"rules": [rule]}})
+        await system.tick_until("Finalising")
+        await eventually(is_closed)
+        await system.tick_until("Succeeded")
+        closed = (await read_employee_route())["metadata"]["generation"]
+        async with ticking(system):
+            code, out, err = await pullback("revert", "podinfo", "-n", setup.namespace, "--yes")
+        assert code == 0, (out, err)
+        assert (await read_employee_route())["metadata"]["generation"] == closed
 
 
 async def test_revert_restores_the_previous_version_without_an_analysis(

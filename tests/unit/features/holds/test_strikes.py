@@ -4,7 +4,7 @@ import dataclasses
 
 import pytest
 
-from daemon.features.limit.policy.holds import HoldFacts, NextHold, derive_hold
+from daemon.features.limit.policy.holds import HoldFacts, NextHold, derive_hold, find_next_hold
 from daemon.model.canary import Controller
 from daemon.model.hold import Hold, read_hold
 from daemon.model.limit import Cause
@@ -16,19 +16,20 @@ UNKNOWN = CanaryVerdict(VerdictState.UNKNOWN)
 WEIGHTS = revision_samples.weights((0, 0), (10, 5), (50, 40))
 
 
-def play(canary, *moments):
+def play(canary, *moments, plan=find_next_hold):
     """Yields the hold after each triple of a time, a verdict and a weight."""
     for at, verdict, weight in moments:
         facts = HoldFacts(samples.after(at), canary, verdict, weight, None, weights=WEIGHTS, steps=canary.weight_steps)
-        planned = derive_hold(facts)
+        planned = plan(facts)
         canary = dataclasses.replace(canary, hold=planned.hold and read_hold(planned.hold.dump()))
         yield planned
 
 
-def test_the_canary_of_a_pipeline_returns_at_its_first_weight():
+def test_the_released_function_keeps_the_weight_of_a_pipeline_in_the_hold():
     moments = (50, STRUCK, 50), (70, STRUCK, 100), (110, UNKNOWN, 0), (150, UNKNOWN, 10), (171, UNKNOWN, 10)
     found = [
-        (one.hold and one.hold.limit, one.request) for one in play(samples.canary(controller=Controller.NONE), *moments)
+        (one.hold and one.hold.limit, one.request)
+        for one in play(samples.canary(controller=Controller.NONE), *moments, plan=derive_hold)
     ]
     assert found == [(0, None), (0, None), (10, 10), (10, None), (None, 100)]
 
@@ -40,7 +41,9 @@ def test_the_stage_driver_repeats_its_stages():
 
 @pytest.mark.parametrize(("ended", "is_held"), [(Cause.SUSPICION, True), (Cause.STRIKE, False)])
 def test_a_person_who_accepts_a_difference_does_not_switch_strikes_off(ended, is_held):
-    canary = samples.canary(hold=Hold("rev2", samples.after(0), "slow", ended_by="ann", cause=ended))
+    canary = samples.canary(
+        hold=Hold("rev2", samples.after(0), "slow", ended_by="ann", cause=ended), weight_steps=(10, 80)
+    )
     found = play(canary, (50, STRUCK, 50), (55, STRUCK, 50), (110, UNKNOWN, 50), (4000, STRUCK, 50))
     assert [bool(one.hold and one.hold.is_active) for one in found] == [is_held, is_held, False, True]
 

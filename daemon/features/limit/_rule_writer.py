@@ -1,0 +1,207 @@
+"""The route writes of the limit task: it lowers and closes rules, and gives them back to their owner."""
+
+import asyncio
+import dataclasses
+from collections.abc import Callable, Iterable
+
+from daemon import errors, protocols
+from daemon.concurrency.ranks import Rank, ranked
+from daemon.core.cluster.policy.revisions import find_current
+from daemon.core.cluster.record_updater import RecordUpdater, RevisionUpdater
+from daemon.core.cluster.route_writer import RouteWriter
+from daemon.core.cluster.store import Store
+from daemon.core.rollback.snapshot import SnapshotBuilder
+from daemon.features.cleanup.policy import find_restorable
+from daemon.features.limit.policy import limit_plan
+from daemon.features.limit.policy._rule_plan import RuleFacts, RulePlan, plan_rules
+from daemon.model.canary import Canary, CanaryRef
+from daemon.model.decision import Reason
+from daemon.model.limit import Cause, TrafficLimit
+from daemon.model.revision import CanaryRevision
+from daemon.model.rollback import Condition, ConditionType, Rollback, StatusPatch
+from daemon.model.route import OriginalValue, Route, RoutePatch
+
+
+@dataclasses.dataclass(frozen=True, slots=True)
+class RuleWork:
+    """What is missing in the routes of one canary, and in the records that have the copies of their rules."""
+
+    canary: Canary
+    record: CanaryRevision | None = None
+    """That of the present revision."""
+    plan: RulePlan = dataclasses.field(default_factory=RulePlan)
+    reopened: CanaryRevision | None = None
+    restorable: tuple[Rollback, ...] = ()
+    outdated: tuple[CanaryRevision, ...] = ()
+    """Records with weights that no rule gets back: those of an earlier revision, or from before a rollback."""
+
+    @property
+    def stored(self) -> tuple[OriginalValue, ...]:
+        return self.record.closed_rules if self.record is not None else ()
+
+    @property
+    def permits(self) -> bool:
+        """Whether it gives something back, or forgets a copy. That needs a live read (invariant 17)."""
+        forgets = not self.plan.lowering and self.plan.copies != self.stored
+        return bool(forgets or self.plan.raising or self.reopened or self.restorable)
+
+    @property
+    def has_writes(self) -> bool:
+        return self.permits or bool(self.plan.lowering or self.outdated)
+
+    def find_ready(self, patches: Iterable[RoutePatch]) -> list[RoutePatch]:
+        """The patches whose copies are stored, so that the rules return also after a crash."""
+        return [patch for patch in patches if all(copy in self.stored for copy in patch.originals)]
+
+
+@dataclasses.dataclass(frozen=True, kw_only=True)
+class RuleWriter:
+    """Each write takes time, in which a rollback can begin. So each step plans again from the store."""
+
+    store: Store
+    snapshots: SnapshotBuilder
+    writer: RouteWriter
+    revisions: RevisionUpdater
+    rollbacks: RecordUpdater
+    clock: protocols.Clock
+    find_limit: Callable[[Canary], TrafficLimit]
+    is_taken_over: Callable[[Canary], bool]
+    dry_run: bool
+
+    def plan(self, canary: Canary, limit: TrafficLimit, *, can_store: bool = True) -> RuleWork:
+        records, rollbacks = self.store.revisions(canary.ref), self.store.records(canary.ref)
+        with_weights = tuple(record for record in records if any(copy.is_weights for copy in record.closed_rules))
+        if limit.find(Cause.ROLLBACK) or any(rollback.is_active for rollback in rollbacks):
+            return RuleWork(canary, outdated=with_weights)  # the rollback writes the routes itself
+        workload = self.store.workload(canary)
+        may_reach_canary = limit_plan.may_reach_canary(canary, limit, workload)
+        restorable = find_restorable(canary, workload, rollbacks) if may_reach_canary else ()
+        if self.dry_run or not (limit.restrictions or any(record.closed_rules for record in records)):
+            return RuleWork(canary, restorable=restorable)
+        record = self.snapshots.template_record(canary) or (find_current(records, canary) if workload is None else None)
+        is_promoted = limit.find(Cause.PROMOTED) is not None and not canary.has_controller
+        facts = RuleFacts(
+            now=self.clock.now(),
+            canary=canary,
+            limit=limit,
+            weight=self.snapshots.weight(canary),
+            routes=self._find_routes(canary, record, is_promoted=is_promoted),
+            zero_patches={status.ref: status.zero for status in self.snapshots.route_statuses(canary) if status.zero},
+            stored=record.closed_rules if record is not None and can_store else None,
+            rollbacks=rollbacks,
+            may_reach_canary=may_reach_canary,
+            is_taken_over=is_promoted or self.is_taken_over(canary),
+        )
+        reopened = limit_plan.find_reopened(canary, limit, workload, records)
+        outdated = tuple(other for other in with_weights if other is not record)
+        return RuleWork(canary, record, plan_rules(facts), reopened, restorable, outdated)
+
+    def _find_routes(self, canary: Canary, record: CanaryRevision | None, *, is_promoted: bool) -> list[Route]:
+        """Before Pullback removes the pods, it also closes the routes of namespaces without consent, but only once.
+
+        A route with sessions no longer names the canary while it is closed. Its stored weights still belong to it.
+        """
+        is_last_chance = is_promoted and not all(status.at_zero for status in self.snapshots.route_statuses(canary))
+        reaching = self.store.routes(canary) if is_last_chance else self.store.own_routes(canary)
+        lowered = self.store.replaced_routes(
+            copy for copy in (record.closed_rules if record else ()) if copy.is_weights
+        )
+        return list({route.ref: route for route in (*reaching, *lowered)}.values())
+
+    def _plan_again(self, ref: CanaryRef, *, can_store: bool = True) -> RuleWork:
+        if (canary := self.store.canary(ref)) is None:
+            raise errors.Conflict(f"the canary {ref} has just been removed")
+        return self.plan(canary, self.find_limit(canary), can_store=can_store)
+
+    async def lower(self, work: RuleWork, weight: float) -> None:
+        """``weight`` is the limit. Rules that need no copy do not wait for the record."""
+        ref, ready = work.canary.ref, work.find_ready(work.plan.lowering)
+        if len(ready) == len(work.plan.lowering) and not (ready and work.record and work.record.finish):
+            await self._write(work.canary, ready, weight)
+            return
+        await self._write(
+            work.canary, [patch for patch in ready if not patch.originals and work.canary.has_controller], weight
+        )
+        try:
+            work = await self._prepare(work)
+        except errors.Rejected:
+            # It is better to lose the owner's weights than to leave a harmful canary its traffic.
+            await self._write(work.canary, self._plan_again(ref, can_store=False).plan.lowering, weight)
+            raise
+        await self._write(work.canary, work.plan.lowering, weight)
+
+    async def _prepare(self, work: RuleWork) -> RuleWork:
+        """Stores the copies, and returns the work that they cover. Raises Rejected if the record does not keep them."""
+        with ranked(Rank.TRAFFIC):
+            await self._store_copies(work)
+        latest = self._plan_again(work.canary.ref)
+        if len(latest.find_ready(latest.plan.lowering)) == len(latest.plan.lowering):
+            return latest
+        if latest.stored == work.stored:
+            # An outdated definition drops the field, and a record has a limited size.
+            raise errors.Rejected(f"the CanaryRevision of {work.canary.ref} cannot store its rules, so some stay open")
+        raise errors.Conflict(f"the routes of {work.canary.ref} have changed")
+
+    async def _write(self, canary: Canary, patches: Iterable[RoutePatch], weight: float) -> None:
+        """A route that refuses its write does not keep the others open."""
+        writes = (self.writer.set_weight(canary, [patch], weight, Rank.TRAFFIC) for patch in patches)
+        for result in await asyncio.gather(*writes, return_exceptions=True):
+            if isinstance(result, BaseException):
+                raise result
+
+    async def _store_copies(self, work: RuleWork) -> None:
+        def change(latest: CanaryRevision) -> CanaryRevision:
+            if latest.closed_rules != work.stored:
+                raise errors.Conflict(f"the rules in CanaryRevision {latest.name} have changed")
+            finish = latest.finish
+            if finish is not None and work.plan.lowering:
+                # The canary keeps its pods until the proxies have applied this write.
+                finish = dataclasses.replace(finish, at=self.clock.now())
+            return dataclasses.replace(latest, closed_rules=work.plan.copies, finish=finish)
+
+        if work.record is not None:
+            await self.revisions.update(work.canary.ref, work.record.name, change)
+
+    async def forget(self, work: RuleWork) -> None:
+        def change(latest: CanaryRevision) -> CanaryRevision:
+            closed = tuple(copy for copy in latest.closed_rules if not copy.is_weights)
+            return dataclasses.replace(latest, closed_rules=closed)
+
+        for record in work.outdated:
+            await self.revisions.update(work.canary.ref, record.name, change)
+
+    async def give_back(self, ref: CanaryRef) -> None:
+        """Takes one step. The change that it causes starts the next pass, with a new live read."""
+        work = self._plan_again(ref)
+        canary = work.canary
+        if work.restorable:
+            await self._restore(canary, work.restorable[0])
+        elif work.reopened is not None:
+            await self.writer.restore(
+                self.snapshots.plan_restorations(canary, work.reopened.closed_rules), canary.backends
+            )
+            now = self.clock.now()
+            await self.revisions.update(ref, work.reopened.name, lambda latest: limit_plan.record_opening(latest, now))
+        elif work.plan.copies != work.stored:
+            await self._store_copies(work)
+        else:
+            await self.writer.restore(work.plan.raising, canary.backends)
+
+    async def _restore(self, canary: Canary, rollback: Rollback) -> None:
+        """Skips routes that a controller has created, because the controller writes them for each revision."""
+        managed = {route.ref for route in self.store.replaced_routes(rollback.originals) if route.controller_owner}
+        originals = [original for original in rollback.originals if original.route not in managed]
+        patches = self.snapshots.plan_restorations(canary, originals)
+        await self.writer.restore(patches, canary.backends)
+        names = ", ".join(str(patch.route) for patch in patches)
+        text = (
+            f"revision {canary.revision} has pods; {f'restored: {names}' if names else 'nothing was left to restore'}"
+        )
+        condition = Condition(ConditionType.ROUTES_RESTORED, Reason.NEW_REVISION_BEGAN, text, self.clock.now())
+
+        def change(latest: Rollback) -> StatusPatch:
+            if not latest.needs_route_restore:
+                return StatusPatch()
+            return StatusPatch(conditions=(*latest.conditions, condition))
+
+        await self.rollbacks.update(rollback.canary, rollback.name, change)
