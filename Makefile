@@ -7,7 +7,7 @@ PYTEST := $(BIN)/python -m pytest
 # The tests start many Python processes. Without the bytecode, each of them compiles all modules.
 export PYTHONDONTWRITEBYTECODE :=
 
-.PHONY: help demo test _test-component _test-others _slow-waiting _slow-computing test-quick test-e2e coverage test-slow test-real test-apiserver test-controllers test-cluster bench-cluster simulate fuzz lint types bench image generate ui docs lock clean
+.PHONY: help demo test _test-component _test-others test-slow-waiting test-slow-computing test-quick test-e2e coverage test-slow test-real test-apiserver test-controllers test-cluster bench-cluster simulate fuzz lint types bench image generate ui docs lock clean
 
 help:                   ## this list
 	@grep -hE '^[a-z-]+: .*##' $(MAKEFILE_LIST) | sed -E 's/: .*## /\t/' | expand -t 18
@@ -59,13 +59,13 @@ WAITING := tests/e2e tests/component tests/unit/test_image.py
 OR_NONE := || test $$? = 5
 
 test-slow: $(VENV)/installed   ## tests that are marked slow or listed in tests/long.txt; WITHOUT leaves out a marker
-	$(MAKE) --no-print-directory -j2 _slow-waiting _slow-computing
+	$(MAKE) --no-print-directory -j2 test-slow-waiting test-slow-computing
 
-_slow-waiting:
+test-slow-waiting: $(VENV)/installed
 	$(SLOW) -n 2 $(WAITING) -m 'slow and not real and not $(WITHOUT)' $(ARGS) $(OR_NONE)
 	$(SLOW) -n 6 tests/component -m 'long and not slow and not real' $(ARGS) $(OR_NONE)
 
-_slow-computing:
+test-slow-computing: $(VENV)/installed
 	nice -n 19 env $(SLOW) -n 2 $(WAITING:%=--ignore %) -m '(slow or long) and not real and not $(WITHOUT)' $(ARGS) $(OR_NONE)
 
 WITH_API_SERVER := assets=$$($(BIN)/python -m tests.support.cluster.real_programs) && KUBEBUILDER_ASSETS=$$assets
