@@ -85,16 +85,19 @@ def _of_hold(facts: LimitFacts) -> Iterator[Restriction]:
         return
     cause = Cause.NO_READY_POD if hold.has_no_ready_pod else hold.cause
     max_weight = 0.0 if hold.takes_traffic else hold.limit
+    closes_opt_in = hold.takes_traffic
     if cause is Cause.STRIKE and facts.canary.progress is not None:
         # A Rollout leaves 0% only after an abort, which pipelines take for its end.
         max_weight = min(filter(None, facts.canary.weight_steps), default=None)
+        # Without the requests of a header or mirror rule, the Rollout's own check would see no harm, and pass.
+        closes_opt_in = not facts.canary.progress.has_checks_left
     yield Restriction(
         cause,
         hold.release,
         hold.evidence,
         _HOLD_ENDS[cause],
         max_weight=max_weight,
-        closes_opt_in=hold.takes_traffic,
+        closes_opt_in=closes_opt_in,
         closes_gates=cause is not Cause.RETURN or hold.limit is None,
         since=hold.since,
     )

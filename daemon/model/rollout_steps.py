@@ -59,6 +59,21 @@ class RolloutProgress:
         return None if check is StepCheck.ANALYSIS and self.has_passed_analysis else check
 
     @property
+    def has_checks_left(self) -> bool:
+        """Whether a check runs now, or follows before the traffic rises."""
+        following = self.steps[self.index + 1 : self.find_next_increase(self.index)]
+        return self.running_check is not None or any(step.check is not None for step in following)
+
+    def find_next_increase(self, position: int) -> int:
+        """The first later step that gives the new version more requests. Without one, the promotion does."""
+        steps = self.steps
+        later = range(position + 1, len(steps))
+        increases = (
+            index for index in later if steps[index].weight > steps[position].weight or steps[index].opens_route
+        )
+        return next(increases, len(steps))
+
+    @property
     def awaits_person(self) -> bool:
         return self.paused_at is not None and self.index < len(self.steps) and self.steps[self.index].duration is None
 

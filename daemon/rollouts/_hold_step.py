@@ -5,9 +5,7 @@ because that adds no traffic and can stop the release. The Rollout waits in the 
 then in the pause.
 """
 
-from collections.abc import Sequence
-
-from daemon.model.rollout_steps import HeldAt, RolloutProgress, RolloutStep
+from daemon.model.rollout_steps import HeldAt, RolloutProgress
 
 
 def find(progress: RolloutProgress, held: HeldAt | None, *, restarts: bool) -> int:
@@ -24,7 +22,7 @@ def find(progress: RolloutProgress, held: HeldAt | None, *, restarts: bool) -> i
     first_raise = next((index for index, step in enumerate(steps) if step.weight > first_weight), len(steps))
     earliest = _find_earliest(progress)
     position = max(earliest, _find_position(progress, held, first_raise if restarts else len(steps)))
-    next_increase = _find_next_increase(steps, position)
+    next_increase = progress.find_next_increase(position)
 
     reached = max(progress.index, held.reached if held is not None else 0)
     checks = [index for index in range(position, next_increase) if _is_left(progress, index, reached)]
@@ -52,13 +50,6 @@ def _find_position(progress: RolloutProgress, held: HeldAt | None, end: int) -> 
     is_rising = 0 < position == progress.index and steps[position].weight > steps[position - 1].weight
     # A step that raises the weight does so even in a paused Rollout.
     return position - 1 if is_rising else position
-
-
-def _find_next_increase(steps: Sequence[RolloutStep], position: int) -> int:
-    """The first later step that gives the new version more requests. Without one, the promotion does."""
-    later = range(position + 1, len(steps))
-    weight = steps[position].weight
-    return next((index for index in later if steps[index].weight > weight or steps[index].opens_route), len(steps))
 
 
 def _is_left(progress: RolloutProgress, index: int, reached: int) -> bool:

@@ -15,7 +15,7 @@ from daemon.model.gate import CheckState, GateProfile
 from daemon.model.hold import Hold
 from daemon.model.limit import Cause
 from daemon.model.revision import CheckRecord
-from daemon.model.rollout_steps import RolloutProgress, RolloutStep
+from daemon.model.rollout_steps import RolloutProgress, RolloutStep, StepCheck
 from daemon.rollouts.controllers import controller_of
 from tests.support.builders import revision_samples, samples
 from tests.support.cluster.api import ROOT
@@ -119,6 +119,17 @@ def test_the_strictest_restriction_counts_and_a_person_ends_only_the_hold():
     assert find_limit(build_facts("staged", **stated, **hold(cause=Cause.STRIKE))).weight == 0
     assert find_limit(build_facts("staged", **stated, **hold(cause=Cause.STRIKE, ended_by="ann"))).weight == 20
     assert find_limit(build_facts("staged", **hold(has_no_ready_pod=True, ended_by="ann"))).weight == 0
+
+
+@pytest.mark.parametrize(
+    ("index", "has_passed", "closes"), [(0, False, False), (1, False, False), (1, True, True), (2, False, True)]
+)
+def test_a_strike_leaves_a_check_of_a_rollout_the_requests_of_its_header_rule(index, has_passed, closes):
+    pause, analysis = RolloutStep(0, True, PAUSE), RolloutStep(0, check=StepCheck.ANALYSIS)
+    steps = (pause, analysis, pause, RolloutStep(10), RolloutStep(10, check=StepCheck.ANALYSIS))
+    progress = RolloutProgress(steps, index, has_passed_analysis=has_passed)
+    facts = build_facts("argo", weight=0, progress=progress, **STATED[Cause.STRIKE])
+    assert find_limit(facts).closes_opt_in is closes
 
 
 def test_the_hold_of_an_earlier_release_restricts_nothing():
