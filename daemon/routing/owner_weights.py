@@ -1,8 +1,8 @@
 """Gives each rule of a route the lower of its owner's weight and a limit (invariant 20).
 
-The owner is the other client that writes the route: a person, Helm or a pipeline. Before Pullback lowers a rule, it stores a
-*copy* with the owner's weights, and with the percentages that the rule has because of Pullback. A rule with any other
-percentage has got new weights from its owner, and these replace the copy.
+The owner is the other client that writes the route: a person, Helm or a pipeline. Before Pullback lowers a rule, it
+stores a *copy* with the owner's weights, and with the percentages that the rule has because of Pullback. A rule with
+any other percentage has got new weights from its owner, and these replace the copy.
 
 With ``/checkout`` at 0% and the rest at 50%, a limit of 20% lowers only the rest. Its end gives the rest 50% again.
 """
