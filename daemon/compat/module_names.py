@@ -165,6 +165,8 @@ MODULES: dict[str, tuple[str, ...]] = {
     "features.detection.policy.endpoints": ("legacy.endpoints",),
     "features.detection.policy.hangs": ("legacy.hangs",),
     "features.detection.policy.latency": ("legacy.latency", "features.detection.policy.durations"),
+    "features.detection.bake_monitor": ("legacy.bake_monitor",),
+    "features.detection.service_watch": ("legacy.service_watch",),
     "features.notices.missed_alert_task": ("legacy.missed_alert_task",),
     "features.holds": (),
     "features.holds.policy": ("legacy.holds", "features.limit.policy.holds"),

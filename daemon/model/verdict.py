@@ -11,11 +11,13 @@ from typing import NamedTuple
 from daemon.model.canary import Canary
 from daemon.model.gate import CheckResult, CheckState, WebhookType
 from daemon.model.measurements import HOLD_PREFIX
+from daemon.model.release_memory import ReleaseMemory
 
 HEALTHY_PREFIX = "no finding: "
 _REPORTED = "no finding yet: "
 _NO_GATE = "no gate of Pullback holds the weight, so the controller can raise it: "
 _LASTING = "a lasting difference that causes no rollback: "
+_NO_MEMORY = ReleaseMemory()
 
 
 class VerdictState(enum.StrEnum):
@@ -38,28 +40,40 @@ class Strike(NamedTuple):
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class CanaryVerdict:
-    """``evidence`` says what was seen, or why nothing is known."""
+    """The verdict on the canary. Only the result of the detection has it."""
 
     state: VerdictState
+    """The worst result of all sources."""
     evidence: str = ""
+    """What was seen, or why nothing is known."""
     is_lasting: bool = False
     """People must hear of the difference."""
     has_no_ready_pod: bool = False
     """Every request to the canary fails."""
     is_latency: bool = False
+    """The evidence is about durations."""
     is_struck: bool = False
-    """The canary has harmed users. It loses its traffic for a minute, and then starts again from the first step."""
+    """A strike takes the traffic of the canary now. Afterwards, it starts again from the first step."""
     awaits_evidence: bool = False
     """It has failed more often than stable, on too few requests for a decision. Only the promotion waits."""
     strikes: tuple[Strike, ...] = ()
+    """The strikes for harm by the canary itself in this analysis, oldest first."""
     different_seconds: float = 0.0
+    """How long differences without harm have held the release."""
     suspected_seconds: float = 0.0
-    """How long differences without harm, and suspicions of harm, have held the release."""
+    """How long suspicions of harm have recently held it."""
+    memory: ReleaseMemory = _NO_MEMORY
+    """What the next leader needs besides these fields."""
 
     @property
     def effect(self) -> tuple[object, ...]:
         """What does not change with the numbers of requests."""
         return self.state, self.is_lasting, self.has_no_ready_pod, self.is_struck, self.awaits_evidence
+
+    @property
+    def milestones(self) -> tuple[object, ...]:
+        """What the next leader must not miss."""
+        return self.effect, self.strikes, self.memory.milestones
 
     def describe(self) -> str:
         return (_LASTING if self.is_lasting else "") + self.evidence

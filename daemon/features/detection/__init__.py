@@ -1,1 +1,1 @@
-"""Compares the requests of canary and stable pods. Start with ``request_monitor``."""
+"""Compares a canary with stable, and the whole service with its past. Start with ``request_monitor``."""

@@ -1,34 +1,34 @@
-"""Measures the requests of canaries under analysis and of their stable versions, and finds canaries that are worse.
+"""Decides which canaries are measured when, and keeps the verdict on each.
 
-The leader measures all of them, another replica only those for which a check of kind ``requests`` runs there. Nothing
-waits for a measurement.
+For one canary, ``_sampler`` reads the requests, and ``policy._release`` turns them into the next state. The leader
+measures all canaries under analysis, and the protected ones also before a release and in its bake. Another replica
+measures only those for which a check of kind ``requests`` runs there. Nothing waits for a measurement.
 """
 
 import asyncio
+import contextlib
 import dataclasses
 import datetime
 import math
-from collections.abc import Callable, Iterable, Mapping
+from collections.abc import Callable, Iterable, Iterator, Mapping
 
 from daemon import errors, protocols
 from daemon.concurrency.time_slices import iterate_in_slices
 from daemon.core.cluster.burst import AlertBurst
-from daemon.core.cluster.policy.revisions import find_current
 from daemon.core.cluster.store import Store
-from daemon.core.rollback.policy.application_alerts import is_page_after_promotion
 from daemon.core.rollback.reconcile_state import ReconcileStates
 from daemon.core.rollback.snapshot import SnapshotBuilder
-from daemon.features.detection.bake_monitor import BakeMonitor
-from daemon.features.detection.policy import detection, probation, read_cost, requests_check
+from daemon.features.detection import _situation
+from daemon.features.detection._sampler import FEW_PODS, Sampler
+from daemon.features.detection.policy import _release, _reports, read_cost, requests_check
+from daemon.features.detection.policy._release import Interval, ReleaseState, Situation, Stage
 from daemon.features.detection.policy._sampling import Candidate, CpuBudget, choose_canaries
-from daemon.features.detection.policy.detection import Comparison
-from daemon.features.detection.policy.pods import PodHistory, PodObservation, find_crashes_since, observe_pods
+from daemon.features.detection.policy.harm import Sign
+from daemon.features.detection.policy.harm_run import Level
 from daemon.features.detection.policy.requests_check import NoDifference
-from daemon.features.detection.policy.verdict import Sources
-from daemon.features.detection.request_readers import GatewayReader, Measurement, PodReader
-from daemon.model.canary import Canary, CanaryPhase, CanaryRef
+from daemon.features.detection.request_readers import GatewayReader, PodReader
+from daemon.model.canary import PRIMARY_CHANGING, Canary, CanaryPhase, CanaryRef
 from daemon.model.gate import CheckResult, CheckState
-from daemon.model.limit import Cause
 from daemon.model.measurements import (
     NO_COUNTERS,
     DetectionLimits,
@@ -36,13 +36,13 @@ from daemon.model.measurements import (
     PodInterval,
     RequestCounters,
     RequestFinding,
-    TrafficSplit,
     add_up,
     limit_endpoints,
 )
-from daemon.model.verdict import CanaryVerdict, VerdictState, can_hold, write_verdict
+from daemon.model.verdict import CanaryVerdict, VerdictState, write_verdict
+from daemon.model.weights import FULL_PERCENT
 
-_FIND_CANARIES_SECONDS, _FOLLOW_SECONDS = 1.0, 3.0
+_FIND_CANARIES_SECONDS = 1.0
 _MANY_CANARIES = 1_000
 """With more canaries under analysis, the loops over all of them run less often. They would need more CPU time than the
 measurements."""
@@ -52,14 +52,14 @@ _REPORTING_GATEWAYS_SECONDS = 2.0
 """Between two reads of the gateways, while no decision depends on them."""
 _IDLE_INTERVAL_SECONDS = 5.0
 """For canaries without traffic or pods."""
-_REPORT_SECONDS = 60.0
-_CHANGE_REPORT_SECONDS = 5.0
-"""The same if the reason why nothing can be measured has changed, for example because the first pods run now."""
-_INHERITED_SECONDS, _RESET_SECONDS = 60.0, 20.0
-"""How long a suspicion stays without evidence: under a new leader, and after a moment at 0%."""
+_BAKE_SECONDS, _BAKE_LIST_SECONDS = 2.0, 10.0
+"""Between two reads, and between two lists of the pods, after the analysis."""
+_PAST_SECONDS, _PAST_CANARIES_PER_SECOND = 10.0, 5.0
+"""How often a protected service is read between its releases. Its last minutes become the next baseline."""
+_PAST_LIST_SECONDS = 60.0
+"""Between two lists of the gateways, while no release runs."""
 _ENDED_SECONDS = 30.0
 """How long the results of a measurement are kept after its end."""
-_NO_VERDICT = CanaryVerdict(VerdictState.UNKNOWN)
 _CHECK_MEMORY_SECONDS = 300.0
 """How long another replica than the leader measures after a check has asked."""
 _MAX_MARGINS = 20
@@ -86,26 +86,17 @@ class DetectionProfile:
 
 @dataclasses.dataclass(slots=True)
 class _Measured:
-    """What is known of one revision."""
+    """One release of one canary. Decisions depend only on ``state``, and the other fields set the pace."""
 
     release: str
-    reader: PodReader
-    comparison: Comparison = dataclasses.field(default_factory=Comparison)
-    verdict: CanaryVerdict | None = None
+    sampler: Sampler
+    state: ReleaseState
+    is_of_leader: bool
+    has_stable_paged: bool = False
     margins: dict[tuple[float, float], NoDifference] = dataclasses.field(default_factory=dict)
     """Evidence of no difference, by weight and margin."""
-    weight: float | None = None
-    has_traffic: bool = False
-    """Some route sends requests to the canary. Otherwise, its requests are not those of users."""
-    pods: PodHistory = dataclasses.field(default_factory=PodHistory)
-    inherited: tuple[str, float] = ("", 0.0)
-    """The evidence of a hold from before this measurement, and until when it counts."""
-    recalled: CanaryVerdict = _NO_VERDICT
-    """The strikes and holds from before this measurement."""
-    judged_at: float = math.inf
-    is_fix: bool = False
     totals: tuple[RequestCounters, RequestCounters] = (NO_COUNTERS, NO_COUNTERS)
-    measured_at: float = float("-inf")
+    weight: float | None = None
     has_read: bool = False
     has_signs: bool = False
     """Evidence has risen in the last interval."""
@@ -113,21 +104,55 @@ class _Measured:
     """The detection acts on the canary, or a check waits for its measurement."""
     is_watched: bool = False
     """The detection acts on the canary, and it has traffic or is held. The states of its pods must be fresh."""
-    reported_at: float = float("-inf")
-    reported: CanaryVerdict | None = None
     task: asyncio.Task[None] | None = None
-    idle_until: float = float("-inf")
+    reported: CanaryVerdict | None = None
+    reported_at: float = -math.inf
+    measured_at: float = -math.inf
+    idle_until: float = -math.inf
     """Before this time, it is certain that no measurement is due."""
-    observed_at: float = float("-inf")
+    observed_at: float = -math.inf
     """When ``weight`` was computed."""
-    raised_at: float = float("-inf")
+    raised_at: float = -math.inf
     """When the weight rose from 0. Pods that were unknown before are ready now."""
+
+    @property
+    def reader(self) -> PodReader:
+        return self.sampler.reader
+
+    @property
+    def is_analysed(self) -> bool:
+        return self.state.stage is Stage.ANALYSIS
+
+    @property
+    def is_between_releases(self) -> bool:
+        """Only its past is measured. The service after a rollback is still a part of that release."""
+        return self.state.stage is Stage.IDLE and not self.state.memory.baselines
 
     @property
     def is_urgent(self) -> bool:
         """One read of the gateways shows the first failures of all canaries, however long each waits for its turn."""
-        gateways = self.reader.gateways
+        gateways = self.reader.gateways if self.is_analysed else None
         return self.has_signs or self.reader.has_late_answers or (gateways is not None and gateways.has_new_failures)
+
+
+@dataclasses.dataclass(frozen=True, slots=True)
+class _Bake:
+    """What the monitor has found since the promotion began."""
+
+    snapshots: SnapshotBuilder
+    find: Callable[[Canary], _Measured | None]
+
+    def is_baking(self, canary: Canary) -> bool:
+        return self.snapshots.bake_ends_at(canary) is not None
+
+    def signs(self, canary: Canary) -> list[Sign]:
+        measured = self.find(canary)
+        return list(measured.state.signs) if measured is not None else []
+
+    def finding(self, canary: Canary) -> RequestFinding | None:
+        """Harm that lasts."""
+        lasting = (sign for sign in self.signs(canary) if sign.level is Level.LASTING)
+        return next((RequestFinding(sign.text, sign.is_latency) for sign in lasting), None)
 
 
 class RequestMonitor:
@@ -179,22 +204,25 @@ class RequestMonitor:
         self._measured: dict[CanaryRef, _Measured] = {}
         self._asked_at: dict[CanaryRef, float] = {}
         self._reads = 0
-        self.bake = BakeMonitor(
-            store=store,
-            snapshots=snapshots,
-            pods=pods,
-            metrics=metrics,
-            gateways=gateways,
-            observer=observer,
-            limits=self.limits,
-        )
+        self._failed_at: dict[CanaryRef, float] = {}
+        self._analysed = 0
+        """How many of ``_measured`` are under analysis."""
+        self.bake = _Bake(snapshots, self._find)
 
     # -- what is known
 
-    def verdict(self, canary: Canary) -> CanaryVerdict | None:
-        """None if this replica has not judged the revision."""
+    def _find(self, canary: Canary) -> _Measured | None:
         measured = self._measured.get(canary.ref)
-        return measured.verdict if measured is not None and measured.release == canary.release else None
+        return measured if measured is not None and measured.release == canary.release else None
+
+    def _find_analysed(self, canary: Canary) -> _Measured | None:
+        measured = self._find(canary)
+        return measured if measured is not None and measured.is_analysed else None
+
+    def verdict(self, canary: Canary) -> CanaryVerdict | None:
+        """None if this replica has not judged the revision, and after its analysis."""
+        measured = self._find_analysed(canary)
+        return measured.state.verdict if measured is not None and measured.state.judged_at is not None else None
 
     def totals(self, canary: Canary) -> tuple[RequestCounters, RequestCounters] | None:
         """All requests of canary and stable that this replica has compared, until shortly after the release."""
@@ -203,20 +231,14 @@ class RequestMonitor:
 
     def limits(self, canary: Canary) -> DetectionLimits:
         """An undo takes back whatever the stable version has changed."""
-        limits, intended = self.profile(canary).limits, ("*",) if self._is_undo(canary) else canary.intended_changes
+        limits = self.profile(canary).limits
+        intended = ("*",) if _situation.is_undo(self._store, canary) else canary.intended_changes
         return dataclasses.replace(limits, intended_changes=intended) if intended else limits
 
-    def _is_undo(self, canary: Canary) -> bool:
-        """``is_way_back`` ends with the analysis, and the record lasts through the bake."""
-        if canary.is_under_analysis:
-            return canary.is_way_back
-        record = find_current(self._store.revisions(canary.ref), canary)
-        return record is not None and record.milestones.is_undo
-
     def reader(self, canary: Canary) -> PodReader | None:
-        """None if this replica does not measure the revision."""
-        measured = self._measured.get(canary.ref)
-        return measured.reader if measured is not None and measured.release == canary.release else None
+        """None if this replica does not compare the versions."""
+        measured = self._find_analysed(canary)
+        return measured.reader if measured is not None else None
 
     def finding(self, canary: Canary) -> RequestFinding | None:
         """Why this revision is worse than stable. None if it is not, or if that is unknown."""
@@ -235,24 +257,24 @@ class RequestMonitor:
         return (profile.acts or canary.detection_acts) and not (profile.is_off or canary.is_drill or self._dry_run)
 
     def measurements(self) -> tuple[MeasurementState, ...]:
-        """The state of every canary that is measured here."""
+        """The state of every canary whose versions are compared here."""
         now = asyncio.get_running_loop().time()
         return tuple(
-            MeasurementState(ref, one.comparison.evidence, now - one.measured_at, len(one.reader.unreadable))
-            for ref, one in self._measured.items() if one.measured_at > 0
-        )  # fmt: skip
+            MeasurementState(ref, known.state.requests.evidence, now - known.measured_at, len(known.reader.unreadable))
+            for ref, known in self._measured.items()
+            if known.measured_at > 0 and known.is_analysed
+        )
 
     def compare(self, canary: Canary, weight: float, margin: float, certainty: float) -> CheckResult:
         if self.profile(canary).is_off:
             return CheckResult(CheckState.UNDECIDED, "detection.mode is off in the profile of the canary")
         self._asked_at[canary.ref] = asyncio.get_running_loop().time()
-        measured = self._measured.get(canary.ref)
-        if measured is None or measured.release != canary.release:
+        if (measured := self._find_analysed(canary)) is None:
             return CheckResult(CheckState.UNDECIDED, "the measurement of requests begins")
         if finding := self.finding(canary):
             return CheckResult(CheckState.FAILED, finding.text)
-        if measured.verdict is not None and measured.verdict.state is VerdictState.SUSPECT:
-            return CheckResult(CheckState.UNDECIDED, measured.verdict.evidence)
+        if measured.state.verdict.state is VerdictState.SUSPECT:
+            return CheckResult(CheckState.UNDECIDED, measured.state.verdict.evidence)
         if problem := measured.reader.problem() or measured.reader.canary_problem():
             return CheckResult(CheckState.UNDECIDED, problem)
         known = measured.margins.get((weight, margin))
@@ -260,7 +282,7 @@ class RequestMonitor:
             if len(measured.margins) >= _MAX_MARGINS:
                 del measured.margins[next(iter(measured.margins))]
             known = measured.margins[weight, margin] = NoDifference()
-        if doubt := requests_check.find_doubt(measured.comparison, self.profile(canary).limits):
+        if doubt := requests_check.find_doubt(measured.state.requests, self.profile(canary).limits):
             return CheckResult(CheckState.UNDECIDED, doubt)
         return requests_check.evaluate_no_difference(known, margin, certainty)
 
@@ -268,20 +290,33 @@ class RequestMonitor:
 
     def enqueue(self, ref: CanaryRef) -> None:
         """Called for each change of a canary. Its first requests and its last ready pod do not wait for a round."""
-        canary, measured = self._store.canary(ref), self._measured.get(ref)
-        if canary is None or measured is None or measured.release != canary.release:
+        canary = self._store.canary(ref)
+        if canary is None or (measured := self._find_analysed(canary)) is None:
             return
-        if measured.weight == 0 and self._snapshots.weight(canary):
-            measured.raised_at, measured.observed_at = asyncio.get_running_loop().time(), float("-inf")
-            self._observe_traffic(canary, measured)
-        if self.acts_on(canary) and measured.has_traffic and measured.pods.empty_since is None:
+        with self._contain_errors(ref):
+            if measured.weight == 0 and self._snapshots.weight(canary):
+                measured.raised_at, measured.observed_at = asyncio.get_running_loop().time(), -math.inf
+                self._observe_traffic(canary, measured)
+        if self.acts_on(canary) and measured.state.memory.has_traffic and measured.state.pods.empty_since is None:
             asyncio.get_running_loop().call_soon(self._judge_if_empty, ref)
 
     def _judge_if_empty(self, ref: CanaryRef) -> None:
-        canary, measured = self._store.canary(ref), self._measured.get(ref)
-        if canary is not None and measured is not None and self._observe_pods(canary, measured).ready == 0:
-            self._observe_traffic(canary, measured)
-            self._judge(canary, measured)
+        canary = self._store.canary(ref)
+        if canary is None or (measured := self._find_analysed(canary)) is None:
+            return
+        with self._contain_errors(ref):
+            if _situation.observe_versions(self._store, canary, measured.reader).ready == 0:
+                self._observe_traffic(canary, measured)
+                self._judge(canary, measured)
+
+    @contextlib.contextmanager
+    def _contain_errors(self, ref: CanaryRef) -> Iterator[None]:
+        """One canary must not end the measurement of others (invariant 12)."""
+        try:
+            yield
+        except Exception as error:  # noqa: BLE001 - reported
+            self._observer.reconcile_failed(ref, error)
+            self._failed_at[ref] = asyncio.get_running_loop().time()
 
     async def run(self) -> None:
         """Until cancelled. An unexpected error is reported, and measurements begin again."""
@@ -290,9 +325,6 @@ class RequestMonitor:
                 async with asyncio.TaskGroup() as group:
                     group.create_task(self._find_canaries())
                     group.create_task(self._measure_all())
-                    if self._clock is not None:
-                        group.create_task(self._follow_promotions())
-                        group.create_task(self.bake.run())
                     if self._gateways is not None:
                         group.create_task(self._find_gateways(self._gateways))
                         group.create_task(self._read_gateways(self._gateways))
@@ -315,23 +347,16 @@ class RequestMonitor:
             before, cpu_before = now, cpu
             self._start_measurements(now)
 
-    async def _follow_promotions(self) -> None:
-        while True:
-            await self._burst.wait()
-            async for canary in iterate_in_slices(self._store.canaries() if self._leader.is_leading else ()):
-                if not self.acts_on(canary):
-                    continue
-                if (measured := self._measured.get(canary.ref)) is not None and measured.release == canary.release:
-                    pods = measured.reader.versions[1].history
-                    self.bake.follow(canary, measured.totals[1], is_fix=measured.is_fix, stable_pods=pods)
-                else:
-                    self.bake.follow(canary)
-            await asyncio.sleep(_FOLLOW_SECONDS * self._slowdown)
+    def _has_releases(self) -> bool:
+        return any(not measured.is_between_releases for measured in self._measured.values())
 
     async def _find_gateways(self, gateways: GatewayReader) -> None:
+        now, listed_at = asyncio.get_running_loop().time, -math.inf
         while True:
             pause = _FIND_CANARIES_SECONDS
-            if (self._measured or not self.bake.is_idle) and gateways.is_list_due:
+            is_needed = self._has_releases() or (self._measured and now() - listed_at >= _PAST_LIST_SECONDS)
+            if is_needed and gateways.is_list_due:
+                listed_at = now()
                 try:
                     await gateways.find()
                 except errors.ExternalError as error:
@@ -340,99 +365,148 @@ class RequestMonitor:
             await asyncio.sleep(pause)
 
     async def _read_gateways(self, gateways: GatewayReader) -> None:
-        cost = read_cost.ReadCost()
+        now, read_at, cost = asyncio.get_running_loop().time, -math.inf, read_cost.ReadCost()
         while True:
-            cpu = self._cpu_time()
-            if self._measured or not self.bake.is_idle:
+            if not self._measured:
+                gateways.forget()
+            elif now() - read_at >= self._find_gateway_pause():
+                read_at, cpu = now(), self._cpu_time()
                 await gateways.read()
                 cost = cost.add(self._cpu_time() - cpu)
-            else:
-                gateways.forget()
-            only_reports = (self._measured or not self.bake.is_idle) and not any(
-                one.decides for one in self._measured.values()
-            )
-            least = _REPORTING_GATEWAYS_SECONDS if only_reports else 0.0
             # At most half of the CPU share. The cheapest read includes the least work of other tasks.
-            await asyncio.sleep(max(least, self._timing.interval, 2 * cost.seconds / self._timing.cpu_share))
+            await asyncio.sleep(max(self._timing.interval, 2 * cost.seconds / self._timing.cpu_share))
+
+    def _find_gateway_pause(self) -> float:
+        if any(measured.decides for measured in self._measured.values()):
+            return 0.0
+        return _REPORTING_GATEWAYS_SECONDS if self._has_releases() else _PAST_SECONDS / 2
 
     async def _find_canaries(self) -> None:
         while True:
             await self._burst.wait()
-            found: set[CanaryRef] = set()
-            now = asyncio.get_running_loop().time()
+            now, found = asyncio.get_running_loop().time(), set[CanaryRef]()
             self._asked_at = {ref: at for ref, at in self._asked_at.items() if now - at < _CHECK_MEMORY_SECONDS}
-            self._ended = {ref: one for ref, one in self._ended.items() if now - one.measured_at < _ENDED_SECONDS}
-            watched = sum(one.is_watched for one in self._measured.values())
+            self._failed_at = {ref: at for ref, at in self._failed_at.items() if now - at < _AFTER_ERROR_SECONDS}
+            self._ended = {ref: old for ref, old in self._ended.items() if now - old.measured_at < _ENDED_SECONDS}
+            watched = sum(measured.is_watched for measured in self._measured.values())
             async for canary in iterate_in_slices(self._wanted()):
-                # After a hold at 0%, a canary without a controller waits for its weight.
-                waits = canary.advance_request or canary.current_hold
-                continues = canary.ref in self._measured and canary.phase is CanaryPhase.AT_ZERO and waits
-                if not ((canary.is_under_analysis or continues) and canary.revision) or self.profile(canary).is_off:
-                    continue
-                if self._snapshots.active_rollback(canary, self._states.get(canary.ref)) is not None:
-                    continue
+                # After an error, it keeps its state and its verdict.
                 found.add(canary.ref)
-                measured = self._measured.get(canary.ref)
-                if measured is None or measured.release != canary.release:
-                    await self._forget(canary.ref)
-                    measured = self._measured[canary.ref] = self._begin(canary, now)
-                self._observe_traffic(canary, measured)
-                if self.acts_on(canary):
-                    self._judge(canary, measured)  # the states of pods do not wait for a read of counters
-                self._set_pace(canary, measured, watched)
-                measured.reader.follow_routes(self._store, canary)
+                with self._contain_errors(canary.ref):
+                    if canary.ref not in self._failed_at and not await self._follow(canary, watched):
+                        found.remove(canary.ref)
             for ref in set(self._measured) - found:
                 await self._forget(ref)
+            self._analysed = sum(measured.is_analysed for measured in self._measured.values())
             await asyncio.sleep(_FIND_CANARIES_SECONDS * self._slowdown)
 
-    def _begin(self, canary: Canary, now: float) -> _Measured:
-        reader = PodReader(self._pods, self._metrics, self._gateways, pod_states=self._pod_states)
-        measured = _Measured(canary.release, reader)
-        hold = canary.current_hold
+    async def _follow(self, canary: Canary, watched: int) -> bool:
+        """False if the canary needs no measurement. ``watched``: how many canaries share the lists of pods."""
+        if (stage := self._find_stage(canary)) is None:
+            return False
+        measured, is_leading = self._find(canary), self._leader.is_leading
+        is_new_analysis = stage is Stage.ANALYSIS and measured is not None and not measured.is_analysed
+        # What a replica has measured for a check lacks what the leader has decided meanwhile.
+        has_new_role = measured is not None and is_leading and not measured.is_of_leader and self.acts_on(canary)
+        if measured is None or is_new_analysis or has_new_role:
+            measured = await self._begin(canary, stage)
+        measured.is_of_leader = is_leading
+        measured.reader.follows_service = self._follows_service(canary)
+        if stage is Stage.ANALYSIS:
+            self._observe_traffic(canary, measured)
+            if self.acts_on(canary):
+                self._judge(canary, measured)  # the states of pods do not wait for a read of counters
+        elif stage is not measured.state.stage:
+            measured.idle_until = -math.inf
+            self._judge(canary, measured, stage)
+        self._set_pace(canary, measured, watched)
+        if stage is Stage.ANALYSIS:
+            measured.reader.follow_routes(self._store, canary)
+        return True
+
+    def _follows_service(self, canary: Canary) -> bool:
+        return self._clock is not None and self._leader.is_leading and self.acts_on(canary)
+
+    def _find_stage(self, canary: Canary) -> Stage | None:
+        """None if nothing is measured."""
+        # After a hold at 0%, a canary without a controller waits for its weight.
+        waits = canary.phase is CanaryPhase.AT_ZERO and bool(canary.advance_request or canary.current_hold)
+        is_running = canary.is_under_analysis or (waits and self._find_analysed(canary) is not None)
+        if is_running and canary.revision and not self.profile(canary).is_off:
+            if self._snapshots.active_rollback(canary, self._states.get(canary.ref)) is None:
+                return Stage.ANALYSIS
+            return Stage.IDLE if self._follows_service(canary) else None
+        if not self._follows_service(canary) or canary.deleting:
+            return None
+        if self.bake.is_baking(canary):
+            return Stage.BAKE
+        is_promoted = canary.phase in PRIMARY_CHANGING or self._snapshots.is_finishing(canary)
+        return Stage.PROMOTION if is_promoted else Stage.IDLE
+
+    async def _begin(self, canary: Canary, stage: Stage) -> _Measured:
+        stored, has_paged = None, False
         if self._clock is not None:
-            measured.recalled = probation.recall(find_current(self._store.revisions(canary.ref), canary), hold)
-            pages = filter(is_page_after_promotion, self._store.records(canary.ref))
-            measured.is_fix = any(one.revision == canary.promoted_revision for one in pages)
-        if hold is not None and hold.cause is Cause.SUSPICION and hold.is_active and not hold.has_no_ready_pod:
-            measured.inherited = hold.evidence, now + _INHERITED_SECONDS
+            stored = _situation.read_stored(self._store, canary, stage)
+            has_paged = _situation.has_stable_paged(self._store, canary)
+        earlier = self._measured.get(canary.ref)
+        await self._forget(canary.ref)
+        now = asyncio.get_running_loop().time()
+        state = _release.resume(
+            canary.release, stage, now, stored, canary.current_hold, earlier.state if earlier else None
+        )
+        reader = PodReader(self._pods, self._metrics, self._gateways, pod_states=self._pod_states)
+        sampler = Sampler(self._store, reader, self._gateways)
+        measured = _Measured(canary.release, sampler, state, self._leader.is_leading, has_paged)
+        measured.reported = None if stage is Stage.ANALYSIS else state.verdict
+        self._measured[canary.ref] = measured
         return measured
 
     def _set_pace(self, canary: Canary, measured: _Measured, watched: int) -> None:
-        """``watched``: how many canaries share the lists of pods."""
         acts, reader = self.acts_on(canary), measured.reader
-        measured.decides = acts or canary.is_drill or canary.ref in self._asked_at
-        measured.is_watched = acts and (measured.has_traffic or canary.is_held)
-        reader.share = read_cost.ACTING_SHARE if measured.decides else read_cost.REPORTING_SHARE
-        fresh = max(_LIST_SECONDS, watched / _LISTED_CANARIES_PER_SECOND)
-        reader.list_seconds = fresh if measured.is_watched else math.inf
+        measured.decides = measured.is_analysed and (acts or canary.is_drill or canary.ref in self._asked_at)
+        measured.is_watched = measured.is_analysed and acts and (measured.state.memory.has_traffic or canary.is_held)
+        reader.share = read_cost.ACTING_SHARE if measured.decides or acts else read_cost.REPORTING_SHARE
+        if measured.is_watched:
+            reader.list_seconds = max(_LIST_SECONDS, watched / _LISTED_CANARIES_PER_SECOND)
+        else:
+            is_promoted = measured.state.stage in {Stage.PROMOTION, Stage.BAKE}
+            reader.list_seconds = _BAKE_LIST_SECONDS if is_promoted else math.inf
 
     def _observe_traffic(self, canary: Canary, measured: _Measured) -> None:
         now, has_source = asyncio.get_running_loop().time(), self._gateways is not None or measured.reader.knows_pods
         if not (has_source or self.acts_on(canary)) and now - measured.observed_at < _IDLE_INTERVAL_SECONDS:
             return
-        measured.observed_at, measured.idle_until = now, float("-inf")
-        had_traffic, had_weight = measured.has_traffic, measured.weight != 0
+        measured.observed_at, measured.idle_until = now, -math.inf
         measured.weight = self._snapshots.weight(canary)
-        measured.has_traffic = measured.weight != 0 or not all(
+        has_traffic = measured.weight != 0 or not all(
             status.at_zero for status in self._snapshots.route_statuses(canary)
         )
-        if measured.has_traffic != had_traffic or (measured.weight != 0) != had_weight:
-            verdict = measured.verdict or _NO_VERDICT
-            if (
-                had_weight
-                and verdict.state is VerdictState.SUSPECT
-                and not (verdict.is_struck or verdict.has_no_ready_pod)
-            ):
-                measured.inherited = verdict.evidence, now + _RESET_SECONDS
-            measured.comparison = measured.comparison.restart(is_after_strike=bool(verdict.strikes))
+        # While the stable Deployment takes over the version, it has all requests, whatever the routes say.
+        is_alone = self._follows_service(canary) and has_traffic and self._snapshots.is_finishing(canary)
+        weight, before = FULL_PERCENT if is_alone else measured.weight or 0.0, measured.state.memory
+        measured.state = _release.follow_traffic(measured.state, weight, self._now(), now, has_traffic=has_traffic)
+        if _release.has_switched(before, measured.state.memory):
             measured.reader.begin_traffic()
 
+    def _now(self) -> datetime.datetime:
+        if self._clock is not None:
+            return self._clock.now()
+        return datetime.datetime.fromtimestamp(asyncio.get_running_loop().time(), datetime.UTC)
+
     def _interval(self, measured: _Measured) -> float:
+        if measured.is_between_releases:
+            return max(_PAST_SECONDS, (len(self._measured) - self._analysed) / _PAST_CANARIES_PER_SECOND)
+        if not measured.is_analysed:
+            return _BAKE_SECONDS
         is_new = measured.measured_at < measured.raised_at + _IDLE_INTERVAL_SECONDS
         has_source = self._gateways is not None or measured.reader.knows_pods or is_new
         if measured.weight != 0 and has_source:
             return self._timing.interval
-        return max(self._timing.interval, _LIST_SECONDS / 2) if measured.is_watched else _IDLE_INTERVAL_SECONDS
+        if measured.is_watched:
+            return max(self._timing.interval, _LIST_SECONDS / 2)
+        # A new leader has only the seconds before the first weight for its baseline.
+        needs_baseline = measured.reader.follows_service and has_source and not measured.state.memory.baselines
+        return _BAKE_SECONDS if needs_baseline else _IDLE_INTERVAL_SECONDS
 
     @property
     def _slowdown(self) -> float:
@@ -456,32 +530,42 @@ class RequestMonitor:
     def _start_measurements(self, now: float) -> None:
         if self._budget.reads <= 0 or self._burst.is_active:
             return
-        max_pods = self._budget.max_pods(len(self._measured))
+        max_pods = self._budget.max_pods(self._analysed)
         candidates = (
-            Candidate(ref, waited, max(1, one.reader.count(max_pods)), one.is_urgent)
-            for ref, one in self._measured.items()
-            if now >= one.idle_until and one.task is None
-            and (waited := (now - one.measured_at) / self._interval(one)) >= 1
-        )  # fmt: skip
+            Candidate(
+                ref, waited, max(1, known.reader.count(max_pods if known.is_analysed else FEW_PODS)), known.is_urgent
+            )
+            for ref, known in self._measured.items()
+            if now >= known.idle_until and known.task is None and (waited := self._count_waited(known, now)) >= 1
+        )
         chosen, self._budget = choose_canaries(candidates, self._budget)
         for ref in chosen:
             measured = self._measured[ref]
             measured.measured_at = now
             measured.task = asyncio.create_task(self._measure(ref, measured, max_pods), name=f"requests of {ref}")
 
+    def _count_waited(self, measured: _Measured, now: float) -> float:
+        """In intervals. A service between its releases never goes before a release, however long it has waited."""
+        waited = (now - measured.measured_at) / self._interval(measured)
+        return min(waited, 1.0) if measured.is_between_releases else waited
+
     async def _measure(self, ref: CanaryRef, measured: _Measured, max_pods: int) -> None:
         try:
             canary = self._store.canary(ref)
             if canary is None:
                 return
-            workloads = self._store.workload(canary), self._store.stable_workload(canary)
-            reads = measured.reader.count(max_pods)
-            measurement = await measured.reader.measure(canary, workloads, max_pods)
+            reads = measured.reader.count(max_pods if measured.is_analysed else FEW_PODS)
+            if measured.is_analysed:
+                sample = await measured.sampler.compare_versions(canary, lambda: measured.weight, max_pods)
+            else:
+                sample = await measured.sampler.read_service(canary, is_idle=measured.is_between_releases)
             self._reads += max(1, reads)  # a list of pods takes CPU time, too
             measured.has_read = True
-            if measurement is not None:
-                self._add(measured, measurement, self.profile(canary).limits)
-            self._judge(self._store.canary(ref) or canary, measured)
+            limits = self.profile(canary).limits if measured.is_analysed else self.limits(canary)
+            measured.state = _release.add(measured.state, sample, limits, self._now())
+            if sample.interval is not None:
+                self._count(measured, sample.interval)
+            self._judge(self._store.canary(ref) or canary, measured, measured.state.stage)
         except errors.ExternalError as error:
             self._observer.task_failed(ref, "requests", error)
             if not measured.reader.knows_pods:
@@ -490,28 +574,18 @@ class RequestMonitor:
             self._observer.reconcile_failed(ref, error)
             measured.measured_at += _IDLE_INTERVAL_SECONDS
         finally:
-            measured.task = None
-            measured.idle_until = measured.measured_at + min(self._interval(measured), _FIND_CANARIES_SECONDS)
+            measured.task, interval = None, self._interval(measured)
+            # The interval of an analysis can shrink at any time.
+            pause = min(interval, _FIND_CANARIES_SECONDS) if measured.is_analysed else interval
+            measured.idle_until = measured.measured_at + pause
 
-    def _add(self, measured: _Measured, found: Measurement, limits: DetectionLimits) -> None:
-        ready = [sum(pod.is_ready for pod in pods) for pods in measured.reader.pods]
-        is_known = all(ready) or found.gateway is not None
-        split = None
-        if measured.weight is not None and is_known:
-            split = TrafficSplit(measured.weight, ready[0], ready[1], measured.reader.is_weight_binding)
-        measured.comparison = detection.add_interval(
-            measured.comparison,
-            found.canary,
-            found.stable,
-            found.seconds,
-            limits,
-            found.gateway,
-            split=split,
-            pod_seconds=found.pod_seconds,
-        )
-        measured.has_signs = measured.comparison.is_suspicious
-        gateway = found.gateway if measured.comparison.is_by_gateway else None
-        if measured.has_traffic:
+    @staticmethod
+    def _count(measured: _Measured, found: Interval) -> None:
+        """For the charts and for the checks."""
+        requests = measured.state.requests
+        measured.has_signs = requests.is_suspicious
+        gateway = found.gateway if requests.is_by_gateway else None
+        if measured.state.memory.has_traffic:
             measured.totals = (
                 _add_to_total(measured.totals[0], found.canary, gateway.canary if gateway else None),
                 _add_to_total(measured.totals[1], found.stable, gateway.stable if gateway else None),
@@ -523,81 +597,48 @@ class RequestMonitor:
 
     # -- the verdict
 
-    def _observe_pods(self, canary: Canary, measured: _Measured) -> PodObservation:
-        workloads = self._store.workload(canary), self._store.stable_workload(canary)
-        seen = observe_pods(canary, workloads, measured.reader.pods)
-        if any(pod.last_exit_at or pod.has_lapsed for pod in (*seen.canary, *seen.stable)):
-            record = find_current(self._store.revisions(canary.ref), canary)
-            seen = seen._replace(crashes_since=find_crashes_since(record))
-        # The time in which the pods cannot be listed is no evidence (invariant 8).
-        return seen._replace(is_stable_well=False) if measured.reader.are_pods_outdated else seen
-
-    def _can_cut(self, canary: Canary) -> bool:
-        stable = self._store.stable_workload(canary)
-        can_return = canary.has_gates and can_hold(canary) and not canary.is_by_replicas
-        return can_return and (stable is None or stable.can_serve)
-
-    def _judge(self, canary: Canary, measured: _Measured) -> None:
-        if measured.release != canary.release or not canary.is_under_analysis:
+    def _judge(self, canary: Canary, measured: _Measured, stage: Stage = Stage.ANALYSIS) -> None:
+        if measured.release != canary.release or (stage is Stage.ANALYSIS and not canary.is_under_analysis):
             return
-        now, reader, before = asyncio.get_running_loop().time(), measured.reader, measured.verdict
-        seen = self._observe_pods(canary, measured)
-        # Argo Rollouts itself takes the weight of a canary without ready pods, also while no leader runs.
-        has_lost_traffic = canary.is_held or (seen.ready == 0 and seen.crashes_since is not None)
-        is_in_use = measured.has_traffic or (has_lost_traffic and seen.wanted > 0)
-        measured.pods = measured.pods.add(seen, now, has_traffic=is_in_use)
-        rises_by_gates = not canary.has_controller or (canary.has_gates and bool(canary.weight_steps))
-        measured.is_fix |= canary.is_way_back or bool(canary.noted_alerts)
-        new, old = reader.versions
-        sources = Sources(
-            pods=measured.pods,
-            requests=measured.comparison,
-            has_traffic=measured.has_traffic,
-            awaits_weight=measured.weight == 0 and rises_by_gates,
-            problem=reader.problem(),
-            is_silent=reader.has_lost_canary or bool(new.unreadable and old.counters and not new.counters),
-            is_fix=measured.is_fix,
-            other_signs=tuple(self.bake.signs(canary)),
-            inherited=measured.inherited[0] if now < measured.inherited[1] else "",
-        )
-        moment = probation.Moment(
-            at=self._clock.now() if self._clock else datetime.datetime.fromtimestamp(now, datetime.UTC),
-            now=now,
-            seconds=max(0.0, now - measured.judged_at),
-            weight=measured.weight or 0.0,
-            acts=self.acts_on(canary) and self._clock is not None,
-            can_cut=self._can_cut(canary),
-        )
-        verdict = probation.decide(before or measured.recalled, sources, self.limits(canary), moment)
-        verdict = verdict if self.acts_on(canary) else dataclasses.replace(verdict, is_lasting=False)
-        measured.judged_at = now
-        was_failing, measured.verdict = self.finding(canary) is not None, verdict
+        before, was_failing = self.verdict(canary), self.finding(canary) is not None
+        measured.state = _release.judge(measured.state, self._describe(canary, measured, stage))
         if not was_failing and (finding := self.finding(canary)):
             self._observer.canary_found_worse(canary.ref, finding)
-        if _effect(before) != _effect(verdict):
-            measured.reported = None  # a new leader reads the record, so this report does not wait
-        self._report(canary, measured, verdict)
-        if _effect(before) != _effect(verdict) or (before is None and canary.hold is not None):
-            self._store.notify(canary.ref)  # starts the leader tasks that hold and roll back
+        self._report(canary, measured)
+        is_first_of_held = before is None and stage is Stage.ANALYSIS and canary.hold is not None
+        has_changed = _reports.find_restriction(before) != _reports.find_restriction(self.verdict(canary))
+        if has_changed or is_first_of_held or self.bake.finding(canary) is not None:
+            self._store.notify(canary.ref)  # starts the leader tasks that hold, roll back and page
 
-    def _report(self, canary: Canary, measured: _Measured, verdict: CanaryVerdict) -> None:
+    def _describe(self, canary: Canary, measured: _Measured, stage: Stage) -> Situation:
+        situation = Situation(
+            at=self._now(),
+            now=asyncio.get_running_loop().time(),
+            limits=self.limits(canary),
+            stage=stage,
+            acts=self.acts_on(canary),
+            can_strike=self._clock is not None,
+            is_fix=measured.has_stable_paged,
+            awaits_weight=measured.weight == 0,
+            bake_ends_at=self._snapshots.bake_ends_at(canary) if stage is Stage.BAKE else None,
+        )
+        if stage is Stage.ANALYSIS:
+            return _situation.add_analysis(situation, self._store, canary, measured.reader, measured.state)
+        return _situation.add_promotion(situation, measured.reader)
+
+    def _report(self, canary: Canary, measured: _Measured) -> None:
         """For ``pullback status``, notices and the next leader, which read the record of the revision."""
-        now, last = asyncio.get_running_loop().time(), measured.reported
-        result = write_verdict(verdict, canary, holds=self.acts_on(canary) and not canary.is_hold_ended)
-        is_early = verdict.state is VerdictState.UNKNOWN and not measured.has_read
+        now, verdict, last = asyncio.get_running_loop().time(), measured.state.verdict, measured.reported
+        is_early = measured.is_analysed and verdict.state is VerdictState.UNKNOWN and not measured.has_read
         if is_early or not verdict.evidence or not self._leader.is_leading:
             return
         if last is not None:
-            is_new = last.effect != verdict.effect
-            if verdict.state is VerdictState.UNKNOWN and not (verdict.is_lasting or verdict.awaits_evidence or is_new):
-                interval = math.inf if verdict.evidence == last.evidence else _CHANGE_REPORT_SECONDS
-            elif verdict.state in {VerdictState.HEALTHY, VerdictState.UNKNOWN}:
-                interval = _CHANGE_REPORT_SECONDS if is_new else _REPORT_SECONDS
-            else:
-                interval = 0.0 if is_new else _REPORT_SECONDS
-            if now - measured.reported_at < interval:
+            if not measured.is_analysed and verdict.milestones == last.milestones:
+                return
+            if now - measured.reported_at < _reports.seconds_between_reports(verdict, last):
                 return
         measured.reported_at, measured.reported = now, verdict
+        result = write_verdict(verdict, canary, holds=self.acts_on(canary) and not canary.is_hold_ended)
         self._observer.requests_compared(canary.ref, result)
 
 
@@ -606,12 +647,3 @@ def _add_to_total(total: RequestCounters, pods: Iterable[PodInterval], sent: Req
     served = add_up(pod.counters for pod in pods)
     total = add_up((total, served if sent is None else dataclasses.replace(sent, endpoints=served.endpoints)))
     return dataclasses.replace(total, endpoints=limit_endpoints(total.endpoints))
-
-
-def _effect(verdict: CanaryVerdict | None) -> tuple[object, ...] | None:
-    """What leader tasks act on."""
-    if verdict is None or not (
-        verdict.state in {VerdictState.SUSPECT, VerdictState.FAILING} or verdict.awaits_evidence
-    ):
-        return None
-    return verdict.effect

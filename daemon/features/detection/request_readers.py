@@ -105,6 +105,9 @@ class PodReader:
         """Of the time of each pod, which its answers can take."""
         self.list_seconds = math.inf
         """The pause between two lists of the pods, if their states must be fresh."""
+        self.follows_service = False
+        """Stable is read without a canary pod too, for the comparison of the service with its past."""
+        self.last_round: _Round | None = None
         self.has_listed = False
         """Until then, ``pods`` says nothing."""
         self._began = self._pods_began = 0.0
@@ -252,7 +255,7 @@ class PodReader:
         Raises ExternalError if the pods could not be listed. The interval goes on with the known pods.
         """
         await self._find_pods(canary, workloads)
-        await self._read_pods(max_pods)
+        await self._read_pods(max_pods, self._patience)
         now, read = asyncio.get_running_loop().time(), self._round
         pods = self._compare_pods(read) if read is not None else ([], [])
         gateway = self._measure_gateways(canary, now)
@@ -274,6 +277,13 @@ class PodReader:
         self._began = now
         return found if is_known else None
 
+    async def read_all(self, canary: Canary, workloads: tuple[Workload | None, Workload | None], max_pods: int) -> None:
+        """Updates ``last_round``, and compares nothing. Raises ExternalError if the pods could not be listed."""
+        await self._find_pods(canary, workloads)
+        await self._read_pods(max_pods, _WAIT_SECONDS)
+        if self._round is not None:
+            self._keep_counters(self._round, goes_on=False)
+
     def _mark_bypassed(self, canary: Canary, stable: list[PodInterval]) -> tuple[PodInterval, ...]:
         """Requests that can have gone round the weights do not show how many the canary must get."""
         can_bypass = self._coverage.has_stable_rule
@@ -289,11 +299,11 @@ class PodReader:
             return False
         return not self.pause or asyncio.get_running_loop().time() >= self._read_at + self.pause
 
-    async def _read_pods(self, max_pods: int) -> None:
+    async def _read_pods(self, max_pods: int, patience: float) -> None:
         """Starts a round if the pods can afford one. A pod that hangs delays neither the gateways nor the lists."""
         if self._is_round_due():
             self._reading = asyncio.create_task(self._read_round(max_pods), name="counters of pods")
-            await asyncio.wait([self._reading], timeout=self._patience)
+            await asyncio.wait([self._reading], timeout=patience)
         if self._reading is not None and self._reading.done():
             reading, self._reading = self._reading, None
             reading.result()
@@ -304,14 +314,15 @@ class PodReader:
 
     async def _read_round(self, max_pods: int) -> None:
         self._read_at = asyncio.get_running_loop().time()
+        stable_pods = max_pods if self._canary.pods or self.follows_service else 0
         canary, stable = await asyncio.gather(
             self._canary.read(max_pods, self.share, paid=math.inf),
-            self._stable.read(max_pods if self._canary.pods else 0, self.share, paid=self._cost),
+            self._stable.read(stable_pods, self.share, paid=self._cost),
         )
         self._cost = read_cost.cost_of_round(self._canary.costs(max_pods), self._stable.costs(max_pods))
         if ISTIO.counter in _sources(stable.values()):
             canary = self._canary.stand_in_for_sidecars(canary)
-        self._round = _Round(self._read_at, canary, stable)
+        self._round = self.last_round = _Round(self._read_at, canary, stable)
 
     def _compare_pods(self, read: _Round) -> tuple[list[PodInterval], list[PodInterval]]:
         pods = _comparable(self._canary.intervals(read.canary, read.at), self._stable.intervals(read.stable, read.at))
@@ -389,8 +400,12 @@ class PodReader:
     ) -> None:
         new = await pods.find_pods(canary, workloads[0], stable=False)
         # While no canary pod runs, the workload of stable tells when its readiness changes.
-        if new or self._canary.pods or has_changed:
+        if new or self._canary.pods or has_changed or not canary.is_under_analysis:
             self._stable.set_pods(await pods.find_pods(canary, workloads[1], stable=True))
+        if not canary.is_under_analysis:
+            # Between releases, both lists of a Rollout have the same pods.
+            stable = {pod.name for pod in self._stable.pods}
+            new = tuple(pod for pod in new if pod.name not in stable)
         self._canary.set_pods(new)
         self.has_listed = True
 

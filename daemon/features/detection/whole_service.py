@@ -1,11 +1,12 @@
 """Finds how requests reach a service as a whole, and what gateways have counted for both versions together."""
 
+from collections.abc import Iterable
 from typing import NamedTuple
 
 from daemon.core.cluster.store import Store
-from daemon.features.detection.gateway_reader import GatewayReader, find_namesake, has_foreign_routes
+from daemon.features.detection.gateway_reader import GatewayReader, _name_envoy_rule, find_namesake, has_foreign_routes
 from daemon.model.canary import Canary
-from daemon.model.measurements import RequestCounters
+from daemon.model.measurements import RequestCounters, add_up
 from daemon.model.route import CanaryBackends, Route, Service
 from daemon.ownership import has_consent
 from daemon.rollouts.controllers import controller_of
@@ -41,4 +42,23 @@ def count_whole_service(store: Store, canary: Canary, gateways: GatewayReader) -
         return {}
     if find_namesake(store, canary, *canary.services, *whole.services):
         return {}
-    return gateways.count_all(canary, (*store.own_routes(canary), *whole.routes), *whole.services)
+    routes = (*store.own_routes(canary), *whole.routes)
+    counted = gateways.count_all(canary, routes, *whole.services)
+    rules = _name_own_rules(routes, canary.services | controller_of(canary).stable_services(canary) | whole.services)
+    if not rules:
+        return counted
+    by_pod = gateways.counters_for(canary)
+    return {
+        pod: add_up((counters, *(by_pod[pod][rule] for rule in rules if rule in by_pod[pod])))
+        for pod, counters in counted.items()
+    }
+
+
+def _name_own_rules(routes: Iterable[Route], services: frozenset[Service]) -> set[Service]:
+    """By default, Envoy Gateway has one counter for all backends of a rule. It counts if they are all ``services``."""
+    return {
+        ("", _name_envoy_rule(route, rule))
+        for route in routes
+        for rule in route.rules
+        if rule.backends and all(entry.backend is not None and entry.backend.key in services for entry in rule.backends)
+    }

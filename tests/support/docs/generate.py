@@ -8,7 +8,7 @@ from pathlib import Path
 
 from daemon.features.gates import checks
 from daemon.routing.kinds import ROUTE_KINDS
-from tests.support.docs import chart_files, chart_readme, reference, rule_files
+from tests.support.docs import chart_files, chart_readme, reference, rule_files, verdict_schema
 
 ROOT = Path(__file__).parents[3]
 
@@ -34,6 +34,7 @@ FILES: Mapping[str, Callable[[], str]] = {
     "helm/pullback/files/renamed-values.yaml": chart_files.renamed_values,
     "helm/pullback/files/settings.json": chart_files.settings_rules,
     "helm/pullback/README.md": chart_readme.chart_readme,
+    verdict_schema.DEFINITION: verdict_schema.definition,
     **rule_files.FILES,
     **reference.PAGES,
 }

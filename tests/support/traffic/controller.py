@@ -1,29 +1,47 @@
 """The steps of a simulated release, and what the verdict does to them."""
 
+import dataclasses
 import datetime
 import math
 
-from daemon.features.detection.policy import probation
-from daemon.features.detection.policy.detection import Comparison
-from daemon.features.detection.policy.pods import PodHistory
-from daemon.features.detection.policy.verdict import Sources
+from daemon.features.detection.policy import _release
+from daemon.features.detection.policy._release import Situation, Stage
 from daemon.model.measurements import DetectionLimits
-from daemon.model.verdict import CanaryVerdict, VerdictState
+from daemon.model.verdict import VerdictState
 
 _EVIDENCE_SECONDS = 300.0
 
 
+def to_time(seconds):
+    return datetime.datetime.fromtimestamp(seconds, datetime.UTC)
+
+
 class Controller:
     """With ``can_cut``, a strike sets 0%, as under Flagger. Otherwise it returns to the first step, as under Argo
-    Rollouts. ``routed`` follows ``weight`` by ``route_seconds``. The caller adds each interval to ``comparison``."""
+    Rollouts. ``routed`` follows ``weight`` by ``route_seconds``. The caller passes each sample to ``add``, or
+    adds each interval to ``comparison``. ``earlier`` is the state of the detection before the release."""
 
-    def __init__(self, weights, step_seconds, *, can_cut, limits=None, is_fix=False, route_seconds=1.0):
+    def __init__(self, weights, step_seconds, *, can_cut, limits=None, is_fix=False, route_seconds=1.0, earlier=None):
         self._route_seconds = route_seconds
         self._weights, self._step_seconds, self._can_cut, self._is_fix = weights, step_seconds, can_cut, is_fix
         self._step, self._step_at, self._now, self._set_at = 0, 0.0, 0.0, -math.inf
-        self.limits, self.comparison = limits or DetectionLimits(), Comparison()
+        self.limits, self.is_promoted = limits or DetectionLimits(), False
         self.weight = self.routed = weights[0]
-        self.verdict, self.is_promoted = CanaryVerdict(VerdictState.UNKNOWN), False
+        self._state = _release.resume("release", Stage.ANALYSIS, 0.0, None, None, earlier)
+        self._follow_weight()
+        self._state = dataclasses.replace(self._state, judged_at=0.0)
+
+    @property
+    def verdict(self):
+        return self._state.verdict
+
+    @property
+    def comparison(self):
+        return self._state.requests
+
+    @comparison.setter
+    def comparison(self, comparison):
+        self._state = dataclasses.replace(self._state, requests=comparison)
 
     @property
     def finding(self):
@@ -33,15 +51,17 @@ class Controller:
     def has_ended(self):
         return self.is_promoted or bool(self.finding and not self.routed)
 
+    def add(self, sample, now):
+        self._state = _release.add(self._state, sample, self.limits, to_time(now))
+
     def advance(self, now):
-        at = datetime.datetime.fromtimestamp(now, datetime.UTC)
-        moment = probation.Moment(at, now, now - self._now, self.weight, can_cut=self._can_cut)
-        sources = Sources(PodHistory(), self.comparison, has_traffic=bool(self.weight), is_fix=self._is_fix)
-        verdict = self.verdict = probation.decide(self.verdict, sources, self.limits, moment)
+        situation = Situation(to_time(now), now, self.limits, can_cut=self._can_cut, is_fix=self._is_fix)
+        self._state = _release.judge(self._state, situation)
+        verdict = self.verdict
         self._now, overdue = now, now - self._step_at - self._step_seconds
         if verdict.is_struck:
             self._step, self._step_at = 0, now
-        elif overdue >= 0 and verdict.state in {VerdictState.HEALTHY, VerdictState.UNKNOWN}:
+        elif overdue >= -1e-6 and verdict.state in {VerdictState.HEALTHY, VerdictState.UNKNOWN}:
             if self._step + 1 < len(self._weights):
                 self._step, self._step_at = self._step + 1, now
             else:
@@ -49,9 +69,12 @@ class Controller:
         self._set(0 if self.finding or (verdict.is_struck and self._can_cut) else self._weights[self._step])
 
     def _set(self, weight):
-        if bool(weight) != bool(self.weight):
-            self.comparison = self.comparison.restart(is_after_strike=bool(self.verdict.strikes))
         if weight != self.weight:
             self.weight, self._set_at = weight, self._now
+            self._follow_weight()
         if round(self._now - self._set_at, 1) >= self._route_seconds:
             self.routed = weight
+
+    def _follow_weight(self):
+        at, has_traffic = to_time(self._now), bool(self.weight)
+        self._state = _release.follow_traffic(self._state, self.weight, at, self._now, has_traffic=has_traffic)

@@ -25,7 +25,7 @@ from tests.support.traffic.controller import Controller
 
 _WEIGHTS, _STEP_SECONDS, _INTERVAL, _LONGEST_SECONDS = (20, 30, 50), 30, 0.33, 900
 _PATHS = {"/checkout": 0.01, "/cart": 0.1, "/": 0.89}
-_POD_BUCKETS, _GATEWAY_BUCKETS = (0.005, 0.025, 0.1, 0.25, 1, 2.5, 5, math.inf), (0.1, 0.3, 1.2, 5, math.inf)
+POD_BUCKETS, GATEWAY_BUCKETS = (0.005, 0.025, 0.1, 0.25, 1, 2.5, 5, math.inf), (0.1, 0.3, 1.2, 5, math.inf)
 _STABLE = ("stable-0", "stable-1")
 
 
@@ -74,9 +74,9 @@ def _count_endpoint(name, requests):
     return EndpointCounters(name, len(requests), failed, tuple(statuses.items()), seconds)
 
 
-def _count(requests, buckets):
+def count_requests(requests, buckets):
     total, rejected = _count_endpoint("", requests), [one.status for one in requests if 400 <= one.status < 500]
-    paths = sorted({one.path for one in requests if one.path}) if buckets is _POD_BUCKETS else []
+    paths = sorted({one.path for one in requests if one.path}) if buckets is POD_BUCKETS else []
     return RequestCounters(
         total.requests,
         total.failed,
@@ -102,7 +102,7 @@ def count_at_pod(source, requests, at, change):
         Request(at, "pod", path, source.random(), *ordinary(source))
         for path in source.choices(list(_PATHS), _PATHS.values(), k=requests)
     ]
-    return _count([one._replace(**(change(one) or {})) for one in drawn], _POD_BUCKETS)
+    return count_requests([one._replace(**(change(one) or {})) for one in drawn], POD_BUCKETS)
 
 
 def _flawless(source):
@@ -194,7 +194,7 @@ class SmallService:
             return comparison
         sent = _take(self._at_gateway, now)
         sides = [[one for one in sent if (one.pod in _STABLE) is side] for side in (False, True)]
-        gateway = GatewayInterval(*(_count(side, _GATEWAY_BUCKETS) for side in sides), now, applies_weight=True)
+        gateway = GatewayInterval(*(count_requests(side, GATEWAY_BUCKETS) for side in sides), now, applies_weight=True)
         pod_seconds, split = now - self._read_at, TrafficSplit(weight, self._ready(now), len(_STABLE))
         pods = self._read_pods(now) if pod_seconds >= self._read_every else ((), ())
         seconds, self._measured_at = now - self._measured_at, now
@@ -206,7 +206,7 @@ class SmallService:
         served, self._read_at = _take(self._at_pods, now), now
         versions = [
             [
-                PodInterval(pod, _count([one for one in served if one.pod == pod], _POD_BUCKETS), now, "node")
+                PodInterval(pod, count_requests([one for one in served if one.pod == pod], POD_BUCKETS), now, "node")
                 for pod in names
                 if pod not in self._blocked
             ]

@@ -1,11 +1,13 @@
-"""Compares a whole service with what stable did before, where no stable version runs beside it. Pure."""
+"""Compares the requests of a service with a baseline: what it did before. Pure."""
 
 import dataclasses
+import math
 from collections.abc import Iterator
 from typing import NamedTuple
 
+from daemon.features.detection.policy import _symptoms
 from daemon.features.detection.policy.harm import FAILS_FAR_MORE, Harms, Sign, build_rules
-from daemon.features.detection.policy.harm_run import Context, Level
+from daemon.features.detection.policy.harm_run import Context, Level, rate
 from daemon.features.detection.policy.pods import PodHistory, judge_pods
 from daemon.features.detection.policy.sequential_test import Counts
 from daemon.features.detection.policy.slow_endpoints import SlowEndpoints
@@ -30,6 +32,11 @@ _REPLACEMENT_SECONDS = 15.0
 """A promotion replaces pods, and a gateway can count errors for each of them."""
 _CERTAIN, _TIMES = 12.0, 4.0
 """A log-likelihood ratio, for which the past counts at most so many times as much as the present."""
+
+_AMPLE_REQUESTS = 1000
+"""A smaller baseline can lack the usual errors by chance."""
+_LEAST_SHARE = 0.2
+"""Dividing by a smaller share would turn the ordinary slow requests of a service into a slow canary."""
 
 
 class Baseline(NamedTuple):
@@ -59,7 +66,7 @@ def find_baseline(
     """A new leader has only the ``stored`` sums, which do not tell the kinds of harm apart."""
     course = stored.course if stored else ()
     requests = sum(one.canary.requests + one.stable.requests for one in course)
-    rate = requests / max(1, sum(one.end - one.start for one in course))
+    per_second = requests / max(1, sum(one.end - one.start for one in course))
     if (stable is None or stable.requests < _MIN_REQUESTS) and stored and stored.rows:
         counts = stored.rows[0].stable.counts
         stable = RequestCounters(
@@ -71,7 +78,7 @@ def find_baseline(
         )
     if stable is None or stable.requests < _MIN_REQUESTS:
         return None
-    return Baseline(stable, rate, lifetime=lifetime)
+    return Baseline(stable, per_second, lifetime=lifetime)
 
 
 def _find_samples(baseline: Baseline) -> dict[str, _Sample]:
@@ -102,16 +109,18 @@ class Course:
         in_use = {*self.harms.endpoints, *(one.name for one in served.endpoints)}
         samples = {name: one for name, one in _find_samples(baseline).items() if name in in_use}
         endpoints = tuple(one.scale_to(_TIMES * expected) for one in samples.values())
-        past = _scale(baseline.stable, _TIMES * expected / baseline.stable.requests, endpoints)
+        past = scale_counters(baseline.stable, _TIMES * expected / baseline.stable.requests, endpoints)
         now, rules = self.seconds + seconds, build_rules(limits, _REPLACEMENT_SECONDS)
         rules = {harm: one._replace(seconds=max(one.seconds, baseline.start_seconds)) for harm, one in rules.items()}
-        if share < 1 and self.harms.total.name_status(Harm.FAILED) in NO_ANSWER:
+        if 0 < share < 1 and self.harms.total.name_status(Harm.FAILED) in NO_ANSWER:
             # Both versions run, so the counters of their pods compare the other failures.
             served, past = with_only_closed(served), with_only_closed(past)
             rules[Harm.FAILED] = rules[Harm.FAILED]._replace(share=share)
         sizes = {name: one.counters.requests for name, one in samples.items()}
-        harms = self.harms.add(served, past, rules, Context(now, 1 / _TIMES, 1.0, _CERTAIN), sizes)
-        slowness = self.slowness.add(served, past, seconds)
+        sample_size = baseline.stable.requests if baseline.stable.requests < _AMPLE_REQUESTS else math.inf
+        context = Context(now, 1 / _TIMES, 1.0, _CERTAIN, sample_size=sample_size)
+        harms = self.harms.add(served, past, rules, context, sizes)
+        slowness = self.slowness.add(_undilute(served, baseline.stable, share), past, seconds)
         return Course(harms, now, slowness, self.slow_endpoints.add(served, past, seconds, harms))
 
     def find(self, limits: DetectionLimits, application: "Course") -> list[Sign]:
@@ -137,6 +146,20 @@ class Course:
                 yield Sign(slowness.describe_spell(subject, ("now", _PREVIOUS)), Level.LASTING, is_latency=True)
 
 
+def _undilute(served: RequestCounters, usual: RequestCounters, share: float) -> RequestCounters:
+    """With the durations that the canary has, if about its share of the requests is far slower than ``usual``.
+
+    A service that slows down a little with its load has no such requests, and stays as it is.
+    """
+    if not 0 < share < 1:
+        return served
+    share, limit = max(share, _LEAST_SHARE), _symptoms.far_slower_than(usual)
+    if rate(_symptoms.count_slower(served, limit)) < rate(_symptoms.count_slower(usual, limit)) + share / 2:
+        return served
+    expected = _symptoms.mean_seconds(usual) * _symptoms.count_timed(served)
+    return dataclasses.replace(served, duration=max(served.duration, expected + (served.duration - expected) / share))
+
+
 def find_dying_pods(history: PodHistory, now: float) -> list[Sign]:
     """A pod that is down counts no failure, and Traefik counts none for a Service without ready pods."""
     verdict = judge_pods(history, now)
@@ -151,7 +174,7 @@ def _describe(counts: Counts, outcome: str) -> str:
     return f"{counts.canary_failed:,} of {counts.canary:,} requests {outcome}, and {before:.1%} {_PREVIOUS}"
 
 
-def _scale(counters: RequestCounters, times: float, endpoints: tuple[EndpointCounters, ...]) -> RequestCounters:
+def scale_counters(counters: RequestCounters, times: float, endpoints: tuple[EndpointCounters, ...]) -> RequestCounters:
     return RequestCounters(
         counters.requests * times,
         counters.failed * times,

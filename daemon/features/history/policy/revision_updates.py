@@ -389,7 +389,7 @@ def _merge_gate(before: GateRecord | None, gate: GateRecord) -> GateRecord:
 
 def is_same_status(before: CanaryRevision, after: CanaryRevision) -> bool:
     """Whether two records differ only in details, times and counts."""
-    old, new = (one.detection.verdict.effect if one.detection else None for one in (before, after))
+    old, new = (one.detection.verdict.milestones if one.detection else None for one in (before, after))
     return old == new and _without_details(before) == _without_details(after)
 
 

@@ -26,6 +26,7 @@ from daemon.model.notice import (
     RollbackState,
     Severity,
 )
+from daemon.model.release_memory import Outage, OutagePhase
 from daemon.model.revision import CanaryRevision, newest
 from daemon.model.rollback import Rollback, RollbackPhase
 
@@ -33,6 +34,8 @@ _EMPTY_ROUTE_SECONDS = 30.0
 """A deployment can write its routes some seconds before its pods are ready."""
 _OUTAGE_SECONDS = 2.0
 """The objects of one deployment arrive by separate watches."""
+_BROKEN_STABLE_SECONDS = 20.0
+"""After a shared outage, the pods of stable can reconnect later than those of the canary."""
 _MAX_OUTAGES = 5
 """Incidents for one analysis. Its record stores the key of each."""
 _OUTAGE_KEY = re.compile(r"outage-\d+-\d+")
@@ -180,6 +183,54 @@ def find_held_promotions(facts: ReleaseFacts) -> Iterator[DueNotice]:
             yield DueNotice(record, notice or Notice(key, NoticeAction.OPEN, summary, facts.now, entry.text))
 
 
+def _find_broken_stable(facts: ReleaseFacts) -> Iterator[DueNotice]:
+    """Pages while only stable fails: the release goes on, but most users are harmed until it ends."""
+    ref = facts.canary.ref
+    for record in facts.revisions:
+        outage, key = _read_outage(record), f"stable-fails-{record.attempt}"
+        is_current = record.revision == facts.canary.revision and not record.is_ended
+        if outage is None or not is_current:
+            if facts.style is ChannelStyle.INCIDENT and key in facts.delivery(record).delivered:
+                text = f"The stable version of {ref} no longer fails, or its release has ended."
+                summary = _summarize(facts, record, key, text, text)
+                yield DueNotice(record, Notice(f"{key}-ended", NoticeAction.CLOSE, summary, facts.now, text))
+        elif outage.phase is OutagePhase.ONLY_STABLE:
+            text = (
+                f"{outage.evidence}. The canary answers well, so it keeps its traffic and its release continues. "
+                "It can be the cause, for example by a migration. To end the harm sooner, promote it."
+            )
+            summary = _summarize(
+                facts, record, key, f"The stable version of {ref} fails, and its canary does not", text
+            )
+            notice = revision_notices.build_notice(key, summary, facts.style, facts.now)
+            notice = notice or Notice(key, NoticeAction.OPEN, summary, facts.now, text)
+            yield DueNotice(record, notice, _BROKEN_STABLE_SECONDS)
+
+
+def _find_ends_of_outages(facts: ReleaseFacts) -> Iterator[DueNotice]:
+    """After a rollback for harm to both versions, people need to know whether it has helped."""
+    ref = facts.canary.ref
+    for record in facts.revisions:
+        outage = _read_outage(record)
+        if outage is None or facts.now - outage.changed_at > _MAX_AGE:
+            continue
+        if outage.phase is OutagePhase.RECOVERED:
+            title, text = f"{ref} has recovered after its rollback", "The service is as well as before the release."
+        elif outage.phase is OutagePhase.UNRECOVERED:
+            title, text = (
+                f"{ref} still fails after its rollback",
+                "A dependency, or data that the canary has left, can be the cause.",
+            )
+        else:
+            continue
+        notice = _build(facts, record, "after-outage", title, text)
+        yield DueNotice(record, notice and dataclasses.replace(notice, text=f"{title}. {text}"))
+
+
+def _read_outage(record: CanaryRevision) -> Outage | None:
+    return record.detection.verdict.memory.outage if record.detection is not None else None
+
+
 def find_empty_routes(facts: ReleaseFacts) -> Iterator[DueNotice]:
     """Invariant 9. An active rollback has its own notices about the canary's rules."""
     canary, record = facts.canary, newest(facts.revisions)
@@ -245,11 +296,13 @@ def select_finders(style: ChannelStyle) -> Mapping[str, Finder]:
     """By the name of their task."""
     pages: dict[str, Finder] = {"firing-alerts": find_firing_alerts, "further-alerts": find_further_alerts}
     pages["held-promotions"] = find_held_promotions
+    pages["broken-stable"] = _find_broken_stable
     if style is ChannelStyle.INCIDENT:
         return pages | {"outages": find_outage_incidents}
     return pages | {
         "missed-alerts": find_missed_alerts,
         "differences": find_differences,
+        "ends of outages": _find_ends_of_outages,
         "protection": find_lost_protection,
         "webhooks": find_unreached_webhooks,
         "commits": find_needed_commits,

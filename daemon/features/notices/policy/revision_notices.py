@@ -28,6 +28,7 @@ from daemon.model.notice import (
     RollbackState,
     Severity,
 )
+from daemon.model.release_memory import OutagePhase
 from daemon.model.revision import CanaryRevision, EntryKind, GateRecord, MissedAlert, RevisionPhase, TimelineEntry
 from daemon.model.verdict import CanaryVerdict, VerdictState, can_hold
 from daemon.model.weights import FULL_PERCENT, is_same_weight
@@ -51,6 +52,21 @@ _FAILED_CHECK_DELAY = datetime.timedelta(seconds=30)
 _UNDECIDED_SECONDS = 900.0
 """A check that cannot run, or a suspicion that lasts, usually needs a person."""
 _MAX_STAGES = 12
+_OUTAGES = {
+    OutagePhase.HELD: (
+        "is held, because the whole service is worse than before the release",
+        "The canary or a dependency can be the cause. If the harm lasts, the canary loses its traffic.",
+    ),
+    OutagePhase.CUT: (
+        "has a strike, because the whole service is worse than before the release",
+        "If the service recovers at 0%, and the harm comes back with the canary, Pullback rolls it back.",
+    ),
+    OutagePhase.SHARED: (
+        "fails without its canary too",
+        "Check its dependencies. The release continues when the service is well again, or after half an hour.",
+    ),
+}
+"""The title of the notice, and what happens next."""
 
 
 # -- closed gates
@@ -171,6 +187,8 @@ def build_difference_notice(
 
 def _describe_difference(verdict: CanaryVerdict, canary: Canary) -> tuple[str, str, str]:
     """The kind of the notice, its title, and what happens next."""
+    if (outage := verdict.memory.outage) is not None and outage.phase in _OUTAGES:
+        return f"outage-{outage.phase}-{len(verdict.memory.recoveries)}", *_OUTAGES[outage.phase]
     if verdict.is_struck:
         outlook = "Pullback limits its traffic for a while, and rolls it back if the harm goes on or returns."
         if not canary.intended_changes:

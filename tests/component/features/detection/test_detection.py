@@ -12,7 +12,7 @@ from aiohttp import web
 
 from daemon.doctor import analysis
 from daemon.doctor.examination import FindingSeverity
-from daemon.features.detection import bake_monitor, request_monitor
+from daemon.features.detection import request_monitor
 from daemon.features.detection.policy import baseline
 from daemon.features.detection.policy.harm_run import Rule
 from daemon.kubernetes.client import KubernetesClient
@@ -25,6 +25,7 @@ from tests.support.cluster.daemon_runner import Daemon, configuration, eventuall
 from tests.support.servers.handler_server import HandlerServer
 from tests.support.servers.request_pods import PODS, RequestPod, add_pods, served
 
+_REVISIONS = "/apis/pullback.dev/v1alpha1/namespaces/{}/canaryrevisions"
 _QUICK = {"warm_up": 0.1, "interval": 0.2, "strike_duration": 0}
 
 
@@ -252,9 +253,8 @@ async def test_a_strike_is_stored_and_the_next_leader_rolls_back_at_the_second(c
 @pytest.fixture
 def quick_bake(monkeypatch):
     monkeypatch.setattr(baseline, "build_rules", lambda *_: {Harm.FAILED: Rule(2.0, 0.003, seconds=1.0)})
-    monkeypatch.setattr(request_monitor, "_FOLLOW_SECONDS", 0.1)
     monkeypatch.setattr(request_monitor, "_IDLE_INTERVAL_SECONDS", 0.2)
-    monkeypatch.setattr(bake_monitor, "_ROUND_SECONDS", 0.2)
+    monkeypatch.setattr(request_monitor, "_BAKE_SECONDS", 0.2)
 
 
 async def test_a_canary_with_all_requests_is_compared_with_the_past_of_stable(cluster, setup, tmp_path, quick_bake):
@@ -298,32 +298,24 @@ async def test_harm_after_the_promotion_asks_for_a_revert(cluster, setup, tmp_pa
             assert len(await setup.records()) == 1
 
 
-async def test_a_version_that_got_no_users_before_its_promotion_is_watched_too(
-    cluster, setup, tmp_path, quick_bake, monkeypatch
-):
-    canary, stable, known = RequestPod(0), RequestPod(450), []
-    follow = bake_monitor.BakeMonitor.follow
+async def test_a_version_that_got_no_users_before_its_promotion_is_watched_too(cluster, setup, tmp_path, quick_bake):
+    canary, stable = RequestPod(0), RequestPod(450)
 
-    def note_and_follow(monitor, *arguments, stable_pods=(), **options):
-        known.append(sum(one.requests for one in stable_pods))
-        follow(monitor, *arguments, stable_pods=stable_pods, **options)
+    async def remembers(field):
+        async with setup.http.get(_REVISIONS.format(setup.namespace)) as response:
+            records = (await response.json())["items"]
+        checks = [check for record in records for check in record.get("status", {}).get("checks", ())]
+        return any(field in check["verdict"]["memory"] for check in checks)
 
-    async def knows_stable():
-        return max(known, default=0) > 100
-
-    async def has_ended_analysis():
-        return not known[-1]
-
-    monkeypatch.setattr(bake_monitor.BakeMonitor, "follow", note_and_follow)
     async with served(canary, stable):
         await setup.add_canary()
         await setup.set_weight(0)
         await add_pods(setup, [canary], [stable])
         async with running(cluster, tmp_path, detection={**_QUICK, "mode": "act"}):
-            await eventually(knows_stable)
+            await eventually(lambda: remembers("baselines"))
             now = f"{datetime.datetime.now(datetime.UTC):%FT%TZ}"
             await setup.set_status(phase="Succeeded", promoted="7b8cb8dc5d", weight=0, began=now)
-            await eventually(has_ended_analysis)
+            await eventually(lambda: remembers("bakeEndsAt"))
             stable.set_errors(0.5)
             record = await setup.record("Failed")
             assert "with the previous version (status 500)" in record["spec"]["reason"]

@@ -7,10 +7,10 @@ from types import SimpleNamespace
 
 import pytest
 
-from daemon.features.detection.bake_monitor import BakeMonitor
 from daemon.features.detection.policy.baseline import Baseline, Course, find_baseline, find_dying_pods
 from daemon.features.detection.policy.harm_run import Level
 from daemon.features.detection.policy.pods import PodHistory, observe_alone
+from daemon.legacy.bake_monitor import BakeMonitor
 from daemon.model.canary import ReportedTraffic
 from daemon.model.comparison import Answers, Counts, Row, StoredComparison
 from daemon.model.measurements import DetectionLimits, MeasuredPod, RequestCounters

@@ -14,6 +14,7 @@ import pytest
 from daemon import errors, protocols
 from daemon.core.rollback.reconcile_state import ReconcileStates
 from daemon.features.detection import request_monitor, request_readers
+from daemon.features.detection.policy import _reports
 from daemon.features.detection.request_monitor import MonitorTiming, RequestMonitor
 from daemon.model.canary import Canary, CanaryRef, Workload
 from daemon.model.gate import CheckResult
@@ -122,7 +123,7 @@ async def test_a_canary_with_an_active_rollback_is_not_measured(monkeypatch: pyt
 async def test_a_problem_that_has_changed_is_reported_soon(monkeypatch: pytest.MonkeyPatch) -> None:
     """At the start of a revision its pods do not run yet. The report must not say this for a minute."""
     monkeypatch.setattr(request_monitor, "_FIND_CANARIES_SECONDS", 0.01)
-    monkeypatch.setattr(request_monitor, "_CHANGE_REPORT_SECONDS", 0.01)
+    monkeypatch.setattr(_reports, "_CHANGE_REPORT_SECONDS", 0.01)
     monkeypatch.setattr(request_readers, "_LIST_AFTER_CHANGE_SECONDS", 0.01)
     pods, reports = _Pods(), list[str]()
     pods.running = False

@@ -10,7 +10,7 @@ from daemon.features.detection.gateway_reader import GatewayReader
 from daemon.features.detection.policy.baseline import find_baseline
 from daemon.features.detection.policy.harm import Sign
 from daemon.features.detection.policy.harm_run import Level
-from daemon.features.detection.service_watch import ServiceWatch
+from daemon.legacy.service_watch import ServiceWatch
 from daemon.model.canary import PRIMARY_CHANGING, Canary, CanaryRef
 from daemon.model.comparison import read_comparison
 from daemon.model.measurements import DetectionLimits, RequestCounters, RequestFinding, add_up

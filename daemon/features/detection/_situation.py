@@ -1,0 +1,84 @@
+"""Reads from the cached cluster what the verdict on a canary depends on, apart from its requests."""
+
+import dataclasses
+
+from daemon.core.cluster.policy.revisions import find_current
+from daemon.core.cluster.store import Store
+from daemon.core.rollback.policy.application_alerts import is_page_after_promotion
+from daemon.features.detection.policy import _past
+from daemon.features.detection.policy._release import ReleaseState, Situation, Stage
+from daemon.features.detection.policy.baseline import find_baseline
+from daemon.features.detection.policy.pods import PodObservation, find_crashes_since, observe_alone, observe_pods
+from daemon.features.detection.request_readers import PodReader
+from daemon.model.canary import Canary
+from daemon.model.comparison import read_comparison
+from daemon.model.limit import Cause
+from daemon.model.release_memory import Source
+from daemon.model.verdict import CanaryVerdict, can_hold
+
+
+def read_stored(store: Store, canary: Canary, stage: Stage) -> CanaryVerdict | None:
+    """The last verdict that a leader has stored for this analysis."""
+    record = find_current(store.revisions(canary.ref), canary)
+    if record is None or record.detection is None or (record.is_ended and stage is Stage.ANALYSIS):
+        return None
+    verdict = record.detection.verdict
+    if verdict.memory.release or stage is Stage.IDLE:
+        return verdict
+    # Before schema version 7, the baseline was what stable had answered during the analysis.
+    baseline = find_baseline(None, read_comparison(record))
+    baselines = tuple(_past.store_counters(source, baseline) for source in Source) if baseline else ()
+    return dataclasses.replace(verdict, memory=dataclasses.replace(verdict.memory, baselines=baselines))
+
+
+def has_stable_paged(store: Store, canary: Canary) -> bool:
+    """Whether a person was paged for the stable version after its promotion."""
+    pages = filter(is_page_after_promotion, store.records(canary.ref))
+    return any(page.revision == canary.promoted_revision for page in pages)
+
+
+def is_undo(store: Store, canary: Canary) -> bool:
+    """``is_way_back`` ends with the analysis, and the record lasts through the bake."""
+    if canary.is_under_analysis:
+        return canary.is_way_back
+    record = find_current(store.revisions(canary.ref), canary)
+    return record is not None and record.milestones.is_undo
+
+
+def observe_versions(store: Store, canary: Canary, reader: PodReader) -> PodObservation:
+    workloads = store.workload(canary), store.stable_workload(canary)
+    seen = observe_pods(canary, workloads, reader.pods)
+    if any(pod.last_exit_at or pod.has_lapsed for pod in (*seen.canary, *seen.stable)):
+        record = find_current(store.revisions(canary.ref), canary)
+        seen = seen._replace(crashes_since=find_crashes_since(record))
+    # The time in which the pods cannot be listed is no evidence (invariant 8).
+    return seen._replace(is_stable_well=False) if reader.are_pods_outdated else seen
+
+
+def add_analysis(
+    situation: Situation, store: Store, canary: Canary, reader: PodReader, state: ReleaseState
+) -> Situation:
+    seen, stable = observe_versions(store, canary, reader), store.stable_workload(canary)
+    # Argo Rollouts itself takes the weight of a canary without ready pods, also while no leader runs.
+    has_lost_traffic = canary.is_held or (seen.ready == 0 and seen.crashes_since is not None)
+    rises_by_gates = not canary.has_controller or (canary.has_gates and bool(canary.weight_steps))
+    can_return = canary.has_gates and can_hold(canary) and not canary.is_by_replicas
+    can_stable_serve, hold = stable is None or stable.can_serve, canary.current_hold
+    new, old = reader.versions
+    return situation._replace(
+        can_cut=can_return and can_stable_serve,
+        can_stable_serve=can_stable_serve,
+        is_overruled=hold is not None and bool(hold.ended_by) and hold.cause is Cause.STRIKE,
+        is_fix=situation.is_fix or canary.is_way_back or bool(canary.noted_alerts),
+        pods=seen,
+        is_in_use=state.memory.has_traffic or (has_lost_traffic and seen.wanted > 0),
+        awaits_weight=situation.awaits_weight and rises_by_gates,
+        problem=reader.problem(),
+        is_silent=reader.has_lost_canary or bool(new.unreadable and old.counters and not new.counters),
+    )
+
+
+def add_promotion(situation: Situation, reader: PodReader) -> Situation:
+    """In the bake, the pods of stable run the new version."""
+    is_known = reader.has_listed and not reader.are_pods_outdated
+    return situation._replace(pods=observe_alone(reader.pods[1])) if is_known else situation

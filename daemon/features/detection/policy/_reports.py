@@ -1,0 +1,31 @@
+"""Decides when the leader stores a verdict. Each report is a write to the API server. Pure."""
+
+import math
+
+from daemon.model.verdict import CanaryVerdict, VerdictState
+
+_REPORT_SECONDS = 60.0
+_CHANGE_REPORT_SECONDS = 5.0
+"""For good news, and if the reason why nothing can be measured has changed."""
+_BAD_NEWS = frozenset({VerdictState.SUSPECT, VerdictState.FAILING})
+
+
+def find_restriction(verdict: CanaryVerdict | None) -> tuple[object, ...] | None:
+    """What leader tasks act on. None if the verdict restricts nothing."""
+    is_restricting = verdict is not None and (verdict.state in _BAD_NEWS or verdict.awaits_evidence)
+    return verdict.effect if verdict is not None and is_restricting else None
+
+
+def seconds_between_reports(verdict: CanaryVerdict, last: CanaryVerdict) -> float:
+    """What restricts the release, and what the next leader must know, is stored at once."""
+    if find_restriction(verdict) != find_restriction(last):
+        return 0.0
+    if (verdict.strikes, verdict.memory.milestones) != (last.strikes, last.memory.milestones):
+        return 0.0
+    if verdict.effect != last.effect:
+        return _CHANGE_REPORT_SECONDS
+
+    has_counts = verdict.state is not VerdictState.UNKNOWN or verdict.is_lasting or verdict.awaits_evidence
+    if has_counts:
+        return _REPORT_SECONDS
+    return math.inf if verdict.evidence == last.evidence else _CHANGE_REPORT_SECONDS

@@ -1,0 +1,204 @@
+"""What the detection must remember of a release besides its verdict, so that a new leader decides as the old one.
+
+These classes are the only description of the stored fields: ``kubernetes.verdict_fields`` derives the JSON and the
+schema from them, with their docstrings. Every field needs a default, which also replaces an unreadable value.
+"""
+
+import dataclasses
+import datetime
+import enum
+
+from daemon.model.measurements import Harm
+
+_LONG_AGO = datetime.datetime.fromtimestamp(0, datetime.UTC)
+
+
+class Source(enum.StrEnum):
+    PODS = "pods"
+    GATEWAYS = "gateways"
+
+
+@dataclasses.dataclass(frozen=True, slots=True)
+class StatusCount:
+    """The answers with one status other than a plain success."""
+
+    status: str = ""
+    """For example 503."""
+    harm: Harm | None = None
+    """What it means for a user."""
+    requests: float = 0.0
+    """How many there were."""
+
+
+@dataclasses.dataclass(frozen=True, slots=True)
+class Bucket:
+    """One step of a histogram."""
+
+    limit: float | None = None
+    """In seconds. The last step has none."""
+    requests: float = 0.0
+    """The requests that took no longer."""
+
+
+@dataclasses.dataclass(frozen=True, slots=True)
+class Served:
+    """The requests to a service, or to one of its endpoints."""
+
+    endpoint: str = ""
+    """Empty for all requests."""
+    requests: float = 0.0
+    """How many there were. Older ones count less."""
+    failed: float = 0.0
+    """Those with a server error."""
+    rejected: float = 0.0
+    """Those with a client error."""
+    other_rejected: float = 0.0
+    """The client errors other than 401 and 404."""
+    abandoned: float = 0.0
+    """Those that the client gave up."""
+    seconds: float = 0.0
+    """How long they took together."""
+    statuses: tuple[StatusCount, ...] = ()
+    """Their statuses."""
+    histogram: tuple[Bucket, ...] = ()
+    """Their durations."""
+
+
+@dataclasses.dataclass(frozen=True, slots=True)
+class StoredBaseline:
+    """What one source has counted for the whole service before the release."""
+
+    source: Source = Source.PODS
+    """Who has counted."""
+    rate: float = 0.0
+    """Requests per second."""
+    recent: tuple[Served, ...] = ()
+    """The last minutes: all requests, and then the endpoints."""
+    lifetime: tuple[Served, ...] = ()
+    """The same since the start of the pods, for endpoints that had few requests in the last minutes."""
+
+
+class OutagePhase(enum.StrEnum):
+    HELD = "held"
+    """The weight does not rise."""
+    ONLY_STABLE = "only-stable"
+    """The canary answers well, so it is the way out."""
+    CUT = "cut"
+    """The canary has a strike, which shows whether it is the cause."""
+    SHARED = "shared"
+    """The harm has gone on at 0%."""
+    ROLLED_BACK = "rolled-back"
+    RECOVERED = "recovered"
+    """After the rollback, as is the next one."""
+    UNRECOVERED = "unrecovered"
+
+
+@dataclasses.dataclass(frozen=True, slots=True)
+class Symptom:
+    """Which requests show the outage."""
+
+    source: Source = Source.PODS
+    """Who counts them."""
+    endpoint: str = ""
+    """Empty for all requests."""
+    slower_than: float = 0.0
+    """The seconds from which a request counts as harmed. With 0, failures count."""
+    usual_share: float = 0.0
+    """The harmed share before the release."""
+    harmed_share: float = 0.0
+    """The lowest harmed share that the outage is expected to have."""
+    is_undivided: bool = False
+    """The source counts both versions together."""
+
+
+@dataclasses.dataclass(frozen=True, slots=True)
+class Outage:
+    """The service is clearly worse than before the release."""
+
+    phase: OutagePhase = OutagePhase.HELD
+    """What Pullback does about it, or has found."""
+    evidence: str = ""
+    """What was seen."""
+    symptom: Symptom = Symptom()
+    """Which requests show it."""
+    since: datetime.datetime = _LONG_AGO
+    """When the harm began."""
+    harmed_at: datetime.datetime = _LONG_AGO
+    """When it was last seen."""
+    changed_at: datetime.datetime = _LONG_AGO
+    """When this phase began."""
+    weight: float = 0.0
+    """The weight of the canary when the harm began, in percent."""
+    follows_weight: bool = False
+    """The harm began shortly after the weight had risen."""
+    stable_odds: float = 0.0
+    """The log odds that stable, or the undivided service, is still harmed."""
+    canary_odds: float = 0.0
+    """The log odds that the canary is harmed too."""
+
+
+@dataclasses.dataclass(frozen=True, slots=True)
+class Recovery:
+    """An outage that ended while a strike kept the canary at 0%."""
+
+    cut_at: datetime.datetime = _LONG_AGO
+    """When the canary lost its traffic, or the harm was found to go on."""
+    weight: float = 0.0
+    """The weight at which the harm began, in percent."""
+    follows_weight: bool = False
+    """The harm began shortly after the weight had risen."""
+    is_prompt: bool = False
+    """It ended within the usual time of a strike."""
+
+
+@dataclasses.dataclass(frozen=True, slots=True)
+class Sums:
+    """The requests of both versions since the canary last got its traffic."""
+
+    canary: int = 0
+    """The requests of the canary."""
+    canary_failed: int = 0
+    """Its failures."""
+    stable: int = 0
+    """The requests of stable."""
+    stable_failed: int = 0
+    """Its failures."""
+
+
+@dataclasses.dataclass(frozen=True, slots=True)
+class ReleaseMemory:
+    """What the next leader needs to continue."""
+
+    release: str = ""
+    """The revision, with the hash of its ConfigMaps and Secrets."""
+    is_fix: bool = False
+    """The release is an undo, or the stable version is known to be broken."""
+    weight: float = 0.0
+    """The last weight of the canary, in percent."""
+    has_traffic: bool = False
+    """Some route sends requests to the canary."""
+    raised_at: tuple[datetime.datetime, ...] = ()
+    """When the canary last got more traffic, oldest first."""
+    has_answered: bool = False
+    """The canary has answered a request of a user."""
+    sums: Sums = Sums()
+    """They decide whether the promotion waits for more requests."""
+    untested: tuple[str, ...] = ()
+    """Endpoints that have harmed users, and have given no good answer since the strike."""
+    has_hung: bool = False
+    """Requests hung at the last strike."""
+    baselines: tuple[StoredBaseline, ...] = ()
+    """The service before the release. They are removed when the bake ends."""
+    outage: Outage | None = None
+    """Set while the service is clearly worse than its baseline."""
+    recoveries: tuple[Recovery, ...] = ()
+    """Earlier outages that ended at 0%, oldest first."""
+    bake_ends_at: datetime.datetime | None = None
+    """Set while the promoted version is compared with its baseline."""
+
+    @property
+    def milestones(self) -> tuple[object, ...]:
+        """The parts that must be stored as soon as they change. The others only count requests and seconds."""
+        outage = self.outage and (self.outage.since, self.outage.phase)
+        traffic = self.weight, self.has_traffic, self.has_answered, self.untested, self.has_hung
+        return self.is_fix, traffic, self.baselines, outage, self.recoveries, self.bake_ends_at

@@ -1,0 +1,238 @@
+"""The whole service is compared with its past (invariant 21). The real monitor runs in virtual time."""
+
+import itertools
+import math
+
+import pytest
+
+from daemon.model.canary import NO_REVISION, AlertPause
+from tests.support.builders import samples
+from tests.support.traffic.monitored_release import MonitoredRelease
+
+FAILS, CLOSES, HANGS = {"status": 500}, {"status": 503}, {"seconds": math.inf}
+CONTROLLERS = pytest.mark.parametrize("can_cut", [True, False], ids=["flagger", "argo"])
+
+
+def harms_both(changes, share=1.0, *, after=8, weight=0, path=None):
+    """Both versions suffer while the canary has had a request in the last three seconds."""
+
+    def event(release, request):
+        is_locked = request.at - release.canary_served_at < 3 and request.at > after and release.percent >= weight
+        return is_locked and request.chance < share and path in {None, request.path} and changes
+
+    return event
+
+
+def outage(start, end, changes=FAILS, share=0.3):
+    return lambda _, request: start <= request.at < end and request.chance < share and changes
+
+
+def on_canary(changes, share=1.0, *, start=0, end=math.inf):
+    return lambda _, request: request.pod == "canary" and outage(start, end, changes, share)(_, request)
+
+
+def on_stable(start, share=0.3):
+    """Until the promotion has replaced its pods."""
+
+    def event(release, request):
+        return (
+            release.end != "promoted" and request.pod != "canary" and outage(start, math.inf, share=share)(0, request)
+        )
+
+    return event
+
+
+def rises(release):
+    return [at for (_, before), (at, weight) in itertools.pairwise(release.weights) if weight > before]
+
+
+@CONTROLLERS
+def test_a_canary_that_makes_both_versions_fail_is_rolled_back_and_the_recovery_is_noted(can_cut):
+    release = MonitoredRelease(harms_both(FAILS, 0.3), can_cut=can_cut, after=45)
+    assert release.end == "rolled back"
+    assert len(release.harmed) <= (400 if can_cut else 1000)
+    assert max(weight for _, weight in release.weights) == 20
+    reason = "the harm came back with the canary" if can_cut else "this began when the canary got 20%"
+    assert reason in release.verdict.evidence
+    assert release.phases[-2:] == ["rolled-back", "recovered"]
+
+
+@pytest.mark.slow
+@CONTROLLERS
+@pytest.mark.parametrize(
+    ("event", "options"),
+    [
+        pytest.param(harms_both({"seconds": 4.0}), {}, id="4 s"),
+        pytest.param(harms_both({"seconds": 0.9}), {}, id="0.9 s"),
+        pytest.param(harms_both(HANGS), {}, id="hangs"),
+        pytest.param(harms_both(CLOSES, 0.6), {"gateway": "undivided"}, id="closed connections, one counter"),
+        pytest.param(harms_both(FAILS, 0.1, after=0), {"quiet_before": 0}, id="from the first request"),
+        pytest.param(harms_both(FAILS, 0.3, weight=50), {}, id="at the last weight"),
+        pytest.param(harms_both(FAILS, path="/cart"), {"gateway": None}, id="one endpoint, no gateway"),
+        pytest.param(harms_both(FAILS, 0.3), {"gateway": "undivided", "has_pod_metrics": False}, id="one counter"),
+        pytest.param(harms_both(FAILS, 0.6), {"rate": 2, "quiet_before": 120}, id="a quiet service"),
+    ],
+)
+def test_other_harm_to_both_versions_is_rolled_back(event, options, can_cut):
+    assert MonitoredRelease(event, can_cut=can_cut, **options).end == "rolled back"
+
+
+@CONTROLLERS
+@pytest.mark.parametrize("has_pod_metrics", [True, False])
+@pytest.mark.parametrize(
+    "event",
+    [
+        pytest.param(on_canary(CLOSES, 0.3), id="closes connections"),
+        pytest.param(on_canary(CLOSES), id="wrong port", marks=pytest.mark.slow),
+        pytest.param(on_canary({"seconds": 2.0}), id="takes 2 s", marks=pytest.mark.slow),
+    ],
+)
+def test_a_gateway_with_one_counter_for_both_versions_stops_a_faulty_canary(event, has_pod_metrics, can_cut):
+    release = MonitoredRelease(event, can_cut=can_cut, gateway="undivided", has_pod_metrics=has_pod_metrics)
+    assert release.end == "rolled back"
+    assert max(weight for _, weight in release.weights) <= 30
+
+
+@CONTROLLERS
+def test_a_release_waits_through_an_outage_of_a_dependency_and_ships(can_cut):
+    release = MonitoredRelease(outage(15, 45), can_cut=can_cut)
+    assert (release.end, release.verdict.strikes) == ("promoted", ())
+    assert not [at for at in rises(release) if 15 < at < 45]
+
+
+@pytest.mark.slow
+@CONTROLLERS
+@pytest.mark.parametrize(
+    ("event", "options"),
+    [
+        pytest.param(outage(15, 45, CLOSES, 1), {"gateway": "undivided"}, id="closed connections, one counter"),
+        pytest.param(outage(15, 45), {"gateway": "undivided", "has_pod_metrics": False}, id="one counter"),
+        pytest.param(outage(15, 55, {"seconds": 4.0}, 0.6), {}, id="slowness"),
+        pytest.param(outage(15, 45, share=1), {"rate": 1, "quiet_before": 120}, id="a quiet service"),
+        pytest.param(outage(10, math.inf, {"seconds": 0.2}, 1), {"gateway": "undivided"}, id="the daily load"),
+        pytest.param(
+            on_canary({"seconds": 2.0}, end=30), {"gateway": "undivided", "has_pod_metrics": False}, id="a warm-up"
+        ),
+    ],
+)
+def test_other_passing_trouble_ships(event, options, can_cut):
+    assert MonitoredRelease(event, can_cut=can_cut, **options).end == "promoted"
+
+
+def test_harm_that_goes_on_at_zero_does_not_count_against_the_canary():
+    release = MonitoredRelease(outage(15, 120), rate=10)
+    assert (release.end, release.phases) == ("promoted", ["held", "cut", "shared"])
+    assert not [at for at in rises(release) if 15 < at < 120]
+
+
+@pytest.mark.slow
+def test_after_half_an_hour_the_release_continues_with_a_new_baseline():
+    release = MonitoredRelease(outage(15, math.inf), rate=5, longest=2400, after=60)
+    assert (release.end, release.page) == ("promoted", "")
+    assert 1800 < rises(release)[1] < 2000
+
+
+@pytest.mark.slow
+def test_no_hold_keeps_harmful_traffic_for_five_minutes():
+    """The outage begins long after the last weight, because a slow canary holds the release."""
+
+    def event(release, request):
+        return outage(50, math.inf)(release, request) or on_canary({"seconds": 0.3})(release, request)
+
+    release = MonitoredRelease(event, can_cut=False, after=70)
+    assert release.end == "rolled back"
+    assert 50 + 240 < release.ended_at < 50 + 300
+    assert release.phases[-1] == "unrecovered"
+
+
+@CONTROLLERS
+@pytest.mark.parametrize(
+    "options",
+    [
+        pytest.param({}, id="divided"),
+        pytest.param({"gateway": "undivided"}, id="undivided", marks=pytest.mark.slow),
+    ],
+)
+def test_if_only_stable_fails_the_canary_is_the_way_out(options, can_cut):
+    release = MonitoredRelease(on_stable(-2), can_cut=can_cut, after=30, **options)
+    assert (release.end, release.phases[-1], release.page) == ("promoted", "only-stable", "")
+    assert [weight for _, weight in release.weights] == [0, 20, 30, 50, 0]
+
+
+@pytest.mark.parametrize(
+    "options",
+    [
+        pytest.param({}, id="Pullback has seen the service break"),
+        pytest.param({"quiet_before": 300, "leader_changes": [-8]}, id="a new leader", marks=pytest.mark.slow),
+        pytest.param({"gateway": "undivided", "has_pod_metrics": False}, id="one counter", marks=pytest.mark.slow),
+    ],
+)
+def test_a_hotfix_is_not_held_for_an_outage_that_began_before_it(options):
+    """The fix does not even help."""
+    release = MonitoredRelease(outage(-25, math.inf), can_cut=False, **options)
+    assert (release.end, release.phases) == ("promoted", [])
+
+
+@pytest.mark.parametrize(
+    "fields",
+    [{"is_way_back": True}, {"alert_pauses": (AlertPause("a", samples.after(-600), NO_REVISION, "Errors"),)}],
+    ids=["an undo", "under an alert"],
+)
+def test_a_known_fix_is_not_held_for_an_outage_that_grows(fields):
+    release = MonitoredRelease(outage(10, math.inf), rate=10, **fields)
+    assert (release.end, release.phases) == ("promoted", [])
+
+
+def test_the_refusals_of_a_scanner_are_no_outage():
+    release = MonitoredRelease(outage(10, 70, {"status": 404, "path": ""}, 0.7), rate=10)
+    assert (release.end, release.phases) == ("promoted", [])
+
+
+def test_the_bake_compares_with_the_time_before_the_release():
+    """The harm begins a second before the promotion, and a new leader watches the bake."""
+    release = MonitoredRelease(outage(89, math.inf), after=40, leader_changes=[92])
+    assert release.end == "promoted"
+    assert "with the previous version" in release.page
+    assert release.verdict.memory.bake_ends_at is not None
+
+
+def test_a_canary_that_has_answered_no_request_keeps_its_weight():
+    """Its requests are too few for a strike."""
+    release = MonitoredRelease(on_canary(CLOSES), can_cut=False, rate=0.1, seed=1, quiet_before=60, longest=700)
+    assert max(weight for _, weight in release.weights) == 20
+
+
+RELEASES = {
+    "both fail": (harms_both(FAILS, 0.3), {}),
+    "both fail under Argo Rollouts": (harms_both(FAILS, 0.3), {"can_cut": False}),
+    "one counter": (on_canary(CLOSES, 0.3), {"gateway": "undivided"}),
+    "the canary fails": (on_canary(FAILS, 0.2, start=8), {}),
+    "the canary is slow": (on_canary({"seconds": 0.9}), {"can_cut": False}),
+    "a bad start": (on_canary(FAILS, 0.5, end=10), {}),
+    "a dependency fails": (outage(15, 45), {}),
+    "a dependency fails for long": (outage(15, 120), {}),
+    "only stable fails": (on_stable(8), {}),
+    "the promoted version fails": (outage(100, math.inf), {"after": 60}),
+}
+
+
+def outcome(release):
+    return release.end, bool(release.page)
+
+
+@pytest.mark.slow
+@pytest.mark.timeout(600)
+@pytest.mark.parametrize("name", RELEASES)
+def test_a_new_leader_at_any_tenth_second_changes_no_outcome(name):
+    event, options = RELEASES[name]
+    undisturbed = MonitoredRelease(event, **options)
+    seconds = range(0, math.ceil(undisturbed.ended_at + options.get("after", 0) / 2), 10)
+    outcomes = {second: outcome(MonitoredRelease(event, leader_changes=[second], **options)) for second in seconds}
+    assert outcomes == dict.fromkeys(seconds, outcome(undisturbed))
+
+
+@pytest.mark.parametrize("name", ["both fail", "a dependency fails"])
+def test_a_release_ends_the_same_under_a_new_leader_every_twenty_seconds(name):
+    event, options = RELEASES[name]
+    disturbed = MonitoredRelease(event, leader_changes=range(15, 400, 20), **options)
+    assert disturbed.end == ("rolled back" if name == "both fail" else "promoted")
