@@ -1,0 +1,1 @@
+"""Simulated releases of several services under many events: `python -m tests.bench.scoreboard`."""

@@ -1,0 +1,93 @@
+"""Runs each event on each service under the daemon's detection, and prints Markdown. It needs no cluster.
+
+``--only 'llm all_fail' --by release`` shows single releases with their evidence.
+"""
+
+import argparse
+import collections
+import concurrent.futures
+import math
+import re
+import statistics
+from typing import NamedTuple
+
+from tests.bench.scoreboard import models
+from tests.bench.scoreboard.simulation import Simulation
+
+EVENTS = {
+    "fault": models.FAULTS,
+    "fault on both versions": models.BOTH_VERSIONS,
+    "passing": models.PASSING,
+    "long outage": (models.long_outage,),
+    "healthy": models.HEALTHY,
+}
+_EVENTS_BY_NAME = {event.__name__: event for events in EVENTS.values() for event in events}
+_SERVICES_BY_NAME = {service.name: service for service in models.SERVICES}
+
+
+class Case(NamedTuple):
+    kind: str
+    service: str
+    event: str
+    seed: int
+    can_cut: bool
+
+
+def list_cases(seed):
+    """Healthy releases take turns between the controllers."""
+    for place, service in enumerate(models.SERVICES):
+        for kind, events in EVENTS.items():
+            for number, event in enumerate(events):
+                for can_cut in (bool((place + number + seed) % 2),) if kind == "healthy" else (True, False):
+                    yield Case(kind, service.name, event.__name__, seed, can_cut)
+
+
+def run(case):
+    simulation = Simulation(_SERVICES_BY_NAME[case.service], _EVENTS_BY_NAME[case.event], case.seed)
+    return simulation.release(can_cut=case.can_cut)
+
+
+def _describe(kind, results):
+    """The harmed requests are the geometric mean over the faults that were stopped."""
+    ends = collections.Counter(result.end for result in results)
+    stuck = f", {ends['stuck']} stuck" if ends["stuck"] else ""
+    if kind.startswith("fault"):
+        harmed = [math.log1p(result.harmed) for result in results if result.end == "rolled back"]
+        return f"{ends['promoted']} missed, {math.expm1(statistics.fmean(harmed or [0])):.0f} harmed{stuck}"
+    late = statistics.fmean([result.late for result in results if result.end != "rolled back"] or [0])
+    struck = sum(result.is_struck for result in results)
+    return f"{ends['rolled back']} rolled back, {struck} struck, {late:.0f} s late{stuck}"
+
+
+def _print_table(results, by):
+    groups = collections.defaultdict(list)
+    for case, result in results.items():
+        controller = "Flagger" if case.can_cut else "Argo Rollouts"
+        parts = {"event": case.event, "service": case.service, "release": f"{case.service} {case.event} {case.seed}"}
+        groups[case.kind, parts.get(by), "" if case.kind == "healthy" and by != "release" else controller].append(
+            result
+        )
+    print("| Releases | Number | Result |\n| --- | --- | --- |")
+    for title, group in groups.items():
+        evidence = f": {group[0].text}" if by == "release" and group[0].text else ""
+        print(f"| {', '.join(filter(None, title))} | {len(group)} | {_describe(title[0], group)}{evidence} |")
+
+
+def main():
+    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
+    parser.add_argument("--seeds", type=int, default=1, help="how many")
+    parser.add_argument("--seed", type=int, default=0, help="the first one")
+    parser.add_argument("--only", default="", help="a pattern for 'KIND SERVICE EVENT'")
+    parser.add_argument("--by", nargs="+", choices=["kind", "service", "event", "release"], default=["kind"])
+    parser.add_argument("--jobs", type=int, default=2)
+    given = parser.parse_args()
+    cases = (case for seed in range(given.seed, given.seed + given.seeds) for case in list_cases(seed))
+    chosen = [case for case in cases if re.search(given.only, f"{case.kind} {case.service} {case.event}")]
+    with concurrent.futures.ProcessPoolExecutor(given.jobs) as pool:
+        results = dict(zip(chosen, pool.map(run, chosen), strict=True))
+    for by in given.by:
+        _print_table(results, by)
+
+
+if __name__ == "__main__":
+    main()
