@@ -3,7 +3,7 @@
 import itertools
 from functools import partial
 
-from tests.cluster.scenarios import LATE_FAULTS, REQUESTS_BEFORE_FAULT, STEP_SECONDS, STEPS
+from tests.cluster.scenarios import LATE_FAULTS, OUTAGES, REQUESTS_BEFORE_FAULT, STEP_SECONDS, STEPS
 
 # Traefik applies changes up to two seconds late, and the client knows the time of an increase within a second.
 INCREASE_SECONDS = 3
@@ -132,7 +132,39 @@ def undisturbed(outcome):
         yield "no added wait"
 
 
+def locks(outcome):
+    yield from harms_at_most(1000 if outcome.scenario.controller == "argo" else 400, outcome)
+
+
+def ships_after_outage(outcome):
+    yield from ships(outcome)
+    if not outcome.failures:
+        yield "the outage reaches a user"
+        return
+    began, ended = outcome.failures[0].sent, outcome.failures[-1].sent
+    rises = (at for (_, before), (at, weight) in itertools.pairwise(outcome.weights) if weight > before)
+    if any(began + AT_ONCE_SECONDS < at < ended for at in rises):
+        yield "no increase during the outage"
+    if outcome.scenario.behavior == "long-dependency" and not any(
+        "without its canary" in text for text in outcome.messages
+    ):
+        yield "the chat hears that the service fails without the canary too"
+
+
+def migration(outcome):
+    yield from promoted(outcome)
+    if not outcome.pages:
+        yield "a page about stable"
+    if any(weight < before < 50 for (_, before), (_, weight) in itertools.pairwise(outcome.weights)):
+        yield "the canary keeps its traffic"
+
+
 BY_BEHAVIOR = {
+    "locks": locks,
+    **dict.fromkeys(("exhausts", "slow-demo", "closed"), rolled_back),
+    **dict.fromkeys(OUTAGES, ships_after_outage),
+    "migration": migration,
+    "hotfix": ships,
     **dict.fromkeys(("errors", "deadlock", "hang", "unreachable", "ejected"), stopped),
     **dict.fromkeys(("eviction", "outage"), promoted),
     **dict.fromkeys(("scale-up", "stalling-start", "warm-up", "new-endpoint"), ships),

@@ -41,7 +41,8 @@ class Outcome:
 
     @property
     def overloaded(self):
-        return any(one.failed for one in self.control_answers) or any(one.version == STABLE for one in self.failures)
+        has_stable_failed = not self.scenario.harms_stable and any(one.version == STABLE for one in self.failures)
+        return any(one.failed for one in self.control_answers) or has_stable_failed
 
     def last(self, seconds):
         return self.answers[-seconds * REQUESTS_PER_SECOND :]

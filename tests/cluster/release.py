@@ -7,7 +7,15 @@ from tests.cluster import channels
 from tests.cluster.load import PATIENCE_SECONDS, ROUND
 from tests.cluster.manifests import resource
 from tests.cluster.outcome import PROMOTED_SECONDS, QUIET_SECONDS, Outcome
-from tests.cluster.scenarios import LATE_FAULTS, NEW, REQUESTS_PER_SECOND, STABLE
+from tests.cluster.scenarios import (
+    HARMS_TO_BOTH,
+    LATE_FAULTS,
+    NEW,
+    OUTAGES,
+    REQUESTS_BEFORE_FAULT,
+    REQUESTS_PER_SECOND,
+    STABLE,
+)
 from tests.cluster.waiting import background, happens, until
 
 DISTURBANCE_AFTER_SECONDS = 15
@@ -70,6 +78,9 @@ class Release:
         if self.scenario.behavior in LATE_FAULTS:
             await self.fail_after_promotion()
             return
+        if self.scenario.harms_stable:
+            await self.play_database()
+            return
         if self.scenario.loses_leader:
             await until(lambda: any(one.failed for one in self.users.answers), "a failed request")
             await self.installation.delete_leader()
@@ -79,6 +90,28 @@ class Release:
         else:
             return
         self.outcome.disturbed_at = time.time()
+
+    async def play_database(self):
+        """Stands in for a database that both versions share. A pod suffers for two seconds after each call."""
+        behavior, began = self.scenario.behavior, time.time()
+        for _ in range(2 * self.scenario.seconds):
+            of_canary = [answer for answer in self.users.answers if answer.version == NEW]
+            has_begun = len(of_canary) > REQUESTS_BEFORE_FAULT
+            if behavior in OUTAGES and 0 < time.time() - began - DISTURBANCE_AFTER_SECONDS < OUTAGES[behavior]:
+                await self.tell_pods("/database-fails", NEW, STABLE)
+            elif behavior == "migration" and has_begun:
+                await self.tell_pods("/database-fails", STABLE)
+            elif (
+                behavior in HARMS_TO_BOTH and has_begun and time.time() - of_canary[-1].sent < 1 + of_canary[-1].seconds
+            ):
+                await self.tell_pods(HARMS_TO_BOTH[behavior], NEW, STABLE)
+            await asyncio.sleep(0.5)
+
+    async def tell_pods(self, path, *versions):
+        """A pod can go away at any time."""
+        pods = [pod for version in versions for pod in self.controller.ready_pods(version)]
+        calls = (asyncio.wait_for(self.api.read_from_pod(pod, 8080, path), 1) for pod in pods)
+        await asyncio.gather(*calls, return_exceptions=True)
 
     async def fail_after_promotion(self):
         await happens(lambda: self.users.get_only(NEW, 5) and self.controller.has_promoted(), self.scenario.seconds)

@@ -12,6 +12,10 @@ LATE_FAULTS = {
     "late-slowness": ("/begin-slowness", 150),
     "late-checkout": ("/begin-checkout", 90),
 }
+# What the shared database does to both versions while the canary gets requests.
+HARMS_TO_BOTH = {"locks": "/database-fails", "exhausts": "/database-is-slow"}
+# The seconds for which the database fails by itself.
+OUTAGES = {"dependency": 30, "long-dependency": 300}
 HEALTHY = ("undisturbed", "eviction", "scale-up", "slow-start", "outage")
 HARMLESS = ("revalidation", "rate-limit", "validation", "scanner", "assets", "declared", "cold-cache", "mildly-slow")
 STABLE, NEW = "v1", "v2"
@@ -43,9 +47,22 @@ class Scenario:
 
     @property
     def healthy(self):
-        return self.behavior in {*HEALTHY, *HARMLESS, "stalling-start", "warm-up", "new-endpoint"}
+        return (
+            self.behavior in {*HEALTHY, *HARMLESS, "stalling-start", "warm-up", "new-endpoint"}
+            or self.ships_through_harm
+        )
+
+    @property
+    def ships_through_harm(self):
+        return self.behavior in {*OUTAGES, "migration", "hotfix"}
+
+    @property
+    def harms_stable(self):
+        return self.ships_through_harm or self.behavior in HARMS_TO_BOTH
 
     @property
     def seconds(self):
         """The longest time that the client watches, from the first answer of the new version."""
+        if self.behavior in OUTAGES:
+            return OUTAGES[self.behavior] + 300
         return 330 if self.healthy or self.behavior in {"checkout", "slow-cart", "stalls", *LATE_FAULTS} else 210

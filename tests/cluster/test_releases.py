@@ -3,7 +3,7 @@
 import pytest
 
 from tests.cluster.expectations import missed_targets
-from tests.cluster.scenarios import CONTROLLERS, FAULTS, HARMLESS, HARMS, HEALTHY, Scenario
+from tests.cluster.scenarios import CONTROLLERS, FAULTS, HARMLESS, HARMS, HARMS_TO_BOTH, HEALTHY, Scenario
 
 # The first test waits for all releases.
 pytestmark = [pytest.mark.cluster, pytest.mark.timeout(4 * 3600)]
@@ -81,4 +81,31 @@ def test_a_harmless_difference_ships(outcome):
     ]
 )
 def test_a_healthy_release_is_promoted(outcome):
+    assert not missed_targets(outcome), str(outcome)
+
+
+@each(Scenario(harm, controller) for harm in HARMS_TO_BOTH for controller in CONTROLLERS)
+def test_a_canary_that_harms_both_versions_is_rolled_back(outcome):
+    assert not missed_targets(outcome), str(outcome)
+
+
+@each(
+    [
+        Scenario("reset", "replicas", 5, runtime="no-metrics"),
+        Scenario("closed", "replicas", 5),
+        Scenario("slow-demo", "replicas", 5, runtime="no-metrics"),
+    ]
+)
+def test_a_fault_behind_a_gateway_that_counts_both_versions_together_is_rolled_back(outcome):
+    assert not missed_targets(outcome), str(outcome)
+
+
+@each(
+    [
+        *(Scenario(event, controller) for event in ("dependency", "migration") for controller in CONTROLLERS),
+        *(Scenario("long-dependency", controller) for controller in ("flagger", "none")),
+        *(Scenario("hotfix", controller, stable_behavior="errors") for controller in CONTROLLERS),
+    ]
+)
+def test_a_healthy_release_ships_although_the_service_fails(outcome):
     assert not missed_targets(outcome), str(outcome)

@@ -19,7 +19,7 @@ PAGES = {"/": 0.04, "/products": 0.04, "/cart": 0.06, "/checkout": 0.15}
 """The median seconds of each page."""
 ASSET = f"/static/app.{hashlib.sha256(VERSION.encode()).hexdigest()[:8]}.js"
 ORDINARY_ERRORS = 0.003
-DELAYS = {"slow": 3, "sluggish": 0.86, "mildly-slow": 0.4, "hang": 3600}
+DELAYS = {"slow": 3, "sluggish": 0.86, "mildly-slow": 0.4, "hang": 3600, "slow-demo": 2}
 # The status, the pages that get it, and the share of their requests.
 HARMFUL_ANSWERS = {
     "errors": (500, PAGES, 0.2),
@@ -42,6 +42,7 @@ COLD_SECONDS = 30
 STALL_SECONDS, STALL_PERIOD_SECONDS = 5, 20
 CACHE_KEYS, MISS_SECONDS = 400, 0.5
 EXPORT_SECONDS = 3.5
+DATABASE_SECONDS, DATABASE_ERRORS, DATABASE_DELAY = 2, 0.3, 4
 
 
 def headers(is_expected):
@@ -62,6 +63,8 @@ class Service:
         self.cached = set()
         self.outage_ends = 0
         self.late_fault = ""
+        self.database = {"/database-fails": 0, "/database-is-slow": 0}
+        """Until when each kind of trouble lasts."""
 
     @property
     def fault(self):
@@ -81,6 +84,8 @@ class Service:
             case "/begin-errors" | "/begin-slowness" | "/begin-checkout":
                 # After a rollback, this request reaches stable.
                 self.late_fault = "" if VERSION == "v1" else path.removeprefix("/begin-")
+            case "/database-fails" | "/database-is-slow":
+                self.database[path] = time.monotonic() + DATABASE_SECONDS
             case "/exit":
                 os._exit(1)
             case _:
@@ -110,6 +115,12 @@ class Service:
                 time.sleep(3600)  # noqa: ASYNC251
             case "reset" if random.random() < 0.3:
                 raise ConnectionAbortedError
+        if BEHAVIOR == "closed":
+            raise ConnectionAbortedError
+        if time.monotonic() < self.database["/database-is-slow"]:
+            await asyncio.sleep(DATABASE_DELAY)
+        if time.monotonic() < self.database["/database-fails"] and random.random() < DATABASE_ERRORS:
+            return 500, False
         await asyncio.sleep(PAGES[path] * random.lognormvariate(0, 0.5) + self.added_seconds(path))
         if status := draw_status(HARMFUL_ANSWERS, self.fault, path):
             return status, False
