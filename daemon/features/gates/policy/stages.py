@@ -6,6 +6,7 @@ those of the routes, because Flagger's ``status.canaryWeight`` can be wrong.
 
 import dataclasses
 import datetime
+import itertools
 from collections.abc import Sequence
 
 from daemon.limit.restrictions import find_acceptance
@@ -60,7 +61,25 @@ def find_served_soak(
         accepted_at = weights[-1].since if canary.has_controller else find_acceptance(record)
         opened_at = now if record.closed_rules or accepted_at is None else accepted_at
         weights = (dataclasses.replace(weights[-1], since=max(weights[-1].since, opened_at)),)
-    return find_soak(profile.stages, weights, weight, now)
+    soak = find_soak(profile.stages, weights, weight, now)
+    if soak is not None and _has_passed_before_strike(profile.stages, soak.stage, record):
+        return dataclasses.replace(soak, left=0.0)
+    return soak
+
+
+def _has_passed_before_strike(stages: Sequence[Stage], stage: Stage, record: CanaryRevision) -> bool:
+    """A strike sends the canary through its steps again. A stage that it has served and left needs no second soak."""
+    if record.detection is None:
+        return False
+    verdict, weights = record.detection.verdict, record.weights
+    times = [strike.at for strike in verdict.strikes] + [recovery.cut_at for recovery in verdict.memory.recoveries]
+    for place, (last, following) in enumerate(itertools.pairwise(weights), 1):
+        has_advanced = following.weight > last.weight and any(following.since <= at for at in times)
+        if has_advanced and find_stage(stages, last.weight) == stage != find_stage(stages, following.weight):
+            served = find_soak(stages, weights[:place], last.weight, following.since)
+            if served is not None and not served.left:
+                return True
+    return False
 
 
 def next_step_weight(steps: Sequence[float], weight: float) -> float:

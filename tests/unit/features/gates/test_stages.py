@@ -9,8 +9,9 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from daemon.features.gates.policy import stages
-from daemon.model.gate import ACCEPTANCE_GATES, GateProfile, Stage
-from daemon.model.revision import GateRecord
+from daemon.model.gate import ACCEPTANCE_GATES, CheckState, GateProfile, Stage
+from daemon.model.revision import DETECTION_GATE, CheckRecord, GateRecord
+from daemon.model.verdict import CanaryVerdict, Strike, VerdictState
 from tests.support.builders import revision_samples, samples
 from tests.support.builders.revision_samples import STAGES
 
@@ -122,3 +123,23 @@ def test_the_stage_at_zero_begins_when_the_first_checks_have_passed(accepted_at,
     )
     record = revision_samples.record(weights=revision_samples.weights((0, 0)), gates=gates)
     assert stages.find_served_soak(samples.discovered(), profile, record, 0, samples.after(100)).left == left
+
+
+@pytest.mark.parametrize(
+    ("first_run", "again", "is_struck", "left"),
+    [
+        pytest.param([(5, 0), (25, 60), (50, 120)], 5, True, 0, id="passed"),
+        pytest.param([(5, 0), (25, 60), (50, 120)], 25, True, 0, id="passed, too"),
+        pytest.param([(5, 0), (25, 60), (50, 120)], 50, True, 50, id="the stage of the strike"),
+        pytest.param([(5, 0), (25, 10), (50, 120)], 5, True, 50, id="skipped"),
+        pytest.param([(5, 0), (25, 60), (50, 120)], 5, False, 50, id="lowered by a person"),
+    ],
+)
+def test_after_a_strike_only_the_stages_that_have_passed_need_no_soak(first_run, again, is_struck, left):
+    profile = GateProfile(stages=(Stage(5, 60), Stage(25, 60), Stage(50, 60)))
+    verdict = CanaryVerdict(VerdictState.HEALTHY, strikes=(Strike(samples.after(200), "", 50),) * is_struck)
+    record = revision_samples.record(
+        weights=revision_samples.weights(*first_run, (0, 200), (again, 260)),
+        checks=(CheckRecord(DETECTION_GATE, "requests", CheckState.UNDECIDED, "", samples.after(260), verdict),),
+    )
+    assert stages.find_served_soak(samples.canary(), profile, record, again, samples.after(270)).left == left
