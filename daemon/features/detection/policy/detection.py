@@ -40,6 +40,7 @@ from daemon.model.measurements import (
     RequestCounters,
     TrafficSplit,
     add_up,
+    count_harmed,
 )
 from daemon.parsing.formats import describe_duration
 
@@ -69,6 +70,11 @@ _RATE_MEMORY_SECONDS = 30.0
 _LONGEST_REQUEST_SECONDS = 120.0
 _DAY_SECONDS = 86_400.0
 _SUSPICIOUS_RISE = 1.0
+_HISTOGRAM_SECONDS = 15.0
+"""Envoy updates its histograms every five seconds, they are read as often, and the first answers take seconds too."""
+_SLOW_START_SECONDS = 1.0
+_FAST_SECONDS, _RARELY = 8.0, 0.01
+"""A canary was fast if it had hardly any late answer for so long. A late answer is counted only when it ends."""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
@@ -300,6 +306,8 @@ def _add_harms(
     rules[Harm.FAILED] = rules[Harm.FAILED]._replace(has_retries=has_retries)
     if _is_slow_start(known, limits):
         rules[Harm.ABANDONED] = rules[Harm.ABANDONED]._replace(seconds=rules[Harm.SLOW].seconds)
+    elif _has_become_late(harms, known, limits):
+        rules[Harm.SLOW] = rules[Harm.SLOW]._replace(seconds=rules[Harm.ABANDONED].seconds)
     cluster = max(known.failures.clusters.size, known.gateway_failures.clusters.size)
     needed = math.log(_threshold(limits, _OTHER_PART))
     context = Context(known.seconds, ratio, cluster, needed, known.is_after_strike, routing=routing)
@@ -312,7 +320,42 @@ def _find_ratio(split: TrafficSplit | None) -> float:
 
 
 def _is_slow_start(known: Comparison, limits: DetectionLimits) -> bool:
-    return known.slowness.is_slow_start(limits) or known.gateway_slowness.is_slow_start(limits)
+    sources = known.slowness, known.gateway_slowness
+    if any(source.is_slow_start(limits) for source in sources):
+        return True
+    if known.seconds >= build_rules(limits)[Harm.SLOW].seconds:
+        return False
+    # Envoy's histograms come seconds after its counters, and can lack the requests whose clients gave up.
+    sent = (known.gateway_harms if known.is_by_gateway else known.harms).total.canary
+    has_answered = sent.requests > count_harmed(sent.statuses, Harm.ABANDONED)
+    awaits_durations = (
+        has_answered and known.seconds < _HISTOGRAM_SECONDS and not any(source.latest for source in sources)
+    )
+    return awaits_durations or _are_endpoints_slow_from_start(known.harms)
+
+
+def _are_endpoints_slow_from_start(harms: Harms) -> bool:
+    """An application also counts the answers for which its clients, and so its sidecar, have not waited."""
+    served = [scope.canary for scope in harms.endpoints.values()]
+    watch = harms.total.watches.get(Harm.ABANDONED)
+    is_from_start = watch is not None and watch.run is not None and watch.run.is_from_start
+    requests = sum(endpoint.requests for endpoint in served)
+    return is_from_start and sum(endpoint.duration for endpoint in served) > _SLOW_START_SECONDS * requests
+
+
+def _can_warm_up(known: Comparison, limits: DetectionLimits) -> bool:
+    """Whether a canary that was fast has a reason to be slow now: a new pod, or more than its share of the load."""
+    has_new_pod = known.lost_pods.seconds_since_change < limits.latency_warm_up
+    return has_new_pod or bool(recent_load.describe_overload(*known.loads))
+
+
+def _has_become_late(harms: Harms, known: Comparison, limits: DetectionLimits) -> bool:
+    """Whether the canary's first very late answers came after many fast ones. That is no warm-up."""
+    watch = harms.total.watches.get(Harm.SLOW)
+    if watch is None or watch.run is None or watch.run.is_from_start or watch.run.began_at < _FAST_SECONDS:
+        return False
+    was_fast = watch.canary[1] - watch.run.canary[1] <= _RARELY * watch.run.earlier_requests
+    return was_fast and not _can_warm_up(known, limits)
 
 
 def _add_pods(
@@ -511,6 +554,7 @@ def _find_hangs(comparison: Comparison, limits: DetectionLimits) -> Iterator[Sig
         has_backlog=bool(backlog.requests),
         has_hung=comparison.has_hung,
         answers=comparison.total.canary,
+        has_proxy=comparison.is_by_gateway,
     )
     if silence:
         yield silence._replace(level=Level.CLEAR) if _is_slow_start(comparison, limits) else silence
@@ -526,9 +570,12 @@ def _find_hangs(comparison: Comparison, limits: DetectionLimits) -> Iterator[Sig
 def _find_slowness(comparison: Comparison, limits: DetectionLimits) -> Iterator[Sign]:
     for source in (comparison.slowness, comparison.gateway_slowness):
         if (text := source.describe()) and not comparison.harms.is_slow_by_intent(limits):
-            is_extreme = source.is_extreme(limits, is_overloaded=bool(recent_load.describe_overload(*comparison.loads)))
-            text += "; the canary does not improve" if is_extreme else ""
-            yield Sign(text, Level.LASTING if is_extreme else Level.DIFFERENT, is_latency=True)
+            is_harm = source.is_extreme(limits, is_overloaded=bool(recent_load.describe_overload(*comparison.loads)))
+            if source.has_become_slow(limits) and not _can_warm_up(comparison, limits):
+                is_harm, text = True, f"{text}; it was fast at first, so this is no warm-up"
+            elif is_harm:
+                text += "; the canary does not improve"
+            yield Sign(text, Level.LASTING if is_harm else Level.DIFFERENT, is_latency=True)
     yield from comparison.slow_endpoints.find(limits)
 
 

@@ -24,6 +24,8 @@ _MIN_RATE = 0.25
 """Missing requests per second. Health checks of load balancers, which only reach stable, can explain fewer."""
 _OUTAGE_RATE, _MIN_ABANDONED, _DEVIATIONS = 0.1, 3, 3.5
 _MEMORY_SECONDS = 60.0
+_MISSING = 5.0
+"""A log-likelihood ratio of "the canary's requests get no answer" to "they go to stable"."""
 
 
 class _Period(NamedTuple):
@@ -86,10 +88,17 @@ class Silence:
         return Silence(weight, gap, self.earlier, present, lowest, abandoned, trouble, is_binding)
 
     def find(
-        self, request_seconds: float, read_ratio: float, *, has_backlog: bool, has_hung: bool = False, answers: int = 0
+        self,
+        request_seconds: float,
+        read_ratio: float,
+        *,
+        has_backlog: bool,
+        has_hung: bool = False,
+        answers: int = 0,
+        has_proxy: bool = True,
     ) -> Sign | None:
         """``request_seconds``: how long a request takes on stable. ``answers``: all of the canary so far. ``has_hung``
-        and ``read_ratio`` are those of ``Comparison``."""
+        and ``read_ratio`` are those of ``Comparison``. Without a proxy, a client can keep its connection to one pod."""
         gap, earlier, ratio = self.gap, self.earlier, self.weight / (100 - self.weight) * read_ratio
         if earlier.canary and earlier.stable:
             ratio = min(ratio, earlier.canary / earlier.stable)
@@ -109,6 +118,8 @@ class Silence:
         )
         text += f"; {self.abandoned:,.0f} hung until the client gave up" if self.abandoned else ""
         level = Level.LASTING if is_proved and waited >= _LASTING_SECONDS else Level.CLEAR
+        if not (is_proved or has_proxy or self.is_binding or has_hung or self._are_answers_missing):
+            level = Level.DIFFERENT
         return Sign(
             text,
             level,
@@ -116,6 +127,16 @@ class Silence:
             is_unproved=not is_proved,
             seconds=gap.seconds if is_reached or has_hung else math.inf,
         )
+
+    @property
+    def _are_answers_missing(self) -> bool:
+        """Whether the whole service answers less. It does not if clients have only moved to stable."""
+        gap, earlier = self.gap, self.earlier
+        if not (earlier.canary and earlier.stable):
+            return False
+        if_lost = earlier.stable / earlier.seconds * gap.seconds
+        if_moved = if_lost + earlier.canary / earlier.seconds * gap.seconds
+        return if_moved - if_lost - gap.stable * math.log(if_moved / if_lost) >= _MISSING
 
     @property
     def _has_stable_lost_share(self) -> bool:

@@ -109,11 +109,15 @@ class _Spell:
     is_from_start: bool
     means: tuple[_Means, ...]
     seconds: float = 0.0
+    was_fast: bool = False
+    """Before the spell, the canary was about as fast as stable."""
 
     def add(self, new: _Means) -> "_Spell | None":
         if not (new.shows(_NEARLY_EXTREME) or self.means[-1].shows(_NEARLY_EXTREME)):
             return None
-        return _Spell(self.is_from_start, (*self.means, new)[-_MAX_SPELL_BLOCKS:], self.seconds + new.seconds)
+        return dataclasses.replace(
+            self, means=(*self.means, new)[-_MAX_SPELL_BLOCKS:], seconds=self.seconds + new.seconds
+        )
 
     def is_overdue(self, limits: DetectionLimits) -> bool:
         return self.seconds >= limits.latency_warm_up * (_START_PART if self.is_from_start else _LATER_PART)
@@ -172,7 +176,9 @@ class Slowness:
         )
         spell = self.spell.add(means) if self.spell else None
         if spell is None and means.shows(_NEARLY_EXTREME):
-            spell = _Spell(len(self.latest) <= 1, (means,), self.spent)
+            # The last block can already have requests of the spell.
+            was_fast = len(self.recent) >= _FEW_BLOCKS and not any(block.shows(_CLEAR) for block in self.recent[:-1])
+            spell = _Spell(len(self.latest) <= 1, (means,), self.spent, was_fast)
         recent = (*self.recent, means)[-_RECENT_BLOCKS:]
         return Slowness(_Block(), latest, in_a_row, slow[-1].means if is_suspected else None, spell, recent)
 
@@ -196,6 +202,13 @@ class Slowness:
         """Whether the canary stays ten times and a second slower, and does not improve."""
         slowdown = _EXTREME._replace(times=_TIMES_IF_OVERLOADED) if is_overloaded else _EXTREME
         return self.spell is not None and self.spell.is_overdue(limits) and self.spell.stays_above(slowdown)
+
+    def has_become_slow(self, limits: DetectionLimits) -> bool:
+        """Whether a canary that was fast stays far slower. It gets only the time to rule out a disturbance."""
+        spell = self.spell
+        if spell is None or not spell.was_fast:
+            return False
+        return spell.stays_above(_EXTREME) or (spell.is_overdue(limits) and spell.stays_above(_NEARLY_EXTREME))
 
     def is_slow_start(self, limits: DetectionLimits) -> bool:
         """Whether a new canary answers, but slowly. If only a part of its requests hangs, the others are fast."""

@@ -135,7 +135,8 @@ def test_a_canary_that_is_about_twice_as_slow_is_held_only_once(seed):
 
 
 def test_an_extremely_slow_canary_that_keeps_improving_is_promoted():
-    assert SmallService(1, fault=lambda one: one.at < 100 and {"seconds": 4 - one.at / 25}).release().is_promoted
+    service = SmallService(1, fault=lambda one: one.at < 100 and {"seconds": 4 - one.at / 25}, after=0)
+    assert service.release().is_promoted
 
 
 def test_a_few_long_requests_of_both_versions_do_not_hold():
@@ -179,7 +180,7 @@ def test_a_lost_route_is_found_although_the_framework_does_not_name_it():
 
 @pytest.mark.parametrize("is_fix", [False, True])
 def test_a_far_slower_canary_is_rolled_back_after_two_minutes_unless_stable_is_broken(is_fix):
-    result = SmallService(1, fault=FAULTS["Requests take 0.9 s"], usual=ordinary, is_fix=is_fix).release()
+    result = SmallService(1, fault=FAULTS["Requests take 0.9 s"], after=0, usual=ordinary, is_fix=is_fix).release()
     assert result.is_promoted is is_fix
     assert result.held == [] if is_fix else 120 < result.seconds_to_finding < 150
 
