@@ -682,7 +682,7 @@ spec:
                     type: object
                     x-kubernetes-preserve-unknown-fields: true
                 closedRules:
-                  description: The rules that Pullback has closed because of a failed check, in the form of status.finish.originals.
+                  description: The values that the owner of a route gave its rules, while the traffic limit lowers or closes them. In the form of status.finish.originals.
                   type: array
                   items:
                     description: One field of a rule.
