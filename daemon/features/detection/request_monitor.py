@@ -225,7 +225,7 @@ class RequestMonitor:
         return measured.state.verdict if measured is not None and measured.state.judged_at is not None else None
 
     def totals(self, canary: Canary) -> tuple[RequestCounters, RequestCounters] | None:
-        """All requests of canary and stable that this replica has compared, until shortly after the release."""
+        """All requests of canary and stable that this replica has counted. Those of the bake are the canary's."""
         measured = self._measured.get(canary.ref) or self._ended.get(canary.ref)
         return measured.totals if measured is not None and measured.release == canary.release else None
 
@@ -565,6 +565,10 @@ class RequestMonitor:
             measured.state = _release.add(measured.state, sample, limits, self._now())
             if sample.interval is not None:
                 self._count(measured, sample.interval)
+            elif measured.state.stage is Stage.BAKE and sample.readings:
+                # The source with the most requests, because only some pods are read.
+                served = max((reading.whole for reading in sample.readings), key=lambda counters: counters.requests)
+                measured.totals = _add_to_total(measured.totals[0], (), served), measured.totals[1]
             self._judge(self._store.canary(ref) or canary, measured, measured.state.stage)
         except errors.ExternalError as error:
             self._observer.task_failed(ref, "requests", error)
@@ -585,7 +589,7 @@ class RequestMonitor:
         requests = measured.state.requests
         measured.has_signs = requests.is_suspicious
         gateway = found.gateway if requests.is_by_gateway else None
-        if measured.state.memory.has_traffic:
+        if measured.state.memory.raised_at:  # from its first traffic on, and so also during a strike
             measured.totals = (
                 _add_to_total(measured.totals[0], found.canary, gateway.canary if gateway else None),
                 _add_to_total(measured.totals[1], found.stable, gateway.stable if gateway else None),

@@ -21,6 +21,7 @@ Totals = tuple[RequestCounters, RequestCounters]
 _WRITES_PER_SECOND = 2.0
 """For all running releases together."""
 _PERIODS_PER_WRITE = 5
+_BAKE_WRITE_SECONDS = 30.0
 
 
 @dataclasses.dataclass(slots=True)
@@ -35,6 +36,9 @@ class _Recording:
     course: tuple[Period, ...]
     sampled_at: int
     written_at: float
+    is_bake: bool = False
+    """It only extends the charts. The rows stay those of the analysis."""
+    has_ended: bool = False
 
     def sample(self, totals: Totals, now: float, *, has_traffic: bool) -> None:
         """While requests flow, equal totals mean that the pods were not read again, so the period goes on."""
@@ -50,8 +54,8 @@ class _Recording:
 
     def dump(self, *, final: bool) -> str:
         canary, stable = map(RequestCounters.since, self.last, self.first)
-        rows = comparison.build_rows(canary, stable, self.earlier.rows)
-        return StoredComparison(self.record.attempt, rows, self.course, final).dump()
+        rows = self.earlier.rows if self.is_bake else comparison.build_rows(canary, stable, self.earlier.rows)
+        return StoredComparison(self.record.attempt, rows, self.course, final or self.is_bake).dump()
 
 
 class ComparisonTask:
@@ -77,7 +81,7 @@ class ComparisonTask:
         canary = self._store.canary(ref)
         if canary is None or not any(one.requests for one in self._read_totals(canary) or ()):
             return False
-        return self._is_running(canary)
+        return self._is_running(canary) or self._is_baking(canary)
 
     async def work(self, ref: CanaryRef, leadership: Leadership) -> float | None:
         if leadership is not self._leadership:
@@ -89,8 +93,11 @@ class ComparisonTask:
             if record is None or totals is None:
                 return None
             self._recordings[ref] = _begin(record, totals, now)
+            self._recordings[ref].is_bake = canary is not None and self._is_baking(canary)
         recording = self._recordings[ref]
-        interval = max(WRITE_SECONDS, len(self._recordings) / _WRITES_PER_SECOND)
+        interval = max(
+            _BAKE_WRITE_SECONDS if recording.is_bake else WRITE_SECONDS, len(self._recordings) / _WRITES_PER_SECOND
+        )
         step, is_over = interval / _PERIODS_PER_WRITE, True
         if (
             canary
@@ -98,9 +105,13 @@ class ComparisonTask:
             and totals
             and (record.uid, record.attempt) == (recording.record.uid, recording.record.attempt)
         ):
-            is_over = not self._is_running(canary)
-            if is_over or now - recording.sampled_at >= step:
-                recording.sample(totals, now, has_traffic=not record.weights or record.weights[-1].weight > 0)
+            is_over = not (self._is_baking(canary) if recording.is_bake else self._is_running(canary))
+            # While the last write of the analysis waits, the requests of the bake must not join its rows.
+            is_in_bake = recording.has_ended and self._is_baking(canary)
+            recording.has_ended = is_over
+            if (is_over and not is_in_bake) or (not is_over and now - recording.sampled_at >= step):
+                has_traffic = recording.is_bake or not record.weights or record.weights[-1].weight > 0
+                recording.sample(totals, now, has_traffic=has_traffic)
         left = recording.written_at + (WRITE_SECONDS if is_over else interval) - now
         if left > 0:
             return min(left, step)
@@ -115,6 +126,12 @@ class ComparisonTask:
             text, recording.written_at = recording.dump(final=final), self._clock.now().timestamp()
             leadership.check()
             await self._updater.update(ref, name, lambda record: dataclasses.replace(record, comparison=text))
+
+    def _is_baking(self, canary: Canary) -> bool:
+        record = None if canary.is_under_analysis else find_current(self._store.revisions(canary.ref), canary)
+        return (
+            record is not None and record.detection is not None and bool(record.detection.verdict.memory.bake_ends_at)
+        )
 
     def _is_running(self, canary: Canary) -> bool:
         rollbacks = (one for one in self._store.records(canary.ref) if one.revision == canary.revision)

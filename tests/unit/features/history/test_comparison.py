@@ -10,9 +10,13 @@ from daemon.cli.comparison_table import format_comparison
 from daemon.features.history.comparison_task import ComparisonTask
 from daemon.features.history.policy import comparison
 from daemon.features.status.policy import comparison_views
+from daemon.model.canary import CanaryPhase
 from daemon.model.comparison import read_comparison
+from daemon.model.gate import CheckState
 from daemon.model.measurements import NO_COUNTERS, ChartRange, EndpointCounters, Harm, RequestCounters, Status, add_up
-from daemon.model.revision import CanaryRevision, RevisionPhase
+from daemon.model.release_memory import ReleaseMemory
+from daemon.model.revision import DETECTION_GATE, CanaryRevision, CheckRecord, RevisionPhase
+from daemon.model.verdict import CanaryVerdict, VerdictState
 from tests.support.builders import samples
 
 
@@ -115,3 +119,17 @@ def test_the_endpoints_that_differ_most_come_first():
 )
 def test_an_unusable_comparison_shows_nothing(text):
     assert comparison_views.list_rows(dataclasses.replace(Release().record, comparison=text)) == []
+
+
+async def test_the_bake_extends_the_charts_and_leaves_the_table_of_the_analysis():
+    release = Release()
+    await release.serve(20, served("/", 5), served("/", 20))
+    verdict = CanaryVerdict(VerdictState.HEALTHY, memory=ReleaseMemory(bake_ends_at=samples.after(620)))
+    check = CheckRecord(DETECTION_GATE, "requests", CheckState.UNDECIDED, "", release.now(), verdict)
+    release.subject = samples.canary(phase=CanaryPhase.SUCCEEDED)
+    release.record = dataclasses.replace(release.record, checks=(check,))
+    await release.serve(100, served("/", 25))
+
+    stored = read_comparison(release.record)
+    assert (stored.final, stored.rows[0].canary.counts.requests) == (True, 100)
+    assert sum(period.canary.requests for period in stored.course) > 2000
