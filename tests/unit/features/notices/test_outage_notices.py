@@ -1,0 +1,48 @@
+"""Who hears of an outage of the whole service."""
+
+import pytest
+
+from daemon.features.notices.policy.release_warnings import ReleaseFacts, select_finders
+from daemon.model.gate import CheckState
+from daemon.model.notice import ChannelStyle, DeliveryState, NoticeAction, Severity
+from daemon.model.release_memory import Outage, OutagePhase, ReleaseMemory
+from daemon.model.revision import DETECTION_GATE, CheckRecord
+from daemon.model.verdict import CanaryVerdict, VerdictState
+from tests.support.builders import revision_samples, samples
+
+
+def find(phase, style, *, delivered=(), **fields):
+    now, canary = samples.after(1000), samples.canary()
+    memory = ReleaseMemory(outage=phase and Outage(phase, "9 of 30 requests failed on stable", changed_at=now))
+    verdict = CanaryVerdict(VerdictState.SUSPECT, "worse", memory=memory, **fields)
+    check = CheckRecord(DETECTION_GATE, "requests", CheckState.UNDECIDED, "", now, verdict)
+    record = revision_samples.record(revision=canary.revision, checks=(check,))
+    state = DeliveryState("channel", "key", delivered=delivered)
+    facts = ReleaseFacts(now, canary, [record], (), style, Severity.P1, lambda _: state, None, None)
+    finders = select_finders(style)
+    names = finders.keys() & {"differences", "broken-stable", "ends of outages"}
+    return [due.notice for name in names for due in finders[name](facts) if due.notice]
+
+
+@pytest.mark.parametrize(
+    ("phase", "fields", "title"),
+    [
+        (OutagePhase.HELD, {"is_lasting": True}, "is held, because the whole service is worse"),
+        (OutagePhase.CUT, {"is_struck": True}, "has a strike, because the whole service is worse"),
+        (OutagePhase.SHARED, {"is_struck": True}, "fails without its canary too"),
+        (OutagePhase.RECOVERED, {}, "has recovered after its rollback"),
+        (OutagePhase.UNRECOVERED, {}, "still fails after its rollback"),
+    ],
+)
+def test_the_chat_hears_of_each_phase_and_nobody_is_paged(phase, fields, title):
+    (notice,) = find(phase, ChannelStyle.CHAT, **fields)
+    assert title in notice.summary.title
+    assert find(phase, ChannelStyle.INCIDENT, **fields) == []
+
+
+def test_a_person_is_paged_while_only_stable_fails():
+    (page,) = find(OutagePhase.ONLY_STABLE, ChannelStyle.INCIDENT)
+    assert page.action is NoticeAction.OPEN
+    assert "9 of 30 requests failed on stable" in page.summary.description
+    (end,) = find(None, ChannelStyle.INCIDENT, delivered=(page.key,))
+    assert (end.action, end.summary.dedup_key) == (NoticeAction.CLOSE, page.summary.dedup_key)

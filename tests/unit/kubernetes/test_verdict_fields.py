@@ -1,0 +1,60 @@
+"""The stored verdict: its JSON follows from the model, and a bad value loses nothing else."""
+
+import dataclasses
+import json
+
+import pytest
+
+from daemon.kubernetes import verdict_fields
+from daemon.model import release_memory as stored
+from daemon.model.measurements import Harm
+from daemon.model.verdict import CanaryVerdict, Strike, VerdictState
+from tests.support.builders import samples
+
+AT = samples.after(0)
+SERVED = stored.Served(
+    "/cart", 9, 8, 7, 6, 5, 4, (stored.StatusCount("503", Harm.FAILED, 3),), (stored.Bucket(None, 9),)
+)
+SYMPTOM = stored.Symptom(stored.Source.GATEWAYS, "/cart", 0.5, 0.01, 0.2, is_undivided=True)
+MEMORY = stored.ReleaseMemory(
+    release="rev2",
+    is_fix=True,
+    weight=20,
+    has_traffic=True,
+    raised_at=(AT,),
+    has_answered=True,
+    sums=stored.Sums(4, 3, 2, 1),
+    untested=("/cart",),
+    has_hung=True,
+    baselines=(stored.StoredBaseline(stored.Source.GATEWAYS, 25, (SERVED,), (SERVED,)),),
+    outage=stored.Outage(stored.OutagePhase.CUT, "500", SYMPTOM, AT, AT, AT, 20, True, 7, -7),
+    recoveries=(stored.Recovery(AT, 20, True, True),),
+    bake_ends_at=AT,
+)
+VERDICT = CanaryVerdict(VerdictState.SUSPECT, "500", is_struck=True, strikes=(Strike(AT, "500", 20),), memory=MEMORY)
+
+
+def write():
+    return json.loads(json.dumps(verdict_fields.write(VERDICT)))
+
+
+def test_the_whole_memory_is_stored():
+    assert all(getattr(MEMORY, field.name) != field.default for field in dataclasses.fields(MEMORY))
+    assert verdict_fields.read(write()) == VERDICT
+
+
+def test_an_earlier_release_can_still_read_its_fields():
+    written = verdict_fields.write(dataclasses.replace(VERDICT, different_seconds=7.4))
+    assert written["strikes"] == [{"at": AT.strftime("%FT%T.%fZ"), "evidence": "500", "weight": 20}]
+    assert (written["state"], written["struck"], written["differentSeconds"]) == ("suspect", True, 7)
+
+
+@pytest.mark.parametrize("value", ["text", [], {"a": 1}, None, float("nan")])
+def test_a_bad_value_gives_the_default(value):
+    fields = write()
+    fields["memory"]["weight"], fields["strikes"] = value, [{"evidence": "no time"}, *fields["strikes"]]
+    assert verdict_fields.read(fields) == dataclasses.replace(VERDICT, memory=dataclasses.replace(MEMORY, weight=0))
+
+
+def test_many_bad_values_leave_the_state():
+    assert verdict_fields.read(write() | {"strikes": [1] * 1000}) == CanaryVerdict(VerdictState.SUSPECT, "500")
