@@ -163,6 +163,8 @@ class Sums:
     """The requests of stable."""
     stable_failed: int = 0
     """Its failures."""
+    canary_clear: int = 0
+    """The requests of the canary whose outcome some source can tell."""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)

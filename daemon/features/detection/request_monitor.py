@@ -510,7 +510,7 @@ class RequestMonitor:
 
     @property
     def _slowdown(self) -> float:
-        return max(1.0, len(self._measured) / _MANY_CANARIES)
+        return max(1.0, self._analysed / _MANY_CANARIES)
 
     def _wanted(self) -> Iterable[Canary]:
         if self._leader.is_leading:

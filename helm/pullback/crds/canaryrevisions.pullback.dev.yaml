@@ -290,6 +290,9 @@ spec:
                                   stableFailed:
                                     description: Its failures.
                                     type: integer
+                                  canaryClear:
+                                    description: The requests of the canary whose outcome some source can tell.
+                                    type: integer
                               untested:
                                 description: Endpoints that have harmed users, and have given no good answer since the strike.
                                 type: array

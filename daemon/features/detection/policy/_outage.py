@@ -89,6 +89,8 @@ def advance(memory: ReleaseMemory, circumstances: Circumstances) -> Step:
         return Step(memory)
     if _has_ended(outage, circumstances.at) or _is_forgotten(outage, circumstances.at):
         return Step(_with(memory, None))
+    if outage.phase is OutagePhase.HELD and _seconds(outage.since, circumstances.at) >= _SHARED_SECONDS:
+        return Step(_with(memory, None), is_accepted=True)  # the canary has had no traffic to lose
     if trouble is not None and outage.symptom.is_undivided and not trouble.symptom.is_undivided:
         outage = dataclasses.replace(outage, symptom=trouble.symptom, evidence=trouble.text)
     return Step(_with(memory, _advance_hold(memory, outage, circumstances)))
@@ -114,13 +116,17 @@ def _advance_hold(memory: ReleaseMemory, outage: Outage, circumstances: Circumst
     at, lasted = circumstances.at, _seconds(outage.since, outage.harmed_at)
     is_canary_harmed = outage.symptom.is_undivided or outage.canary_odds >= _LIKELY
     if outage.phase is OutagePhase.ONLY_STABLE:
-        return _enter(outage, OutagePhase.HELD, at) if is_canary_harmed else outage
+        # The time in which only stable failed does not count against the canary.
+        held = dataclasses.replace(_enter(outage, OutagePhase.HELD, at), since=at, follows_weight=False)
+        return held if is_canary_harmed else outage
     if outage.canary_odds <= -_symptoms.CERTAIN and lasted >= _BLIP_SECONDS:
         return _enter(outage, OutagePhase.ONLY_STABLE, at)
     can_cut = bool(circumstances.strike_seconds) and not circumstances.is_overruled
     patience = _find_patience(outage, can_cut=can_cut) if is_canary_harmed else _LONGEST_SECONDS
-    if lasted < patience or not (memory.has_traffic and circumstances.can_stable_serve):
+    if lasted < patience or not circumstances.can_stable_serve:
         return outage
+    if not memory.has_traffic:
+        return _enter(outage, OutagePhase.CUT, at) if can_cut else outage
     if recovery := _find_precedent(memory, outage):
         cause = f"the service recovered after the strike of {recovery.cut_at:%H:%M:%SZ}"
         return _roll_back(outage, at, f"{cause}, and the harm came back with the canary")

@@ -145,8 +145,10 @@ def resume(
             memory = dataclasses.replace(memory, outage=None)  # a person can have ended the rollback
         carried = _Carried(_find_suspicion(verdict, hold), verdict.awaits_evidence, now + _NEW_LEADER_SECONDS)
         verdict = dataclasses.replace(verdict, state=VerdictState.UNKNOWN, strikes=_find_strikes(verdict, hold))
+    sums = memory.sums
     requests = Comparison(
-        total=Counts(*dataclasses.astuple(memory.sums)),
+        total=Counts(sums.canary, sums.canary_failed, sums.stable, sums.stable_failed),
+        clear_requests=(sums.canary_clear, sums.canary_clear),
         harms=Harms(untested=frozenset(memory.untested)),
         has_hung=memory.has_hung,
     )
@@ -324,7 +326,7 @@ def _judge_analysis(state: ReleaseState, situation: Situation) -> ReleaseState:
         verdict = dataclasses.replace(verdict, is_lasting=False)
     memory = dataclasses.replace(
         memory,
-        sums=Sums(*_list_counts(requests.total)),
+        sums=_sum_up(requests),
         untested=tuple(sorted(requests.harms.untested)),
         has_hung=requests.has_hung,
     )
@@ -332,8 +334,11 @@ def _judge_analysis(state: ReleaseState, situation: Situation) -> ReleaseState:
     return dataclasses.replace(state, verdict=verdict, pods=pods)
 
 
-def _list_counts(counts: Counts) -> tuple[int, int, int, int]:
-    return counts.canary, counts.canary_failed, counts.stable, counts.stable_failed
+def _sum_up(requests: Comparison) -> Sums:
+    total = requests.total
+    return Sums(
+        total.canary, total.canary_failed, total.stable, total.stable_failed, round(max(requests.clear_requests))
+    )
 
 
 def _judge_service(state: ReleaseState, situation: Situation) -> ReleaseState:

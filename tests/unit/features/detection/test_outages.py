@@ -159,6 +159,14 @@ def test_if_only_stable_fails_the_canary_is_the_way_out(options, can_cut):
     assert [weight for _, weight in release.weights] == [0, 20, 30, 50, 0]
 
 
+def test_the_way_out_gets_no_strike_for_a_short_burst_of_its_own():
+    def event(release, request):
+        return on_stable(8)(release, request) or on_canary(FAILS, 0.5, start=50, end=54)(release, request)
+
+    release = MonitoredRelease(event)
+    assert (release.end, release.phases) == ("promoted", ["held", "only-stable", "held", "only-stable"])
+
+
 @pytest.mark.parametrize(
     "options",
     [
@@ -200,6 +208,23 @@ def test_a_canary_that_has_answered_no_request_keeps_its_weight():
     """Its requests are too few for a strike."""
     release = MonitoredRelease(on_canary(CLOSES), can_cut=False, rate=0.1, seed=1, quiet_before=60, longest=700)
     assert max(weight for _, weight in release.weights) == 20
+
+
+@pytest.mark.parametrize("leader_changes", [[], [70], [70, 140]])
+def test_a_new_leader_keeps_the_wait_for_more_requests(leader_changes):
+    """A quiet canary fails one of its few requests, so its promotion waits for five minutes."""
+    failed = []
+
+    def event(_, request):
+        if request.pod == "canary" and request.at > 35 and not failed:
+            failed.append(request)
+            return FAILS
+        return request.status != 200 and {"status": 200}
+
+    release = MonitoredRelease(event, rate=1, leader_changes=leader_changes)
+    assert release.end == "promoted"
+    assert release.ended_at > 300
+    assert "1 of" in release.verdict.evidence
 
 
 RELEASES = {

@@ -291,3 +291,20 @@ async def test_the_refusals_of_an_undo_do_not_count(release, is_undo, state):
     release.new[0].answer = 404
     await asyncio.sleep(20)
     assert release.monitor.verdict(CANARY).state == state
+
+
+def test_an_error_in_one_canary_does_not_end_the_measurement_of_others(release):
+    broken = dataclasses.replace(CANARY, ref=dataclasses.replace(CANARY.ref, name="broken"))
+    release.canaries = lambda: [broken, CANARY]
+    release.weight = lambda canary: 1 / 0 if canary is broken else 50
+    release.new[0].answer = 500
+
+    async def run():
+        task = asyncio.create_task(release.monitor.run())
+        await asyncio.sleep(15)
+        assert release.monitor.finding(CANARY) is not None
+        task.cancel()
+        await asyncio.gather(task, return_exceptions=True)
+
+    run_in_virtual_time(run())
+    assert {type(error) for error in release.errors} == {ZeroDivisionError}

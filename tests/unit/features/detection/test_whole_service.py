@@ -4,12 +4,14 @@ from types import SimpleNamespace
 
 import pytest
 
+from daemon.features.detection.clients.gateway_counters import read_services
 from daemon.features.detection.gateway_reader import GatewayReader
 from daemon.features.detection.whole_service import count_whole_service
 from daemon.model.canary import Controller, ReportedTraffic
 from daemon.model.measurements import PLAIN_INGRESS, MeasuredPod, RequestCounters
-from daemon.model.route import CanaryBackends, Route, RouteRef
+from daemon.model.route import Backend, CanaryBackends, Route, RouteRef
 from daemon.model.service import ServiceSpec
+from daemon.routing import routes
 from tests.support.builders import samples
 from tests.support.simulation.virtual_time import run_in_virtual_time
 
@@ -50,3 +52,32 @@ def test_the_active_service_counts_once_it_selects_the_revision(revision, reques
 
 def test_a_route_of_another_namespace_voids_the_counters():
     assert count(BLUE_GREEN.revision, "tenant") == 0
+
+
+@pytest.mark.parametrize(("other", "counted"), [("cart-canary", (27, 7)), ("search", (0, 0))])
+def test_envoy_gateway_counts_a_whole_rule_which_must_lead_only_to_this_service(other, counted):
+    """The series are those of Envoy Gateway 1.9 with its default settings."""
+    text = (
+        'envoy_cluster_upstream_rq{envoy_response_code="200",envoy_cluster_name="httproute/eg/cart/rule/0"} 20\n'
+        'envoy_cluster_upstream_rq{envoy_response_code="503",envoy_cluster_name="httproute/eg/cart/rule/0"} 7\n'
+        'envoy_cluster_upstream_rq{envoy_response_code="200",envoy_cluster_name="httproute/eg/shop/rule/0"} 9\n'
+    )
+
+    async def find():
+        return (MeasuredPod("gateway", ()),)
+
+    async def read(_):
+        return read_services(text)
+
+    rule = {"backendRefs": [{"name": name, "port": 80, "weight": 50} for name in ("cart-primary", other)]}
+    document = {"apiVersion": "gateway.networking.k8s.io/v1", "metadata": {"namespace": "eg", "name": "cart"}}
+    route = routes.parse("HTTPRoute", document | {"spec": {"rules": [rule]}}, "cluster.local")
+    new, old = (frozenset({Backend("eg", name)}) for name in ("cart-canary", "cart-primary"))
+    store = SimpleNamespace(
+        workload=lambda _: None, services=lambda _: {}, routes=lambda _: [route], own_routes=lambda _: [route]
+    )
+    gateways = GatewayReader(find, read)
+    run_in_virtual_time(gateways.refresh())
+    canary = samples.canary(explicit_backends=CanaryBackends("eg", new, old))
+    (found,) = count_whole_service(store, canary, gateways).values()
+    assert (found.requests, found.failed) == counted
