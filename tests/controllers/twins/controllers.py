@@ -106,7 +106,7 @@ class Flagger:
     """The shortest that Flagger allows."""
     restricted_seconds = 25
     quiet_seconds = 25
-    at_once = 32
+    at_once = 21
 
     def __init__(self, plan, objects):
         self._plan, self._objects = plan, objects

@@ -55,6 +55,11 @@ class Observation:
     def peak(self, rule):
         return max((split.shares.get(rule, 0) for split in self.splits), default=0)
 
+    def increases(self, start, stop):
+        """The weights to which the main rule has risen between two times."""
+        weights = [(split.since, split.shares.get(MAIN_RULE, 0)) for split in self.splits]
+        return [new for (_, old), (at, new) in itertools.pairwise(weights) if new > old and start < at < stop]
+
     def seconds_to_abort(self):
         """A hold before a check delays that check, so the time counts from its start. At 0%, nobody is harmed."""
         if self.doomed_at is None:

@@ -4,6 +4,7 @@ import asyncio
 import contextlib
 import json
 import os
+import time
 
 import pytest
 
@@ -22,7 +23,9 @@ from tests.support.servers.handler_server import HandlerServer
 _WATCHED = ("Rollout", "AnalysisRun", "Experiment", "Canary", "VirtualService", "Service", "Deployment", "ReplicaSet")
 _POD_START_SECONDS = 1.5
 """A step that starts a pod lasts this long, so that a restriction can begin in it."""
-_SECONDS_BETWEEN_STARTS = 0.4
+_SECONDS_BETWEEN_STARTS = 0.6
+_QUICK_ANSWER_SECONDS = 0.03
+_MAX_POSTPONEMENTS = 10
 
 
 class Stage:
@@ -51,8 +54,7 @@ class Stage:
         async def run_one(twin):
             release = self._releases[str(twin)] = TwinRelease(twin, self)
             async with places[twin.plan.controller]:
-                async with self._turn:
-                    await asyncio.sleep(_SECONDS_BETWEEN_STARTS)
+                await self._take_turn()
                 observation = await release.run()
             if os.environ.get("RECORD_CONTROLLERS") and not twin.restriction:
                 release.save()
@@ -62,6 +64,17 @@ class Stage:
         slowest_first = sorted(twins, key=lambda twin: -controllers.BY_NAME[twin.plan.controller].interval)
         results = await asyncio.gather(*map(run_one, slowest_first), return_exceptions=True)
         return dict(zip(slowest_first, results, strict=True))
+
+    async def _take_turn(self):
+        """On an overloaded machine, the controllers miss their intervals. So a release waits for quick answers."""
+        async with self._turn:
+            for _ in range(_MAX_POSTPONEMENTS):
+                await asyncio.sleep(_SECONDS_BETWEEN_STARTS)
+                asked_at = time.monotonic()
+                async with self.http.get("/api/v1/namespaces/default") as response:
+                    await response.read()
+                if time.monotonic() - asked_at < _QUICK_ANSWER_SECONDS:
+                    return
 
     @contextlib.asynccontextmanager
     async def with_pullback(self, cluster, folder):

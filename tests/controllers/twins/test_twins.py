@@ -8,7 +8,7 @@ import asyncio
 import pytest
 
 from tests.controllers.twins import controllers
-from tests.controllers.twins.observation import End, find_violations
+from tests.controllers.twins.observation import LASTING_SECONDS, End, find_violations
 from tests.controllers.twins.plans import PLANS, TWINS, Twin
 from tests.controllers.twins.stage import run_twins
 from tests.support.cluster.api import Cluster
@@ -39,6 +39,13 @@ def find_other_faults(twin, alone, seen):
         return
     if seen.ended_at > seen.freed_at and not seen.is_noticed:
         yield "Pullback does not notice the restriction"
+    # A step that has begun may end, and a blue-green Rollout that has switched cannot wait.
+    in_force_at = seen.restricted_at + LASTING_SECONDS
+    for weight in seen.increases(in_force_at, seen.freed_at):
+        yield f"the weight rises to {weight}% during the restriction"
+    is_promoted_early = seen.end is End.PROMOTED and in_force_at < seen.ended_at < seen.freed_at
+    if is_promoted_early and "blueGreen" not in twin.plan.strategy:
+        yield "it is promoted during the restriction"
     if alone.end is End.PROMOTED and seen.end is End.WAITING:
         yield "it does not continue after the restriction"
     if alone.end is not End.ABORTED and seen.end is End.ABORTED and twin.restriction != "strike":
