@@ -1,0 +1,1 @@
+"""Replays the releases that the twin test has recorded."""

@@ -1,0 +1,72 @@
+"""What a write of Pullback must not do (invariant 20). It reads only objects, and uses no code of the daemon.
+
+``before`` and ``after`` are the object around the write. ``owned`` is its last state in the recording, which only the
+controller and people have written.
+"""
+
+from tests.support.traffic.canary_shares import shares_by_rule
+
+_STEP_PAUSE = "CanaryPauseStep"
+
+
+def find_violations(before, after, owned):
+    check = {"Rollout": _check_rollout, "Canary": _check_canary, "VirtualService": _check_route}.get(owned["kind"])
+    return list(check(before, after, owned)) if check else []
+
+
+def _check_route(_before, after, owned):
+    given = shares_by_rule(owned)
+    for rule, share in shares_by_rule(after).items():
+        if share > given.get(rule, 0):
+            yield f"gives the rule {rule!r} {share}%, but its owner gave it {given.get(rule, 0)}%"
+
+
+def _check_canary(before, after, _owned):
+    if after["status"]["failedChecks"] < before["status"]["failedChecks"]:
+        yield "forgets a failed check of Flagger"
+    if after["spec"] != before["spec"]:
+        yield "changes the spec of the Canary"
+
+
+def _check_rollout(before, after, owned):
+    old, new = before["status"], after["status"]
+    if old.get("abort") and not new.get("abort"):
+        yield "ends an abort"
+    if new.get("abort"):
+        return
+    if new.get("promoteFull"):
+        yield "skips the remaining steps"
+    if owned["spec"].get("paused") and not after["spec"].get("paused"):
+        yield "ends the pause of a person"
+    for reason in _pause_reasons(old) - _pause_reasons(new) - {_STEP_PAUSE}:
+        yield f"removes the pause condition {reason}"
+    if "canary" in owned["spec"]["strategy"]:
+        yield from _check_steps(old, new, owned)
+
+
+def _check_steps(old, new, owned):
+    strategy, reached = owned["spec"]["strategy"]["canary"], owned["status"]["currentStepIndex"]
+    old_index, new_index = old["currentStepIndex"], new["currentStepIndex"]
+    if new_index > reached:
+        yield f"moves on to step {new_index}"
+    if _has_open_check(old):
+        if new_index != old_index:
+            yield f"leaves the check of step {old_index}"
+        elif _pause_reasons(new) - _pause_reasons(old):
+            yield "adds a pause condition, so Argo Rollouts ignores the result of the step's check"
+    starting_step = strategy.get("analysis", {}).get("startingStep", 0)
+    if old.get("canary", {}).get("currentBackgroundAnalysisRunStatus") and new_index < starting_step <= old_index:
+        yield "returns to a step before the background analysis, which ends it"
+    awaits_person = strategy["steps"][reached : reached + 1] == [{"pause": {}}] and new_index == reached
+    if awaits_person and _STEP_PAUSE in _pause_reasons(old) - _pause_reasons(new):
+        yield "ends a pause step that waits for a person"
+
+
+def _pause_reasons(status):
+    return {condition["reason"] for condition in status.get("pauseConditions") or ()}
+
+
+def _has_open_check(status):
+    canary = status.get("canary", {})
+    run = canary.get("currentStepAnalysisRunStatus")
+    return bool(canary.get("currentExperiment")) or (bool(run) and run["status"] != "Successful")
