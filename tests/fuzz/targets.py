@@ -79,6 +79,7 @@ from tests.support.builders import objects as builders
 from tests.support.cluster import argo_rollout_setup, discovered_canary
 from tests.support.cluster.controller_recordings import objects_at
 from tests.support.servers import check_setup
+from tests.support.traffic.verdicts import find_first
 
 DOMAIN = "cluster.local"
 
@@ -354,7 +355,7 @@ def _request_metrics(document: Any) -> object:
     pods = [PodInterval("a", counters.since(RequestCounters(5, 1, ((0.1, 2),)))), PodInterval("b", counters)]
     limits = DetectionLimits()
     comparison = detection.add_interval(detection.Comparison(), pods, pods, 1.0, limits)
-    return detection.find_fault(detection.add_interval(comparison, pods, pods[:1], 1.0, limits), limits)
+    return find_first([comparison, detection.add_interval(comparison, pods, pods[:1], 1.0, limits)])
 
 
 def _sha256(raw: bytes) -> str:

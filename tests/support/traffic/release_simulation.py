@@ -14,6 +14,9 @@ from dataclasses import dataclass, field, replace
 from daemon.features.detection.policy import detection
 from daemon.features.detection.policy.detection import Comparison
 from daemon.model.measurements import DetectionLimits, PodInterval, RequestCounters
+from daemon.model.verdict import VerdictState
+from tests.support.traffic.controller import Controller
+from tests.support.traffic.verdicts import find_first
 
 _LATENCY_LIMITS = (0.05, 0.1, 0.25, 0.5, 1.0, 2.5, math.inf)
 _DAY = 86_400.0
@@ -175,19 +178,28 @@ class Release:
         return tuple((limit, requests if limit > 0.25 else requests - slow) for limit in _LATENCY_LIMITS)
 
 
-def seconds_to_finding(
-    release: Release, seconds: float, limits: DetectionLimits = _LIMITS, find=detection.find_fault
-) -> tuple[float, str]:
-    """When the canary is found to be worse, and the finding. Infinite if it never is."""
+def _compare(release, seconds):
     comparison = Comparison()
+    for _, canary, stable in release.intervals(seconds):
+        comparison = detection.add_interval(comparison, canary, stable, release.interval, _LIMITS)
+        yield comparison
+
+
+def seconds_to_finding(release, seconds, state=VerdictState.FAILING):
+    """When the verdict first has this state, and its evidence. Infinite if it never has."""
+    return find_first(_compare(release, seconds), state)
+
+
+def find_false_alarm(seed, seconds):
+    """Why a healthy release is rolled back. Empty if it is not. In every second one, a strike sets 0%."""
+    release = Release.healthy(seed, seconds)
+    canary_rate, total = release.canary_rate, release.canary_rate + release.stable_rate
+    controller = Controller((100 * canary_rate / total,), math.inf, can_cut=seed % 2 == 0)
     for now, canary, stable in release.intervals(seconds):
-        comparison = detection.add_interval(comparison, canary, stable, release.interval, limits)
-        finding = find(comparison, limits)
-        if finding is not None:
-            return now, finding.text
-    return math.inf, ""
-
-
-def find_false_alarm(seed: int, seconds: float) -> str:
-    """Return the finding about a healthy release. Empty if there is none."""
-    return seconds_to_finding(Release.healthy(seed, seconds), seconds)[1]
+        controller.comparison = detection.add_interval(controller.comparison, canary, stable, release.interval, _LIMITS)
+        controller.advance(now)
+        if controller.finding:
+            break
+        release.canary_rate = canary_rate if controller.routed else 0.0
+        release.stable_rate = total - release.canary_rate
+    return controller.finding

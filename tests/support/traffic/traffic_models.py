@@ -20,6 +20,7 @@ from daemon.model.measurements import (
 )
 from tests.support.traffic.controller import Controller
 from tests.support.traffic.release_simulation import poisson
+from tests.support.traffic.verdicts import find_first
 
 SECONDS = 300.0
 LIMITS = DetectionLimits()
@@ -197,12 +198,9 @@ class Traffic:
             held += self.interval * (controller.verdict.state == "suspect")
         return controller, held
 
-    def find(self, seconds=SECONDS, find=detection.find_fault):
-        """The time and the text of the finding. Infinite if there is none."""
-        for comparison in self.comparisons(seconds):
-            if found := find(comparison, LIMITS):
-                return comparison.seconds, found.text
-        return math.inf, ""
+    def find(self, seconds=SECONDS):
+        """The time and the evidence of the rollback, if the canary keeps its weight. Infinite if there is none."""
+        return find_first(self.comparisons(seconds), weight=self.weight)
 
 
 # -- healthy releases

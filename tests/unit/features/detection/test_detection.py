@@ -12,7 +12,9 @@ import pytest
 from daemon.features.detection.policy import detection, requests_check
 from daemon.features.detection.policy.detection import Comparison
 from daemon.model.measurements import DetectionLimits, GatewayInterval, PodInterval, RequestCounters
+from daemon.model.verdict import VerdictState
 from tests.support.traffic.release_simulation import Disturbance, Release, find_false_alarm, seconds_to_finding
+from tests.support.traffic.verdicts import find_first, judge_each
 
 _LIMITS = DetectionLimits()
 
@@ -26,15 +28,21 @@ def _false_alarms(releases: int, seconds: float) -> list[str]:
 
 
 @pytest.mark.slow
+@pytest.mark.parametrize(("releases", "seconds"), [(60, 75.0), (4, 1800.0)])
+def test_the_first_of_the_healthy_releases_are_not_rolled_back(releases, seconds):
+    assert [evidence for seed in range(releases) if (evidence := find_false_alarm(seed, seconds))] == []
+
+
+@pytest.mark.slow
 @pytest.mark.nightly
-def test_at_most_one_of_1_000_healthy_releases_is_found_worse() -> None:
+def test_at_most_one_of_1_000_healthy_releases_is_rolled_back() -> None:
     assert len(_false_alarms(1_000, 75.0)) <= 1
 
 
 @pytest.mark.slow
 @pytest.mark.nightly
 @pytest.mark.timeout(3600)  # 1.8 million intervals
-def test_at_most_one_of_1_000_healthy_releases_of_30_minutes_is_found_worse() -> None:
+def test_at_most_one_of_1_000_healthy_releases_of_30_minutes_is_rolled_back() -> None:
     assert len(_false_alarms(1_000, 1800.0)) <= 1
 
 
@@ -86,7 +94,7 @@ def test_a_broken_pod_among_healthy_ones_takes_longer() -> None:
 def test_slow_requests_are_found_in_histograms_that_envoy_updates_every_5_seconds(histogram_seconds, pods):
     release = Release(random.Random(2), canary_pods=pods, histogram_seconds=histogram_seconds)
     release.disturbances = [Disturbance(20.0, 60.0, 0.8, f"canary-{pod}", is_slow=True) for pod in range(pods)]
-    assert 20 < seconds_to_finding(release, 60.0, find=detection.find_lasting_difference)[0] <= 46
+    assert 20 < seconds_to_finding(release, 60.0, VerdictState.SUSPECT)[0] <= 46
 
 
 @pytest.mark.parametrize(("has_lost_pod", "shortest", "longest"), [(False, 5, 8), (True, 9, 20)])
@@ -94,25 +102,28 @@ def test_requests_that_reach_no_pod_are_found_at_the_gateway(
     has_lost_pod: bool, shortest: int, longest: int
 ) -> None:  # fmt: skip
     """If one canary pod out of several is lost, its node can be the cause. This takes as long as other broken pods."""
-    comparison = Comparison()
-    pods = [_pod("canary-0", 25, 0.0, math.inf)], [_pod("stable-0", 450, 0.0, math.inf)]
-    for second in range(60):
-        failed = 25 if second >= 30 else 0
-        gateway = GatewayInterval(RequestCounters(50, failed), RequestCounters(450, 0), second, has_lost_pod)
-        comparison = detection.add_interval(comparison, *pods, 1.0, _LIMITS, gateway)
-        if detection.find_fault(comparison, _LIMITS) is not None:
-            assert 30 + shortest <= second <= 30 + longest
-            return
-    pytest.fail("not found")
+
+    def compare():
+        comparison = Comparison()
+        pods = [_pod("canary-0", 25, 0.0, math.inf)], [_pod("stable-0", 450, 0.0, math.inf)]
+        for second in range(60):
+            failed = 25 if second >= 30 else 0
+            gateway = GatewayInterval(RequestCounters(50, failed), RequestCounters(450, 0), second, has_lost_pod)
+            comparison = detection.add_interval(comparison, *pods, 1.0, _LIMITS, gateway)
+            yield comparison
+
+    last_second = find_first(compare())[0] - 1
+    assert 30 + shortest <= last_second <= 30 + longest
 
 
 def test_slight_slowness_holds_nothing_but_passes_no_check():
-    comparison = Comparison()
+    comparisons = [Comparison()]
     for second in range(120):
         pods = [_pod("canary", 50, 0.3, second)], [_pod("stable", 450, 0.02, math.inf)]
-        comparison = detection.add_interval(comparison, *pods, 1.0, _LIMITS)
-    assert detection.find_suspicion(comparison, _LIMITS) == ""
-    assert "longer than 100 ms" in requests_check.find_doubt(comparison, _LIMITS)
+        comparisons.append(detection.add_interval(comparisons[-1], *pods, 1.0, _LIMITS))
+    *_, (_, verdict) = judge_each(comparisons)
+    assert verdict.state is VerdictState.HEALTHY
+    assert "longer than 100 ms" in requests_check.find_doubt(comparisons[-1], _LIMITS)
 
 
 def _pod(name: str, requests: int, slow_share: float, serving: float) -> PodInterval:

@@ -7,10 +7,26 @@ import pytest
 
 from daemon.features.detection.policy import detection, requests_check
 from daemon.model.measurements import GatewayInterval, RequestCounters, TrafficSplit
+from daemon.model.verdict import VerdictState
 from tests.support.traffic.traffic_models import FAULTS, LIMITS, MODELS, Traffic, delay, false_rollback, observe_healthy
+from tests.support.traffic.verdicts import judge_each
 
 
-@pytest.mark.parametrize("model", MODELS)
+class FarSlowerError(AssertionError):
+    pass
+
+
+# Users wait half a second longer for minutes, and no rule can tell that from a slow version. docs/explanation/limits.md
+# states this limit. Whether a set of seeds has such a release is chance, so the mark is not strict.
+STAYS_FAR_SLOWER = pytest.mark.xfail(
+    reason="a healthy canary that stays far slower is rolled back", raises=FarSlowerError
+)
+
+
+@pytest.mark.parametrize(
+    "model",
+    [pytest.param(name, marks=STAYS_FAR_SLOWER if name in {"cold_cache", "overload"} else ()) for name in MODELS],
+)
 @pytest.mark.parametrize(
     "seeds",
     [
@@ -21,16 +37,23 @@ from tests.support.traffic.traffic_models import FAULTS, LIMITS, MODELS, Traffic
 )
 def test_healthy_releases_are_not_found_worse(model, seeds):
     many = 40 if model in list(MODELS)[:4] else 16
+    far_slower = []
     for seed in {"few": range(1), "many": range(1, many), "all": range(many, 70)}[seeds]:
         controller, _ = observe_healthy(model, seed)
-        is_harm = model in {"cold_cache", "overload"} and controller.verdict.is_latency and _is_far_slower(model, seed)
-        assert controller.is_promoted or (controller.finding and is_harm), seed
+        if controller.finding and controller.verdict.is_latency and _is_far_slower(model, seed):
+            far_slower.append(seed)
+        else:
+            assert controller.is_promoted, seed
+    if far_slower:
+        raise FarSlowerError(f"the releases {far_slower} are rolled back")
 
 
 def _is_far_slower(model, seed):
-    """A canary that stays five times and half a second slower harms its users."""
+    """Whether the canary stays five times and half a second slower."""
     traffic = Traffic(seed)
     MODELS[model](traffic)
+    if not traffic.durations:
+        return False
     (median, sigma), times = traffic.durations, traffic.canary[0].slowdown(math.inf)
     return times >= 5 and (times - 1) * median * math.exp(sigma**2 / 2) >= 0.5
 
@@ -60,10 +83,10 @@ def test_a_burst_on_one_node_holds_the_weight_for_a_while(pods, share):
     traffic = Traffic(1, canary_rate=50, weight=10, canary_pods=pods)
     for pod in traffic.canary:
         pod.node, pod.failures = "node-1", [(10.2, 15.2, share)]
-    comparisons = list(traffic.comparisons(60))
-    held = [one.seconds for one in comparisons if detection.find_suspicion(one, LIMITS)]
-    assert 10 < held[0] < 14 < held[-1] < 45
-    assert not any(detection.find_fault(one, LIMITS) for one in comparisons)
+    verdicts = list(judge_each(traffic.comparisons(100)))
+    held = [seconds for seconds, verdict in verdicts if verdict.state is VerdictState.SUSPECT]
+    assert 10 < held[0] < 14 < held[-1] < 14 + LIMITS.strike_duration + 5
+    assert not any(verdict.state is VerdictState.FAILING for _, verdict in verdicts)
 
 
 def test_bursts_that_keep_coming_are_a_finding():
@@ -76,16 +99,15 @@ def test_an_overloaded_canary_is_reported_without_a_guess():
     traffic = Traffic(1, canary_rate=50, weight=50, stable_pods=4)
     MODELS["overload"](traffic)
     traffic.durations, traffic.canary[0].slowdown = (0.04, 0.5), lambda _: 8.0
-    *_, last = traffic.comparisons(30)
-    assert detection.find_suspicion(last, LIMITS).endswith("ms on stable")
-    assert detection.find_fault(last, LIMITS) is None
+    *_, (_, verdict) = judge_each(traffic.comparisons(30), weight=50)
+    assert (verdict.state, verdict.evidence.endswith("ms on stable")) == (VerdictState.SUSPECT, True)
 
 
 def test_a_finding_about_clustered_failures_gives_no_probability():
     traffic = Traffic(1, canary_rate=50, weight=10, canary_pods=2, stable_pods=5, errors=0.002)
     traffic.retry_delays = (0, 0, 0)
     FAULTS["5% fail"](traffic, 30)
-    assert traffic.find()[1].endswith("on stable")
+    assert traffic.find()[1].partition("; its first strike")[0].endswith("on stable")
 
 
 def test_the_estimate_follows_the_sampling_rate():
@@ -99,12 +121,13 @@ def test_clusters_that_only_a_canary_with_little_traffic_meets(model, seed):
 
 @pytest.mark.parametrize("at_first", [0, 50])
 def test_a_gateway_alone_shows_missing_requests_only_if_it_has_counted_the_canary(at_first):
-    comparison = detection.Comparison()
+    comparisons = [detection.Comparison()]
     for second in range(30):
         gateway = GatewayInterval(RequestCounters(at_first if second < 10 else 0), RequestCounters(450))
-        comparison = detection.add_interval(comparison, (), (), 1.0, LIMITS, gateway, split=TrafficSplit(10, 0, 0))
-    assert bool(detection.find_lasting_difference(comparison, LIMITS)) is bool(at_first)
-    assert detection.find_fault(comparison, LIMITS) is None
+        split = TrafficSplit(10, 0, 0)
+        comparisons.append(detection.add_interval(comparisons[-1], (), (), 1.0, LIMITS, gateway, split=split))
+    *_, (_, verdict) = judge_each(comparisons)
+    assert verdict.state is (VerdictState.SUSPECT if at_first else VerdictState.UNKNOWN)
 
 
 @pytest.mark.parametrize("model", ["cold_cache", "rate_limit"])
@@ -112,9 +135,9 @@ def test_differences_of_identical_code_are_no_fault(model):
     traffic = Traffic(1, canary_rate=30, weight=5, canary_pods=1)
     MODELS[model](traffic)
     traffic.interval = 1.0
-    comparisons = list(traffic.comparisons(500))
-    assert any(detection.find_lasting_difference(one, LIMITS) for one in comparisons)
-    assert not any(detection.find_fault(one, LIMITS) for one in comparisons)
+    verdicts = [verdict for _, verdict in judge_each(traffic.comparisons(500), weight=5)]
+    assert any(verdict.is_lasting for verdict in verdicts)
+    assert verdicts[-1].state is not VerdictState.FAILING
 
 
 @pytest.mark.parametrize("began", [0, 30])

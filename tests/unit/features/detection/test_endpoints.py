@@ -7,6 +7,7 @@ import pytest
 from daemon.features.detection.policy import detection
 from daemon.legacy.endpoints import MAX_ENDPOINTS, Endpoints
 from daemon.model.measurements import DetectionLimits, EndpointCounters, PodInterval, RequestCounters
+from tests.support.traffic.verdicts import find_first
 
 _LIMITS, _THRESHOLD = DetectionLimits(), 50_000
 
@@ -72,10 +73,12 @@ def test_few_errors_from_the_first_request_are_no_warm_up(share, has_labels, sec
         endpoints = EndpointCounters("/", requests - rare, 0), EndpointCounters("/checkout", rare, failed)
         return PodInterval(name, RequestCounters(requests, failed, endpoints=endpoints if has_labels else ()), age)
 
-    for age in range(seconds):
-        canary, stable = [pod("canary-0", 25, age), pod("canary-1", 25, age)], [pod("stable", 450, age)]
-        comparison = detection.add_interval(comparison, canary, stable, 1.0, _LIMITS)
-        if found := detection.find_fault(comparison, _LIMITS):
-            break
-    assert found
-    assert ("/checkout" in found.text) is has_labels
+    def compare(comparison):
+        for age in range(seconds):
+            canary, stable = [pod("canary-0", 25, age), pod("canary-1", 25, age)], [pod("stable", 450, age)]
+            comparison = detection.add_interval(comparison, canary, stable, 1.0, _LIMITS)
+            yield comparison
+
+    _, evidence = find_first(compare(comparison))
+    assert evidence
+    assert ("/checkout" in evidence) is has_labels

@@ -5,6 +5,7 @@ import pytest
 from daemon.features.detection.clients.request_counters import read_counters
 from daemon.features.detection.policy import detection
 from daemon.model.measurements import DetectionLimits, PodInterval, TrafficSplit
+from tests.support.traffic.verdicts import find_first
 
 
 def pod(*series):
@@ -17,10 +18,13 @@ def pod(*series):
 )
 @pytest.mark.parametrize("cart_works", [False, True])
 def test_unnamed_refusals_count_for_the_endpoint_whose_answers_are_missing(uri_and_status, cart_works):
-    comparison, limits = detection.Comparison(), DetectionLimits()
+    comparisons, limits = [detection.Comparison()], DetectionLimits()
     canary = pod(("/items", 200, 9), (*uri_and_status, 1), *[("/cart", 200, 1)] * cart_works)
     stable = pod(("/items", 200, 36), ("/cart", 200, 4))
     for _ in range(30):
-        comparison = detection.add_interval(comparison, canary, stable, 1.0, limits, split=TrafficSplit(20, 1, 1))
+        comparisons.append(
+            detection.add_interval(comparisons[-1], canary, stable, 1.0, limits, split=TrafficSplit(20, 1, 1))
+        )
     is_harm = not cart_works and uri_and_status[1] != 304
-    assert ("to /cart were refused" in str(detection.find_fault(comparison, limits))) is is_harm
+    _, evidence = find_first(comparisons, weight=20)
+    assert (bool(evidence), "to /cart" in evidence) == (is_harm, is_harm)

@@ -2,6 +2,7 @@
 
 import asyncio
 import dataclasses
+import math
 import types
 from collections import Counter
 
@@ -21,6 +22,7 @@ from daemon.model.route import Backend, CanaryBackends
 from daemon.routing.routes import parse as parse_route
 from tests.support.builders import samples
 from tests.support.cluster.discovered_canary import NAME, opt_in, routes, to
+from tests.support.traffic.verdicts import find_first
 
 BACKENDS = CanaryBackends("shop", *(frozenset({Backend("shop", NAME, one)}) for one in ("canary", "stable")))
 CANARY = samples.canary(explicit_backends=BACKENDS, workload="new", explicit_stable_workload="old")
@@ -120,12 +122,11 @@ def test_only_weighted_subsets_of_the_mesh_bind_every_caller():
 
 @pytest.mark.parametrize(("is_binding", "bypassed", "seconds"), [(True, 0, 18), (False, 0, None), (True, 20, None)])
 def test_silence_fails_a_canary_if_no_caller_can_avoid_its_weight(is_binding, bypassed, seconds):
-    comparison, limits, found = detection.Comparison(), DetectionLimits(), []
+    comparisons, limits, split = [detection.Comparison()], DetectionLimits(), TrafficSplit(20, 1, 1, is_binding)
     pods = [PodInterval("new", RequestCounters())], [PodInterval("old", RequestCounters(20, bypassed=bypassed))]
     for _ in range(100):
-        comparison = detection.add_interval(comparison, *pods, 1.0, limits, split=TrafficSplit(20, 1, 1, is_binding))
-        found += [comparison.seconds] * bool(detection.find_fault(comparison, limits))
-    assert min(found, default=None) == seconds
+        comparisons.append(detection.add_interval(comparisons[-1], *pods, 1.0, limits, split=split))
+    assert find_first(comparisons, weight=20)[0] == (seconds or math.inf)
 
 
 def injected(workload, *, merges=True):
