@@ -12,6 +12,7 @@ import statistics
 from typing import NamedTuple
 
 from tests.bench.scoreboard import models
+from tests.bench.scoreboard.peer import ArgoAlone
 from tests.bench.scoreboard.simulation import Simulation
 
 EVENTS = {
@@ -47,6 +48,11 @@ def run(case):
     return simulation.release(can_cut=case.can_cut)
 
 
+def run_alone(case):
+    simulation = Simulation(_SERVICES_BY_NAME[case.service], _EVENTS_BY_NAME[case.event], case.seed)
+    return simulation.release(can_cut=False, build_controller=ArgoAlone)
+
+
 def _describe(kind, results):
     """The harmed requests are the geometric mean over the faults that were stopped."""
     ends = collections.Counter(result.end for result in results)
@@ -80,11 +86,14 @@ def main():
     parser.add_argument("--only", default="", help="a pattern for 'KIND SERVICE EVENT'")
     parser.add_argument("--by", nargs="+", choices=["kind", "service", "event", "release"], default=["kind"])
     parser.add_argument("--jobs", type=int, default=2)
+    parser.add_argument("--alone", action="store_true", help="Argo Rollouts with tuned queries, without Pullback")
     given = parser.parse_args()
     cases = (case for seed in range(given.seed, given.seed + given.seeds) for case in list_cases(seed))
     chosen = [case for case in cases if re.search(given.only, f"{case.kind} {case.service} {case.event}")]
+    if given.alone:
+        chosen = [case for case in chosen if case.kind == "healthy" or not case.can_cut]
     with concurrent.futures.ProcessPoolExecutor(given.jobs) as pool:
-        results = dict(zip(chosen, pool.map(run, chosen), strict=True))
+        results = dict(zip(chosen, pool.map(run_alone if given.alone else run, chosen), strict=True))
     for by in given.by:
         _print_table(results, by)
 
