@@ -148,10 +148,14 @@ class Slowness:
     recent: tuple[_Means, ...] = ()
     spent: float = 0.0
     """The length of the spell that a time at 0% has interrupted. Only the first block can continue it."""
+    was_fast: bool = False
+    """That of this spell."""
 
     def restart(self) -> "Slowness":
         """A canary gets its time to warm up only once."""
-        return Slowness(spent=self.spell.seconds if self.spell else self.spent)
+        if self.spell is None:
+            return Slowness(spent=self.spent, was_fast=self.was_fast)
+        return Slowness(spent=self.spell.seconds, was_fast=self.spell.was_fast)
 
     def add(self, canary: RequestCounters, stable: RequestCounters, seconds: float) -> "Slowness":
         """Adds one interval."""
@@ -160,7 +164,7 @@ class Slowness:
             new, old = (dataclasses.replace(one, endpoints=()) if one.endpoints else one for one in (canary, stable))
             block = _join((block, _Block(new, old)))
         if block.seconds > _STALE_SECONDS:
-            return Slowness(spent=self.spent)
+            return Slowness(spent=self.spent, was_fast=self.was_fast)
         if block.seconds < _BLOCK_SECONDS or min(_timed(block.canary), _timed(block.stable)) < _BLOCK_REQUESTS:
             return dataclasses.replace(self, unfinished=block)
         return self._add_block(block)
@@ -177,7 +181,9 @@ class Slowness:
         spell = self.spell.add(means) if self.spell else None
         if spell is None and means.shows(_NEARLY_EXTREME):
             # The last block can already have requests of the spell.
-            was_fast = len(self.recent) >= _FEW_BLOCKS and not any(block.shows(_CLEAR) for block in self.recent[:-1])
+            was_fast = self.was_fast or (
+                len(self.recent) >= _FEW_BLOCKS and not _average(self.recent[:-1]).shows(_CLEAR)
+            )
             spell = _Spell(len(self.latest) <= 1, (means,), self.spent, was_fast)
         recent = (*self.recent, means)[-_RECENT_BLOCKS:]
         return Slowness(_Block(), latest, in_a_row, slow[-1].means if is_suspected else None, spell, recent)

@@ -20,6 +20,12 @@ def test_a_canary_that_was_fast_gets_no_time_to_warm_up(seconds, within, seed):
     assert result.seconds_to_finding < within
 
 
+def test_it_gets_none_after_its_strike_either():
+    result = SmallService(1, fault=lambda _: {"seconds": 0.9}, after=60, usual=ordinary, can_cut=True).release()
+    assert result.strikes == 1
+    assert result.seconds_to_finding < 110
+
+
 def release_behind_a_sidecar(seed, delay, *, has_application):
     """Under Argo Rollouts. The histograms come every ten seconds, and clients give up after two."""
     source, controller = random.Random(seed), Controller((20, 30, 50), 30, can_cut=False)
