@@ -36,7 +36,12 @@ def build_checker(
     alertmanager, cache = build_alert_query(settings, session, bool), _Cache()
     sources, find_reader = build_sources(settings, client, pod_session), monitor.reader if monitor else None
     requests = RequestSignal(
-        view.store, settings.detection.mode.value, *sources, find_reader, lambda one: settings.detection_of(one).mode
+        view.store,
+        settings.detection.mode.value,
+        *sources,
+        find_reader,
+        lambda one: settings.detection_of(one).mode,
+        clock,
     )
     alerts = _AlertSignal(
         PrometheusApi(session, url, settings.prometheus_access, _PROMETHEUS_SECONDS) if url else None,
@@ -47,6 +52,7 @@ def build_checker(
         settings.label_names,
         cache,
         requests.split_counters,
+        requests.lacks_grpc_status,
     )
     write = _WritePermission(view.store, client, settings.rollback.dry_run, cache)
     return ProtectionChecker(

@@ -52,10 +52,17 @@ def list_warnings(plans: Sequence[CanaryPlan]) -> list[str]:
 def describe_one(fleet: Fleet) -> str:
     (one,) = fleet.plans
     if one.missing:
-        return f"{one.canary.ref} is not protected: {one.missing}"
-    return (
-        f"A rollback notifies {_name_recipients(fleet, one)}.\n{one.describe_signals()}\n{one.canary.ref} is protected"
-    )
+        return "\n".join([*_describe_coverage(one), f"{one.canary.ref} is not protected: {one.missing}"])
+    lines = [f"A rollback notifies {_name_recipients(fleet, one)}.", one.describe_signals(), *_describe_coverage(one)]
+    return "\n".join([*lines, f"{one.canary.ref} is protected"])
+
+
+def _describe_coverage(plan: CanaryPlan) -> list[str]:
+    """The remedy of a canary that is not protected stands with the reason."""
+    if plan.coverage is None:
+        return []
+    remedy = [f"To see more, {plan.coverage.remedy}."] if plan.coverage.remedy and not plan.missing else []
+    return [f"{plan.coverage.describe()}.", *remedy]
 
 
 def describe_all(fleet: Fleet) -> str:
@@ -69,6 +76,9 @@ def describe_all(fleet: Fleet) -> str:
         for one in fleet.plans
     ]
     lines = [terminal.format_table(rows, _COLUMNS, empty="No canary is left."), ""]
+    covered = ((plan, " ".join(_describe_coverage(plan))) for plan in fleet.plans if plan.coverage and not plan.missing)
+    for coverage, names in _group(covered).items():
+        lines += _wrap(f"{', '.join(names)}: {coverage}")
     unprotected = [one for one in fleet.plans if one.missing]
     for reason, names in _group((one, one.missing) for one in unprotected).items():
         text = f"{', '.join(names)} {'are' if names[1:] else 'is'} not protected: {reason}"

@@ -230,6 +230,7 @@ def _format_canary(canary: dict[str, Any]) -> str:
         signals = f" by {' and '.join(protection['signals'])}" if protection["signals"] else ""
         rows.append(("protection", f"{protection['state']}{signals}: {protection['detail']}"))
         rows += [("", f"To fix it: {protection['fix']}")] if protection["fix"] else []
+        rows += [("", line) for line in describe_coverage(protection)]
     rows.append(("alerts", messages.describe_alerts([*canary["alerts"], *canary.get("otherAlerts", ())])))
     if canary["advance"] is not None:
         rows.append(("advance", messages.describe_advance(canary["advance"])))
@@ -272,6 +273,13 @@ def list_next_steps(canary: dict[str, Any]) -> Iterator[str]:
     if canary["next"] and canary["next"] != health["command"]:
         condition = "To finish the release" if canary["phase"] in _MOVING_PHASES else "If the new version harms users"
         yield f"{condition}: {canary['next']}"
+
+
+def describe_coverage(protection: dict[str, Any]) -> Iterator[str]:
+    if coverage := protection.get("coverage"):
+        yield f"{coverage['text']}."
+        if coverage["remedy"] and not protection["fix"]:
+            yield f"To see more, {coverage['remedy']}"
 
 
 def describe_recipients(canary: dict[str, Any]) -> str:

@@ -138,6 +138,7 @@ def _describe_setup(canary: _Json) -> Iterator[_Row]:
     yield "protection", f"{protection['state']}{signals}{detail}"
     if protection["fix"] and protection["fix"] != canary["health"]["command"]:
         yield "protection", f"To fix it: {protection['fix']}"
+    yield from (("protection", line) for line in status_report.describe_coverage(protection))
     yield "notifies", status_report.describe_recipients(canary)
     if canary["profile"] != "default":
         yield "profile", canary["profile"]

@@ -17,7 +17,7 @@ def examine(canaries: Iterable[Canary], now: datetime.datetime, *, is_running: b
     for canary in sorted((one for one in canaries if not one.is_drill), key=lambda one: one.ref):
         found, where = _protection.evaluate(canary, now, is_running=is_running), f"cluster {canary.ref}"
         if found.signals:
-            yield ok("protection/protected", where, found.headline)
+            yield ok("protection/protected", where, _describe(found))
         elif not _protection.is_expected(canary):
             others.append(canary.ref)
         elif found.state is _protection.State.UNKNOWN:
@@ -28,6 +28,13 @@ def examine(canaries: Iterable[Canary], now: datetime.datetime, *, is_running: b
         more = f" and {len(others) - 1} more" if others[1:] else ""
         reason = f"Pullback has no evidence about {others[0]}{more}"
         yield not_checked("protection/not-checked", "cluster", reason, f"pullback protect {others[0]}")
+
+
+def _describe(found: _protection.ProtectionState) -> str:
+    if found.coverage is None:
+        return found.headline
+    remedy = f"; to see more, {found.coverage.remedy}" if found.coverage.remedy else ""
+    return f"{found.state} by {' and '.join(found.signals)}. {found.coverage.describe()}{remedy}"
 
 
 def examine_recipients(settings: Settings, store: Store) -> Iterator[Finding]:

@@ -23,10 +23,14 @@ def read_service(document: Mapping[str, Any]) -> ServiceSpec:
         name=metadata["name"],
         selector=string_map(spec.get("selector")),
         ports=tuple(
-            ServicePort(one["port"], text(one.get("name")), str(one.get("targetPort") or one["port"]))
+            ServicePort(one["port"], text(one.get("name")), str(one.get("targetPort") or one["port"]), _is_grpc(one))
             for one in ports
             if type(one.get("port")) is int and one.get("protocol", "TCP") == "TCP"
         ),
         declared_workloads=read_declared_workloads(annotations),
         is_redirected=bool(stored.read_annotation(annotations, ORIGINAL_SELECTOR)),
     )
+
+
+def _is_grpc(port: Mapping[str, Any]) -> bool:
+    return text(port.get("appProtocol") or port.get("name")).lower().startswith("grpc")

@@ -11,9 +11,10 @@ import functools
 import json
 from typing import Any, NamedTuple
 
+from daemon.model._coverage import Coverage, read_coverage
 from daemon.model.canary import Canary
 from daemon.model.resources import FLAGGER_CANARY
-from daemon.parsing import formats, json_reader
+from daemon.parsing import formats, json_reader, lenient
 from daemon.parsing.text import truncate_line
 
 REQUEST = "requested"
@@ -36,6 +37,8 @@ class Link(NamedTuple):
     holds: bool | None
     text: str
     fix: str = ""
+    coverage: Coverage | None = None
+    """Of a signal."""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
@@ -51,7 +54,9 @@ class Evidence:
     def dump(self) -> str:
         links = {"requests": self.requests, "alerts": self.alerts, "write": self.write}
         fields = {name: [one.holds, _limit(one.text), _limit(one.fix)] for name, one in links.items()}
-        return json.dumps({"at": formats.format_time(self.at), **fields, "wasProtected": self.was_protected})
+        coverage = {name: link.coverage.as_json() for name, link in links.items() if link.coverage is not None}
+        known = {"wasProtected": self.was_protected, **({"coverage": coverage} if coverage else {})}
+        return json.dumps({"at": formats.format_time(self.at), **fields, **known})
 
 
 @functools.lru_cache(maxsize=4096)
@@ -59,14 +64,18 @@ def read_evidence(value: str) -> Evidence | None:
     """None unless the value of the annotation is a result."""
     try:
         fields = json_reader.loads(value.encode())
-        links = [fields[name] for name in ("requests", "alerts", "write")]
-        requests, alerts, write = (
-            Link(holds if isinstance(holds, bool) else None, _limit(text), _limit(fix)) for holds, text, fix in links
-        )
+        requests, alerts, write = (_read_link(fields, name) for name in ("requests", "alerts", "write"))
         at = formats.parse_time(fields["at"])
     except (LookupError, RecursionError, TypeError, ValueError):
         return None
     return None if at is None else Evidence(at, requests, alerts, write, fields.get("wasProtected") is True)
+
+
+def _read_link(fields: Any, name: str) -> Link:
+    holds, text, fix = fields[name]
+    coverage = read_coverage(lenient.at(fields, "coverage", name))
+    coverage = coverage and dataclasses.replace(coverage, remedy=_limit(coverage.remedy))
+    return Link(holds if isinstance(holds, bool) else None, _limit(text), _limit(fix), coverage)
 
 
 def _limit(text: object) -> str:
@@ -82,10 +91,15 @@ class ProtectionState:
     fix: str = ""
     signals: tuple[str, ...] = ()
     was_protected: bool = False
+    coverage: Coverage | None = None
+    """None if no check has found out."""
 
     @property
     def headline(self) -> str:
-        return f"{self.state} by {' and '.join(self.signals)}" if self.signals else self.state.value
+        if not self.signals:
+            return self.state.value
+        missed = self.coverage.describe_missed() if self.coverage is not None else ""
+        return f"{self.state} by {' and '.join(self.signals)}" + (f", but can miss {missed}" if missed else "")
 
     def __str__(self) -> str:
         return f"{self.headline}: {self.detail}" + (f"; {self.fix}" if self.fix else "")
@@ -96,6 +110,7 @@ class ProtectionState:
             "signals": list(self.signals),
             "detail": self.detail,
             "fix": self.fix or None,
+            "coverage": self.coverage and self.coverage.as_json() | {"text": self.coverage.describe()},
         }
 
 
@@ -115,7 +130,7 @@ def evaluate(canary: Canary, now: datetime.datetime, *, is_running: bool = True)
 
     def report(missing: Link) -> ProtectionState:
         state = State.UNKNOWN if missing.holds is None else State.NOT_PROTECTED
-        return ProtectionState(state, missing.text, missing.fix, was_protected=was_protected)
+        return ProtectionState(state, missing.text, missing.fix, (), was_protected, missing.coverage)
 
     if problem := _examine_controller(canary):
         return report(problem)
@@ -134,9 +149,20 @@ def evaluate(canary: Canary, now: datetime.datetime, *, is_running: bool = True)
     working = tuple(name for name, one in signals.items() if one.holds)
     detail = "; ".join(one.text for one in sorted(signals.values(), key=lambda one: not one.holds))
     if working:
-        return ProtectionState(State.PROTECTED, detail, signals=working, was_protected=True)
+        coverage = _combine(evidence.requests, evidence.alerts)
+        return ProtectionState(State.PROTECTED, detail, signals=working, was_protected=True, coverage=coverage)
     is_unknown = any(one.holds is None for one in signals.values())
-    return report(Link(None if is_unknown else False, detail, evidence.requests.fix or evidence.alerts.fix))
+    fix = evidence.requests.fix or evidence.alerts.fix
+    return report(Link(None if is_unknown else False, detail, fix, evidence.requests.coverage))
+
+
+def _combine(requests: Link, alerts: Link) -> Coverage | None:
+    """Only the detection knows the protocol, and only it can see more than errors."""
+    of_alerts = alerts.coverage if alerts.holds else None
+    if requests.holds or of_alerts is None:
+        return requests.coverage
+    known = requests.coverage or of_alerts
+    return Coverage(known.seen | of_alerts.seen, known.protocol, requests.fix)
 
 
 def _examine_controller(canary: Canary) -> Link | None:

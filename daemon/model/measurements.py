@@ -283,6 +283,8 @@ class MeasuredPod:
     """The kubelet has ended it for its own use of memory or disk. It does not run."""
     mesh_workload: str = ""
     """The name of its workload in the metrics of its sidecar."""
+    started_at: datetime.datetime | None = dataclasses.field(default=None, compare=False)
+    """The latest start of a container, or else that of the pod."""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)

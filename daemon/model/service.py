@@ -9,6 +9,8 @@ class ServicePort:
     number: int
     name: str
     target: str
+    is_grpc: bool = False
+    """By its name or its ``appProtocol``."""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)

@@ -11,6 +11,7 @@ from daemon.features.detection.whole_service import find_whole_service
 from daemon.kubernetes._gitops import find_field_owner
 from daemon.kubernetes.canary_client import KubernetesCanaryClient
 from daemon.model import annotations
+from daemon.model._coverage import Coverage
 from daemon.model.canary import Canary
 from daemon.model.measurements import MeasuredPod
 from daemon.model.resources import CANARIES
@@ -53,6 +54,7 @@ class CanaryPlan:
     """What Prometheus does not scrape yet."""
     signals: tuple[str, ...] = ()
     detail: str = ""
+    coverage: Coverage | None = None
     namesake: str = ""
     """Why the counters of its Traefik do not count."""
 
@@ -141,9 +143,11 @@ class CanaryPlan:
         if self.canary.object_kind.kind != CANARIES.kind:
             return []
         document = await installation.client.get(CANARIES, ref.namespace, ref.name)
+        service = f"{installation.name}.{installation.namespace}"
+        self.warnings += filter(None, [webhooks.describe_repeated(webhooks.read(document), service)])
         wanted = webhooks.add(
             webhooks.read(document),
-            f"{installation.name}.{installation.namespace}",
+            service,
             url or await installation.read_webhook_url(),
             ref.namespace,
             await installation.read_password(ref.namespace),

@@ -36,6 +36,16 @@ def is_own(webhook: Webhook, service: str) -> bool:
     return flagger.WEBHOOK_PATH in url.path or f"{url.hostname}.".startswith(f"{service}.")
 
 
+def describe_repeated(present: Sequence[Webhook], service: str) -> str:
+    """A note on the team's own ``pre-rollout`` webhooks. Empty if there are none."""
+    hooks = (hook for hook in present if webhook_type(hook) == WebhookType.PRE_ROLLOUT and not is_own(hook, service))
+    names = ", ".join(str(hook.get("name")) for hook in hooks)
+    return names and (
+        f"its pre-rollout webhooks ({names}) can run again after a strike, because Flagger calls them at each "
+        "interval while the weight is 0; they must be safe to repeat"
+    )
+
+
 def add(
     present: Sequence[Webhook], service: str, url: str, namespace: str, password: str, *, gates: bool
 ) -> list[Webhook]:

@@ -1,6 +1,7 @@
 """Reads what gateways have sent to both versions of a canary. They also count requests that no pod answers."""
 
 import asyncio
+import dataclasses
 import math
 import re
 from collections.abc import Awaitable, Callable, Iterable, Mapping, Sequence
@@ -10,7 +11,7 @@ from daemon.core.cluster.store import Store
 from daemon.features.detection.route_coverage import Coverage, as_bypassed, as_unclear, find_coverage
 from daemon.features.detection.subset_counters import CANARY, NO_POD, STABLE, Subsets, find_podless
 from daemon.model.canary import Canary
-from daemon.model.measurements import PLAIN_INGRESS, GatewayInterval, MeasuredPod, RequestCounters, add_up
+from daemon.model.measurements import NO_COUNTERS, PLAIN_INGRESS, GatewayInterval, MeasuredPod, RequestCounters, add_up
 from daemon.model.route import Route, Rule, Service
 from daemon.parsing.lenient import at
 from daemon.rollouts.controllers import controller_of
@@ -160,6 +161,16 @@ class GatewayIntervals:
         keys = self._sort_keys(canary)[STABLE]
         return [one[key] for one in self._gateways.counters_for(canary).values() for key in keys if key in one]
 
+    def list_stable(self, canary: Canary) -> list[RequestCounters]:
+        """What each gateway has sent to stable since its start, if anything."""
+        return [counters for counters in self._count_stable(canary) if counters.requests]
+
+    def list_merged(self, canary: Canary) -> list[RequestCounters]:
+        """The same for the rules whose backends Envoy Gateway counts together."""
+        rules = [("", _name_envoy_rule(route, rule)) for route in self.routes for rule in route.rules]
+        by_gateway = self._gateways.counters_for(canary).values()
+        return [counters[rule] for counters in by_gateway for rule in rules if rule in counters]
+
     def explain_absence(self, canary: Canary) -> str:
         """Why there are no sources."""
         if self.subsets is not None and self.subsets.canary == self.subsets.stable:
@@ -168,9 +179,8 @@ class GatewayIntervals:
             return self.namesake
         if separate_services(canary) is None and self.subsets is None:
             return "gateways need a Service for each version"
-        rules = [("", _name_envoy_rule(route, rule)) for route in self.routes for rule in route.rules]
-        if any(rule in counters for counters in self._gateways.counters_for(canary).values() for rule in rules):
-            return "Envoy Gateway counts both versions together without mergeBackends or a filter on each backendRef"
+        if self.list_merged(canary):
+            return "Envoy Gateway counts both versions together without mergeBackends"
         if self._gateways.problems:
             return f"a gateway cannot be read: {next(iter(self._gateways.problems.values()))}"
         return "the gateways have counted no request of stable"
@@ -236,7 +246,8 @@ def _takes_turns(route: Route) -> bool:
 
 
 def _add(counters: _ByService, keys: Iterable[Service]) -> RequestCounters:
-    return add_up(counters[key] for key in keys if key in counters)
+    found = [counters[key] for key in keys if key in counters]
+    return dataclasses.replace(add_up(found), source=found[0].source) if found else NO_COUNTERS
 
 
 def _find_keys(services: frozenset[Service], routes: Sequence[Route], *, with_traefik: bool) -> set[Service]:

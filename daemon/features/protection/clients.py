@@ -13,6 +13,7 @@ from daemon.features.protection.policy import _delivery, _rules
 from daemon.kubernetes._access_review import is_allowed
 from daemon.kubernetes.client import KubernetesClient
 from daemon.kubernetes.status_fields import read_list, read_mapping, read_text
+from daemon.model._coverage import Coverage, Fault
 from daemon.model._protection import Link, protect_command, read_evidence
 from daemon.model.alert import LabelNames, PolicyRule
 from daemon.model.alert_delivery import PollSelection
@@ -71,6 +72,8 @@ class _AlertSignal:
     cache: _Cache
     split_counters: Callable[[Canary], frozenset[str]] = lambda _: frozenset()
     """The counters that each worker of a pod keeps for itself."""
+    lacks_grpc_status: Callable[[Canary], bool] = lambda _: False
+    """No counter of the pods or gateways tells whether a call of its users has succeeded."""
 
     async def examine(self, canary: Canary, *, has_traffic: bool) -> Link:
         fix, api = protect_command(canary), self.prometheus
@@ -78,6 +81,8 @@ class _AlertSignal:
             is_possible = self.read_routing is not None or self.has_watchdog()
             text = "Pullback knows no Prometheus" if is_possible else "no alert can reach Pullback"
             return Link(None if is_possible else False, text, fix)
+        if self.lacks_grpc_status(canary):
+            return Link(False, "no alert rule can tell whether its gRPC calls succeed")
         rules = await self.cache.get("rules", functools.partial(self._read_rules, api))
         examination = await asyncio.to_thread(
             _rules.RuleExamination, canary, rules, self.labels, has_traffic=has_traffic
@@ -99,7 +104,9 @@ class _AlertSignal:
         delivery = await self.cache.get("delivery", functools.partial(self._read_delivery, api, config))
         names = {"namespace": canary.workload_namespace}
         links = [_delivery.examine(delivery, {**names, **one.labels}, fix) for one in working]
-        return next((one for one in links if one.holds), links[0])
+        link = next((one for one in links if one.holds), links[0])
+        # The check has seen only that the rule reads failures.
+        return link._replace(coverage=Coverage(frozenset({Fault.ERRORS}))) if link.holds else link
 
     async def _read_rules(self, api: PrometheusApi) -> _rules.LoadedRules:
         answer = await api.send("GET", "rules", {"exclude_alerts": "true"}, _MAX_RULE_BYTES)

@@ -1,32 +1,45 @@
 """Examines whether the detection would see a failure of a canary."""
 
 import dataclasses
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
+from typing import NamedTuple
 
 from daemon import errors, protocols
 from daemon.core.cluster.store import Store
 from daemon.features.detection.gateway_reader import GatewayReader, is_undivided
 from daemon.features.detection.policy import read_cost
 from daemon.features.detection.request_readers import PodReader
+from daemon.features.detection.route_coverage import find_coverage
 from daemon.features.detection.version_reader import VersionReader
 from daemon.features.detection.whole_service import count_whole_service
+from daemon.features.protection.policy import _sight
 from daemon.features.protection.worker_survey import WorkerSurvey
+from daemon.model._coverage import GRPC, HTTP, Coverage, Fault
 from daemon.model._protection import Link, is_expected, protect_command
 from daemon.model.canary import Canary, CanaryRef
-from daemon.model.measurements import SOURCE_SEPARATOR
+from daemon.model.measurements import SOURCE_SEPARATOR, RequestCounters, add_up
 from daemon.model.route import Route
 from daemon.parsing.lenient import mapping, sequence
 from daemon.request_metrics import families
+from daemon.rollouts.controllers import controller_of
 
 _MAX_PODS = 3
 _CHEAP_SECONDS = 0.02
 """During a release, only pods that answer this fast get the additional reads of a survey."""
-_METRICS_FIX = "expose request metrics on the pods and send some requests; see docs/reference/request-metrics.md"
+_REQUESTS_FIX = "send it some requests; its pods have the metrics already"
 _CONNECTION_FIX = "check that the pod serves metrics there, and that network and mesh policies let Pullback connect"
 _GATEWAYS_FIX = "check detection.gateways"
-_WITHOUT_STATUS = Link(True, "the gateways count its gRPC calls, but cannot tell whether they succeed")
-_TOGETHER = Link(False, "the gateways count both versions together, so Pullback compares their counts with the past")
-_UNSEEN = "without a proxy, it cannot see closed connections or requests that reach no pod, and can miss hangs"
+_WITHOUT_STATUS = "the gateways count its gRPC calls, but cannot tell whether they succeed"
+_TOGETHER = Link(True, "the gateways count both versions together, so Pullback compares their counts with the past")
+_MERGED_BY_ENVOY = Link(True, "Envoy Gateway counts both versions together, so Pullback compares them with the past")
+_UNSEEN = "without a proxy, it cannot see closed connections or requests that reach no pod"
+
+
+class _Source(NamedTuple):
+    """Whether the pods, or the gateways, count the requests of a canary, and what each has counted since its start."""
+
+    link: Link
+    counters: Sequence[RequestCounters] = ()
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
@@ -41,8 +54,14 @@ class RequestSignal:
     gateways: GatewayReader | None
     find_reader: Callable[[Canary], PodReader | None] | None = None
     find_mode: Callable[[Canary], str] | None = None
+    clock: protocols.Clock | None = None
     _survey: WorkerSurvey = dataclasses.field(default_factory=WorkerSurvey, init=False)
     _split: dict[CanaryRef, frozenset[str]] = dataclasses.field(default_factory=dict, init=False)
+    _without_grpc_status: set[CanaryRef] = dataclasses.field(default_factory=set, init=False)
+
+    def lacks_grpc_status(self, canary: Canary) -> bool:
+        """Whether its users speak gRPC, and no counter has the status of their calls, by the last examination."""
+        return canary.ref in self._without_grpc_status
 
     def split_counters(self, canary: Canary) -> frozenset[str]:
         """The counters that each worker keeps for itself, by the last examination. Rules cannot use them either."""
@@ -57,52 +76,64 @@ class RequestSignal:
         if not acts and not is_expected(canary):
             return reports
         reader = self.find_reader(canary) if self.find_reader is not None else None
-        pods, has_sidecars = await self._examine_pods(canary, reader, has_traffic=has_traffic)
-        remedy = pods.fix if self.split_counters(canary) else ""
+        pods = await self._examine_pods(canary, reader, has_traffic=has_traffic)
+        remedy = pods.link.fix if self.split_counters(canary) else ""
         if not acts:
-            return Link(False, f"{reports.text}; {pods.text}", remedy) if remedy else reports
-        proxy = await self._examine_gateways(canary, reader if has_traffic else None)
-        if proxy is _WITHOUT_STATUS and not pods.holds:
-            return Link(pods.holds, _join(proxy.text, pods.text), pods.fix or _METRICS_FIX)
-        if proxy.holds:
-            return Link(True, _join(proxy.text, pods.text), remedy)
-        if pods.holds:
-            return Link(True, _join(pods.text, "" if has_sidecars or proxy is _TOGETHER else _UNSEEN, proxy.text))
-        is_unknown = None in (pods.holds, proxy.holds)
-        return Link(None if is_unknown else False, _join(pods.text, proxy.text), pods.fix or _GATEWAYS_FIX)
+            return Link(False, f"{reports.text}; {pods.link.text}", remedy) if remedy else reports
+        gateways = await self._examine_gateways(canary, reader if has_traffic else None)
+        is_grpc = _sight.speaks_grpc(_add_up(gateways.counters), pods.counters, is_declared=self._declares_grpc(canary))
+        link = _combine(pods, gateways, is_grpc=is_grpc)
+        # Prometheus can have a metric of pods that Pullback cannot reach.
+        are_pods_known = self.pods is not None and pods.link.fix != _CONNECTION_FIX
+        is_blind = is_grpc and are_pods_known and link.holds is False and link.fix == _sight.GRPC_REMEDY
+        self._without_grpc_status.discard(canary.ref)
+        if is_blind:
+            self._without_grpc_status.add(canary.ref)
+        return link._replace(fix=remedy or link.fix)
 
-    async def _examine_gateways(self, canary: Canary, measuring: PodReader | None) -> Link:
+    def _declares_grpc(self, canary: Canary) -> bool:
+        routes = tuple(self.store.own_routes(canary))
+        if find_coverage(routes, canary.backends).hides_grpc_status:
+            return True
+        # A store that was written for an earlier version knows no Services.
+        known = self.store.services(canary.workload_namespace) if hasattr(self.store, "services") else {}
+        stable = controller_of(canary).stable_services(canary)
+        return _sight.declares_grpc(routes, {key: known[key[1]] for key in stable if key[1] in known})
+
+    async def _examine_gateways(self, canary: Canary, measuring: PodReader | None) -> _Source:
         """``measuring`` must have counted requests of the current revision."""
         reader = measuring or PodReader(None, self.metrics, self.gateways)
         if self.gateways is None or reader.gateways is None:
-            return Link(False, "")
+            return _Source(Link(False, ""))
         if measuring is None:
             reader.follow_routes(self.store, canary)
             try:
                 await self.gateways.refresh()
             except errors.ExternalError as error:
-                return Link(None, f"the gateways cannot be listed: {error}")
-        sources = reader.gateways.find_sources(canary)
+                return _Source(Link(None, f"the gateways cannot be listed: {error}"))
         if not reader.trusts_gateways:
-            return Link(False, "the gateways do not count, because another namespace has a route without consent")
-        if not sources and is_undivided(canary):
-            counted = count_whole_service(self.store, canary, self.gateways)
-            if any(one.requests for one in counted.values()):
-                return _TOGETHER
-        if not sources:
-            return Link(False, reader.gateways.explain_absence(canary))
-        if sources == {families.WAYPOINT} and any(map(_has_ingress, reader.gateways.routes)):
-            return Link(False, "only a waypoint is read, and the requests of the ingress gateway can bypass it")
+            text = "the gateways do not count, because another namespace has a route without consent"
+            return _Source(Link(False, text))
+        counted = reader.gateways.list_stable(canary)
+        if not counted and (merged := reader.gateways.list_merged(canary)):
+            return _Source(_MERGED_BY_ENVOY, merged)
+        if not counted and is_undivided(canary):
+            by_gateway = count_whole_service(self.store, canary, self.gateways)
+            if whole := [counters for counters in by_gateway.values() if counters.requests]:
+                return _Source(_TOGETHER, whole)
+        if not counted:
+            return _Source(Link(False, reader.gateways.explain_absence(canary)))
+        has_only_waypoint = all(counters.source == families.WAYPOINT for counters in counted)
+        if has_only_waypoint and any(map(_has_ingress, reader.gateways.routes)):
+            text = "only a waypoint is read, and the requests of the ingress gateway can bypass it"
+            return _Source(Link(False, text))
         if measuring is not None and not (measuring.uses_gateways and reader.gateways.has_counted_canary):
-            return Link(None, "the gateways have counted too few requests of this release")
-        return (
-            _WITHOUT_STATUS if reader.gateways.hides_status(canary) else Link(True, "the gateways count its requests")
-        )
+            return _Source(Link(None, "the gateways have counted too few requests of this release"), counted)
+        return _Source(Link(True, "the gateways count its requests"), counted)
 
-    async def _examine_pods(self, canary: Canary, reader: PodReader | None, *, has_traffic: bool) -> tuple[Link, bool]:
-        """Also returns whether the counters are those of sidecars."""
+    async def _examine_pods(self, canary: Canary, reader: PodReader | None, *, has_traffic: bool) -> _Source:
         if self.pods is None:
-            return Link(False, ""), False
+            return _Source(Link(False, ""))
         new, old = reader.versions if reader is not None else (None, None)
         is_measured = old is not None and bool(old.answers or old.unreadable)
         if old is None or not is_measured:
@@ -118,11 +149,22 @@ class RequestSignal:
         if counter := surveyed or old.split_counter or new.split_counter:
             self._split[canary.ref] = frozenset(counter.split(SOURCE_SEPARATOR))
             text = f"its pods have {families.SEVERAL_WORKERS}, and each keeps its own {counter}"
-            return Link(False, text, families.find_workers_remedy(counter)), False
+            return _Source(Link(False, text, families.find_workers_remedy(counter)))
         if self._survey.has_failed(canary.ref):
-            return Link(None, "a pod stopped answering while Pullback counted its workers", _CONNECTION_FIX), False
+            return _Source(Link(None, "a pod stopped answering while Pullback counted its workers", _CONNECTION_FIX))
         self._split.pop(canary.ref, None)
-        return _compare_versions(new, old), not any(one.is_from_application for one in new.answers.values())
+        link = _compare_versions(new, old)
+        if link.holds and not self._has_users(old):
+            link = Link(None, "the pods of stable have counted no more requests than their probes send", _REQUESTS_FIX)
+        return _Source(link, [counters for counters in old.answers.values() if counters.requests])
+
+    def _has_users(self, version: VersionReader) -> bool:
+        now, answers = self.clock.now() if self.clock else None, version.answers
+        for pod in version.pods:
+            running_seconds = (now - pod.started_at).total_seconds() if now and pod.started_at else 0.0
+            if pod.name in answers and _sight.has_users(answers[pod.name], pod.probe_periods, running_seconds):
+                return True
+        return False
 
     async def _read(self, pods: protocols.PodClient, canary: Canary, *, stable: bool) -> VersionReader:
         """One pod is enough if it has counted requests."""
@@ -130,9 +172,48 @@ class RequestSignal:
         workload = self.store.stable_workload(canary) if stable else self.store.workload(canary)
         version.set_pods(await pods.find_pods(canary, workload, stable=stable))
         await version.read(1, read_cost.REPORTING_SHARE)
-        if not _find_counters(version):
+        if not self._has_users(version):
             await version.read(_MAX_PODS, read_cost.REPORTING_SHARE)
         return version
+
+
+def _combine(pods: _Source, gateways: _Source, *, is_grpc: bool) -> Link:
+    """The signal holds if one of the sources shows the errors of the protocol that the users speak."""
+    by_pod = [_sight.see_at_pods(counters, is_grpc=is_grpc) for counters in pods.counters]
+    at_pods = _sight.NOTHING.union(*by_pod) if pods.link.holds else _sight.NOTHING
+    at_gateways = _see_at_gateways(gateways, is_grpc=is_grpc)
+    of_pods, of_gateways = pods.link, gateways.link
+    # A gateway that has not counted this release yet adds to the coverage, but is no evidence by itself.
+    seen = at_pods | (at_gateways if of_gateways.holds or Fault.ERRORS in at_pods else _sight.NOTHING)
+    remedy = _sight.find_remedy(seen, is_grpc=is_grpc, is_merged_by_envoy=of_gateways is _MERGED_BY_ENVOY)
+    coverage = Coverage(seen, GRPC if is_grpc else HTTP, remedy)
+    if gateways.counters and Fault.ERRORS not in at_gateways:
+        of_gateways = Link(False, _WITHOUT_STATUS)
+    if by_pod and not any(Fault.ERRORS in faults for faults in by_pod):
+        metric = pods.counters[0].source
+        of_pods = Link(False, f"its users speak gRPC, and {metric} of its pods has no status of their calls")
+    if of_gateways.holds and not (of_pods.holds and Fault.REFUSALS not in at_gateways):
+        return Link(True, _join(of_gateways.text, of_pods.text), coverage=coverage)
+    if of_pods.holds:
+        unseen = "" if Fault.CLOSED in seen or gateways.counters else _UNSEEN
+        return Link(True, _join(of_pods.text, unseen, of_gateways.text), coverage=coverage)
+    fix = of_pods.fix or _GATEWAYS_FIX
+    if is_grpc and of_pods.fix in {"", _sight.METRICS_REMEDY}:
+        fix = _sight.GRPC_REMEDY
+    is_unknown = None in (of_pods.holds, of_gateways.holds)
+    coverage = dataclasses.replace(coverage, remedy=fix)
+    return Link(None if is_unknown else False, _join(of_pods.text, of_gateways.text), fix, coverage)
+
+
+def _see_at_gateways(gateways: _Source, *, is_grpc: bool) -> _sight.Faults:
+    see = _sight.see_together if gateways.link in {_TOGETHER, _MERGED_BY_ENVOY} else _sight.see_at_proxy
+    return see(_add_up(gateways.counters), is_grpc=is_grpc) if gateways.counters else _sight.NOTHING
+
+
+def _add_up(counters: Sequence[RequestCounters]) -> RequestCounters:
+    """With the source that has counted the most."""
+    busiest = max(counters, key=lambda part: part.requests, default=RequestCounters())
+    return dataclasses.replace(add_up(counters), source=busiest.source)
 
 
 def _compare_versions(canary: VersionReader, stable: VersionReader) -> Link:
@@ -151,8 +232,8 @@ def _find_gap(version: VersionReader, name: str) -> Link | None:
         return Link(None, f"no pod of {name} is ready", "check its pods")
     error = next((one.error for one in version.reads.values() if one.error is not None), None)
     if error is None or version.answers:
-        return Link(None, f"the pods of {name} have counted no request", _METRICS_FIX)
-    fix = _CONNECTION_FIX if isinstance(error, errors.Unavailable) else _METRICS_FIX
+        return Link(None, f"the pods of {name} have counted no request", _REQUESTS_FIX)
+    fix = _CONNECTION_FIX if isinstance(error, errors.Unavailable) else _sight.METRICS_REMEDY
     return Link(False, f"Pullback cannot read the requests of {name}: {error}", fix)
 
 

@@ -42,6 +42,10 @@ _OWN_USE = re.compile(r"exceed(s the|ed its) [a-z ]{0,30}limit|request (is|of) [
 """In the kubelet's message about a pod that has used more than its limit or its request."""
 _LINKERD, _LINKERD_PORT = "linkerd-proxy", 4191
 _PROBED_PATH = re.compile(r'"path":"([^"]{1,200})"')
+_PROBED_ADDRESS = re.compile(r"(?:://[^/\s]*|localhost(?::\w+)?|127\.0\.0\.1(?::\w+)?|:\d+)(/[^\s'\";|&]*)?")
+"""In a command. Programs such as curl need no scheme."""
+_WITHOUT_REQUEST = frozenset({"cat", "ls", "test", "[", "true", "stat", "grep", "pgrep", "pidof", "find"})
+"""Any other command of a probe can send a request."""
 _PROBE_SECONDS = 10
 """The default of ``periodSeconds``."""
 _STATUS_DELAY = datetime.timedelta(seconds=3)
@@ -183,7 +187,15 @@ def read_pod(
         is_node_lost=_is_node_lost(conditions), last_exit=last_exit, last_exit_at=last_exit_at,
         has_lapsed=_has_lapsed(conditions, states),
         mesh_workload=sidecar and (_read_sidecar_variable(containers, "ISTIO_META_WORKLOAD_NAME") or name),
+        started_at=_find_start(metadata, status),
     )  # fmt: skip
+
+
+def _find_start(metadata: Mapping[str, Any], status: Mapping[str, Any]) -> datetime.datetime | None:
+    states = (container.get("state") or {} for container in status.get("containerStatuses") or ())
+    starts = (parse_time((state.get("running") or {}).get("startedAt")) for state in states)
+    of_pod = parse_time(status.get("startTime") or metadata.get("creationTimestamp"))
+    return max(filter(None, starts), default=of_pod)
 
 
 def _read_sidecar_variable(containers: Sequence[Mapping[str, Any]], name: str) -> str:
@@ -249,17 +261,21 @@ def _read_probes(containers: Sequence[Mapping[str, Any]]) -> tuple[tuple[str, ..
             continue
         for kind in ("startupProbe", "readinessProbe", "livenessProbe"):
             probe = container.get(kind) or {}
-            urls = [word for part in (probe.get("exec") or {}).get("command") or () for word in str(part).split()
-                    if "://" in word]  # fmt: skip
+            command = " ".join(map(str, (probe.get("exec") or {}).get("command") or ()))
             if "httpGet" in probe:
                 paths.append(str(probe["httpGet"].get("path") or "/"))
-            elif urls:  # curl or wget
-                paths.append("/" + urls[0].strip("'\"").partition("://")[2].partition("/")[2])
-            elif "grpc" not in probe:
+            elif "grpc" not in command and (address := _PROBED_ADDRESS.search(command)):
+                paths.append(address[1] or "/")
+            elif "grpc" not in probe and not _can_send_request(command):
                 continue
             if kind != "startupProbe":
                 periods.append(float(max(1, probe.get("periodSeconds") or _PROBE_SECONDS)))
     return tuple(dict.fromkeys(path.partition("?")[0] for path in paths)), tuple(periods)
+
+
+def _can_send_request(command: str) -> bool:
+    programs = (word.rpartition("/")[2] for word in command.split() if not word.startswith("-"))
+    return next((name for name in programs if name not in {"sh", "bash"}), "true") not in _WITHOUT_REQUEST
 
 
 def _find_address(document: Mapping[str, Any]) -> _Address | None:

@@ -84,13 +84,13 @@ async def test_several_workers_need_a_gateway(difference, gateway, mode):
         (ENVOY.format("service/shop/podinfo-primary/80/http"), ""),
         (ENVOY.format("httproute/shop/web/rule/0/backend/1"), ""),
         (ENVOY.format("httproute/shop/web/rule/0/backend/0"), "no request of stable"),
-        (ENVOY.format("httproute/shop/web/rule/0"), "counts both versions together"),
+        (ENVOY.format("httproute/shop/web/rule/0"), ""),
         (ISTIO.format("source"), ""),
         (TRAEFIK.replace('code="200"', 'code="2",protocol="grpc"'), "cannot tell whether they succeed"),
         (ISTIO.format("waypoint"), "can bypass it"),
     ],
 )
-async def test_a_service_without_metrics_needs_a_gateway_that_sees_each_version(gateway, obstacle):
+async def test_a_service_without_metrics_needs_a_gateway_that_sees_its_errors(gateway, obstacle):
     link = await Cluster(errors.Rejected("no metrics"), gateway=gateway).examine()
     assert link.holds is (not obstacle)
     assert obstacle in link.text

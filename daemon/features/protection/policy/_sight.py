@@ -1,0 +1,121 @@
+"""Which faults each source of request counters shows, and what adds the others. Pure."""
+
+import math
+from collections.abc import Iterable, Mapping, Sequence
+
+from daemon.model._coverage import Fault
+from daemon.model.measurements import SOURCE_SEPARATOR, RequestCounters
+from daemon.model.route import Route, Service
+from daemon.model.service import ServicePort, ServiceSpec
+from daemon.parsing.lenient import at
+from daemon.request_metrics import families, gateway_series
+
+Faults = frozenset[Fault]
+
+NOTHING: Faults = frozenset()
+ALL: Faults = frozenset(Fault)
+_BY_STATUS: Faults = frozenset({Fault.ERRORS, Fault.REFUSALS})
+_TRAEFIK = gateway_series.TRAEFIK.counter
+_WITH_GRPC_STATUS = frozenset({families.ISTIO.counter, families.WAYPOINT, families.LINKERD.counter})
+_ONLY_HTTP = frozenset(family.counter for family in families.HTTP_FAMILIES)
+_ONLY_GRPC = frozenset(family.counter for family in families.GRPC_FAMILIES)
+_ENVOY_SIDECAR = "envoy_http_downstream_rq_xx"
+"""It has no status for a request whose client gives up."""
+
+GRPC_REMEDY = "export a metric with the gRPC code of each call from the pods, such as grpc_server_handled_total"
+METRICS_REMEDY = "expose request metrics on the pods and send some requests; see docs/reference/request-metrics.md"
+MERGE_REMEDY = "set mergeBackends: {} in the EnvoyProxy of its Gateway, so that Envoy counts each version"
+_GATEWAY_REMEDY = "let Pullback read its gateway; see The gateway in docs/how-to/protect.md"
+_MESH_REMEDY = "give its pods a sidecar of Istio or Linkerd"
+_HISTOGRAM_REMEDY = "export a histogram of the durations beside the counter of requests"
+
+
+def see_at_pods(counters: RequestCounters, *, is_grpc: bool) -> Faults:
+    """``counters``: all that one pod has counted."""
+    if not counters.is_from_application:
+        seen = see_at_proxy(counters, is_grpc=is_grpc)
+        return seen - {Fault.HANGS} if counters.source == _ENVOY_SIDECAR else seen
+    if is_grpc and _list_sources(counters) <= _ONLY_HTTP:
+        return NOTHING
+    # An application counts a request only when it answers. The known gauges of requests in progress are for HTTP.
+    has_gauge = counters.in_progress < math.inf and not is_grpc
+    return _BY_STATUS | _see_durations(counters) | ({Fault.HANGS} if has_gauge else NOTHING)
+
+
+def see_at_proxy(counters: RequestCounters, *, is_grpc: bool) -> Faults:
+    """For a gateway or a sidecar that counts each version by itself."""
+    seen = (ALL - {Fault.SLOW}) | _see_durations(counters)
+    if not is_grpc or (counters.source in _WITH_GRPC_STATUS and not is_mostly_unclear(counters)):
+        return seen
+    # Traefik gives a call that reaches no pod the code of a success. Other proxies report their own errors by HTTP.
+    return seen & {Fault.SLOW} if counters.source == _TRAEFIK else seen - _BY_STATUS
+
+
+def see_together(counters: RequestCounters, *, is_grpc: bool) -> Faults:
+    """For a gateway that counts both versions together. Its refusals can be those of a scanner."""
+    return see_at_proxy(counters, is_grpc=is_grpc) - {Fault.REFUSALS}
+
+
+def _see_durations(counters: RequestCounters) -> Faults:
+    return frozenset({Fault.SLOW}) if counters.buckets or counters.duration else NOTHING
+
+
+def find_remedy(seen: Faults, *, is_grpc: bool, is_merged_by_envoy: bool) -> str:
+    """The one change that adds the most important of the missing faults. Empty if none is missing."""
+    if is_grpc and Fault.ERRORS not in seen:
+        return GRPC_REMEDY
+    if Fault.REFUSALS not in seen:
+        return MERGE_REMEDY if is_merged_by_envoy else METRICS_REMEDY
+    if not {Fault.HANGS, Fault.CLOSED} <= seen:
+        return _MESH_REMEDY if is_grpc else _GATEWAY_REMEDY
+    return "" if Fault.SLOW in seen else _HISTOGRAM_REMEDY
+
+
+# -- the protocol
+
+
+def is_mostly_unclear(counters: RequestCounters) -> bool:
+    return counters.unclear > counters.requests / 2
+
+
+def speaks_grpc(at_gateways: RequestCounters, at_pods: Sequence[RequestCounters], *, is_declared: bool) -> bool:
+    """``is_declared``: by a route or a Service. Traefik tells the protocol of each request, so it knows better."""
+    if at_gateways.source == _TRAEFIK:
+        return is_mostly_unclear(at_gateways)
+    has_only_grpc = bool(at_pods) and all(_list_sources(counters) <= _ONLY_GRPC for counters in at_pods)
+    return is_declared or has_only_grpc or any(map(is_mostly_unclear, at_pods))
+
+
+def declares_grpc(routes: Sequence[Route], services: Mapping[Service, ServiceSpec]) -> bool:
+    """Whether all routes are for gRPC, or lead to such ports of these Services."""
+    if routes and all(route.ref.kind == "GRPCRoute" for route in routes):
+        return True
+    ports = list(_find_routed_ports(routes, services))
+    ports = ports or [port for service in services.values() for port in service.ports]
+    return bool(ports) and all(port.is_grpc for port in ports)
+
+
+def _find_routed_ports(routes: Sequence[Route], services: Mapping[Service, ServiceSpec]) -> Iterable[ServicePort]:
+    for entry in (entry for route in routes for rule in route.rules for entry in rule.backends):
+        service = services.get(entry.backend.key) if entry.backend is not None else None
+        reference = entry.native.get("port") or at(entry.native, "destination", "port", "number")
+        if service is not None and isinstance(reference, int | str) and (port := service.find_port(reference)):
+            yield port
+
+
+def _list_sources(counters: RequestCounters) -> set[str]:
+    return set(counters.source.split(SOURCE_SEPARATOR))
+
+
+# -- probes
+
+_PROBE_MARGIN, _PROBES_AT_START = 1.05, 10
+"""The kubelet probes a pod more often until it is ready."""
+
+
+def has_users(counters: RequestCounters, probe_periods: Sequence[float], running_seconds: float) -> bool:
+    """Whether a pod has counted more requests since its start than its probes explain."""
+    if not (counters.includes_probes and probe_periods):
+        return counters.requests > 0
+    probes = sum(running_seconds / period for period in probe_periods)
+    return counters.requests > _PROBE_MARGIN * probes + _PROBES_AT_START

@@ -1,0 +1,61 @@
+"""Which faults of a canary Pullback would see, for the protocol that its users speak (invariant 14)."""
+
+import dataclasses
+import enum
+from collections.abc import Sequence
+from typing import Any
+
+from daemon.parsing.lenient import mapping, sequence, text
+
+HTTP, GRPC = "HTTP", "gRPC"
+
+
+class Fault(enum.StrEnum):
+    ERRORS = "errors"
+    REFUSALS = "refusals"
+    SLOW = "slow answers"
+    HANGS = "hangs"
+    CLOSED = "closed connections"
+
+
+@dataclasses.dataclass(frozen=True, slots=True)
+class Coverage:
+    """``remedy`` makes Pullback see more of the ``missed`` faults."""
+
+    seen: frozenset[Fault]
+    protocol: str = HTTP
+    remedy: str = ""
+
+    @property
+    def missed(self) -> list[Fault]:
+        return [fault for fault in Fault if fault not in self.seen]
+
+    def describe_missed(self) -> str:
+        return _list(self.missed)
+
+    def describe(self) -> str:
+        """A sentence without its full stop."""
+        seen = _list([fault for fault in Fault if fault in self.seen]) or "no fault"
+        missed = f", and can miss {self.describe_missed()}" if self.missed else ""
+        return f"In {self.protocol} traffic, Pullback sees {seen}{missed}"
+
+    def as_json(self) -> dict[str, Any]:
+        return {
+            "protocol": self.protocol,
+            "sees": [fault.value for fault in Fault if fault in self.seen],
+            "misses": [fault.value for fault in self.missed],
+            "remedy": self.remedy or None,
+        }
+
+
+def read_coverage(document: object) -> Coverage | None:
+    """The reverse of ``as_json``. None for the evidence of an earlier version, which has no coverage."""
+    fields = mapping(document)
+    if not fields:
+        return None
+    seen = frozenset(fault for fault in Fault if fault.value in sequence(fields.get("sees")))
+    return Coverage(seen, GRPC if fields.get("protocol") == GRPC else HTTP, text(fields.get("remedy")))
+
+
+def _list(faults: Sequence[Fault]) -> str:
+    return " and ".join(filter(None, (", ".join(faults[:-1]), *faults[-1:])))
