@@ -32,13 +32,18 @@ EVENT_TYPE = "pullback_rollback"
 
 # Errors that Slack returns with status 200, by what they mean for the delivery.
 _TEMPORARY_ERRORS = frozenset({
-    "fatal_error", "internal_error", "request_timeout", "service_unavailable", "team_added_to_org",
+    "external_channel_migrating", "fatal_error", "internal_error", "request_timeout", "service_unavailable",
+    "team_added_to_org", "update_failed",
 })  # fmt: skip
 _RATE_LIMIT_ERRORS = frozenset({"ratelimited", "rate_limited"})
 _ACCESS_ERRORS = frozenset({
-    "access_denied", "account_inactive", "channel_not_found", "ekm_access_denied", "invalid_auth", "is_archived",
-    "missing_scope", "no_permission", "not_authed", "not_in_channel", "org_login_required", "restricted_action",
-    "team_access_not_granted", "token_expired", "token_revoked",
+    "access_denied", "accesslimited", "account_inactive", "app_access_restricted", "channel_not_found",
+    "ekm_access_denied", "enterprise_is_restricted", "invalid_auth", "is_archived", "is_inactive",
+    "message_limit_exceeded", "messages_tab_disabled", "missing_scope", "no_permission", "not_allowed_token_type",
+    "not_authed", "not_in_channel", "org_login_required", "posting_to_channel_denied",
+    "posting_to_general_channel_denied", "restricted_action", "restricted_action_non_threadable_channel",
+    "restricted_action_read_only_channel", "restricted_action_thread_locked", "restricted_action_thread_only_channel",
+    "team_access_not_granted", "team_not_found", "token_expired", "token_revoked", "two_factor_setup_required",
 })  # fmt: skip
 """A person can correct these in Slack, so the delivery is repeated."""
 _MESSAGE_LOST_ERRORS = frozenset({

@@ -237,10 +237,11 @@ SLACK_ERRORS: list[tuple[str, type[errors.ExternalError]]] = [
         "msg_too_long", "invalid_blocks", "a_code_of_tomorrow",
     )),
     *((code, errors.Unavailable) for code in (
-        "fatal_error", "internal_error", "service_unavailable", "request_timeout",
+        "fatal_error", "internal_error", "service_unavailable", "request_timeout", "update_failed",
+        "external_channel_migrating",
         # An administrator can correct these without a change of Pullback.
         "invalid_auth", "channel_not_found", "not_in_channel", "missing_scope", "account_inactive", "is_archived",
-        "token_revoked",
+        "token_revoked", "message_limit_exceeded", "accesslimited", "restricted_action_read_only_channel",
     )),
     ("ratelimited", errors.RateLimited),
     ("rate_limited", errors.RateLimited),
