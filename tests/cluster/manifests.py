@@ -5,11 +5,14 @@ from pathlib import Path
 from tests.cluster.scenarios import NEW, REQUESTS_BEFORE_FAULT, STABLE
 
 TRAEFIK, ISTIO = "traefik.io/v1alpha1", "networking.istio.io/v1"
+GATEWAY_API = "gateway.networking.k8s.io/v1"
 NO_SIDECAR = {"sidecar.istio.io/inject": "false"}
+TEST_NAMESPACE = "pullback-test"
 RELEASE_LABEL = "test-release"
 COMMANDS = {
     "single": ["python", "single.py"],
     "no-metrics": ["python", "single.py"],
+    "partly": ["python", "partly.py"],
     "gunicorn": ["python", "-m", "gunicorn", "--workers=4", "--bind=$(POD_IP):8080", "workers:application"],
     "receiver": ["python", "receiver.py"],
     "grpc": ["python", "calls.py"],

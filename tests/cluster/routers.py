@@ -1,10 +1,11 @@
-"""What differs between a cluster with Traefik and one with Istio."""
+"""What differs between clusters with Traefik, Istio and Envoy Gateway."""
 
 from tests.cluster import manifests
-from tests.cluster.manifests import ISTIO, RELEASE_LABEL, TRAEFIK, resource
+from tests.cluster.manifests import GATEWAY_API, ISTIO, RELEASE_LABEL, TEST_NAMESPACE, TRAEFIK, resource
 from tests.cluster.scenarios import NEW
 
 GATEWAY = "istio-system/public"
+ENVOY_GATEWAY = {"namespace": "envoy-gateway-system", "name": "public"}
 
 
 class Traefik:
@@ -107,4 +108,41 @@ class Istio:
         )
 
 
-BY_NAME = {"traefik": Traefik(), "istio": Istio()}
+class EnvoyGateway:
+    """Argo Rollouts needs its plugin for the Gateway API."""
+
+    kind = (GATEWAY_API, "HTTPRoute")
+    splits_at_random = True
+
+    def pod_annotations(self, scenario, version):
+        return {}
+
+    def route(self, name, host, backends):
+        spec = {"parentRefs": [ENVOY_GATEWAY], "hostnames": [f"{host}.test"], "rules": [{"backendRefs": backends}]}
+        return resource(*self.kind, name, spec=spec)
+
+    def direct_route(self, name, service):
+        return self.route(service, name, [{"name": service, "port": 80}])
+
+    def entries(self, name):
+        return []
+
+    def split(self, name, scenario, apps):
+        services = [manifests.service(f"{name}-{role}", app) for role, app in apps.items()]
+        backends = manifests.weighted_service(name)["spec"]["weighted"]["services"]
+        return [*services, self.route(name, name, backends)]
+
+    def for_flagger(self, name, scenario):
+        service = {"port": 80, "targetPort": 8080, "hosts": [f"{name}.test"], "gatewayRefs": [ENVOY_GATEWAY]}
+        return {"provider": "gatewayapi:v1", "service": service}
+
+    def for_argo(self, name):
+        plugin = {"httpRoute": name, "namespace": TEST_NAMESPACE}
+        return Traefik().for_argo(name) | {"trafficRouting": {"plugins": {"argoproj-labs/gatewayAPI": plugin}}}
+
+    def weight(self, route):
+        backends = route["spec"]["rules"][0]["backendRefs"]
+        return sum(backend.get("weight", 0) for backend in backends if backend["name"].endswith("-canary"))
+
+
+BY_NAME = {"traefik": Traefik(), "istio": Istio(), "envoy-gateway": EnvoyGateway()}

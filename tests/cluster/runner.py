@@ -10,6 +10,7 @@ from tests.cluster import channels, controllers, manifests, recording
 from tests.cluster.api import connect
 from tests.cluster.installation import TEAM_NAMESPACES, TUTORIAL_NAMESPACE, Installation
 from tests.cluster.load import LATEST_ASSET, ROUND, Users
+from tests.cluster.manifests import TEST_NAMESPACE
 from tests.cluster.release import Release
 from tests.cluster.scenarios import REQUESTS_PER_SECOND, STABLE, Scenario
 from tests.cluster.target import ClusterError
@@ -20,6 +21,7 @@ WATCHED = (
     ("apps/v1", "Deployment"),
     (manifests.TRAEFIK, "TraefikService"),
     (manifests.ISTIO, "VirtualService"),
+    (manifests.GATEWAY_API, "HTTPRoute"),
     (controllers.FLAGGER, "Canary"),
     (controllers.ARGO, "Rollout"),
     ("pullback.dev/v1alpha1", "Rollback"),
@@ -27,7 +29,6 @@ WATCHED = (
 CONTROL, CONTROL_RATE = "control", 5
 SECONDS_BETWEEN_STARTS = 1.5
 PREPARED_AHEAD = 3
-TEST_NAMESPACE = "pullback-test"
 FURTHER_PATHS = {"assets": [LATEST_ASSET] * 30, "new-endpoint": ["/export"] * 10}
 
 

@@ -7,12 +7,12 @@ from pathlib import Path
 CHECKOUT = Path(__file__).parents[2]
 REQUIRED = {
     "CLUSTER_CONTEXT": "the kubeconfig context of a cluster that exists only for tests",
-    "CLUSTER_GATEWAY": "HOST:PORT at which this computer reaches Istio's gateway, or the entry point `web` of Traefik",
+    "CLUSTER_GATEWAY": "HOST:PORT at which this computer reaches the gateway; of Traefik, its entry point `web`",
     "CLUSTER_IMAGE": "REPOSITORY:TAG of the image of Pullback",
     "CLUSTER_SERVICE_IMAGE": "REPOSITORY of the image of tests/cluster/service, with the tags v1 and v2",
 }
 # What two cores carry. Sidecars need several times the CPU time.
-RELEASES_AT_ONCE = {"traefik": 7, "istio": 3}
+RELEASES_AT_ONCE = {"traefik": 7, "istio": 3, "envoy-gateway": 7}
 
 
 class ClusterError(Exception):
