@@ -19,6 +19,7 @@ from daemon.app._downtime import read_downtime
 from daemon.app.cluster_view import build_cluster_view, follow_cluster
 from daemon.app.dependencies import Dependencies
 from daemon.cli import arguments, cluster, status_report, status_summary, terminal
+from daemon.cli._analysis import read_measurements
 from daemon.cli.status_changes import ChangeReader
 from daemon.cli.status_reader import CanaryRow, Selection, StatusReader
 from daemon.cli.terminal import Screen
@@ -54,6 +55,8 @@ async def _print_status(settings: Settings, selection: Selection, options: argpa
         view = await cluster.read_cluster(settings, client)
         rejected = await _read_rejected_webhooks(settings, client, selection.namespace)
         is_stopped = await _warn_if_stopped(settings, client)
+        selected = (canary for canary in view.store.canaries() if selection.includes(canary.ref))
+        await read_measurements(client, view.store, selected)
         reader = StatusReader(settings, view, selection, rejected, is_running=not is_stopped)
         reader.check_name()
         size = terminal.read_size()
@@ -242,7 +245,7 @@ async def _print_changes(reader: StatusReader, subscription: Subscription, synce
 
 def _format_state(row: CanaryRow) -> str:
     """Without the cause, because it can contain times that change continuously."""
-    return f"{row.weight:g}%  {status_report.STATE_LABELS[row.health.state]}"
+    return f"{row.weight:g}%  {status_report.label_health(row.health)}"
 
 
 def _format_entry_time(time: datetime.datetime) -> str:

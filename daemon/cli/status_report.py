@@ -5,6 +5,7 @@ import datetime
 import itertools
 import os
 import textwrap
+from collections import Counter
 from collections.abc import Iterator, Sequence
 from typing import Any
 
@@ -13,10 +14,11 @@ from daemon.cli.status_reader import CanaryRow, Overview
 from daemon.core.correlation import versions
 from daemon.core.rollback.policy import messages
 from daemon.features.notices.policy import notice_plan
-from daemon.features.status.policy.canary_health import NEEDS_ATTENTION, HealthState
+from daemon.features.status.policy.canary_health import NEEDS_ATTENTION, CanaryHealth, HealthState
 from daemon.features.status.query_service import IN_PROGRESS_PHASES
 from daemon.model.rollback import FINISHED, Rollback
 from daemon.model.rollback_status import FollowUpState
+from daemon.model.verdict import VerdictState
 from daemon.parsing import text
 from daemon.parsing.formats import describe_duration
 
@@ -31,6 +33,7 @@ STATE_LABELS = {
     HealthState.IDLE: "no analysis",
 }
 """The labels of the dashboard, in lower case."""
+_IN_BAKE = "in bake"
 
 _LONGEST_NAME = 0.35
 """The part of the width that a name can have without a line of its own."""
@@ -41,6 +44,23 @@ _MANUAL_FOLLOW_UPS = frozenset({FollowUpState.FAILED.value, FollowUpState.MANUAL
 _FINISHED_PHASES = frozenset(phase.value for phase in FINISHED)
 _MOVING_PHASES = frozenset(phase.value for phase in IN_PROGRESS_PHASES)
 _FOOTER = "One canary: pullback status NAME -n NAMESPACE   All details: pullback status --all"
+
+
+def label_health(health: CanaryHealth) -> str:
+    return _IN_BAKE if health.bake_ends_at else STATE_LABELS[health.state]
+
+
+def label_document(health: dict[str, Any]) -> str:
+    """The same for the health in a document."""
+    return _IN_BAKE if health.get("bakeEndsAt") else STATE_LABELS[HealthState(health["state"])]
+
+
+def is_verdict_shown(canary: dict[str, Any]) -> bool:
+    """An alert can be about harm that the requests do not show. Then "healthy" would contradict the line above."""
+    verdict = canary.get("verdict")
+    if not verdict or not verdict.get("isCurrent", True):
+        return False
+    return not (verdict["state"] == VerdictState.HEALTHY and canary["health"]["affectsUsers"])
 
 
 # -- overview
@@ -68,13 +88,15 @@ def _describe_counts(overview: Overview) -> str:
     noun = "canary" if len(overview.canaries) == 1 else "canaries"
     affecting = sum(one.health.affects_users for one in overview.canaries)
     harm = f", {affecting} {'affects' if affecting == 1 else 'affect'} users now" if affecting else ""
-    counts = ", ".join(f"{STATE_LABELS[state]} {count}" for state, count in overview.states.items())
+    labels = Counter(label_health(row.health) for row in overview.canaries)
+    *active, idle = STATE_LABELS.values()
+    counts = ", ".join(f"{label} {labels[label]}" for label in (*active, _IN_BAKE, idle) if labels[label])
     return f"{len(overview.canaries)} {noun}{harm}: {counts}"
 
 
 def _format_rows(overview: Overview, height: int, width: int) -> list[str]:
     """As many canaries as fit. If not all details fit, only the most urgent canaries have them."""
-    active = [one for one in overview.canaries if one.health.state is not HealthState.IDLE]
+    active = [one for one in overview.canaries if one.health.state is not HealthState.IDLE or one.health.bake_ends_at]
     if len(overview.canaries) < height:
         head, rows = _format_canary_table(overview.canaries, overview.now, width)
         lines = [head, *itertools.chain.from_iterable(row.full for row in rows)]
@@ -108,7 +130,7 @@ def _format_canary_table(canaries: Sequence[CanaryRow], now: datetime.datetime, 
     names = [str(one.ref) for one in canaries]
     long = [terminal.measure(name) > width * _LONGEST_NAME for name in names]
     head, *table = terminal.format_table(
-        [{"canary": "" if is_long else name, "weight": f"{one.weight:g}%", "state": STATE_LABELS[one.health.state],
+        [{"canary": "" if is_long else name, "weight": f"{one.weight:g}%", "state": label_health(one.health),
           "since": format_age(now, one.health.since), "why": one.health.why}
          for name, is_long, one in zip(names, long, canaries, strict=True)],
         {"CANARY": "canary", "WEIGHT": "weight", "STATE": "state", "SINCE": "since", "WHY": "why"},
@@ -238,7 +260,8 @@ def _format_canary(canary: dict[str, Any]) -> str:
         rows.append(("approval", messages.describe_approval(canary["approval"])))
     if not canary["record"]:
         rows.append(("record", "no CanaryRevision"))
-    if verdict := canary.get("verdict"):
+    if is_verdict_shown(canary):
+        verdict = canary["verdict"]
         judged = f"{verdict['state']} at {messages.describe_time(verdict['at'])}"
         rows.append(("verdict", f"{judged}: {text.to_single_line(verdict['evidence'])}"))
     printed: set[str] = set()
@@ -256,7 +279,7 @@ def _format_canary(canary: dict[str, Any]) -> str:
 def _describe_health(canary: dict[str, Any]) -> Iterator[tuple[str, str]]:
     health = canary["health"]
     since = f" since {messages.describe_time(health['since'])}" if health["since"] else ""
-    yield "state", f"{STATE_LABELS[HealthState(health['state'])]}{since}"
+    yield "state", f"{label_document(health)}{since}"
     yield "weight", f"{canary['weight']:g}%, {canary['weightReason']}"
     yield "why", health["why"]
     for label, entries in (("next", list_next_steps(canary)), ("changed", canary.get("changes") or ())):

@@ -45,7 +45,7 @@ def _ref(canary: _Json) -> CanaryRef:
 
 
 def _state(canary: _Json) -> str:
-    return status_report.STATE_LABELS[HealthState(canary["health"]["state"])]
+    return status_report.label_document(canary["health"])
 
 
 def _is_idle(canary: _Json) -> bool:
@@ -114,7 +114,7 @@ def _describe_release(canary: _Json, rollbacks: Sequence[_Json]) -> Iterator[_Ro
         yield "rollback", _describe_rollback(rollbacks[0])
     if canary["paused"] and health["state"] != HealthState.PAUSED:
         yield "paused", messages.describe_pause(canary["pause"])
-    if verdict and health["state"] not in {HealthState.IDLE, HealthState.ROLLED_BACK}:
+    if status_report.is_verdict_shown(canary) and health["state"] not in {HealthState.IDLE, HealthState.ROLLED_BACK}:
         evidence = without_statistics(verdict["evidence"])
         detail = "" if evidence in health["why"] else f": {evidence}"
         yield "verdict", f"{verdict['state']} at {messages.describe_time(verdict['at'])}{detail}"

@@ -4,26 +4,35 @@ import argparse
 import asyncio
 import contextlib
 import enum
+import re
 import sys
 from typing import Any
 
 from daemon import errors
+from daemon.app._downtime import read_downtime
 from daemon.app.cluster_view import ClusterView
+from daemon.app.dependencies import Dependencies
 from daemon.cli import arguments, cluster, status_report, terminal
+from daemon.cli._analysis import read_measurements
 from daemon.cli.comparison_table import format_comparison
 from daemon.core.cluster.policy import revisions
+from daemon.core.rollback.policy.messages import describe_time
 from daemon.features.status.health_cache import HealthReader
 from daemon.features.status.policy.canary_health import CanaryHealth, HealthState
 from daemon.features.status.policy.comparison_views import list_rows
+from daemon.features.status.query_service import interruptions_document
 from daemon.kubernetes.revision_client import KubernetesRevisionClient
+from daemon.model import _protection
 from daemon.model.canary import PRIMARY_CHANGING, Canary, CanaryRef
 from daemon.model.comparison import WRITE_SECONDS, read_comparison
 from daemon.model.revision import CanaryRevision, RevisionPhase
-from daemon.parsing import formats
+from daemon.parsing import formats, text
 from daemon.settings import Settings
 
 _POLL_SECONDS = 2.0
 _DEFAULT_INTERVAL_SECONDS = 60.0
+_NUMBERS = re.compile(r"\d[\d.,:]*( ?(ms|s|min|h)\b)? ?")
+"""A change of only these is no reason for another line."""
 
 
 class Result(enum.StrEnum):
@@ -42,18 +51,30 @@ _FAILED_PHASES = frozenset({RevisionPhase.FAILED, RevisionPhase.REVERTED, Revisi
 def run_wait(options: argparse.Namespace) -> int:
     settings = cluster.load_daemon_settings(options)
     ref = arguments.read_canary_ref(options, settings)
-    result, detail, rows = asyncio.run(_wait(settings, ref, options.timeout))
+    result, detail, record = asyncio.run(_wait(settings, ref, options.timeout))
+    rows, interruptions = list_rows(record), interruptions_document(record)
     document = {"namespace": ref.namespace, "name": ref.name, "result": result.value, "detail": detail}
-    table = f"{ref} {result}: {detail}\n\n{format_comparison(rows)}".rstrip()
-    terminal.print_document(document | {"comparison": rows}, options.output, table=table)
+    sections = f"{ref} {result}: {detail}", _format_interruptions(interruptions), format_comparison(rows).rstrip()
+    table = "\n\n".join(filter(None, sections))
+    terminal.print_document(document | {"comparison": rows} | interruptions, options.output, table=table)
     return _EXIT_CODES[result]
 
 
-async def _wait(settings: Settings, ref: CanaryRef, timeout: float) -> tuple[Result, str, list[dict[str, Any]]]:
+def _format_interruptions(interruptions: dict[str, Any]) -> str:
+    named = [(name, event) for name in ("strike", "hold") for event in interruptions[f"{name}s"]]
+    lines = []
+    for name, event in sorted(named, key=lambda pair: pair[1]["at"]):
+        times = f" ({event['times']} times)" if event["times"] > 1 else ""
+        lines.append(f"{name} at {describe_time(event['at'])}{times}: {text.to_single_line(event['evidence'])}")
+    return "\n".join(lines)
+
+
+async def _wait(settings: Settings, ref: CanaryRef, timeout: float) -> tuple[Result, str, CanaryRevision | None]:
     loop = asyncio.get_running_loop()
     started, printed, template, has_started = loop.time(), "", "", False
     async with cluster.connect(settings) as client:
         view = await cluster.read_cluster(settings, client)
+        is_running = not await read_downtime(settings, client)
         while True:
             canary = view.store.canary(ref)
             if canary is None:
@@ -64,8 +85,9 @@ async def _wait(settings: Settings, ref: CanaryRef, timeout: float) -> tuple[Res
             template = template or workload.template_hash
             record = revisions.find_by_template(view.store.revisions(ref), template)
             if workload.template_hash != template:
-                return Result.SUPERSEDED, f"{workload.name} has another pod template now", list_rows(record)
-            health = HealthReader(view.store, view.snapshots, cluster.build_gate_service(view, settings)).read(canary)
+                return Result.SUPERSEDED, f"{workload.name} has another pod template now", record
+            await read_measurements(client, view.store, [canary])
+            health = _read_health(settings, view, view.store.canary(ref) or canary, is_running=is_running)
             waited = loop.time() - started
             has_started |= canary.is_under_analysis or canary.phase in PRIMARY_CHANGING
             # A new ConfigMap or Secret changes no pod template, so the result can still be that of the last release.
@@ -74,19 +96,28 @@ async def _wait(settings: Settings, ref: CanaryRef, timeout: float) -> tuple[Res
             if is_current and (ended := _find_result(view, canary, health, template, waited, is_settled=is_settled)):
                 if ended[0] is Result.FAILED:
                     record = await _read_last_counts(KubernetesRevisionClient(client), record, timeout - waited)
-                return *ended, [] if ended[0] is Result.UNCHANGED else list_rows(record)
-            progress = f"{view.snapshots.weight(canary) or 0:g}%  {status_report.STATE_LABELS[health.state]}"
-            if progress != printed:
+                return *ended, None if ended[0] is Result.UNCHANGED else record
+            progress = f"{view.snapshots.weight(canary) or 0:g}%  {status_report.label_health(health)}"
+            if (news := progress + _NUMBERS.sub("", health.why)) != printed:
                 terminal.print_text(f"{waited:5.0f} s  {progress}  {health.why}", sys.stderr)
-                printed = progress
+                printed = news
             if waited >= timeout:
-                return Result.TIMEOUT, health.why, list_rows(record)
+                return Result.TIMEOUT, health.why, record
             await asyncio.sleep(min(_POLL_SECONDS, timeout - waited))
             try:
                 narrow = cluster.with_namespaces(settings, {ref.namespace, canary.workload_namespace})
                 view = await cluster.read_cluster(narrow, client, warn=lambda _: None)
+                is_running = is_running or not await read_downtime(settings, client)
             except (errors.Unavailable, errors.RateLimited) as error:
                 terminal.print_warning(f"trying again: {error}")
+
+
+def _read_health(settings: Settings, view: ClusterView, canary: Canary, *, is_running: bool) -> CanaryHealth:
+    """A pipeline relies on the protection, so it also hears of a canary that nobody has protected."""
+    reader = HealthReader(view.store, view.snapshots, cluster.build_gate_service(view, settings))
+    return reader.read_expecting(
+        canary, _protection.evaluate(canary, Dependencies().clock.now(), is_running=is_running)
+    )
 
 
 async def _read_last_counts(

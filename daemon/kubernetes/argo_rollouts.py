@@ -10,6 +10,7 @@ from collections.abc import Mapping
 from typing import TypedDict
 
 from daemon.kubernetes import argo_steps, argo_traffic, deployments
+from daemon.kubernetes._analysis_runs import read_analysis
 from daemon.kubernetes.adapter import Json, SubsetLookup
 from daemon.kubernetes.argo_traffic import read_count
 from daemon.kubernetes.object_parser import object_parser
@@ -106,6 +107,7 @@ def parse_rollout(document: Json) -> Rollout | None:
         own_workload=read_workload(document),
         added_pod_labels=_read_added_labels(strategy or blue_green),
         progress=argo_steps.read_progress(document, has_own_pause=_has_own_pause(document)),
+        analysis=read_analysis(status),
         **read_control_fields(document),
         labels=string_map(metadata.get("labels")),
         **annotations.read(mapping(metadata.get("annotations"))),

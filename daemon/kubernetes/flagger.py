@@ -9,6 +9,7 @@ from typing import Any
 from daemon.compat import stored
 from daemon.kubernetes.object_parser import object_parser
 from daemon.model import annotations as model_annotations
+from daemon.model._analysis import ControllerAnalysis, describe_failures
 from daemon.model.canary import Canary, CanaryPhase, CanaryRef, SavedDeadline, SkippedAnalysis
 from daemon.model.gate import WebhookType, find_short_webhook
 from daemon.parsing import formats
@@ -107,8 +108,16 @@ def read_canary(document: Mapping[str, Any]) -> Canary:
         hold_webhook_types=frozenset(_read_webhook_types(analysis, hold_only=True)) - webhook_types,
         is_drill=suspended and annotations.get(DRILL) == "true",
         labels=string_map(metadata.get("labels")),
+        analysis=_read_failed_checks(analysis, status),
         **model_annotations.read(annotations),
     )
+
+
+def _read_failed_checks(analysis: Mapping[str, Any], status: Mapping[str, Any]) -> ControllerAnalysis | None:
+    failed, threshold = _read_integer(status.get("failedChecks")), _read_integer(analysis.get("threshold")) or 1
+    if not failed:
+        return None
+    return ControllerAnalysis(describe_failures("Flagger's own checks have", failed, threshold), has_failures=True)
 
 
 def build_webhooks(url: str, namespace: str, password: str, *, with_counted: bool = False) -> list[dict[str, Any]]:

@@ -6,6 +6,7 @@ import enum
 import functools
 from collections.abc import Iterable, Mapping
 
+from daemon.model._analysis import ControllerAnalysis
 from daemon.model.hold import Hold
 from daemon.model.resources import DEPLOYMENT, FLAGGER_CANARY, ObjectKind
 from daemon.model.rollout_steps import HeldAt, RolloutProgress
@@ -395,6 +396,8 @@ class Canary:
     progress: RolloutProgress | None = None
     """Only for a controller that follows its own steps."""
     held_at: HeldAt | None = None
+    analysis: ControllerAnalysis | None = None
+    """None if the controller reports nothing about an analysis of its own."""
 
     @property
     def run(self) -> str:

@@ -54,9 +54,9 @@ class CanaryPlan:
     """What Prometheus does not scrape yet."""
     signals: tuple[str, ...] = ()
     detail: str = ""
-    coverage: Coverage | None = None
     namesake: str = ""
     """Why the counters of its Traefik do not count."""
+    coverage: Coverage | None = None
 
     @property
     def canaries(self) -> KubernetesCanaryClient:

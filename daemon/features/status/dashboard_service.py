@@ -1,8 +1,9 @@
 """Read-only answers for the dashboard: an overview of all canaries, one canary, and one rollback."""
 
 import contextlib
+import dataclasses
 from collections import Counter
-from collections.abc import Awaitable, Callable, Iterator
+from collections.abc import Awaitable, Callable, Iterator, Sequence
 from typing import Any
 
 from daemon import errors, protocols
@@ -24,12 +25,12 @@ from daemon.features.status.health_cache import (
     Subscription,
     health_document,
 )
-from daemon.features.status.policy import canary_health, comparison_views
+from daemon.features.status.policy import _story, canary_health, comparison_views
 from daemon.features.status.policy.canary_health import CanaryHealth, HealthState
 from daemon.features.status.query_service import QueryService, rollback_document, timestamp
 from daemon.model import _protection
 from daemon.model.canary import Canary, CanaryFilter, CanaryRef, Workload
-from daemon.model.revision import newest
+from daemon.model.revision import CanaryRevision, newest
 from daemon.model.rollback import Rollback, RollbackFilter
 from daemon.model.weights import FULL_PERCENT, is_same_weight
 
@@ -129,7 +130,7 @@ class DashboardService:
                     "label": one.label,
                     "text": one.text,
                 }
-                for one in timeline.list_markers(self._store.revisions(ref))
+                for one in _list_markers(self._store.revisions(ref))
             ],
         }
 
@@ -234,3 +235,11 @@ def _alert_document(record: Rollback) -> dict[str, Any] | None:
         "annotations": dict(alert.annotations),
         "startsAt": timestamp(alert.starts_at),
     }
+
+
+def _list_markers(records: Sequence[CanaryRevision]) -> Iterator[timeline.Marker]:
+    """Pullback's own actions, such as a weight that it has set back, do not belong in the lane of people."""
+    of_people = {entry.text for record in records for entry in record.timeline if _story.is_by_person(entry)}
+    for marker in timeline.list_markers(records):
+        is_own = marker.lane is timeline.Lane.PEOPLE and marker.text not in of_people
+        yield dataclasses.replace(marker, lane=timeline.Lane.GATES, tone=timeline.Tone.WARNING) if is_own else marker

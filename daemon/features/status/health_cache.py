@@ -16,9 +16,9 @@ from daemon.core.rollback.policy import _succession
 from daemon.core.rollback.snapshot import SnapshotBuilder
 from daemon.features.gates.gate_service import GateService
 from daemon.features.gates.policy import stages
-from daemon.features.status.policy import canary_health, revert_health
+from daemon.features.status.policy import _story, canary_health, revert_health
 from daemon.features.status.policy._lost_protection import add_protection
-from daemon.features.status.policy.canary_health import CanaryHealth
+from daemon.features.status.policy.canary_health import CanaryHealth, HealthState
 from daemon.features.status.policy.verdict_health import add_verdict
 from daemon.features.status.policy.webhook_health import add_silence
 from daemon.features.status.query_service import timestamp
@@ -145,9 +145,16 @@ class HealthReader:
         record = self._gates.context.record(canary)
         limit = self._gates.context.limit(canary) if canary.is_under_analysis else None
         health = add_verdict(health, canary, weight, record.detection if record is not None else None, limit)
+        health = _story.add_story(health, canary, record)
+        if health.state is HealthState.IDLE:
+            health = _story.add_bake(health, self._snapshots.bake_ends_at(canary))
         health = add_silence(health, self._gates.context.find_silence(canary))
         health = canary_health.add_empty_routes(health, find_empty(self._store.destinations(canary)))
         return health if self._protection is None else add_protection(health, canary, weight, self._protection(canary))
+
+    def read_expecting(self, canary: Canary, protection: _protection.ProtectionState) -> CanaryHealth:
+        """For somebody who relies on the ``protection``, even if nobody has asked for it."""
+        return add_protection(self.read(canary), canary, self._snapshots.weight(canary), protection, is_expected=True)
 
     def _find_failed_acceptance(self, canary: Canary) -> GateAnswer | None:
         """Without a controller, no phase shows that a revision waits at one of its first gates."""
@@ -178,6 +185,7 @@ def health_document(health: CanaryHealth) -> dict[str, Any]:
         "state": health.state.value,
         "why": health.why,
         "since": timestamp(health.since),
+        "bakeEndsAt": timestamp(health.bake_ends_at),
         "affectsUsers": health.affects_users,
         "nextStep": health.next_step,
         "command": health.command or None,

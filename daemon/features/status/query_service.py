@@ -15,7 +15,7 @@ from daemon.core.rollback.reconcile_state import ReconcileStates, WebhookRecord
 from daemon.core.rollback.snapshot import SnapshotBuilder
 from daemon.features.gates.gate_service import GateService
 from daemon.features.notices.policy import notice_plan, revision_notices
-from daemon.features.status.policy import canary_health
+from daemon.features.status.policy import _story, canary_health
 from daemon.model import _protection
 from daemon.model.canary import PRIMARY_CHANGING, UNDER_ANALYSIS, Canary, CanaryPhase, CanaryRef
 from daemon.model.gate import GateProfile, WebhookType
@@ -139,7 +139,8 @@ class QueryService:
                 "revision": canary.advance_request.revision,
             },
             "record": record.name if record is not None else None,
-            **_verdict_document(canary, record),
+            **_verdict_document(canary, record, weight, is_rolled_back=any(one.is_active for one in rollbacks)),
+            "analysis": canary.analysis.text if canary.analysis is not None and canary.is_under_analysis else None,
             "limit": _limit_document(self._context.limit(canary)),
             "next": self._next_command(canary),
             "hooks": [_webhook_document(webhook) for webhook in state.hooks] if state else [],
@@ -253,11 +254,14 @@ class QueryService:
         return found
 
 
-def _verdict_document(canary: Canary, record: CanaryRevision | None) -> dict[str, Any]:
+def _verdict_document(
+    canary: Canary, record: CanaryRevision | None, weight: float, *, is_rolled_back: bool
+) -> dict[str, Any]:
     document: dict[str, Any] = dict.fromkeys(("requests", "verdict", "hold"))
     if record is not None and (check := record.detection) is not None:
         verdict = {"state": check.verdict.state.value, "evidence": check.verdict.evidence, "at": timestamp(check.at)}
-        document |= {"requests": check.detail, "verdict": verdict}
+        is_current = _story.is_verdict_current(check, canary, weight, is_rolled_back=is_rolled_back)
+        document |= {"requests": check.detail, "verdict": verdict | {"isCurrent": is_current}}
     if (hold := canary.current_hold) is not None and hold.is_active:
         document["hold"] = {
             "since": timestamp(hold.since),
@@ -367,13 +371,23 @@ def revision_document(record: CanaryRevision) -> dict[str, Any]:
                 "at": timestamp(one.at),
                 "kind": one.kind.value,
                 "text": one.text,
+                "isByPerson": _story.is_by_person(one),
                 "count": one.count,
                 "last": timestamp(one.last_at),
             }
             for one in record.timeline
         ],
+        **interruptions_document(record),
         "droppedEntries": record.dropped_entries,
     }  # fmt: skip
+
+
+def interruptions_document(record: CanaryRevision | None) -> dict[str, Any]:
+    """Returns the strikes and holds of a revision as JSON values."""
+    return {
+        name: [{"at": timestamp(at), "evidence": evidence, "times": times} for at, evidence, times in interruptions]
+        for name, interruptions in (("strikes", _story.list_strikes(record)), ("holds", _story.list_holds(record)))
+    }
 
 
 def approval_document(canary: Canary) -> dict[str, Any] | None:

@@ -15,6 +15,7 @@ const KINDS: Record<string, { sign: string; tone: string; name: string }> = {
   alert: { sign: "▲", tone: "bad", name: "Alert" },
   rollback: { sign: "↓", tone: "bad", name: "Rollback" },
   action: { sign: "●", tone: "accent", name: "Person" },
+  own: { sign: "●", tone: "quiet", name: "Pullback" },
   check: { sign: "✕", tone: "bad", name: "Check" },
   passed: { sign: "✓", tone: "quiet", name: "Check" },
   undecided: { sign: "?", tone: "quiet", name: "Check" },
@@ -242,7 +243,8 @@ const RESULT_TAGS: Record<string, string> = { passed: "good", healthy: "good", s
 
 function Checks({ canary }: { canary: Canary }) {
   const { verdict } = canary;
-  const checks = (canary.revisions[0]?.checks ?? []).map((one) =>
+  const isOutdated = verdict?.isCurrent === false;
+  const checks = (canary.revisions[0]?.checks ?? []).filter((one) => !(one.gate === "detection" && isOutdated)).map((one) =>
     (one.gate === "detection" && verdict?.at === one.at ? { ...one, state: verdict.state, detail: verdict.evidence } : one));
   const answers = Object.entries(GATES).flatMap(([key, label]) => (canary.gates[key] ? [{ key, label, gate: canary.gates[key] }] : []));
   return (
@@ -302,7 +304,8 @@ function Timeline({ canary }: { canary: Canary }) {
 
 function TimelineEntry({ entry }: { entry: Entry }) {
   const result = entry.kind === "check" ? /^[^:]* (passed|undecided):/.exec(entry.text)?.[1] : undefined;
-  const { sign, tone, name } = KINDS[result ?? entry.kind] ?? { sign: "·", tone: "quiet", name: entry.kind };
+  const kind = entry.kind === "action" && !entry.isByPerson ? "own" : entry.kind;
+  const { sign, tone, name } = KINDS[result ?? kind] ?? { sign: "·", tone: "quiet", name: entry.kind };
   const isGood = entry.kind === "alert" && entry.text.includes(" is resolved: ");
   return (
     <li>

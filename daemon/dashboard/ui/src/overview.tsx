@@ -1,7 +1,7 @@
 import { useEffect, useRef, useState } from "preact/hooks";
 import { useAnswer } from "./api";
 import { Sparkline } from "./charts";
-import { Badge, Loading, NextStep, Problem, Since, Traffic } from "./components";
+import { Badge, Clock, Loading, NextStep, Problem, Since, Traffic } from "./components";
 import { STATES, canaryLink, milliseconds, percent, setServerTime, toneOf } from "./format";
 import type { CanaryRow, Overview, OverviewCharts, State } from "./types";
 
@@ -146,9 +146,10 @@ function Idle({ canaries }: { canaries: CanaryRow[] }) {
   return (
     <section class="idle" aria-labelledby="idle">
       <h2 id="idle">No analysis <span class="quiet">The stable version has all requests.</span></h2>
-      <ul>{canaries.map(({ namespace, name, stable }) => <li key={`${namespace}/${name}`}>
+      <ul>{canaries.map(({ namespace, name, stable, health }) => <li key={`${namespace}/${name}`}>
         <a href={canaryLink(namespace, name)}><span class="namespace">{namespace}/</span>{name}</a>
-        {stable && <bdi class="quiet">{stable}</bdi>}</li>)}</ul>
+        {stable && <bdi class="quiet">{stable}</bdi>}
+        {health.bakeEndsAt && <span class="quiet"> in bake until <Clock time={health.bakeEndsAt} /></span>}</li>)}</ul>
     </section>
   );
 }

@@ -8,6 +8,7 @@ export interface Health {
   state: State;
   why: string;
   since: string | null;
+  bakeEndsAt: string | null;
   affectsUsers: boolean;
   nextStep: string;
   command: string | null;
@@ -56,6 +57,7 @@ export interface GateAnswer {
 }
 
 export interface Entry {
+  isByPerson: boolean;
   at: string;
   kind: string;
   text: string;
@@ -96,7 +98,7 @@ export interface Canary extends CanaryRow {
   stages: { weight: number; soak: number; state: "passed" | "current" | "failed" | "ahead" }[];
   gates: Record<string, GateAnswer & { answered: GateAnswer | null }>;
   paused: boolean;
-  verdict: { state: "healthy" | "unknown" | "suspect" | "failing"; evidence: string; at: string } | null;
+  verdict: { state: "healthy" | "unknown" | "suspect" | "failing"; evidence: string; at: string; isCurrent: boolean } | null;
   hold: { since: string; evidence: string; noReadyPod: boolean } | null;
   revisions: Revision[];
   rollbacks: Rollback[];

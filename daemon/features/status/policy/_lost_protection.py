@@ -8,9 +8,12 @@ from daemon.model._protection import ProtectionState, State
 from daemon.model.canary import Canary
 
 
-def add_protection(health: CanaryHealth, canary: Canary, weight: float | None, found: ProtectionState) -> CanaryHealth:
-    """More urgent states stay as they are."""
-    is_relevant = _protection.is_expected(canary) or (canary.skips_analysis and canary.analysis_skipped is None)
+def add_protection(
+    health: CanaryHealth, canary: Canary, weight: float | None, found: ProtectionState, *, is_expected: bool = False
+) -> CanaryHealth:
+    """More urgent states stay as they are. ``is_expected``: also if nobody has asked for its protection."""
+    is_expected = is_expected or _protection.is_expected(canary)
+    is_relevant = is_expected or (canary.skips_analysis and canary.analysis_skipped is None)
     is_exposed = bool(weight) and canary.is_under_analysis and found.was_protected and not found.signals
     outranks_hold = is_exposed and canary.is_held and health.state is HealthState.BLOCKED
     if not is_relevant or not (outranks_hold or health.state in {HealthState.PROGRESSING, HealthState.IDLE}):

@@ -45,6 +45,7 @@ NEEDS_ATTENTION = frozenset(HealthState) - {HealthState.PROGRESSING, HealthState
 """States that are unhealthy, or that wait for a person."""
 
 NO_PROBLEM = "No problem is known."
+NO_ANALYSIS = "No revision is under analysis."
 _AT_STABLE = "All requests go to stable."
 _EARLIER_ALERT = "The alert can be about the previous version. Wait for its end, or roll back if this one fails too."
 _FIX = "Deploy a corrected version. The canary gets no requests until then."
@@ -78,6 +79,8 @@ class CanaryHealth:
     alternative: tuple[str, str] | None = None
     affects_users: bool = False
     """Users get a version for which an alert fires or a rollback is necessary."""
+    bake_ends_at: datetime.datetime | None = None
+    """Set while an idle canary is in the bake of its promotion."""
 
     @property
     def rank(self) -> tuple[bool, int, float]:
@@ -333,7 +336,7 @@ def _release_health(canary: Canary, weight: float | None, gate: GateAnswer | Non
             HealthState.PROGRESSING, "The revision becomes the stable version.", canary.analysis_started_at, "Nothing."
         )
     if not canary.is_under_analysis and (gate is None or gate.decision.reason is not Reason.CHECK_FAILED):
-        return CanaryHealth(HealthState.IDLE, "No revision is under analysis.", None, "Nothing.")
+        return CanaryHealth(HealthState.IDLE, NO_ANALYSIS, None, "Nothing.")
     health = _analysis_health(canary, weight, gate)
     if not canary.noted_alerts:
         return health

@@ -38,5 +38,6 @@ async def test_metrics_show_the_strike_and_wait_ends_with_the_statuses(cluster, 
     assert 0 < failed["requests"] <= canary.count()[1]
     assert code == 1
     assert re.search(rf"canary .* {failed['requests']:,} with 500\n.* stable .* -$", out)
+    assert re.search(r"\nstrike at .* requests failed on the canary", out)
     assert "Strike" in [one["label"] for one in page["markers"]]
     assert (any(charts["measured"]["errors"]["canary"]), any(charts["measured"]["errors"]["stable"])) == (True, False)

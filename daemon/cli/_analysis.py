@@ -1,0 +1,18 @@
+"""Adds the failed measurements of Argo Rollouts to what a command has read."""
+
+import contextlib
+from collections.abc import Iterable
+
+from daemon import errors
+from daemon.core.cluster.store import Store
+from daemon.kubernetes._analysis_runs import add_measurements
+from daemon.kubernetes.client import KubernetesClient
+from daemon.model.canary import Canary
+
+
+async def read_measurements(client: KubernetesClient, store: Store, canaries: Iterable[Canary]) -> None:
+    """A user who may not read AnalysisRuns still sees their state in the status of the Rollout."""
+    for canary in [canary for canary in canaries if canary.is_under_analysis and canary.analysis is not None]:
+        with contextlib.suppress(errors.ExternalError):
+            if (measured := await add_measurements(client, canary)) is not canary:
+                store.put_canary(measured)

@@ -1,0 +1,18 @@
+"""The analysis that a controller runs by itself, beside Pullback's detection."""
+
+from typing import NamedTuple
+
+
+class ControllerAnalysis(NamedTuple):
+    """``text`` is a sentence without its full stop. ``runs`` are the names of AnalysisRuns that have not ended."""
+
+    text: str
+    has_failures: bool
+    runs: tuple[str, ...] = ()
+
+
+def describe_failures(subject: str, failed: int, fatal: int) -> str:
+    """``fatal``: so many failures end the release."""
+    left = fatal - failed
+    effect = f"{left} more {'ends' if left == 1 else 'end'} the release" if left > 0 else "this ends the release"
+    return f"{subject} failed {failed} of {fatal} possible times, and {effect}"
