@@ -13,6 +13,7 @@ COMMANDS = {
     "single": ["python", "single.py"],
     "no-metrics": ["python", "single.py"],
     "partly": ["python", "partly.py"],
+    "unmetered": ["python", "unmetered.py"],
     "gunicorn": ["python", "-m", "gunicorn", "--workers=4", "--bind=$(POD_IP):8080", "workers:application"],
     "receiver": ["python", "receiver.py"],
     "grpc": ["python", "calls.py"],
