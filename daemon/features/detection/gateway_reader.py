@@ -1,7 +1,6 @@
 """Reads what gateways have sent to both versions of a canary. They also count requests that no pod answers."""
 
 import asyncio
-import dataclasses
 import math
 import re
 from collections.abc import Awaitable, Callable, Iterable, Mapping, Sequence
@@ -11,7 +10,7 @@ from daemon.core.cluster.store import Store
 from daemon.features.detection.route_coverage import Coverage, as_bypassed, as_unclear, find_coverage
 from daemon.features.detection.subset_counters import CANARY, NO_POD, STABLE, Subsets, find_podless
 from daemon.model.canary import Canary
-from daemon.model.measurements import NO_COUNTERS, PLAIN_INGRESS, GatewayInterval, MeasuredPod, RequestCounters, add_up
+from daemon.model.measurements import PLAIN_INGRESS, GatewayInterval, MeasuredPod, RequestCounters, add_up
 from daemon.model.route import Route, Rule, Service
 from daemon.parsing.lenient import at
 from daemon.rollouts.controllers import controller_of
@@ -246,8 +245,7 @@ def _takes_turns(route: Route) -> bool:
 
 
 def _add(counters: _ByService, keys: Iterable[Service]) -> RequestCounters:
-    found = [counters[key] for key in keys if key in counters]
-    return dataclasses.replace(add_up(found), source=found[0].source) if found else NO_COUNTERS
+    return add_up(counters[key] for key in keys if key in counters)
 
 
 def _find_keys(services: frozenset[Service], routes: Sequence[Route], *, with_traefik: bool) -> set[Service]:

@@ -48,7 +48,8 @@ def see_at_proxy(counters: RequestCounters, *, is_grpc: bool) -> Faults:
     if not is_grpc or (counters.source in _WITH_GRPC_STATUS and not is_mostly_unclear(counters)):
         return seen
     # Traefik gives a call that reaches no pod the code of a success. Other proxies report their own errors by HTTP.
-    return seen & {Fault.SLOW} if counters.source == _TRAEFIK else seen - _BY_STATUS
+    is_of_traefik = is_mostly_unclear(counters) and counters.source != families.LINKERD.counter
+    return seen & {Fault.SLOW} if is_of_traefik else seen - _BY_STATUS
 
 
 def see_together(counters: RequestCounters, *, is_grpc: bool) -> Faults:
@@ -83,7 +84,7 @@ def speaks_grpc(at_gateways: RequestCounters, at_pods: Sequence[RequestCounters]
     if at_gateways.source == _TRAEFIK:
         return is_mostly_unclear(at_gateways)
     has_only_grpc = bool(at_pods) and all(_list_sources(counters) <= _ONLY_GRPC for counters in at_pods)
-    return is_declared or has_only_grpc or any(map(is_mostly_unclear, at_pods))
+    return is_declared or has_only_grpc or any(map(is_mostly_unclear, (at_gateways, *at_pods)))
 
 
 def declares_grpc(routes: Sequence[Route], services: Mapping[Service, ServiceSpec]) -> bool:
