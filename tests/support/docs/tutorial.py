@@ -1,4 +1,4 @@
-"""The tutorial, for the tests that run it."""
+"""The tutorials, for the tests that run them."""
 
 import re
 
@@ -7,8 +7,8 @@ from tests.support.docs.documents import DOCS, shell_commands
 MANIFESTS = DOCS / "tutorials/hello.yaml"
 
 
-def read_commands():
+def read_commands(page="first-rollback.md"):
     """Without those that create and delete the cluster."""
-    text = (DOCS / "tutorials/first-rollback.md").read_text("utf-8")
+    text = (DOCS / "tutorials" / page).read_text("utf-8")
     steps = text[text.index("## Step 2") : text.index("## Clean up")]
     return [line for block in re.findall(r"```sh\n(.*?)```", steps, re.DOTALL) for line in shell_commands(block)]
