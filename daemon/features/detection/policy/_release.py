@@ -36,7 +36,8 @@ _ENDED_SECONDS = 60.0
 _AMPLE_REQUESTS = 200
 _FEWEST_REQUESTS = 20
 """A baseline waits for the first number of recent requests until the canary has traffic, and then for the second."""
-_MAX_RAISES = 3
+_MAX_RAISES = 20
+"""Slight harm is found a minute or more after it began, and without a router each new pod is a higher weight."""
 _NO_VERDICT = CanaryVerdict(VerdictState.UNKNOWN)
 
 

@@ -5,7 +5,10 @@ import math
 
 import pytest
 
+from daemon.features.detection.policy import _outage, _release
+from daemon.features.detection.policy._service import Trouble
 from daemon.model.canary import NO_REVISION, AlertPause
+from daemon.model.release_memory import Symptom
 from tests.support.builders import samples
 from tests.support.traffic.monitored_release import MonitoredRelease
 
@@ -225,6 +228,14 @@ def test_a_new_leader_keeps_the_wait_for_more_requests(leader_changes):
     assert release.end == "promoted"
     assert release.ended_at > 300
     assert "1 of" in release.verdict.evidence
+
+
+def test_harm_that_is_found_several_weights_later_still_follows_the_first_one():
+    state = _release.ReleaseState()
+    for seconds, weight in ((0, 20), (40, 25), (45, 33), (50, 40), (64, 50)):
+        state = _release.follow_traffic(state, weight, samples.after(seconds), seconds, has_traffic=True)
+    circumstances = _outage.Circumstances(samples.after(70), Trouble("", Symptom(), 68, 0.03), strike_seconds=0)
+    assert _outage.advance(state.memory, circumstances).memory.outage.follows_weight
 
 
 RELEASES = {
