@@ -74,7 +74,7 @@ detection:
   # Compares the requests of canary and stable pods, by their own counters. report shows a finding, act also sets the canary
   # to 0%, "off" reads no pods.
   mode: report
-  false_alarm: 0.001                # highest probability of a finding about a revision that is not worse
+  false_alarm: 0.001                # highest probability that the statistical test finds a fault in a healthy revision
   tolerance: 0.003                  # the canary can fail this fraction of its requests more than stable
   latency_tolerance: 0.05           # the same for slow requests
   warm_up: 5s                       # after its first request a canary pod can fail more requests

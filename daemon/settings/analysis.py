@@ -366,7 +366,7 @@ class DetectionSettings(Group):
     """``report`` shows a finding in the timeline, status, logs and metrics. ``act`` also holds the weight at first
     evidence, and sets the canary to 0% at a finding. ``off`` reads no pods."""
     false_alarm: _FalseAlarm = 0.001
-    """The highest probability that a revision which is not worse is found to be worse, over its whole analysis."""
+    """The highest probability that the statistical test finds a fault in one healthy revision."""
     tolerance: _Tolerance = 0.003
     """The canary can fail this fraction of its requests more than stable."""
     latency_tolerance: _Tolerance = 0.05
