@@ -29,7 +29,8 @@ class Controller:
         self.weight = self.routed = weights[0]
         self._state = _release.resume("release", Stage.ANALYSIS, 0.0, None, None, earlier)
         self._follow_weight()
-        self._state = dataclasses.replace(self._state, judged_at=0.0)
+        # The daemon judges before its first sample, which fixes the baseline.
+        self._state = _release.judge(self._state, Situation(to_time(0), 0.0, self.limits, is_fix=is_fix))
 
     @property
     def verdict(self):
