@@ -185,6 +185,12 @@ REFUSED: dict[str, tuple[Mapping[str, Any], Annotations, Annotations, str]] = {
         {"advance-to": "25", "advance-by": "alice"},
         "people of people.approvalPolicy",
     ),
+    "anybody changes the weights of the rules of an advance": (
+        EVE,
+        {"advance-to": "25", "advance-by": "alice"},
+        {"advance-to": "25", "advance-by": "alice", "advance-rules": '{"by": "alice", "rules": {"checkout": 25}}'},
+        "people of people.approvalPolicy",
+    ),
     "somebody without groups": ({"username": "x"}, {}, approval("x"), "people of people.approvalPolicy"),
     "the daemon of another namespace": (
         {"username": "system:serviceaccount:other:pullback"}, {}, approval("x"), "people of people.approvalPolicy",

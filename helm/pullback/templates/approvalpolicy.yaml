@@ -52,7 +52,8 @@ spec:
     - name: changed
       expression: >-
         ["pullback.dev/approved", "pullback.dev/approved-by", "pullback.dev/approved-until", "pullback.dev/approved-used",
-        "pullback.dev/approved-reason", "pullback.dev/advance-to", "pullback.dev/advance-by", "pullback.dev/advance-revision"].filter(key,
+        "pullback.dev/approved-reason", "pullback.dev/advance-to", "pullback.dev/advance-by", "pullback.dev/advance-revision",
+        "pullback.dev/advance-rules"].filter(key,
         (key in variables.before ? variables.before[key] : "") != (key in variables.after ? variables.after[key] : ""))
     # Annotations that decide which stages, criteria and approvals a canary needs. On new objects too, because they can describe
     # an existing canary.
