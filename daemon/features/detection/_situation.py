@@ -2,7 +2,7 @@
 
 import dataclasses
 
-from daemon.core.cluster.policy.revisions import find_current
+from daemon.core.cluster.policy.revisions import find_current, is_recorded_undo
 from daemon.core.cluster.store import Store
 from daemon.core.rollback.policy.application_alerts import is_page_after_promotion
 from daemon.features.detection.policy import _past
@@ -39,10 +39,7 @@ def has_stable_paged(store: Store, canary: Canary) -> bool:
 
 def is_undo(store: Store, canary: Canary) -> bool:
     """``is_way_back`` ends with the analysis, and the record lasts through the bake."""
-    if canary.is_under_analysis:
-        return canary.is_way_back
-    record = find_current(store.revisions(canary.ref), canary)
-    return record is not None and record.milestones.is_undo
+    return canary.is_way_back if canary.is_under_analysis else is_recorded_undo(canary, store.revisions(canary.ref))
 
 
 def observe_versions(store: Store, canary: Canary, reader: PodReader) -> PodObservation:

@@ -150,6 +150,17 @@ def has_changed_only_config(canary: Canary, records: Iterable[CanaryRevision]) -
     )
 
 
+def is_recorded_undo(canary: Canary, records: Iterable[CanaryRevision]) -> bool:
+    """Whether the release returns to the last good version. Unlike ``is_way_back``, this lasts through the bake."""
+    record = find_current(records, canary)
+    return record is not None and record.milestones.is_undo
+
+
 def can_revert(canary: Canary, workload: Workload | None, records: Iterable[CanaryRevision]) -> bool:
-    """False if a revert refuses, or if a deployment has undone the last one. ``workload`` is the one that it writes."""
-    return (workload is None or workload.undone_revert is None) and not has_changed_only_config(canary, records)
+    """False if a revert refuses, or if a deployment has undone the last one. ``workload`` is the one that it writes.
+
+    Also false after an undo, because a revert would deploy the version again that people have taken back.
+    """
+    records = tuple(records)
+    is_refused = has_changed_only_config(canary, records) or (workload is not None and workload.undone_revert)
+    return not is_refused and not is_recorded_undo(canary, records)

@@ -303,7 +303,7 @@ def build_promotion_notice(
         # The revert has ended before this release, which replaces the version that the revert has restored.
         is_revert, previous = False, None
     new, old = image_versions(record), image_versions(previous) if previous is not None else ""
-    can_revert = not is_revert and not has_changed_only_config(canary, [record])
+    can_revert = not (is_revert or record.milestones.is_undo or has_changed_only_config(canary, [record]))
     reverts = (pullback_command("revert", canary.ref),) if can_revert else ()
     started_at = record.started_at or promoted_at
     duration = describe_duration(max(0.0, (promoted_at - started_at).total_seconds()))

@@ -3,7 +3,7 @@
 import dataclasses
 from collections.abc import Iterable
 
-from daemon.core.cluster.policy.revisions import has_changed_only_config
+from daemon.core.cluster.policy.revisions import has_changed_only_config, is_recorded_undo
 from daemon.core.rollback.policy.messages import pullback_command
 from daemon.features.status.policy.canary_health import CanaryHealth, HealthState, describe_cause
 from daemon.model.canary import Canary, Workload
@@ -41,7 +41,13 @@ def describe_undone_revert(
 
 
 def replace_refused_revert(health: CanaryHealth, canary: Canary, revisions: Iterable[CanaryRevision]) -> CanaryHealth:
-    if not has_changed_only_config(canary, revisions) or health.command != pullback_command("revert", canary.ref):
+    if health.command != pullback_command("revert", canary.ref):
         return health
-    step = f"Restore the earlier content of {' or '.join(canary.tracked_configs)}."
+    revisions = tuple(revisions)
+    if has_changed_only_config(canary, revisions):
+        step = f"Restore the earlier content of {' or '.join(canary.tracked_configs)}."
+    elif is_recorded_undo(canary, revisions):
+        step = "Find the cause, and release a fix. A revert would deploy the version that this release has undone."
+    else:
+        return health
     return dataclasses.replace(health, next_step=step, command="")

@@ -87,3 +87,5 @@ async def test_a_lost_endpoint_pages_in_the_bake_unless_an_undo_has_removed_it(
                 assert await setup.records() == []
             else:
                 assert "/wishlist were refused" in (await setup.record("Failed"))["spec"]["reason"]
+            status = (await pullback("status", "podinfo", "-n", setup.namespace))[1]
+            assert ("pullback revert" in status) is not is_undo, status

@@ -3,7 +3,7 @@
 from daemon.core.cluster.policy.revisions import can_revert
 from daemon.features.status.policy import canary_health, revert_health
 from daemon.model.canary import CanaryPhase, Revert
-from daemon.model.revision import RevisionPhase
+from daemon.model.revision import Milestones, RevisionPhase
 from daemon.model.rollback import UNDONE_REVERT, Trigger
 from tests.support.builders import revision_samples, samples
 
@@ -29,6 +29,20 @@ def test_a_release_of_only_a_config_map_is_undone_in_the_config_map():
     assert (replaced.next_step, replaced.command) == ("Restore the earlier content of configmap/podinfo.", "")
     assert revert_health.replace_refused_revert(health, canary, other) == health
     assert (can_revert(canary, None, same), can_revert(canary, None, other)) == (False, True)
+
+
+def test_after_an_undo_no_text_advises_to_bring_the_undone_version_back():
+    canary = samples.canary(CanaryPhase.FAILED, status_weight=100)
+    health = canary_health.evaluate(canary, None, 100, None)
+    undo, release = (
+        [revision_samples.record(revision="rev2", milestones=Milestones(is_undo=is_undo))] for is_undo in (True, False)
+    )
+
+    replaced = revert_health.replace_refused_revert(health, canary, undo)
+
+    assert (replaced.command, "release a fix" in replaced.next_step) == ("", True)
+    assert revert_health.replace_refused_revert(health, canary, release).command.startswith("pullback revert")
+    assert (can_revert(canary, None, undo), can_revert(canary, None, release)) == (False, True)
 
 
 def test_a_revert_does_not_hide_the_rollback_of_the_version_that_has_returned():
