@@ -3,20 +3,25 @@
 import asyncio
 import contextlib
 import dataclasses
+import itertools
+import json
 import os
+import time
 from pathlib import Path
 
 import pytest
 
-from tests.cluster import controllers, manifests
+from tests.cluster import channels, controllers, manifests
 from tests.cluster.commands import run
 from tests.cluster.installation import IN_NAMESPACE, image_values
 from tests.cluster.runner import prepared, unique_name
-from tests.cluster.scenarios import CONTROLLERS, NEW, STABLE, Scenario
+from tests.cluster.scenarios import LATE_FAULTS, NEW, STABLE, STEPS, Scenario
 from tests.cluster.stories import unexplained_failures
 from tests.cluster.waiting import until
+from tests.support.cluster.daemon_runner import eventually
 
 pytestmark = [pytest.mark.cluster, pytest.mark.timeout(1800)]
+STRIKE_SECONDS = 60
 
 
 @pytest.fixture
@@ -27,64 +32,80 @@ def previous(target):
     return dataclasses.replace(target, checkout=Path(checkout), image=image)
 
 
-def each_controller(api, behavior):
-    return [controllers.BY_NAME[one](api, unique_name(one), Scenario(behavior, one)) for one in CONTROLLERS]
-
-
-def is_paused(api, rollout):
-    return api.objects("Rollout")[rollout]["spec"].get("paused")
+def read_hold(api, release):
+    """The annotation of a hold or a strike, on the object that stands for the canary."""
+    kind = {"flagger": "Canary", "argo": "Rollout", "none": "TraefikService"}[release.scenario.controller]
+    annotations = api.objects(kind)[release.name]["metadata"].get("annotations", {})
+    return json.loads(annotations.get("pullback.dev/hold", "{}"))
 
 
 def read_records(api):
     return {
-        one["metadata"]["uid"]: (one["spec"], one["status"]["zeroedAt"]) for one in api.objects("Rollback").values()
+        one["metadata"]["uid"]: (one["spec"], one["status"].get("zeroedAt")) for one in api.objects("Rollback").values()
     }
 
 
+def pauses_in_traffic(users):
+    """The seconds of each period in which the new version has lost its traffic, before it got it back."""
+    times = sorted(answer.sent for answer in users.answers if answer.version == NEW)
+    return [later - earlier for earlier, later in itertools.pairwise(times) if later - earlier > 10]
+
+
 async def test_an_upgrade_loses_nothing_and_fails_no_request(target, previous, report):
+    """The upgrade happens during a rollback, two strikes, two holds and a bake."""
     async with prepared(target, report, version=previous) as runner, contextlib.AsyncExitStack() as stack:
         api, users = runner.api, {}
-        failing = controllers.StageDriver(api, unique_name("failing"), Scenario("errors", "none"))
-        healthy, failing_later = each_controller(api, "undisturbed"), each_controller(api, "errors")
-        held = each_controller(api, "mildly-slow")
+
+        def plan(behavior, controller):
+            return controllers.BY_NAME[controller](api, unique_name(behavior), Scenario(behavior, controller))
+
+        rolled_back, baking = plan("errors", "none"), plan("late-errors", "argo")
+        struck = [plan("errors", controller) for controller in ("flagger", "none")]
+        held = [plan("mildly-slow", controller) for controller in ("flagger", "argo")]
 
         async def set_up(release):
             await runner.take_turn()
             await release.create()
             users[release] = await stack.enter_async_context(runner.users(release.name))
 
-        async def fail(release):
-            await release.deploy()
-            await until(lambda: any(one.failed for one in users[release].answers), "a failed request")
-            await until(lambda: release.has_given_up() and users[release].get_only(STABLE, 3), "the rollback")
+        async def wait_for_rollback(release):
+            await until(lambda: release.has_given_up() and users[release].get_only(STABLE, 3), "the rollback", 200)
 
-        await asyncio.gather(*map(set_up, (failing, *healthy, *failing_later, *held)))
+        await asyncio.gather(*map(set_up, (rolled_back, baking, *struck, *held)))
         await run(previous, "pullback", "protect", "--all", "--yes")
-        await asyncio.gather(*(one.deploy() for one in held))
-        rollout = held[CONTROLLERS.index("argo")].name
-        await until(lambda: is_paused(api, rollout), "the previous version to hold the Rollout")
-        await asyncio.gather(fail(failing), *(one.deploy() for one in healthy))
-        assert all(
-            {answer.version for answer in users[one].answers[-50:]} == {STABLE, NEW} for one in (*healthy, *held)
-        )
-        records = read_records(api)
-        users[failing].answers.clear()
+        await asyncio.gather(rolled_back.deploy(), baking.deploy())
+        await until(lambda: baking.weight() >= STEPS[-1], "the last step before the bake")
+        await asyncio.gather(*(release.deploy() for release in held))
+        await until(lambda: all(read_hold(api, release) for release in held), "the holds")
+        await asyncio.gather(wait_for_rollback(rolled_back), until(baking.has_promoted, "the bake"))
+        await asyncio.gather(*(release.deploy() for release in struck))
+        await until(lambda: all(read_hold(api, release).get("cause") == "strike" for release in struck), "the strikes")
+        records, holds = read_records(api), [read_hold(api, release).get("since") for release in held]
+        assert all(holds), "a hold has ended before the upgrade"
+        users[rolled_back].answers.clear()
 
         report("helm upgrade")
         options = IN_NAMESPACE, "--reuse-values", "--wait", image_values(target)
         await run(target, "helm", "upgrade", "pullback", "helm/pullback", *options)
+        report(f"upgraded; holds: {[read_hold(api, release) for release in (*held, *struck)]}")
 
-        await asyncio.gather(*map(fail, failing_later))
-        # The latency rule of the previous version has no bound, and pauses until this command renews it.
-        report(await run(target, "pullback", "protect", "--all", "--yes"))
-        await until(lambda: all(users[one].get_only(NEW, 5) for one in (*healthy, *held)), "the promotions", 300)
-        assert not is_paused(api, rollout)
+        # A hold is bounded, so it can have ended by now. It must not have begun again.
+        for release, since in zip(held, holds, strict=True):
+            assert read_hold(api, release).get("since") in {since, None}
+        await asyncio.gather(*map(wait_for_rollback, struck))
+        for release in struck:
+            (seconds,) = pauses_in_traffic(users[release])  # a forgotten strike would give it a third chance
+            assert seconds > STRIKE_SECONDS - 5
+        await users[baking].request(LATE_FAULTS["late-errors"][0], time.time())
+        await eventually(lambda: channels.pages(api, baking.name), every=2)
+        await until(lambda: all(users[release].get_only(NEW, 5) for release in held), "the promotions", 300)
         assert records.items() <= read_records(api).items()
-        assert {one.version for one in users[failing].answers} == {STABLE}
-        raised = [{"name": f"{failing.name}-{role}", "port": 80, "weight": 50} for role in ("stable", "canary")]
-        await api.patch(manifests.TRAEFIK, "TraefikService", failing.name, weighted={"services": raised})
+        assert {answer.version for answer in users[rolled_back].answers} == {STABLE}
+        raised = [{"name": f"{rolled_back.name}-{role}", "port": 80, "weight": 50} for role in ("stable", "canary")]
+        await api.patch(manifests.TRAEFIK, "TraefikService", rolled_back.name, weighted={"services": raised})
         await asyncio.sleep(8)
-        assert users[failing].get_only(STABLE, 4)
+        assert users[rolled_back].get_only(STABLE, 4)
+
     for release, its_users in users.items():
         assert not unexplained_failures(its_users, None if release.scenario.healthy else NEW), release.name
     report(f"{sum(len(one.answers) for one in users.values())} requests")
