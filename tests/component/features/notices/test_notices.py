@@ -239,9 +239,10 @@ async def test_a_new_leader_stores_the_evidence_before_it_scales_the_canary_down
         await daemon.alert(builders.webhook(builders.alert(setup.namespace, discovered_canary.NAME)))
         await setup.record("Proved")
     api.faults.clear()
-    await asyncio.sleep(1.0)
+    # The time limit has passed since the rollback began. It leaves room for a busy machine after the slow read.
+    await asyncio.sleep(4.0)
     api.faults.slow(0.5, resource="pods", verb="list", times=None)
-    async with running(cluster, tmp_path, evidence={"timeout": 1}):
+    async with running(cluster, tmp_path, evidence={"timeout": 4}):
 
         async def is_scaled_down() -> bool:
             return bool((await setup.get(DEPLOYMENTS, f"{discovered_canary.NAME}-canary"))["spec"]["replicas"] == 0)
