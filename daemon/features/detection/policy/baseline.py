@@ -112,12 +112,14 @@ class Course:
         past = scale_counters(baseline.stable, _TIMES * expected / baseline.stable.requests, endpoints)
         now, rules = self.seconds + seconds, build_rules(limits, _REPLACEMENT_SECONDS)
         rules = {harm: one._replace(seconds=max(one.seconds, baseline.start_seconds)) for harm, one in rules.items()}
+        sample_size = baseline.stable.requests if baseline.stable.requests < _AMPLE_REQUESTS else math.inf
         if 0 < share < 1 and self.harms.total.name_status(Harm.FAILED) in NO_ANSWER:
             # Both versions run, so the counters of their pods compare the other failures.
             served, past = with_only_closed(served), with_only_closed(past)
             rules[Harm.FAILED] = rules[Harm.FAILED]._replace(share=share)
+            # Closed connections are no usual errors, and nothing else shows them. A small baseline would hide them.
+            sample_size = math.inf
         sizes = {name: one.counters.requests for name, one in samples.items()}
-        sample_size = baseline.stable.requests if baseline.stable.requests < _AMPLE_REQUESTS else math.inf
         context = Context(now, 1 / _TIMES, 1.0, _CERTAIN, sample_size=sample_size)
         harms = self.harms.add(served, past, rules, context, sizes)
         slowness = self.slowness.add(_undilute(served, baseline.stable, share), past, seconds)

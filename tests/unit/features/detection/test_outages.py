@@ -96,6 +96,14 @@ def test_a_gateway_with_one_counter_for_both_versions_stops_a_faulty_canary(even
     assert max(weight for _, weight in release.weights) <= 30
 
 
+@pytest.mark.parametrize("has_pod_metrics", [True, False])
+def test_a_short_past_does_not_hide_closed_connections_behind_one_counter(has_pod_metrics):
+    """The service is new, and the gateway repeats most of these requests, so few of them fail."""
+    options = {"can_cut": False, "gateway": "undivided", "has_pod_metrics": has_pod_metrics, "quiet_before": 2}
+    assert MonitoredRelease(on_canary({"status": 502}, 0.12), **options).end == "rolled back"
+    assert MonitoredRelease(outage(-math.inf, math.inf, {"status": 502}, 0.005), **options).end == "promoted"
+
+
 @CONTROLLERS
 def test_a_release_waits_through_an_outage_of_a_dependency_and_ships(can_cut):
     release = MonitoredRelease(outage(15, 45), can_cut=can_cut)
