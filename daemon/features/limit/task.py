@@ -1,6 +1,7 @@
 """Enforces the traffic limit. Each pass compares the limit with the routes and the controller, and writes the rest."""
 
 import asyncio
+import contextlib
 import dataclasses
 import functools
 from collections.abc import Awaitable, Callable, Mapping
@@ -35,6 +36,9 @@ _REWRITE_SECONDS = 0.5
 """Between two corrections, in case another client undoes each at once."""
 _HOLD_SECONDS = 5.0
 """Between two passes during a hold, which needs renewals and can end by time."""
+_CATCH_UP_SECONDS = 1.0
+"""The longest time that a weight above the limit stays while the task finds out which revision it belongs to."""
+_RECORD_POLL_SECONDS = 0.05
 
 
 @dataclasses.dataclass(frozen=True, kw_only=True)
@@ -90,6 +94,9 @@ class LimitTask:
         is_read = plan.needs_live_read or (rules.permits and not rules.plan.lowering)
         if is_read:
             await self.live.read(ref)
+        is_correction = not plan.annotations  # the limit is stored already, so the owner has written since
+        if rules.plan.lowering and self._has_deployed_weights(canary) and (is_correction or rules.record is None):
+            await self._catch_up(ref)
         if (canary := self.store.canary(ref)) is None:
             return None
         leadership.check()
@@ -99,6 +106,23 @@ class LimitTask:
             await self.live.read(ref)
             return _CONFLICT_SECONDS
         return _HOLD_SECONDS
+
+    def _has_deployed_weights(self, canary: Canary) -> bool:
+        """Whether people or a pipeline set the weights. Nobody sets such a weight again if Pullback loses it."""
+        return not (canary.has_controller or canary.stage_driven) and self.store.workload(canary) is not None
+
+    async def _catch_up(self, ref: CanaryRef) -> None:
+        """One deployment can write the next revision and its weight, and the watch of the routes can be first.
+
+        The limit of the previous revision must not take that weight, and only the new record can give it back.
+        """
+        with contextlib.suppress(errors.ExternalError, TimeoutError):
+            async with asyncio.timeout(_CATCH_UP_SECONDS):
+                await self.live.read(ref)
+                while (canary := self.store.canary(ref)) is not None:
+                    if self.snapshots.template_record(canary) is not None:
+                        return
+                    await asyncio.sleep(_RECORD_POLL_SECONDS)
 
     # -- the plan
 
