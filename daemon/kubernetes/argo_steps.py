@@ -19,6 +19,8 @@ def read_progress(document: Json, *, has_own_pause: bool) -> RolloutProgress:
     conditions = [mapping(one) for one in sequence(status.get("pauseConditions"))]
     start = next((one.get("startTime") for one in conditions if one.get("reason") == _PAUSE_REASON), None)
     step_analysis = mapping(mapping(status.get("canary")).get("currentStepAnalysisRunStatus"))
+    background = mapping(mapping(status.get("canary")).get("currentBackgroundAnalysisRunStatus"))
+    starting_step = read_count(mapping(strategy.get("analysis")).get("startingStep"))
     return RolloutProgress(
         steps=tuple(_read_steps(strategy)),
         index=read_count(status.get("currentStepIndex")),
@@ -28,9 +30,18 @@ def read_progress(document: Json, *, has_own_pause: bool) -> RolloutProgress:
         skips_steps=bool(status.get("promoteFull")),
         has_own_pause=has_own_pause,
         has_passed_analysis=step_analysis.get("status") == "Successful",
-        background_start=read_count(mapping(strategy.get("analysis")).get("startingStep")),
+        has_passed_plugin=_has_passed_plugin(status),
+        background_start=0 if background.get("status") == "Successful" else starting_step,
         other_pauses=tuple(condition for condition in conditions if condition.get("reason") != _PAUSE_REASON),
     )
+
+
+def _has_passed_plugin(status: Json) -> bool:
+    """Argo Rollouts also passes the step of a disabled plugin."""
+    results = map(mapping, sequence(mapping(status.get("canary")).get("stepPluginStatuses")))
+    present_run = status.get("currentStepIndex"), "Run"
+    runs = (result for result in results if (result.get("index"), result.get("operation")) == present_run)
+    return any(run.get("phase") == "Successful" or run.get("disabled") for run in runs)
 
 
 def _read_steps(strategy: Json) -> Iterator[RolloutStep]:

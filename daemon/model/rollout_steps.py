@@ -48,15 +48,21 @@ class RolloutProgress:
     has_passed_analysis: bool = False
     """The analysis of the present step was successful."""
     background_start: int = 0
-    """The step at which the background analysis starts. The controller cancels it in an earlier step."""
+    """The step at which the background analysis starts. The controller cancels it in an earlier step.
+
+    It is 0 after that analysis has passed, because a return then loses no result.
+    """
     other_pauses: tuple[Mapping[str, object], ...] = dataclasses.field(default=(), hash=False)
     """The pause conditions that belong to no pause step, such as the one after an inconclusive analysis."""
+    has_passed_plugin: bool = False
+    """The plugin of the present step was successful. Unlike an analysis, it does not run again after a return."""
 
     @property
     def running_check(self) -> StepCheck | None:
         """The check of the present step, unless it is known to have passed."""
         check = self.steps[self.index].check if self.index < len(self.steps) else None
-        return None if check is StepCheck.ANALYSIS and self.has_passed_analysis else check
+        has_passed = self.has_passed_analysis if check is StepCheck.ANALYSIS else self.has_passed_plugin
+        return None if has_passed else check
 
     @property
     def has_checks_left(self) -> bool:
@@ -69,7 +75,7 @@ class RolloutProgress:
         steps = self.steps
         later = range(position + 1, len(steps))
         increases = (
-            index for index in later if steps[index].weight > steps[position].weight or steps[index].opens_route
+            index for index in later if steps[index].weight > steps[index - 1].weight or steps[index].opens_route
         )
         return next(increases, len(steps))
 

@@ -13,7 +13,7 @@ def find(progress: RolloutProgress, held: HeldAt | None, *, restarts: bool) -> i
 
     It is the next pause at this traffic that follows all checks. Without one, it is the last of these checks. Without
     checks, it is the last pause that the Rollout has reached, else a pause at its first weight, else its last complete
-    weight.
+    weight. A step that lowers the weight counts as a check, because a hold must neither delay nor undo it.
     """
     steps = progress.steps
     if not steps:
@@ -21,7 +21,10 @@ def find(progress: RolloutProgress, held: HeldAt | None, *, restarts: bool) -> i
     first_weight = next((step.weight for step in steps if step.weight), 0.0)
     first_raise = next((index for index, step in enumerate(steps) if step.weight > first_weight), len(steps))
     earliest = _find_earliest(progress)
-    position = max(earliest, _find_position(progress, held, first_raise if restarts else len(steps)))
+    position = _find_position(progress, held, len(steps))
+    if restarts and steps[position].weight > first_weight:
+        position = _find_position(progress, held, first_raise)
+    position = max(earliest, position)
     next_increase = progress.find_next_increase(position)
 
     reached = max(progress.index, held.reached if held is not None else 0)
@@ -30,7 +33,14 @@ def find(progress: RolloutProgress, held: HeldAt | None, *, restarts: bool) -> i
     candidates = [*range(step, next_increase)]
     if not checks:
         candidates += [*range(step, earliest - 1, -1), *range(step, first_raise)]
-    return next((index for index in candidates if steps[index].is_pause), step)
+    highest = first_weight if _may_start(progress, held, step) else steps[step].weight
+    return next((index for index in candidates if steps[index].is_pause and steps[index].weight <= highest), step)
+
+
+def _may_start(progress: RolloutProgress, held: HeldAt | None, step: int) -> bool:
+    """A new revision runs until its first pause, unless Pullback has already stopped it in an earlier check."""
+    is_stopped = held is not None and held.step == step and progress.has_own_pause
+    return not is_stopped and not any(earlier.weight for earlier in progress.steps[: step + 1])
 
 
 def _find_earliest(progress: RolloutProgress) -> int:
@@ -56,4 +66,6 @@ def _is_left(progress: RolloutProgress, index: int, reached: int) -> bool:
     """Whether the step is a check that the Rollout runs now, or has not reached yet."""
     if index == progress.index:
         return progress.running_check is not None
-    return index > reached and progress.steps[index].check is not None
+    steps = progress.steps
+    lowers_weight = index > progress.index and steps[index].weight < steps[index - 1].weight
+    return lowers_weight or (index > reached and steps[index].check is not None)

@@ -69,6 +69,7 @@ _PAUSE, _LONG_PAUSE, _MANUAL_PAUSE = {"pause": {"duration": 4}}, {"pause": {"dur
 _ONE_POD = {"setCanaryScale": {"replicas": 1}}
 _HEADER = {"setHeaderRoute": {"name": "staff", "match": [{"headerName": "staff", "headerValue": {"exact": "yes"}}]}}
 _MIRROR = {"setMirrorRoute": {"name": "shadow", "percentage": 40, "match": [{"method": {"exact": "GET"}}]}}
+_PASSING_STEP = {"analysis": _analysis(PASSING)}
 _STAFF = [{"headers": {"staff": {"exact": "yes"}}}]
 _END_BY_CHECK = {PASSING: End.PROMOTED, FAILING: End.ABORTED, INCONCLUSIVE: End.WAITING}
 
@@ -93,6 +94,8 @@ PLANS = (
     Plan("argo-manual-step", End.WAITING, 4, _canary(20, _PAUSE, 50, _MANUAL_PAUSE, 80)),
     Plan("argo-paused-by-person", End.WAITING, 2, _canary(20, _LONG_PAUSE, 50), person_pauses_at=1),
     Plan("argo-header", End.PROMOTED, 5, _canary(_ONE_POD, _HEADER, _PAUSE, 20, _LONG_PAUSE)),
+    Plan("argo-header-analysis", End.PROMOTED, 5, _canary(_ONE_POD, _HEADER, _PASSING_STEP, 20, _LONG_PAUSE)),
+    Plan("argo-falling-weight", End.WAITING, 4, _canary(50, _PAUSE, 20, _MANUAL_PAUSE, 80)),
     Plan("argo-mirror", End.PROMOTED, 5, _canary(_ONE_POD, _MIRROR, _PAUSE, 20, _LONG_PAUSE)),
     Plan("flagger-metric-passing", End.PROMOTED, 3, _flagger()),
     Plan("flagger-metric-failing", End.ABORTED, 3, _flagger(FAILING)),

@@ -136,6 +136,56 @@ def test_a_hold_delays_no_check_that_needs_no_more_traffic(steps, step):
     assert (planned.step is None) is (step > 1)
 
 
+@pytest.mark.parametrize("cause", HOLDING)
+@pytest.mark.parametrize(
+    ("steps", "state", "step"),
+    [
+        ((10, TIMED, 0, MANUAL, 50), {"index": 1}, 3),
+        ((50, TIMED, 10, TIMED, 30, TIMED), {"index": 1}, 3),
+        ((10, TIMED, 50, TIMED, 0, MANUAL, 100), {"index": 5}, 5),
+        ((50, TIMED, 10, ANALYSIS, 80), {"index": 3, "has_passed_analysis": True}, 3),
+        ((50, TIMED, 0, ANALYSIS, 30, TIMED), {"index": 3, "has_passed_analysis": True}, 3),
+    ],
+)
+def test_a_step_that_lowers_the_weight_is_neither_delayed_nor_undone(cause, steps, state, step):
+    assert plan(steps, cause, **state).held_at.step == step
+
+
+@pytest.mark.parametrize("cause", HOLDING)
+def test_a_test_by_header_that_passes_during_a_hold_does_not_start_the_first_weight(cause):
+    steps = ({"setCanaryScale": {"replicas": 1}}, HEADER, ANALYSIS, 10, TIMED)
+    held = plan(steps, cause, index=2).held_at
+    passed = plan(steps, cause, index=2, held=held, has_own_pause=True, has_passed_analysis=True)
+    assert (passed.held_at.step, passed.is_paused) == (2, None)
+    fix = plan(steps, cause, index=0, has_own_pause=True)
+    assert (fix.held_at.step, fix.is_paused) == (4, False)
+    assert plan(steps, cause, index=0, has_own_pause=True, held=fix.held_at) == fix  # only the annotation is written
+
+
+@pytest.mark.parametrize(
+    ("result", "is_paused"),
+    [
+        ({"index": 1, "phase": "Successful"}, None),
+        ({"index": 1, "disabled": True}, None),
+        ({"index": 1, "phase": "Running"}, False),
+        ({"index": 0, "phase": "Successful"}, False),
+    ],
+)
+def test_the_rollout_stays_paused_in_a_plugin_step_that_has_passed(result, is_paused):
+    """Argo Rollouts does not repeat such a step, so it would raise the weight at once."""
+    status = {"currentStepIndex": 1, "canary": {"stepPluginStatuses": [{"operation": "Run", **result}]}}
+    has_passed = read_progress({"status": status}, has_own_pause=True).has_passed_plugin
+    planned = plan((20, PLUGIN, 50), Cause.SUSPICION, index=1, has_own_pause=True, has_passed_plugin=has_passed)
+    assert planned.is_paused is is_paused
+
+
+@pytest.mark.parametrize(("phase", "start"), [("Running", 2), ("Inconclusive", 2), ("Successful", 0)])
+def test_a_background_analysis_that_has_passed_prevents_no_return(phase, start):
+    status = {"canary": {"currentBackgroundAnalysisRunStatus": {"name": "run", "status": phase}}}
+    rollout = {"spec": {"strategy": {"canary": {"analysis": {"startingStep": 2}}}}, "status": status}
+    assert read_progress(rollout, has_own_pause=False).background_start == start
+
+
 def test_a_pause_before_a_check_outlasts_pullback_but_ends_at_its_own_time():
     steps = (20, TIMED, ANALYSIS, 50)
     prolonged = plan(steps, Cause.ALERT, index=1, paused_at=ago(5)).step.paused_at
