@@ -44,6 +44,8 @@ FULL_WEIGHT = 100
 """The sum of the weights that the planner writes if the object does not define another sum."""
 UNREAD_PART = "the part that was not read"
 """``PathWeight.path`` of the rules above a size limit. They count as 100%."""
+_ROUNDING_PERCENT = 1.0
+"""Rules that got the same percentage can differ by less than this, because their weights are whole numbers."""
 
 
 def plan_zero(route: Route, backends: CanaryBackends) -> tuple[tuple[PathWeight, ...], RoutePlan]:
@@ -81,6 +83,22 @@ def plan_weight(route: Route, backends: CanaryBackends, percent: float) -> Route
     return plan_splits(route, [(split, split_weights(split.weights, split.roles, percent)) for split in splits])
 
 
+def plan_next_weight(route: Route, backends: CanaryBackends, percent: float) -> RoutePlan:
+    """Like ``plan_weight``, but a rule that its owner keeps below another one of the object stays (invariant 20).
+
+    0% and 100% apply to every rule. At 100%, stable is about to take over the version for all requests.
+    """
+    splits = list(find_splits(route, backends))
+    if 0 < percent < FULL_WEIGHT:
+        highest = max((split.shared_percent for split in splits), default=0.0)
+        splits = [split for split in splits if not _is_kept_below(split.shared_percent, highest)]
+    return plan_splits(route, [(split, split_weights(split.weights, split.roles, percent)) for split in splits])
+
+
+def _is_kept_below(percent: float, highest: float) -> bool:
+    return percent == 0 < highest or highest - percent >= _ROUNDING_PERCENT
+
+
 @dataclasses.dataclass(frozen=True, slots=True)
 class Split:
     """A rule in which canary and stable share requests by weight. ``index`` is its place in ``Route.rules``."""
@@ -92,6 +110,12 @@ class Split:
     def percent(self, weights: Sequence[int]) -> float:
         """What the canary gets of the rule's requests with these weights."""
         return round(100 * _canary_fraction(weights, self.roles), 4)
+
+    @property
+    def shared_percent(self) -> float:
+        """What the canary gets now of the requests that it shares with stable."""
+        places = zip(self.weights, self.roles, strict=True)
+        return self.percent([0 if role is Role.OTHER else weight for weight, role in places])
 
 
 def find_splits(route: Route, backends: CanaryBackends) -> Iterator[Split]:

@@ -43,6 +43,12 @@ def plan_weight(route: Route, backends: CanaryBackends, percent: float) -> Route
     return ROUTE_KINDS[route.ref.kind].patch(route, plan) if plan.edits else None
 
 
+def plan_next_weight(route: Route, backends: CanaryBackends, percent: float) -> RoutePatch | None:
+    """The patch of a stage or a request. Unlike ``plan_weight``, it skips rules that their owner keeps below others."""
+    plan = planner.plan_next_weight(route, backends, percent)
+    return ROUTE_KINDS[route.ref.kind].patch(route, plan) if plan.edits else None
+
+
 def plan_rule_weights(route: Route, backends: CanaryBackends, percents: Mapping[str, float]) -> RoutePatch | None:
     """Like ``plan_weight``, with a percentage for each ``name_rule``. Other rules do not change."""
     targets = [

@@ -12,7 +12,7 @@ from daemon.core.cluster.policy import revisions
 from daemon.core.cluster.policy.revisions import has_taken_over
 from daemon.features.gates.policy import stages
 from daemon.features.history.policy.annotations import advance_value
-from daemon.model.canary import Canary, Workload
+from daemon.model.canary import AdvanceRequest, Canary, Workload
 from daemon.model.gate import ACCEPTANCE_GATES, CheckState, CheckStatus, GateProfile, WebhookType
 from daemon.model.revision import CanaryRevision, Finish, RevisionPhase, newest
 from daemon.model.rollback import Rollback
@@ -22,6 +22,8 @@ from daemon.model.weights import FULL_PERCENT, is_same_weight
 
 RECORD_PATIENCE = datetime.timedelta(minutes=2)
 """For this time, the stage driver waits for the record of a rollback that has written the routes."""
+_ENDPOINT_DELAY = datetime.timedelta(seconds=5)
+"""From ready pods until proxies know them. Traefik applies changes every 2 s, and Kubernetes omits parts of seconds."""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
@@ -94,6 +96,8 @@ class StageInput:
     """``rollback`` is that of an earlier revision, whose pods are not replaced yet."""
     limit: float | None = None
     """Only ``legacy.stage_plan`` reads this field and ``hold``."""
+    endpoint_wait: float = 0.0
+    """See ``find_endpoint_wait``."""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
@@ -244,10 +248,27 @@ def next_stage_weight(weights: Sequence[float], weight: float) -> float:
     return min(later, default=FULL_PERCENT)
 
 
-def _plan_increase(state: StageInput, weight: float, target: float, gate: WebhookType) -> AskGates:
-    if is_same_weight(weight, 0):
-        return AskGates((), (*ACCEPTANCE_GATES, gate), target)
-    return AskGates(_health_gates(state, weight), (gate,), target)
+def find_endpoint_wait(workload: Workload | None, now: datetime.datetime) -> float:
+    """The seconds until proxies know the pods that have just become ready. Before that, they can answer 503."""
+    if workload is None or workload.settled_at is None:
+        return 0.0
+    return max(0.0, (workload.settled_at + _ENDPOINT_DELAY - now).total_seconds())
+
+
+def find_rule_weights(request: AdvanceRequest) -> dict[str, float]:
+    """The weights that a deployment has given its rules. A person can have changed the highest in ``advance-to``."""
+    highest = max((percent for _, percent in request.rules), default=0.0)
+    return {
+        rule: request.weight if percent == highest else min(percent, request.weight) for rule, percent in request.rules
+    }
+
+
+def _plan_increase(state: StageInput, weight: float, target: float, gate: WebhookType) -> AskGates | Wait:
+    if not is_same_weight(weight, 0):
+        return AskGates(_health_gates(state, weight), (gate,), target)
+    if state.endpoint_wait:
+        return Wait("proxies may not know the canary's pods yet", seconds=state.endpoint_wait)
+    return AskGates((), (*ACCEPTANCE_GATES, gate), target)
 
 
 def _health_gates(state: StageInput, weight: float) -> tuple[WebhookType, ...]:

@@ -138,6 +138,8 @@ class StageDriver:
             case StartRollback(detail):
                 leadership.check()
                 await self._start_rollback(canary, detail)
+            case steps.Wait(seconds=float(seconds)):
+                return seconds
             case steps.Wait():
                 if self._context.is_current(canary) and not canary.stage_driven:
                     return None  # the next change of the canary starts this task again
@@ -196,19 +198,21 @@ class StageDriver:
     def _build_input(self, canary: Canary, weight: float | None, leadership: Leadership) -> StageInput:
         failures = self._failures.get(canary.ref, CheckFailures()).at(canary.revision, weight or 0.0)
         record, stable = self._context.record(canary), self._store.reachable_stable(canary)
+        workload = self._store.workload(canary)
         state = StageInput(
             canary=canary,
             weight=weight,
             profile=self._context.profile(canary),
             record=record,
             rollback=self._context.active_rollback(canary),
-            workload=self._store.workload(canary),
+            workload=workload,
             fresh=not self._awaits_record(canary, weight) and self._context.is_current(canary),
             failed=failures.describe(self._timing.failure_threshold),
             checked=self._gates_with_checks(canary),
             accepted=self._accepted_gates(canary),
             finishing=self._snapshots.is_finishing(canary),
             awaits_pods=self._awaits_pods(canary),
+            endpoint_wait=policy.find_endpoint_wait(workload, self._clock.now()),
         )
         known = self._increases.get(canary.ref)
         increase = known[1] if known is not None and known[0] is leadership else None
@@ -284,11 +288,11 @@ class StageDriver:
         if self._snapshots.weight(latest) != expected or self._store.has_updates(latest.workload_namespace):
             return
         request = None if latest.stage_driven else latest.advance_request
-        rules = dict(request.rules) if request is not None else {}
+        rules = policy.find_rule_weights(request) if request is not None else {}
         patches = [
             routes.plan_rule_weights(route, latest.backends, rules)
             if rules
-            else routes.plan_weight(route, latest.backends, weight)
+            else routes.plan_next_weight(route, latest.backends, weight)
             for route in self._store.routes(latest)
         ]
         planned = [patch for patch in patches if patch is not None]
