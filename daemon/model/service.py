@@ -10,7 +10,7 @@ class ServicePort:
     name: str
     target: str
     is_grpc: bool = False
-    """By its name or its ``appProtocol``."""
+    """By its ``appProtocol``, its name, or the name of its target."""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)

@@ -7,7 +7,8 @@ from collections.abc import Awaitable, Callable, Iterable, Mapping, Sequence
 
 from daemon import errors
 from daemon.core.cluster.store import Store
-from daemon.features.detection.route_coverage import Coverage, as_bypassed, as_unclear, find_coverage
+from daemon.features.detection.policy import sight
+from daemon.features.detection.route_coverage import Coverage, as_bypassed, find_coverage
 from daemon.features.detection.subset_counters import CANARY, NO_POD, STABLE, Subsets, find_podless
 from daemon.model.canary import Canary
 from daemon.model.measurements import PLAIN_INGRESS, GatewayInterval, MeasuredPod, RequestCounters, add_up
@@ -206,8 +207,6 @@ class GatewayIntervals:
         self._has_counted_stable |= old.requests > 0
         if not self._has_counted_stable or not any(one[STABLE].requests for one in self._latest.values()):
             return None
-        if self.coverage.hides_grpc_status:
-            new, old = as_unclear(new), as_unclear(old)
         if self.coverage.has_stable_rule:
             old = as_bypassed(old)
         since = now if self._serving_since is None else self._serving_since
@@ -290,6 +289,17 @@ def has_foreign_routes(store: Store, canary: Canary) -> bool:
     """Whether other namespaces send requests to the canary without its consent. Their route objects can make requests
     fail at the gateway, for example with a short time limit."""
     return len(store.own_routes(canary)) < len(store.routes(canary))
+
+
+def declares_grpc(store: Store, canary: Canary) -> bool:
+    """Whether its routes or its Services say that the users speak gRPC."""
+    routes = tuple(store.own_routes(canary))
+    if find_coverage(routes, canary.backends).hides_grpc_status:
+        return True
+    # A store that was written for an earlier version knows no Services.
+    known = store.services(canary.workload_namespace) if hasattr(store, "services") else {}
+    stable = controller_of(canary).stable_services(canary)
+    return sight.leads_to_grpc(routes, {key: known[key[1]] for key in stable if key[1] in known})
 
 
 def is_undivided(canary: Canary) -> bool:

@@ -12,14 +12,22 @@ from daemon.core.cluster.store import Store
 from daemon.features.detection.gateway_reader import (
     GatewayIntervals,
     GatewayReader,
+    declares_grpc,
     find_namesake,
     has_foreign_routes,
     separate_services,
 )
-from daemon.features.detection.policy import read_cost
-from daemon.features.detection.route_coverage import Coverage, as_bypassed, binds_every_caller, find_coverage
+from daemon.features.detection.policy import read_cost, sight
+from daemon.features.detection.route_coverage import (
+    Coverage,
+    as_bypassed,
+    as_unclear,
+    binds_every_caller,
+    find_coverage,
+)
 from daemon.features.detection.subset_counters import find_subsets
 from daemon.features.detection.version_reader import VersionReader
+from daemon.model._coverage import Fault
 from daemon.model.canary import Canary, Workload
 from daemon.model.measurements import (
     SOURCE_SEPARATOR,
@@ -98,6 +106,7 @@ class PodReader:
         self._uses_gateways = False
         self._coverage = Coverage()
         self._binds_callers = False
+        self._is_grpc_declared = False
         self.trusts_gateways = True
         """False while their counters can contain failures that another namespace causes."""
         self._canary, self._stable = VersionReader(metrics), VersionReader(metrics)
@@ -166,6 +175,7 @@ class PodReader:
             self._gateways.subsets = find_subsets(
                 canary, (store.workload(canary), store.stable_workload(canary)), routes
             )
+        self._is_grpc_declared = hasattr(store, "own_routes") and declares_grpc(store, canary)
         # A store that was written for an earlier version knows only the canary's own objects.
         if self.list_seconds < math.inf and hasattr(store, "routes_to"):
             self._follow_neighbours(store, canary)
@@ -275,7 +285,7 @@ class PodReader:
         if self._gateways is not None:
             self._gateways.begin()
         self._began = now
-        return found if is_known else None
+        return self._mark_unclear(canary, found) if is_known else None
 
     async def read_all(self, canary: Canary, workloads: tuple[Workload | None, Workload | None], max_pods: int) -> None:
         """Updates ``last_round``, and compares nothing. Raises ExternalError if the pods could not be listed."""
@@ -283,6 +293,23 @@ class PodReader:
         await self._read_pods(max_pods, _WAIT_SECONDS)
         if self._round is not None:
             self._keep_counters(self._round, goes_on=False)
+
+    def _mark_unclear(self, canary: Canary, found: Measurement) -> Measurement:
+        """A source that would not show the errors of gRPC calls is no evidence of health (invariant 14)."""
+        sent = found.gateway
+        if not (self._is_grpc_declared or self._coverage.hides_grpc_status or (sent and sent.stable.unclear)):
+            return found
+        by_gateway = self._gateways.list_stable(canary) if self._gateways is not None else []
+        if not sight.speaks_grpc(by_gateway, (), is_declared=True):
+            return found
+
+        def mark(pod: PodInterval) -> PodInterval:
+            shows_errors = Fault.ERRORS in sight.see_at_pods(pod.counters, is_grpc=True)
+            return pod if shows_errors else dataclasses.replace(pod, counters=as_unclear(pod.counters))
+
+        if sent is not None and Fault.ERRORS not in sight.see_at_proxy(sight.add_up_gateways(by_gateway), is_grpc=True):
+            sent = dataclasses.replace(sent, canary=as_unclear(sent.canary))
+        return dataclasses.replace(found, canary=tuple(map(mark, found.canary)), gateway=sent)
 
     def _mark_bypassed(self, canary: Canary, stable: list[PodInterval]) -> tuple[PodInterval, ...]:
         """Requests that can have gone round the weights do not show how many the canary must get."""

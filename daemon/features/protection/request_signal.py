@@ -6,22 +6,19 @@ from typing import NamedTuple
 
 from daemon import errors, protocols
 from daemon.core.cluster.store import Store
-from daemon.features.detection.gateway_reader import GatewayReader, is_undivided
-from daemon.features.detection.policy import read_cost
+from daemon.features.detection.gateway_reader import GatewayReader, declares_grpc, is_undivided
+from daemon.features.detection.policy import read_cost, sight
 from daemon.features.detection.request_readers import PodReader
-from daemon.features.detection.route_coverage import find_coverage
 from daemon.features.detection.version_reader import VersionReader
 from daemon.features.detection.whole_service import count_whole_service
-from daemon.features.protection.policy import _sight
 from daemon.features.protection.worker_survey import WorkerSurvey
 from daemon.model._coverage import GRPC, HTTP, Coverage, Fault
 from daemon.model._protection import Link, is_expected, protect_command
 from daemon.model.canary import Canary, CanaryRef
-from daemon.model.measurements import SOURCE_SEPARATOR, RequestCounters, add_up
+from daemon.model.measurements import SOURCE_SEPARATOR, RequestCounters
 from daemon.model.route import Route
 from daemon.parsing.lenient import mapping, sequence
 from daemon.request_metrics import families
-from daemon.rollouts.controllers import controller_of
 
 _MAX_PODS = 3
 _CHEAP_SECONDS = 0.02
@@ -81,24 +78,15 @@ class RequestSignal:
         if not acts:
             return Link(False, f"{reports.text}; {pods.link.text}", remedy) if remedy else reports
         gateways = await self._examine_gateways(canary, reader if has_traffic else None)
-        is_grpc = _sight.speaks_grpc(_add_up(gateways.counters), pods.counters, is_declared=self._declares_grpc(canary))
+        is_grpc = sight.speaks_grpc(gateways.counters, pods.counters, is_declared=declares_grpc(self.store, canary))
         link = _combine(pods, gateways, is_grpc=is_grpc)
         # Prometheus can have a metric of pods that Pullback cannot reach.
         are_pods_known = self.pods is not None and pods.link.fix != _CONNECTION_FIX
-        is_blind = is_grpc and are_pods_known and link.holds is False and link.fix == _sight.GRPC_REMEDY
+        is_blind = is_grpc and are_pods_known and link.holds is False and link.fix == sight.GRPC_REMEDY
         self._without_grpc_status.discard(canary.ref)
         if is_blind:
             self._without_grpc_status.add(canary.ref)
         return link._replace(fix=remedy or link.fix)
-
-    def _declares_grpc(self, canary: Canary) -> bool:
-        routes = tuple(self.store.own_routes(canary))
-        if find_coverage(routes, canary.backends).hides_grpc_status:
-            return True
-        # A store that was written for an earlier version knows no Services.
-        known = self.store.services(canary.workload_namespace) if hasattr(self.store, "services") else {}
-        stable = controller_of(canary).stable_services(canary)
-        return _sight.declares_grpc(routes, {key: known[key[1]] for key in stable if key[1] in known})
 
     async def _examine_gateways(self, canary: Canary, measuring: PodReader | None) -> _Source:
         """``measuring`` must have counted requests of the current revision."""
@@ -162,7 +150,7 @@ class RequestSignal:
         now, answers = self.clock.now() if self.clock else None, version.answers
         for pod in version.pods:
             running_seconds = (now - pod.started_at).total_seconds() if now and pod.started_at else 0.0
-            if pod.name in answers and _sight.has_users(answers[pod.name], pod.probe_periods, running_seconds):
+            if pod.name in answers and sight.has_users(answers[pod.name], pod.probe_periods, running_seconds):
                 return True
         return False
 
@@ -179,13 +167,13 @@ class RequestSignal:
 
 def _combine(pods: _Source, gateways: _Source, *, is_grpc: bool) -> Link:
     """The signal holds if one of the sources shows the errors of the protocol that the users speak."""
-    by_pod = [_sight.see_at_pods(counters, is_grpc=is_grpc) for counters in pods.counters]
-    at_pods = _sight.NOTHING.union(*by_pod) if pods.link.holds else _sight.NOTHING
+    by_pod = [sight.see_at_pods(counters, is_grpc=is_grpc) for counters in pods.counters]
+    at_pods = sight.NOTHING.union(*by_pod) if pods.link.holds else sight.NOTHING
     at_gateways = _see_at_gateways(gateways, is_grpc=is_grpc)
     of_pods, of_gateways = pods.link, gateways.link
     # A gateway that has not counted this release yet adds to the coverage, but is no evidence by itself.
-    seen = at_pods | (at_gateways if of_gateways.holds or Fault.ERRORS in at_pods else _sight.NOTHING)
-    remedy = _sight.find_remedy(seen, is_grpc=is_grpc, is_merged_by_envoy=of_gateways is _MERGED_BY_ENVOY)
+    seen = at_pods | (at_gateways if of_gateways.holds or Fault.ERRORS in at_pods else sight.NOTHING)
+    remedy = sight.find_remedy(seen, is_grpc=is_grpc, is_merged_by_envoy=of_gateways is _MERGED_BY_ENVOY)
     coverage = Coverage(seen, GRPC if is_grpc else HTTP, remedy)
     if gateways.counters and Fault.ERRORS not in at_gateways:
         of_gateways = Link(False, _WITHOUT_STATUS)
@@ -198,22 +186,16 @@ def _combine(pods: _Source, gateways: _Source, *, is_grpc: bool) -> Link:
         unseen = "" if Fault.CLOSED in seen or gateways.counters else _UNSEEN
         return Link(True, _join(of_pods.text, unseen, of_gateways.text), coverage=coverage)
     fix = of_pods.fix or _GATEWAYS_FIX
-    if is_grpc and of_pods.fix in {"", _sight.METRICS_REMEDY}:
-        fix = _sight.GRPC_REMEDY
+    if is_grpc and of_pods.fix in {"", sight.METRICS_REMEDY}:
+        fix = sight.GRPC_REMEDY
     is_unknown = None in (of_pods.holds, of_gateways.holds)
     coverage = dataclasses.replace(coverage, remedy=fix)
     return Link(None if is_unknown else False, _join(of_pods.text, of_gateways.text), fix, coverage)
 
 
-def _see_at_gateways(gateways: _Source, *, is_grpc: bool) -> _sight.Faults:
-    see = _sight.see_together if gateways.link in {_TOGETHER, _MERGED_BY_ENVOY} else _sight.see_at_proxy
-    return see(_add_up(gateways.counters), is_grpc=is_grpc) if gateways.counters else _sight.NOTHING
-
-
-def _add_up(counters: Sequence[RequestCounters]) -> RequestCounters:
-    """With the source that has counted the most."""
-    busiest = max(counters, key=lambda part: part.requests, default=RequestCounters())
-    return dataclasses.replace(add_up(counters), source=busiest.source)
+def _see_at_gateways(gateways: _Source, *, is_grpc: bool) -> sight.Faults:
+    see = sight.see_together if gateways.link in {_TOGETHER, _MERGED_BY_ENVOY} else sight.see_at_proxy
+    return see(sight.add_up_gateways(gateways.counters), is_grpc=is_grpc) if gateways.counters else sight.NOTHING
 
 
 def _compare_versions(canary: VersionReader, stable: VersionReader) -> Link:
@@ -233,7 +215,7 @@ def _find_gap(version: VersionReader, name: str) -> Link | None:
     error = next((one.error for one in version.reads.values() if one.error is not None), None)
     if error is None or version.answers:
         return Link(None, f"the pods of {name} have counted no request", _REQUESTS_FIX)
-    fix = _CONNECTION_FIX if isinstance(error, errors.Unavailable) else _sight.METRICS_REMEDY
+    fix = _CONNECTION_FIX if isinstance(error, errors.Unavailable) else sight.METRICS_REMEDY
     return Link(False, f"Pullback cannot read the requests of {name}: {error}", fix)
 
 

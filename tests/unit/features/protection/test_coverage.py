@@ -1,5 +1,6 @@
 """What Pullback says that it sees is what it stops (invariant 14)."""
 
+import asyncio
 import collections
 import dataclasses
 import datetime
@@ -15,16 +16,18 @@ from daemon.features.detection.clients._envoy_clusters import LostRequests
 from daemon.features.detection.clients.gateway_counters import read_services
 from daemon.features.detection.clients.pod_client import read_pod
 from daemon.features.detection.clients.request_counters import read_counters
-from daemon.features.detection.policy import detection
-from daemon.features.detection.request_readers import GatewayReader
+from daemon.features.detection.policy import detection, verdict
+from daemon.features.detection.policy.pods import PodHistory
+from daemon.features.detection.request_readers import GatewayReader, PodReader
 from daemon.features.protection.request_signal import RequestSignal
 from daemon.kubernetes.services import read_service
 from daemon.model import _protection
 from daemon.model._coverage import Fault
 from daemon.model._protection import Evidence, Link
-from daemon.model.measurements import GatewayInterval, PodInterval, TrafficSplit, add_up
+from daemon.model.measurements import DetectionLimits, GatewayInterval, PodInterval, TrafficSplit, add_up
 from daemon.routing.kinds import ROUTE_KINDS
 from tests.support.builders import samples
+from tests.support.simulation.network import in_virtual_time
 from tests.support.traffic.controller import Controller
 
 _OK, _FAILS, _REFUSED, _HANGS, _CLOSES = "ok", Fault.ERRORS, Fault.REFUSALS, Fault.HANGS, Fault.CLOSED
@@ -164,12 +167,12 @@ _USUAL = collections.Counter({(_OK, 0.04): 500, ("probe", 0.001): 34})
 class Cluster:
     """A stable pod that has run for ``seconds``, its Service and its route."""
 
-    def __init__(self, of_pods, of_gateway="", *, port="http", probe=None, seconds=60):
+    def __init__(self, of_pods, of_gateway="", *, port="http", port_fields=None, probe=None, seconds=60):
         self._of_pods, self._of_gateway, self._seconds = of_pods, of_gateway, seconds
         container = {"name": "app", **({"readinessProbe": probe, "livenessProbe": probe} if probe else {})}
         status = {"phase": "Running", "podIP": "10.0.0.1", "startTime": samples.after(0).isoformat()}
         self._pod = read_pod({"metadata": {"name": "old"}, "spec": {"containers": [container]}, "status": status})
-        ports = [{"name": port, "port": 80}, {"name": "health", "port": 8080}]
+        ports = [{"name": port, "port": 80, **(port_fields or {})}, {"name": "health", "port": 8080}]
         service = read_service({"metadata": {"name": "podinfo-primary"}, "spec": {"ports": ports}})
         backends = [{"name": f"podinfo-{version}", "port": 80} for version in ("canary", "primary")]
         route = {
@@ -217,6 +220,60 @@ async def test_the_coverage_of_each_source_and_protocol(setup):
     assert bool(coverage["remedy"]) is (seen != _ALL)
     assert ("can miss" in found.headline) is ("errors" in seen and seen != _ALL)
     assert cluster.signal.lacks_grpc_status(cluster.canary) is (protocol == "gRPC" and "errors" not in seen)
+
+
+@pytest.mark.parametrize(
+    ("fields", "protocol"),
+    [
+        ({"name": "grpc", "appProtocol": "kubernetes.io/h2c"}, "gRPC"),
+        ({"targetPort": "grpc", "appProtocol": "kubernetes.io/h2c"}, "gRPC"),
+        ({"appProtocol": "grpc"}, "gRPC"),
+        ({"appProtocol": "kubernetes.io/h2c"}, "HTTP"),
+        ({"name": "grpc-gateway", "appProtocol": "http"}, "HTTP"),
+    ],
+)
+async def test_the_port_of_the_service_tells_the_protocol(fields, protocol):
+    found = await Cluster("", _ENVOY.print("primary", _USUAL, 500), port_fields=fields).examine()
+    assert (found.coverage.protocol, found.state == "protected") == (protocol, protocol == "HTTP")
+
+
+class _Running(Cluster):
+    """Both versions have answered ``requests``, and none of them has failed."""
+
+    def __init__(self, of_pods, of_gateway, port):
+        super().__init__("", port=port)
+        self._metrics, self.requests = (of_pods, of_gateway), 0
+
+    def _print(self, metric, version):
+        ended = collections.Counter({("probe" if metric is _HEALTH_CHECKS else _OK, 0.04): self.requests})
+        return metric.print(version, ended, self.requests) if metric else ""
+
+    async def read(self, pod):
+        self._of_pods = self._print(self._metrics[0], "any")
+        return await super().read(pod)
+
+    async def read_gateway(self, _):
+        return read_services("".join(self._print(self._metrics[1], version) for version in ("canary", "primary")))
+
+
+@pytest.mark.parametrize("setup", TABLE)
+@in_virtual_time
+async def test_a_verdict_is_healthy_only_if_errors_would_be_seen(setup):
+    of_pods, of_gateway, seen = TABLE[setup]
+    cluster = _Running(of_pods, of_gateway, setup.partition(":")[0].lower())
+    gateways = GatewayReader(cluster.find_pods, cluster.read_gateway)
+    reader, comparison, limits = PodReader(cluster, cluster, gateways), detection.Comparison(), DetectionLimits()
+    for _ in range(5):
+        await asyncio.sleep(3)
+        cluster.requests += 50
+        await gateways.refresh()
+        reader.follow_routes(cluster, samples.canary())
+        if found := await reader.measure(samples.canary(), (None, None), 1):
+            comparison = detection.add_interval(
+                comparison, found.canary, found.stable, found.seconds, limits, found.gateway
+            )
+    judged = verdict.judge(verdict.Sources(PodHistory(), comparison, problem=reader.problem()), limits, 0.0)
+    assert judged.state == ("healthy" if "errors" in seen else "unknown"), judged.evidence
 
 
 def _release(of_pods, of_gateway, fault):

@@ -1,10 +1,11 @@
 """Which faults each source of request counters shows, and what adds the others. Pure."""
 
+import dataclasses
 import math
 from collections.abc import Iterable, Mapping, Sequence
 
 from daemon.model._coverage import Fault
-from daemon.model.measurements import SOURCE_SEPARATOR, RequestCounters
+from daemon.model.measurements import SOURCE_SEPARATOR, RequestCounters, add_up
 from daemon.model.route import Route, Service
 from daemon.model.service import ServicePort, ServiceSpec
 from daemon.parsing.lenient import at
@@ -57,6 +58,12 @@ def see_together(counters: RequestCounters, *, is_grpc: bool) -> Faults:
     return see_at_proxy(counters, is_grpc=is_grpc) - {Fault.REFUSALS}
 
 
+def add_up_gateways(counters: Sequence[RequestCounters]) -> RequestCounters:
+    """With the source that has counted the most."""
+    busiest = max(counters, key=lambda part: part.requests, default=RequestCounters())
+    return dataclasses.replace(add_up(counters), source=busiest.source)
+
+
 def _see_durations(counters: RequestCounters) -> Faults:
     return frozenset({Fault.SLOW}) if counters.buckets or counters.duration else NOTHING
 
@@ -79,15 +86,18 @@ def is_mostly_unclear(counters: RequestCounters) -> bool:
     return counters.unclear > counters.requests / 2
 
 
-def speaks_grpc(at_gateways: RequestCounters, at_pods: Sequence[RequestCounters], *, is_declared: bool) -> bool:
+def speaks_grpc(
+    by_gateway: Sequence[RequestCounters], at_pods: Sequence[RequestCounters], *, is_declared: bool
+) -> bool:
     """``is_declared``: by a route or a Service. Traefik tells the protocol of each request, so it knows better."""
+    at_gateways = add_up_gateways(by_gateway)
     if at_gateways.source == _TRAEFIK:
         return is_mostly_unclear(at_gateways)
     has_only_grpc = bool(at_pods) and all(_list_sources(counters) <= _ONLY_GRPC for counters in at_pods)
     return is_declared or has_only_grpc or any(map(is_mostly_unclear, (at_gateways, *at_pods)))
 
 
-def declares_grpc(routes: Sequence[Route], services: Mapping[Service, ServiceSpec]) -> bool:
+def leads_to_grpc(routes: Sequence[Route], services: Mapping[Service, ServiceSpec]) -> bool:
     """Whether all routes are for gRPC, or lead to such ports of these Services."""
     if routes and all(route.ref.kind == "GRPCRoute" for route in routes):
         return True
