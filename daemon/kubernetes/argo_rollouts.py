@@ -24,6 +24,7 @@ KIND = ROLLOUTS.kind
 POD_HASH = ROLLOUT_REVISION_LABEL
 """Pod label that holds the revision (``status.currentPodHash``)."""
 _DESIRED_REPLICAS = "rollout.argoproj.io/desired-replicas"
+REVISION_NUMBER = "rollout.argoproj.io/revision"
 _OTHER_DEGRADATIONS = ("ProgressDeadlineExceeded", "InvalidSpec")
 """With these messages, a Rollout is ``Degraded`` and its canary keeps its traffic."""
 
@@ -83,14 +84,16 @@ def parse_rollout(document: Json) -> Rollout | None:
     name, revision, stable = metadata["name"], text(status.get("currentPodHash")), text(status.get("stableRS"))
     deployment = text(reference.get("name")) if reference.get("kind", DEPLOYMENT) == DEPLOYMENT else ""
     changed_at = _read_completion_change(status, is_completed=revision == stable)
+    # The first pod template is stable without a release, so it has no promotion, no bake and nothing to revert to.
+    is_first = revision == stable != "" and mapping(metadata.get("annotations")).get(REVISION_NUMBER) == "1"
     canary = Canary(
         ref=CanaryRef(metadata.get("namespace", ""), name),
         uid=str(metadata.get("uid", "")),
         phase=_read_phase(status, revision, stable),
         revision=revision,
         promoted_revision=stable,
-        analysis_started_at=changed_at or deployments.template_changed_at(metadata),
-        is_start_estimated=changed_at is None,
+        analysis_started_at=None if is_first else changed_at or deployments.template_changed_at(metadata),
+        is_start_estimated=changed_at is None and not is_first,
         status_weight=0,
         workload=deployment or name,
         workload_kind=KIND,

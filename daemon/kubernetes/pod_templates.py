@@ -13,7 +13,7 @@ from daemon.model.revision import PodTemplate
 from daemon.parsing import json_reader
 from daemon.parsing.lenient import mapping, sequence, text
 
-_REVISION_ANNOTATIONS = (deployments.REVISION_NUMBER, "rollout.argoproj.io/revision")
+_REVISION_ANNOTATIONS = (deployments.REVISION_NUMBER, argo_rollouts.REVISION_NUMBER)
 
 _CONTROLLER_LABELS = frozenset({"pod-template-hash", argo_rollouts.POD_HASH})
 """Labels that a controller adds to the pod template of a ReplicaSet."""

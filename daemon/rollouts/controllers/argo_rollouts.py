@@ -87,7 +87,9 @@ class ArgoRollouts:
         if has_started or is_promoted:
             has_exact_time = not canary.is_start_estimated and (is_promoted or known.phase is CanaryPhase.SUCCEEDED)
             return canary if has_exact_time else with_start(canary, now)
-        if is_same and canary.is_start_estimated:
+        # The number of the second revision is in the Rollout before its status names that revision.
+        is_still_first = canary.phase is CanaryPhase.SUCCEEDED and known.analysis_started_at is None
+        if is_same and (canary.is_start_estimated or is_still_first):
             return with_start(canary, known.analysis_started_at)
         return canary if known.is_start_estimated else correct_analysis_start(canary, known, now)
 
