@@ -1,7 +1,9 @@
 """Reads from the cached cluster what the verdict on a canary depends on, apart from its requests."""
 
 import dataclasses
+import datetime
 
+from daemon import errors
 from daemon.core.cluster.policy.revisions import find_current, is_recorded_undo
 from daemon.core.cluster.store import Store
 from daemon.core.rollback.policy.application_alerts import is_page_after_promotion
@@ -15,6 +17,9 @@ from daemon.model.comparison import read_comparison
 from daemon.model.limit import Cause
 from daemon.model.release_memory import Source
 from daemon.model.verdict import CanaryVerdict, can_hold
+
+_FIRST_SERIES_SECONDS = 5.0
+"""From the first weight until a pod has answered a request, and Pullback has read its new counter."""
 
 
 def read_stored(store: Store, canary: Canary, stage: Stage) -> CanaryVerdict | None:
@@ -61,7 +66,6 @@ def add_analysis(
     rises_by_gates = not canary.has_controller or (canary.has_gates and bool(canary.weight_steps))
     can_return = canary.has_gates and can_hold(canary) and not canary.is_by_replicas
     can_stable_serve, hold = stable is None or stable.can_serve, canary.current_hold
-    new, old = reader.versions
     return situation._replace(
         can_cut=can_return and can_stable_serve,
         can_stable_serve=can_stable_serve,
@@ -71,8 +75,18 @@ def add_analysis(
         is_in_use=state.memory.has_traffic or (has_lost_traffic and seen.wanted > 0),
         awaits_weight=situation.awaits_weight and rises_by_gates,
         problem=reader.problem(),
-        is_silent=reader.has_lost_canary or bool(new.unreadable and old.counters and not new.counters),
+        is_silent=reader.has_lost_canary or _lacks_counters(reader, state, situation.at),
     )
+
+
+def _lacks_counters(reader: PodReader, state: ReleaseState, at: datetime.datetime) -> bool:
+    """Whether only stable has counters. Many libraries create them with the first request, so a new pod gets time."""
+    new, old = reader.versions
+    if not (new.unreadable and old.counters and not new.counters):
+        return False
+    answers = not any(isinstance(reads.error, errors.Unavailable) for reads in new.reads.values())
+    first_weight_at = min(state.memory.raised_at, default=at)
+    return not answers or (at - first_weight_at).total_seconds() >= _FIRST_SERIES_SECONDS
 
 
 def add_promotion(situation: Situation, reader: PodReader) -> Situation:

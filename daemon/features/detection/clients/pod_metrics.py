@@ -1,6 +1,7 @@
 """Reads request counters from the metrics endpoints of application pods and gateway pods."""
 
 import asyncio
+import contextlib
 import dataclasses
 import functools
 import re
@@ -60,12 +61,18 @@ class _WrongPath(errors.Unavailable):
     """The port answers, but not with metrics."""
 
 
+class _NoRequestsYet(errors.Rejected):
+    """The endpoint has metrics, but none of requests. Many libraries create those with the first request."""
+
+
 class _Guess(NamedTuple):
-    """The endpoint with metrics. Without one: when to try again, and what has prevented a read, if anything."""
+    """The endpoint with metrics of requests. Without one: when to try all again, what has prevented a read, if
+    anything, and the endpoint that has other metrics."""
 
     endpoint: str = ""
     not_before: float = 0.0
     obstacle: str = ""
+    exporter: str = ""
 
 
 class PodMetricsClient:
@@ -136,6 +143,11 @@ class PodMetricsClient:
             if len(self._guessed) >= _MAX_REMEMBERED_PODS:
                 self._guessed.clear()
             guess = self._guessed[key] = await self._guess(pod)
+        elif guess.exporter:
+            with contextlib.suppress(errors.ExternalError):
+                counters = await self.read(dataclasses.replace(pod, endpoints=(guess.exporter,)))
+                self._guessed[key] = _Guess(guess.exporter)
+                return counters
         if guess.endpoint:
             return await self.read(dataclasses.replace(pod, endpoints=(guess.endpoint,)))
         if guess.obstacle:
@@ -146,12 +158,12 @@ class PodMetricsClient:
         )
 
     async def _guess(self, pod: MeasuredPod) -> _Guess:
-        obstacle, silent_ports, pause = "", set(), _CONNECT_AGAIN_SECONDS
+        obstacle, exporter, silent_ports, pause = "", "", set(), _CONNECT_AGAIN_SECONDS
         for endpoint in pod.guesses:
             if (port := yarl.URL(endpoint).port) in silent_ports:
                 continue
             try:
-                if await self._read_endpoint(pod, endpoint, is_sidecar=False) is not None:
+                if await self._read_endpoint(pod, endpoint, is_sidecar=False, is_guess=True) is not None:
                     return _Guess(endpoint)
             except TimeoutError:
                 obstacle = obstacle or self._describe_timeout(pod, endpoint)
@@ -163,10 +175,12 @@ class PodMetricsClient:
                 obstacle = obstacle or str(error)
                 if isinstance(error.__cause__, aiohttp.ClientConnectorError):
                     continue
+            except _NoRequestsYet:
+                exporter = exporter or endpoint
             except errors.Rejected:
                 return _Guess(endpoint)  # it has metrics, and a read says what is wrong with them
             pause = _GUESS_AGAIN_SECONDS
-        return _Guess("", asyncio.get_running_loop().time() + pause, obstacle)
+        return _Guess("", asyncio.get_running_loop().time() + pause, obstacle, exporter)
 
     def _reconnects(self, endpoint: str) -> bool:
         now = asyncio.get_running_loop().time()
@@ -177,7 +191,9 @@ class PodMetricsClient:
         self._reads_in_a_row[endpoint] = reads, now
         return reads <= _FIRST_READS or int(now) % _RECONNECT_SECONDS == 0
 
-    async def _read_endpoint(self, pod: MeasuredPod, endpoint: str, *, is_sidecar: bool) -> RequestCounters | None:
+    async def _read_endpoint(
+        self, pod: MeasuredPod, endpoint: str, *, is_sidecar: bool, is_guess: bool = False
+    ) -> RequestCounters | None:
         reconnects, now = not is_sidecar and self._reconnects(endpoint), asyncio.get_running_loop().time
         paths, key = (*pod.probe_paths, yarl.URL(endpoint, encoded=True).path), (pod.namespace, pod.name)
         skips_proxy = bool(pod.mesh_workload) and not pod.has_sidecar and endpoint.endswith(_MERGED_PATH)
@@ -185,7 +201,10 @@ class PodMetricsClient:
         def parse(text: str) -> RequestCounters | None:
             if is_sidecar:
                 _refuse_other_workload(pod, text)
-            return read_counters(_PROXY_LINE.sub("", text) if skips_proxy else text, paths, self._families)
+            counters = read_counters(_PROXY_LINE.sub("", text) if skips_proxy else text, paths, self._families)
+            if counters is None and is_guess and "# TYPE " in text:
+                raise _NoRequestsYet(endpoint)
+            return counters
 
         async def read(url: str) -> tuple[dict[Service, RequestCounters], float]:
             async with self._reads_of[pod.namespace]:

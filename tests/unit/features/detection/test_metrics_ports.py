@@ -78,3 +78,22 @@ async def test_a_blocked_read_is_not_reported_as_missing_metrics(timeout, text):
         for _ in range(2):
             with pytest.raises(errors.Unavailable, match=text):
                 await client.read(pod(("", server.port)))
+
+
+async def test_counters_that_appear_with_the_first_request_are_read_at_once():
+    metrics, paths = ["# TYPE go_goroutines gauge", "go_goroutines 8"], []
+
+    async def answer(request):
+        paths.append(request.path)
+        return web.Response(text="\n".join(metrics) if request.path == "/metrics" else "<html>")
+
+    application = web.Application()
+    application.router.add_get("/{path:.*}", answer)
+    async with TestServer(application, host="127.0.0.1") as server, aiohttp.ClientSession() as session:
+        client, measured = PodMetricsClient(session, timeout=30), pod(("", server.port))
+        for _ in range(2):
+            with pytest.raises(errors.Rejected, match="ports of its containers"):
+                await client.read(measured)
+        metrics.append('http_requests_total{status="200"} 1')
+        assert (await client.read(measured)).requests == 1
+    assert paths.count("/q/metrics") == 1
