@@ -108,7 +108,7 @@ def _format_explanation(group: AlertGroup, results: list[dict[str, Any]]) -> str
         rows = [
             ("rule", result["rule"] or "none"),
             ("canary", f"{result['canary'] or 'none'}{matched_by}"),
-            ("verdict", f"{result['verdict']} / {result['reason']}: {result['detail']}"),
+            ("decision", f"{result['verdict']} / {result['reason']}: {result['detail']}"),
             *(("would write", write) for write in result["wouldWrite"]),
         ]
         lines += terminal.align(rows)

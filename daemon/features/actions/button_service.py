@@ -247,7 +247,7 @@ class ButtonService:
             case Button.RELEASE, Rollback() as record:
                 await self._release(record, user, reason)
                 warnings = (await self._add_warnings("", record)).strip()
-                yield Reply(f"{user} released the rollback of {record.canary}: {reason}\n{warnings}".strip())
+                yield Reply(f"{user} ended the rollback of {record.canary}: {reason}\n{warnings}".strip())
             case Button.REVERT, Rollback() as record:
                 async for reply in self._revert(record, user, request.click.choice):
                     yield reply
@@ -352,7 +352,7 @@ def _require_active(record: Rollback) -> None:
     if record.is_finished:
         raise errors.PullbackError(f"{name} has already ended: {record.phase}")
     if record.released_by:
-        raise errors.PullbackError(f"{record.released_by} has already released {name}")
+        raise errors.PullbackError(f"{record.released_by} has already ended {name}")
 
 
 def _choice_of(planned: PlannedRevert) -> str:

@@ -89,7 +89,7 @@ async def test_explain_prints_the_decision_and_changes_nothing(
         "alerts[0] CanaryHighErrorRate a790beef2dcf050a",
         'rule         {severity=~"(?i)critical"} -> rollback',
         f'canary       {setup.namespace}/podinfo (canary="podinfo" in namespace {setup.namespace})',
-        "verdict      ROLL_BACK / alert-fires: CanaryHighErrorRate fires",
+        "decision     ROLL_BACK / alert-fires: CanaryHighErrorRate fires",
         f"would write  VirtualService {setup.namespace}/podinfo http[0]: 10% -> 0%",
     ])  # fmt: skip
     assert (await setup.weights(), await setup.records()) == ([90, 10], [])

@@ -55,7 +55,7 @@ _MAX_STAGES = 12
 _OUTAGES = {
     OutagePhase.HELD: (
         "is held, because the whole service is worse than before the release",
-        "The canary or a dependency can be the cause. If the harm lasts, the canary loses its traffic.",
+        "The canary or a dependency can be the cause. If the harm lasts, the canary gets a strike or a rollback.",
     ),
     OutagePhase.CUT: (
         "has a strike, because the whole service is worse than before the release",
@@ -190,15 +190,17 @@ def _describe_difference(verdict: CanaryVerdict, canary: Canary) -> tuple[str, s
     if (outage := verdict.memory.outage) is not None and outage.phase in _OUTAGES:
         return f"outage-{outage.phase}-{len(verdict.memory.recoveries)}", *_OUTAGES[outage.phase]
     if verdict.is_struck:
-        outlook = "Pullback limits its traffic for a while, and rolls it back if the harm goes on or returns."
+        outlook = "The strike limits its traffic for a while. Pullback rolls it back if the harm lasts or comes back."
         if not canary.intended_changes:
             outlook += f" If an endpoint is meant to refuse or to be slow, name it in the annotation {INTENDED_CHANGE}."
         title = "has another strike" if len(verdict.strikes) > 1 else "has harmed users: first strike"
         return f"strike-{len(verdict.strikes)}", title, outlook
     if verdict.state is VerdictState.SUSPECT:
         effect = "its weight is held" if can_hold(canary) else "nothing holds its weight"
-        return "difference", f"differs from stable, and {effect}", "Pullback decides without a person."
-    return "continues", "differs from stable, and its release continues", "If the difference harms users, roll it back."
+        return "difference", f"may harm users, and {effect}", "Pullback decides without a person."
+    # Without a healthy verdict, the cause can also be that Pullback cannot read the canary.
+    doubt = "differs from stable" if verdict.state is VerdictState.HEALTHY else "may harm users"
+    return "continues", f"{doubt}, and its release continues", "If it harms users, roll it back."
 
 
 # -- alerts without a match

@@ -76,7 +76,7 @@ def _describe_detection(record: CanaryRevision | None, said: str) -> list[str]:
         problems.append(f"it has had {count} at {strikes[-1].at:%H:%M:%SZ}: {strikes[-1].evidence}")
     evidence = without_statistics(verdict.evidence)
     if (verdict.is_lasting or verdict.awaits_evidence) and evidence not in said:
-        problems.append(f"it differs from stable, which holds nothing now: {evidence}")
+        problems.append(f"the detection reports, without a hold: {evidence}")
     return problems
 
 

@@ -16,9 +16,9 @@ from daemon.rollouts.controllers import controller_of
 _LESS_URGENT = frozenset({HealthState.PROGRESSING, HealthState.WAITING_FOR_APPROVAL, HealthState.PAUSED})
 _IF_HARMFUL = "If the canary harms users, roll it back."
 _HOLDS = {
-    Cause.SUSPICION: "The canary differs from stable",
+    Cause.SUSPICION: "Pullback cannot rule out harm",
     Cause.STRIKE: "The canary has a strike",
-    Cause.RETURN: "The canary returns after a strike",
+    Cause.RETURN: "The canary starts again after a strike",
     Cause.FEW_REQUESTS: "The promotion waits for more requests",
 }
 
@@ -48,7 +48,7 @@ def add_verdict(
         return health
     if suspicion:
         cause = f"{hold.ended_by} has ended the hold" if hold and hold.ended_by else "Nothing holds the weight"
-        why = f"The canary differs from stable: {suspicion}. {cause}."
+        why = f"{_HOLDS[Cause.SUSPICION]}: {suspicion}. {cause}."
         return CanaryHealth(HealthState.PROGRESSING, why, health.since, _IF_HARMFUL, roll_back)
     if (waiting := limit.find(Cause.FAILED_CHECK, Cause.PENDING_CHECK)) is not None:
         step = f"Wait, because {waiting.detail}. The release continues {waiting.ends}."
@@ -63,10 +63,11 @@ def _describe_hold(
     if weight and not controller_of(canary).can_stop(canary):
         why = f"Nothing holds the weight. {why}"
         return CanaryHealth(HealthState.ACTION_REQUIRED, why, held.since, _IF_HARMFUL, roll_back)
-    effect = "The traffic is taken away." if held.cause is Cause.STRIKE and not weight else "The weight is held."
+    if weight or held.cause is not Cause.STRIKE:
+        why = f"The weight is held. {why}"
     step = f"The release continues {(limit.find(Cause.PERSON) or held).ends}. To roll it back now:"
-    resume = "If the difference is expected, let the release continue:", pullback_command("resume", canary.ref)
-    return CanaryHealth(HealthState.BLOCKED, f"{effect} {why}", held.since, step, roll_back, resume)
+    resume = "If this is expected, let the release continue:", pullback_command("resume", canary.ref)
+    return CanaryHealth(HealthState.BLOCKED, why, held.since, step, roll_back, resume)
 
 
 def _describe(check: CheckRecord) -> str:

@@ -188,10 +188,10 @@ async def test_a_person_releases_a_rollback(
     written = record["metadata"]["annotations"]
     assert written["pullback.dev/released-by"] == "ada@example.com"
     assert written["pullback.dev/released-reason"] == "it was <the> network"
-    reply = await workspace.reply(message, "ada@example.com released the rollback")
+    reply = await workspace.reply(message, "ada@example.com ended the rollback")
     assert "it was &lt;the&gt; network" in reply["text"]
     await workspace.recorded("ada@example.com (U0ADA) clicked release: opened the dialog")
-    await workspace.recorded("ada@example.com (U0ADA) clicked release: ada@example.com released")
+    await workspace.recorded("ada@example.com (U0ADA) clicked release: ada@example.com ended")
     if (emulator := shared_cluster.daemon.emulator) is not None:
         found = {(one.impersonated_user, one.verb, one.resource) for one in emulator.requests if one.impersonated_user}
         assert found == {("ada@example.com", "patch", "rollbacks")}
@@ -273,7 +273,7 @@ async def test_a_repeated_envelope_counts_once(workspace: Workspace, daemon: Dae
     payload = {"type": "view_submission", "user": {"id": ADA}, "view": view}
     for _ in range(2):
         await workspace.slack.send(payload, "the-same")
-    await workspace.reply(message, "released the rollback")
+    await workspace.reply(message, "ended the rollback")
     await workspace.slack.click(message, "Release", STRANGER)
     await workspace.refusal()
     assert len(workspace.slack.thread(message["ts"])) == 1
@@ -320,7 +320,7 @@ async def test_lost_connections_are_replaced(workspace: Workspace, daemon: Daemo
     await connected(workspace.slack, 2)
     # Until Slack closes the old connection, it can still use it.
     await workspace.slack.send({"type": "view_submission", "user": {"id": ADA}, "view": view}, connection=0)
-    await workspace.reply(message, "released the rollback")
+    await workspace.reply(message, "ended the rollback")
 
     workspace.slack.refused = "internal_error"
     await workspace.slack.sockets[-1].close()

@@ -44,7 +44,7 @@ async def test_a_strike_takes_the_traffic_and_a_new_leader_keeps_it(cluster, set
     async with running(cluster, tmp_path) as daemon:
         await setup.wait_for_zero()
         await eventually(answers(daemon, setup, 403))
-    assert "The traffic is taken away" in (await pullback("status", "podinfo", "-n", setup.namespace))[1]
+    assert "The canary has a strike" in (await pullback("status", "podinfo", "-n", setup.namespace))[1]
     verdicts.set(setup.namespace, None)
     await setup.set_weight(10)
     async with running(cluster, tmp_path) as daemon:

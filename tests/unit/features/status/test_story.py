@@ -37,7 +37,7 @@ def test_a_release_without_a_past_has_no_known_problem():
     ("changes", "known"),
     [
         ({"strikes": (_STRIKE,)}, f"It has had a strike at {_STRIKE.at:%H:%M:%SZ}: {_STRIKE.evidence}."),
-        ({"evidence": _REFUSALS, "is_lasting": True}, f"It differs from stable, which holds nothing now: {_REFUSALS}."),
+        ({"evidence": _REFUSALS, "is_lasting": True}, f"The detection reports, without a hold: {_REFUSALS}."),
     ],
 )
 def test_what_the_detection_knows_replaces_no_problem(changes, known):
