@@ -6,6 +6,7 @@ Soak times are calculated from these objects, so all replicas agree on them and 
 import dataclasses
 import datetime
 import enum
+import re
 from collections.abc import Iterable, Mapping
 from typing import Any
 
@@ -16,6 +17,9 @@ from daemon.model.notice import DeliveryState
 from daemon.model.resources import FLAGGER_CANARY, ObjectKind
 from daemon.model.route import OriginalValue
 from daemon.model.verdict import CanaryVerdict, closes_gates, read_verdict
+
+_OF_PERSON = re.compile(r"(paused|resumed|advance|approval)\b|.* clicked ")
+"""The keys of entries. Pullback records its own actions under the same kind."""
 
 
 class RevisionPhase(enum.StrEnum):
@@ -72,6 +76,10 @@ class TimelineEntry:
     text: str
     count: int = 1
     last_at: datetime.datetime | None = None
+
+    @property
+    def is_by_person(self) -> bool:
+        return self.kind is EntryKind.ACTION and _OF_PERSON.match(self.key) is not None
 
 
 @dataclasses.dataclass(frozen=True, slots=True)

@@ -25,7 +25,7 @@ from daemon.features.status.health_cache import (
     Subscription,
     health_document,
 )
-from daemon.features.status.policy import _story, canary_health, comparison_views
+from daemon.features.status.policy import canary_health, comparison_views
 from daemon.features.status.policy.canary_health import CanaryHealth, HealthState
 from daemon.features.status.query_service import QueryService, rollback_document, timestamp
 from daemon.model import _protection
@@ -239,7 +239,7 @@ def _alert_document(record: Rollback) -> dict[str, Any] | None:
 
 def _list_markers(records: Sequence[CanaryRevision]) -> Iterator[timeline.Marker]:
     """Pullback's own actions, such as a weight that it has set back, do not belong in the lane of people."""
-    of_people = {entry.text for record in records for entry in record.timeline if _story.is_by_person(entry)}
+    of_people = {entry.text for record in records for entry in record.timeline if entry.is_by_person}
     for marker in timeline.list_markers(records):
         is_own = marker.lane is timeline.Lane.PEOPLE and marker.text not in of_people
         yield dataclasses.replace(marker, lane=timeline.Lane.GATES, tone=timeline.Tone.WARNING) if is_own else marker

@@ -371,7 +371,7 @@ def revision_document(record: CanaryRevision) -> dict[str, Any]:
                 "at": timestamp(one.at),
                 "kind": one.kind.value,
                 "text": one.text,
-                "isByPerson": _story.is_by_person(one),
+                "isByPerson": one.is_by_person,
                 "count": one.count,
                 "last": timestamp(one.last_at),
             }

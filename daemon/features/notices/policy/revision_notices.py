@@ -371,7 +371,7 @@ def _promotion_facts(record: CanaryRevision, new: str, old: str, duration: str) 
     yield Fact("Revision", record.revision)
     yield Fact("Duration", duration)
     yield from _stage_facts(record, None)
-    actions = [one.text for one in record.timeline if one.kind is EntryKind.ACTION]
+    actions = [entry.text for entry in record.timeline if entry.is_by_person]
     if actions:
         yield Fact("By people", "; ".join(actions[-3:]))
 

@@ -2,7 +2,6 @@
 
 import dataclasses
 import datetime
-import re
 from typing import NamedTuple
 
 from daemon.features.status.policy.canary_health import (
@@ -14,12 +13,10 @@ from daemon.features.status.policy.canary_health import (
     without_statistics,
 )
 from daemon.model.canary import Canary
-from daemon.model.revision import CanaryRevision, CheckRecord, EntryKind, TimelineEntry
+from daemon.model.revision import CanaryRevision, CheckRecord, EntryKind
 from daemon.model.verdict import VerdictState
 
 _NO_TRAFFIC = "no route sends requests"
-_OF_PERSON = re.compile(r"(paused|resumed|advance|approval)\b|.* clicked ")
-"""The keys of entries. Pullback records its own actions under the same kind."""
 _RUNNING = frozenset({HealthState.PROGRESSING, HealthState.WAITING_FOR_APPROVAL, HealthState.PAUSED})
 
 
@@ -92,7 +89,3 @@ def is_verdict_current(check: CheckRecord, canary: Canary, weight: float, *, is_
     if check.verdict.state is VerdictState.FAILING:
         return True
     return canary.is_under_analysis and not is_rolled_back and not (weight and _NO_TRAFFIC in check.verdict.evidence)
-
-
-def is_by_person(entry: TimelineEntry) -> bool:
-    return entry.kind is EntryKind.ACTION and _OF_PERSON.match(entry.key) is not None

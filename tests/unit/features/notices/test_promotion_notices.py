@@ -53,6 +53,15 @@ def test_the_notice_names_versions_duration_and_stages() -> None:
     assert notice.summary.commands[0] == "pullback revert podinfo -n shop"
 
 
+def test_the_notice_lists_no_action_of_pullback_as_that_of_people():
+    timeline = (
+        TimelineEntry(samples.after(1), EntryKind.ACTION, "paused", "paused by ann"),
+        TimelineEntry(samples.after(2), EntryKind.ACTION, "set back to 0", "20% was set back to 0%: a strike"),
+    )
+    facts = build_notice(promoted(timeline=timeline)).summary.facts
+    assert [fact.value for fact in facts if fact.name == "By people"] == ["paused by ann"]
+
+
 def test_the_notice_after_a_revert() -> None:
     reverted = promoted(
         name="podinfo-t3", images=("podinfo:v3",), phase=RevisionPhase.REVERTED, promoted_at=samples.after(3000)
