@@ -147,7 +147,7 @@ class HealthReader:
         health = add_verdict(health, canary, weight, record.detection if record is not None else None, limit)
         health = _story.add_story(health, canary, record)
         if health.state is HealthState.IDLE:
-            health = _story.add_bake(health, self._snapshots.bake_ends_at(canary))
+            health = _story.add_bake(health, self._snapshots.bake_ends_at(canary), record)
         health = add_silence(health, self._gates.context.find_silence(canary))
         health = canary_health.add_empty_routes(health, find_empty(self._store.destinations(canary)))
         return health if self._protection is None else add_protection(health, canary, weight, self._protection(canary))

@@ -77,10 +77,15 @@ def _describe_detection(record: CanaryRevision | None, said: str) -> list[str]:
     return problems
 
 
-def add_bake(health: CanaryHealth, ends_at: datetime.datetime | None) -> CanaryHealth:
+def add_bake(health: CanaryHealth, ends_at: datetime.datetime | None, record: CanaryRevision | None) -> CanaryHealth:
     if ends_at is None or health.why != NO_ANALYSIS:
         return health
-    why = f"The new version has all requests. Pullback watches it until {ends_at:%Y-%m-%d %H:%M:%SZ}."
+    end = f"{ends_at:%Y-%m-%d %H:%M:%SZ}"
+    if record is not None and record.detection is not None and record.detection.verdict.memory.baselines:
+        bake = f"Pullback watches it until {end}."
+    else:
+        bake = f"Its bake lasts until {end}. Pullback does not compare its requests, so only an alert shows errors."
+    why = f"The new version has all requests. {bake}"
     return dataclasses.replace(health, why=why, bake_ends_at=ends_at)
 
 

@@ -11,6 +11,7 @@ from daemon.features.status.query_service import revision_document
 from daemon.kubernetes._analysis_runs import add_measurements, read_analysis
 from daemon.model.canary import CanaryPhase
 from daemon.model.gate import CheckState
+from daemon.model.release_memory import ReleaseMemory, Source, StoredBaseline
 from daemon.model.revision import DETECTION_GATE, CheckRecord, EntryKind, TimelineEntry
 from daemon.model.verdict import CanaryVerdict, Strike, VerdictState
 from tests.support.builders import revision_samples, samples
@@ -88,10 +89,18 @@ async def test_failed_measurements_of_a_running_analysis_are_shown(limit, result
 
 def test_the_bake_says_until_when_pullback_watches():
     idle, until = canary_health.evaluate(samples.canary(CanaryPhase.SUCCEEDED), None, 0, None), samples.after(600)
-    baking = _story.add_bake(idle, until)
+    memory = ReleaseMemory(baselines=(StoredBaseline(Source.PODS, 25.0, ()),))
+    record = revision_samples.record(checks=(_check(dataclasses.replace(_HEALTHY, memory=memory)),))
+    baking = _story.add_bake(idle, until, record)
     assert f"watches it until {until:%Y-%m-%d %H:%M:%SZ}" in baking.why
     assert status_report.label_health(baking) == status_report.label_document(health_document(baking)) == "in bake"
-    assert status_report.label_health(_story.add_bake(idle, None)) == "no analysis"
+    assert status_report.label_health(_story.add_bake(idle, None, record)) == "no analysis"
+
+
+@pytest.mark.parametrize("record", [None, revision_samples.record(checks=(_check(_HEALTHY),))])
+def test_a_bake_without_a_baseline_is_not_called_watched(record):
+    idle = canary_health.evaluate(samples.canary(CanaryPhase.SUCCEEDED), None, 0, None)
+    assert _story.add_bake(idle, samples.after(600), record).why.endswith("only an alert shows errors.")
 
 
 @pytest.mark.parametrize(
