@@ -166,8 +166,14 @@ class GatewayIntervals:
         return [counters for counters in self._count_stable(canary) if counters.requests]
 
     def list_merged(self, canary: Canary) -> list[RequestCounters]:
-        """The same for the rules whose backends Envoy Gateway counts together."""
-        rules = [("", _name_envoy_rule(route, rule)) for route in self.routes for rule in route.rules]
+        """The same for the rules whose backends Envoy Gateway counts together. A route can have other services."""
+        own = canary.services | controller_of(canary).stable_services(canary)
+        rules = [
+            ("", _name_envoy_rule(route, rule))
+            for route in self.routes
+            for rule in route.rules
+            if {entry.backend and entry.backend.key for entry in rule.backends} <= own
+        ]
         by_gateway = self._gateways.counters_for(canary).values()
         return [counters[rule] for counters in by_gateway for rule in rules if rule in counters]
 

@@ -178,7 +178,10 @@ class Cluster:
         route = {
             "apiVersion": "gateway.networking.k8s.io/v1",
             "metadata": {"namespace": "shop", "name": "web"},
-            "spec": {"parentRefs": [{"name": "edge"}], "rules": [{"backendRefs": backends}]},
+            "spec": {
+                "parentRefs": [{"name": "edge"}],
+                "rules": [{"backendRefs": backends}, {"backendRefs": [{"name": "blog", "port": 80}]}],
+            },
         }
         self.routes = self.own_routes = lambda _: [ROUTE_KINDS["HTTPRoute"].parse(route, "cluster.local")]
         self.workload = self.stable_workload = lambda _: None
@@ -235,6 +238,13 @@ async def test_the_coverage_of_each_source_and_protocol(setup):
 async def test_the_port_of_the_service_tells_the_protocol(fields, protocol):
     found = await Cluster("", _ENVOY.print("primary", _USUAL, 500), port_fields=fields).examine()
     assert (found.coverage.protocol, found.state == "protected") == (protocol, protocol == "HTTP")
+
+
+@pytest.mark.parametrize(("rule", "is_protected"), [(0, True), (1, False)])
+async def test_only_the_canarys_own_rule_of_a_shared_route_protects_it(rule, is_protected):
+    merged = _ENVOY._replace(labels=f'envoy_cluster_name="httproute/shop/web/rule/{rule}"')
+    found = await Cluster("", merged.print("", _USUAL, 500)).examine()
+    assert (found.state == "protected") is is_protected
 
 
 class _Running(Cluster):
