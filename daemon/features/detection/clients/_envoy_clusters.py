@@ -154,7 +154,9 @@ class LostRequests:
         self.read_at = -math.inf
 
     def add(self, totals: Mapping[str, Totals], now: float) -> dict[str, Lost]:
-        """By cluster."""
+        """By cluster. ``now`` is the beginning of the read."""
+        if now < self.read_at:
+            return self._count()  # a later read has overtaken it, so its lower counters are no restart
         has_paused, self.read_at = now - self.read_at > _PAUSE_SECONDS, now
         # A cluster is new, or starts at 0 again, when its backend gets a weight.
         known = {
@@ -171,6 +173,9 @@ class LostRequests:
             if has_paused or (name not in known and not self._has_flushed):
                 cluster = cluster.begin_anew(current)
             self._clusters[name] = cluster.add(current, is_flushed=is_flushed)
+        return self._count()
+
+    def _count(self) -> dict[str, Lost]:
         return {
             name: Lost(cluster.given_up.grown, math.floor(cluster.reported)) for name, cluster in self._clusters.items()
         }

@@ -8,7 +8,7 @@ from pathlib import Path
 
 import pytest
 
-from daemon.features.detection.clients._envoy_clusters import LostRequests
+from daemon.features.detection.clients._envoy_clusters import Lost, LostRequests, Totals
 from daemon.features.detection.clients.gateway_counters import read_services
 from daemon.features.detection.clients.request_counters import read_counters
 from daemon.features.detection.policy import detection
@@ -40,6 +40,14 @@ def test_good_answers_are_found_under_each_name_of_a_cluster(sample, requests):
     found = _read_sample(sample)
     assert {name: counters.requests for (_, name), counters in found.items()} == requests
     assert not any(counters.failed or counters.rejected for counters in found.values())
+
+
+def test_an_answer_that_arrives_late_is_no_restart():
+    """The detection and the check of the protection read the same gateway. 40 clients gave up long ago."""
+    lost = LostRequests()
+    for began, answered in ((0.0, 100), (1.0, 110), (2.1, 121), (2.0, 120), (3.0, 130)):
+        totals = Totals(answered + 40, answered, 0, answered, answered, answered)
+        assert lost.add({"stable": totals}, began) == {"stable": Lost()}
 
 
 class Proxy:
