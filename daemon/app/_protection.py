@@ -42,6 +42,7 @@ def build_checker(
         find_reader,
         lambda one: settings.detection_of(one).mode,
         clock,
+        lambda canary: bool(settings.detection_of(canary).min_share),
     )
     alerts = _AlertSignal(
         PrometheusApi(session, url, settings.prometheus_access, _PROMETHEUS_SECONDS) if url else None,

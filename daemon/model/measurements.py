@@ -117,6 +117,8 @@ class RequestCounters:
     """The part of ``requests`` that may not have passed the weighted route."""
     unanswered: float = dataclasses.field(default=0.0, compare=False)
     """Requests that have begun and have no answer, if the source counts both. In an interval, the change of this."""
+    has_only_classes: bool = dataclasses.field(default=False, compare=False)
+    """Of one read: its statuses are such as 2xx and 4xx."""
 
     def is_below(self, before: "RequestCounters") -> bool:
         """Whether a counter has decreased."""

@@ -218,13 +218,21 @@ def is_refusal(labels: Mapping[str, str], names: tuple[str, ...]) -> bool:
     return any(word[:3] in {"401", "404"} or word in _REFUSALS for word in words)
 
 
+def has_only_class(labels: Mapping[str, str], names: tuple[str, ...]) -> bool:
+    """Whether the status is one such as 2xx. Then a denial looks like a 400 or a 429, and a redirect like a 304."""
+    return any(labels.get(name, "").endswith("xx") or (name.endswith("_class") and name in labels) for name in names)
+
+
 def is_abandoned(labels: Mapping[str, str], names: tuple[str, ...]) -> bool:
     """Whether the client gave up before the answer."""
     return _has_disconnected(labels) or any(labels.get(name, "").startswith("499") for name in names)
 
 
 def _has_disconnected(labels: Mapping[str, str]) -> bool:
-    """Istio has no status 499. It sets the flag DC on a request, or on a gRPC stream, that has no status yet."""
+    """Quarkus and Istio have no status 499. Istio sets the flag DC on a request, or on a gRPC stream, that has no
+    status yet."""
+    if (labels.get("status"), labels.get("outcome")) == ("RESET", "CLIENT_ERROR"):
+        return True
     has_no_status = labels.get("response_code") == "0" or labels.get("grpc_response_status") == "2"
     return has_no_status and "DC" in labels.get("response_flags", "").split(",")
 

@@ -52,6 +52,8 @@ class RequestSignal:
     find_reader: Callable[[Canary], PodReader | None] | None = None
     find_mode: Callable[[Canary], str] | None = None
     clock: protocols.Clock | None = None
+    counts_answers: Callable[[Canary], bool] = lambda _: True
+    """False if ``detection.min_share`` is 0."""
     _survey: WorkerSurvey = dataclasses.field(default_factory=WorkerSurvey, init=False)
     _split: dict[CanaryRef, frozenset[str]] = dataclasses.field(default_factory=dict, init=False)
     _without_grpc_status: set[CanaryRef] = dataclasses.field(default_factory=set, init=False)
@@ -79,7 +81,7 @@ class RequestSignal:
             return Link(False, f"{reports.text}; {pods.link.text}", remedy) if remedy else reports
         gateways = await self._examine_gateways(canary, reader if has_traffic else None)
         is_grpc = sight.speaks_grpc(gateways.counters, pods.counters, is_declared=declares_grpc(self.store, canary))
-        link = _combine(pods, gateways, is_grpc=is_grpc)
+        link = _combine(pods, gateways, is_grpc=is_grpc, counts_answers=self.counts_answers(canary))
         # Prometheus can have a metric of pods that Pullback cannot reach.
         are_pods_known = self.pods is not None and pods.link.fix != _CONNECTION_FIX
         is_blind = is_grpc and are_pods_known and link.holds is False and link.fix == sight.GRPC_REMEDY
@@ -165,15 +167,15 @@ class RequestSignal:
         return version
 
 
-def _combine(pods: _Source, gateways: _Source, *, is_grpc: bool) -> Link:
+def _combine(pods: _Source, gateways: _Source, *, is_grpc: bool, counts_answers: bool) -> Link:
     """The signal holds if one of the sources shows the errors of the protocol that the users speak."""
-    by_pod = [sight.see_at_pods(counters, is_grpc=is_grpc) for counters in pods.counters]
+    by_pod = [sight.see_at_pods(counters, is_grpc=is_grpc, counts_answers=counts_answers) for counters in pods.counters]
     at_pods = sight.NOTHING.union(*by_pod) if pods.link.holds else sight.NOTHING
     at_gateways = _see_at_gateways(gateways, is_grpc=is_grpc)
     of_pods, of_gateways = pods.link, gateways.link
     # A gateway that has not counted this release yet adds to the coverage, but is no evidence by itself.
     seen = at_pods | (at_gateways if of_gateways.holds or Fault.ERRORS in at_pods else sight.NOTHING)
-    remedy = sight.find_remedy(seen, is_grpc=is_grpc, is_merged_by_envoy=of_gateways is _MERGED_BY_ENVOY)
+    remedy = sight.find_remedy(seen, pods.counters, is_grpc=is_grpc, is_merged_by_envoy=of_gateways is _MERGED_BY_ENVOY)
     coverage = Coverage(seen, GRPC if is_grpc else HTTP, remedy)
     if gateways.counters and Fault.ERRORS not in at_gateways:
         of_gateways = Link(False, _WITHOUT_STATUS)

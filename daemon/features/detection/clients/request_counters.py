@@ -52,6 +52,7 @@ class _Meaning(NamedTuple):
     status: Status | None
     is_unclear: bool
     is_bypassed: bool
+    has_only_class: bool
 
 
 _Series = Sequence[tuple[_Meaning, float]]
@@ -77,7 +78,7 @@ def read_counters(text: str, paths: Sequence[str] = (), custom: Sequence[Family]
     return dataclasses.replace(
         total, source=SOURCE_SEPARATOR.join(one.source for one in parts), is_from_application=True,
         includes_probes=parts[0].includes_probes, in_progress=parts[0].in_progress,
-        endpoints=limit_endpoints(total.endpoints),
+        endpoints=limit_endpoints(total.endpoints), has_only_classes=parts[0].has_only_classes,
     )  # fmt: skip
 
 
@@ -184,6 +185,7 @@ class _Answer:
             unclear=sum(value for meaning, value in of_users if meaning.is_unclear),
             bypassed=sum(value for meaning, value in of_users if meaning.is_bypassed),
             unanswered=self._count_unanswered(family) if family is families.LINKERD else 0.0,
+            has_only_classes=any(meaning.has_only_class for meaning, _ in of_users),
         )  # fmt: skip
 
     def _count_unanswered(self, family: Family) -> float:
@@ -235,6 +237,7 @@ class _Answer:
             name_status(labels, family.status, outcome, is_grpc=families.has_grpc_codes(family, labels)),
             families.is_unclear(labels),
             families.bypasses_routes(labels),
+            families.has_only_class(labels, family.status),
         )
 
 

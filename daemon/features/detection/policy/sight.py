@@ -28,11 +28,20 @@ METRICS_REMEDY = "expose request metrics on the pods and send some requests; see
 MERGE_REMEDY = "set mergeBackends: {} in the EnvoyProxy of its Gateway, so that Envoy counts each version"
 _GATEWAY_REMEDY = "let Pullback read its gateway; see The gateway in docs/how-to/protect.md"
 _MESH_REMEDY = "give its pods a sidecar of Istio or Linkerd"
+_CODES_REMEDY = "count each status by its code instead of as 4xx; see Statuses in docs/reference/request-metrics.md"
 _HISTOGRAM_REMEDY = "export a histogram of the durations beside the counter of requests"
 
 
-def see_at_pods(counters: RequestCounters, *, is_grpc: bool) -> Faults:
-    """``counters``: all that one pod has counted."""
+def see_at_pods(counters: RequestCounters, *, is_grpc: bool, counts_answers: bool = True) -> Faults:
+    """``counters``: all that one pod has counted. ``counts_answers``: ``detection.min_share`` is not 0."""
+    seen = _see_in_family(counters, is_grpc=is_grpc)
+    if counters.has_only_classes and not is_grpc:
+        seen -= {Fault.REFUSALS}
+    # Only Istio has a status for a request that hangs. Elsewhere, the lack of answers shows it.
+    return seen if counts_answers or counters.source == families.ISTIO.counter else seen - {Fault.HANGS}
+
+
+def _see_in_family(counters: RequestCounters, *, is_grpc: bool) -> Faults:
     if not counters.is_from_application:
         seen = see_at_proxy(counters, is_grpc=is_grpc)
         return seen - {Fault.HANGS} if counters.source == _ENVOY_SIDECAR else seen
@@ -68,11 +77,13 @@ def _see_durations(counters: RequestCounters) -> Faults:
     return frozenset({Fault.SLOW}) if counters.buckets or counters.duration else NOTHING
 
 
-def find_remedy(seen: Faults, *, is_grpc: bool, is_merged_by_envoy: bool) -> str:
+def find_remedy(seen: Faults, at_pods: Sequence[RequestCounters], *, is_grpc: bool, is_merged_by_envoy: bool) -> str:
     """The one change that adds the most important of the missing faults. Empty if none is missing."""
     if is_grpc and Fault.ERRORS not in seen:
         return GRPC_REMEDY
     if Fault.REFUSALS not in seen:
+        if not is_merged_by_envoy and (by_class := [counters for counters in at_pods if counters.has_only_classes]):
+            return _CODES_REMEDY if by_class[0].is_from_application else _GATEWAY_REMEDY
         return MERGE_REMEDY if is_merged_by_envoy else METRICS_REMEDY
     if not {Fault.HANGS, Fault.CLOSED} <= seen:
         return _MESH_REMEDY if is_grpc else _GATEWAY_REMEDY

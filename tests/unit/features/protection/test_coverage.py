@@ -82,6 +82,13 @@ def _with_grpc(statuses, name):
 _APP = Metric("http_requests_total", 'path="/"', _label("status", ok=200, fails=500, refused=403))
 _TIMED_APP = _APP._replace(histogram="http_request_duration_seconds")
 _APP_WITH_GAUGE = _TIMED_APP._replace(others=lambda begun, counted, _: [("http_requests_in_progress", begun - counted)])
+_QUARKUS = Metric(
+    "http_server_requests_seconds_count",
+    'uri="/cart"',
+    _APP.statuses | {_HANGS: 'outcome="CLIENT_ERROR",status="RESET"'},
+    "http_server_requests_seconds",
+    others=lambda _begun, _counted, active: [("http_server_active_requests", active)],
+)
 _GRPC_APP = Metric(
     "grpc_server_handled_total",
     'grpc_service="shop.Cart"',
@@ -132,6 +139,12 @@ TABLE = {
     "HTTP: a counter of the application": (_APP, None, "errors, refusals"),
     "HTTP: the same with a histogram": (_TIMED_APP, None, "errors, refusals, slow answers"),
     "HTTP: the same with a gauge": (_APP_WITH_GAUGE, None, "errors, refusals, slow answers, hangs"),
+    "HTTP: classes of statuses, as in FastAPI": (
+        _TIMED_APP._replace(statuses=_label("status", ok="2xx", fails="5xx", refused="4xx")),
+        None,
+        "errors, slow answers",
+    ),
+    "HTTP: Quarkus": (_QUARKUS, None, "errors, refusals, slow answers, hangs"),
     "HTTP: a sidecar of Istio": (_SIDECAR, None, _ALL),
     "HTTP: a sidecar of Linkerd": (_LINKERD, None, _ALL),
     "HTTP: Traefik": (None, _TRAEFIK, _ALL),
@@ -201,10 +214,10 @@ class Cluster:
             raise errors.Rejected("no metrics")
         return found
 
-    async def examine(self):
+    async def examine(self, **options):
         """The state that all commands derive from the stored evidence."""
         gateways = GatewayReader(self.find_pods, self.read_gateway) if self._of_gateway else None
-        self.signal = RequestSignal(self, "act", self, self, gateways, clock=self)
+        self.signal = RequestSignal(self, "act", self, self, gateways, clock=self, **options)
         self.canary = samples.canary(protection="requested", webhook_types=frozenset({"rollback"}))
         requests = await self.signal.examine(self.canary, has_traffic=False)
         evidence = Evidence(self.now(), requests, Link(False, "no alerts"), Link(True, "may write"))
@@ -245,6 +258,17 @@ async def test_only_the_canarys_own_rule_of_a_shared_route_protects_it(rule, is_
     merged = _ENVOY._replace(labels=f'envoy_cluster_name="httproute/shop/web/rule/{rule}"')
     found = await Cluster("", merged.print("", _USUAL, 500)).examine()
     assert (found.state == "protected") is is_protected
+
+
+async def test_quarkus_stays_protected_if_some_clients_give_up():
+    ended = _USUAL + collections.Counter({(_HANGS, _TIMEOUT): 3})
+    assert (await Cluster(_QUARKUS.print("", ended, 503)).examine()).state == "protected"
+
+
+@pytest.mark.parametrize(("metric", "is_seen"), [(_APP_WITH_GAUGE, False), (_LINKERD, False), (_SIDECAR, True)])
+async def test_without_min_share_only_a_status_shows_a_hang(metric, is_seen):
+    found = await Cluster(metric.print("", _USUAL, 500)).examine(counts_answers=lambda _: False)
+    assert (Fault.HANGS in found.coverage.seen) is is_seen
 
 
 class _Running(Cluster):
