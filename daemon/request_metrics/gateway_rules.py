@@ -5,6 +5,7 @@ requests while a healthy pod is evicted or starts. So only failures that outlast
 """
 
 import dataclasses
+import itertools
 from collections.abc import Callable, Iterator, Sequence
 from typing import Any
 
@@ -25,6 +26,8 @@ from daemon.request_metrics.gateway_series import ENVOY_GATEWAY, GatewayMetric, 
 from daemon.request_metrics.rule_subjects import replace_labels
 
 _PREFIX = "pullback:canary_gateway_"
+REQUESTS = f"{_PREFIX}requests"
+"""Each group of these rules has this record."""
 _WINDOWS = {"slow": 4, "long": 12}
 """In scrapes."""
 _BURST = 2.5
@@ -99,17 +102,13 @@ class GatewayRules:
             yield f"lasting_errors:{window}", f"{self._total('errors', window)}\n- {_BURST} * {worst}"
 
     def _count(self, statuses: Callable[[GatewayMetric], Sequence[str]]) -> Iterator[str]:
-        """For each version. A new series counts with its whole value if its gateway was scraped before."""
-        offset = f"offset {self._scrape}s"
+        """For each version."""
         for track in ("canary", "stable"):
             terms = [
-                f"{one}\n    - {one} {offset} >= 0\n"
-                f"  or {one}\n    unless {one} {offset}\n    and on (job, instance) {known} {offset}"
+                term
                 for gateway in self._gateways
                 for status in statuses(gateway.metric)
-                for one, known in zip(
-                    gateway.select(stable=track == "stable", further=status), gateway.select(stable=True), strict=True
-                )
+                for term in self._count_forms(gateway, status, stable=track == "stable")
             ]
             if counted := "\n  or ".join(terms):
                 forms = (form for one in self._gateways for form in one.forms(stable=track == "stable"))
@@ -117,6 +116,18 @@ class GatewayRules:
                 # ingress-nginx has a label canary of its own. To replace it could make two series equal.
                 changes = [("gateway_canary", "$1", "canary", "(.*)"), *names, ("track", track, "", "")]
                 yield f"sum by ({self._keys}, track) ({replace_labels(counted, changes)})"
+
+    def _count_forms(self, gateway: GatewaySeries, status: str, *, stable: bool) -> Iterator[str]:
+        """A new series counts with its whole value if its gateway was scraped before, which those of stable show."""
+        offset, selectors = f"offset {self._scrape}s", gateway.select(stable=stable, further=status)
+        of_stable = itertools.cycle(gateway.select(stable=True))
+        for form, series, known in zip(gateway.forms(stable=stable), selectors, of_stable, strict=False):
+            term = (
+                f"{series}\n    - {series} {offset} >= 0\n"
+                f"  or {series}\n    unless {series} {offset}\n    and on (job, instance) {known} {offset}"
+            )
+            # The operator "or" ignores the name of a metric, and only that tells the rules of such a route apart.
+            yield replace_labels(term, [("envoy_counter", form.counter, "", "")]) if form.counter else term
 
     def _alert(self) -> Rule:
         highest, lowest = (self._over(one, "error_ratio", "stable", "long") for one in ("max", "min"))

@@ -1,6 +1,8 @@
 """Selects the series in which a gateway counts the requests that it sends to each version of a canary."""
 
 import dataclasses
+import re
+from collections import defaultdict
 from collections.abc import Callable, Collection, Sequence
 from typing import NamedTuple
 
@@ -10,6 +12,8 @@ from daemon.request_metrics.description import escape, join, match, match_exactl
 _GRPC_FAILURES = families.failure_pattern("grpc", (), is_grpc=True)
 SERVICE_LABELS = frozenset({"service", "exported_service", "canary", "envoy_cluster_name"})
 """These name a Service in the metrics of all gateways but Istio's."""
+ENVOY_COUNTERS = "envoy_cluster_(.+_rule_[0-9]+_backend_[0-9]+_)?upstream_rq"
+"""Matches all names of the counter of Envoy Gateway, see ``_select_envoy``."""
 
 
 class Version(NamedTuple):
@@ -23,11 +27,13 @@ class Version(NamedTuple):
 
 
 class Form(NamedTuple):
-    """One form that a scrape can give to the labels. ``label`` names the version if it matches ``pattern``."""
+    """One form that a scrape can give to the labels. ``label`` names the version if it matches ``pattern``.
+    ``counter`` replaces the usual name of the metric."""
 
     label: str
     pattern: str
     further: str = ""
+    counter: str = ""
 
 
 class GatewayMetric(NamedTuple):
@@ -52,8 +58,11 @@ class GatewaySeries:
     def select(self, *, stable: bool, further: str = "") -> list[str]:
         trusted = f"|{_any_of({*self.reporters, self.canary.namespace})}"
         scraped = [match(label, trusted) for label in ("namespace", "kubernetes_namespace")]
-        matchers = (join(match(one.label, one.pattern), one.further) for one in self.forms(stable=stable))
-        return [f"{self.metric.counter}{{{join(one, *scraped, further)}}}" for one in matchers]
+        selectors = []
+        for form in self.forms(stable=stable):
+            matchers = join(match(form.label, form.pattern), form.further, *scraped, further)
+            selectors.append(f"{form.counter or self.metric.counter}{{{matchers}}}")
+        return selectors
 
     def forms(self, *, stable: bool) -> Sequence[Form]:
         return self.metric.select(self.stable if stable else self.canary)
@@ -105,7 +114,18 @@ def name_envoy_clusters(version: Version) -> str:
 
 
 def _select_envoy(version: Version) -> list[Form]:
-    return [Form("envoy_cluster_name", name_envoy_clusters(version))]
+    """Envoy ends the label at the first dot of a route's name, and puts the rest into the name of the metric.
+
+    Each pattern also has the Services, by which the check of the protection knows whose series a rule reads.
+    """
+    by_counter = defaultdict[str, list[str]](list, {"": []})
+    for cluster in version.clusters:
+        label, _, rest = cluster.partition(".")
+        by_counter[rest and f"envoy_cluster_{re.sub(r'[^a-z0-9]', '_', rest)}_upstream_rq"].append(label)
+    return [
+        Form("envoy_cluster_name", name_envoy_clusters(version._replace(clusters=labels)), counter=counter)
+        for counter, labels in sorted(by_counter.items())
+    ]
 
 
 TRAEFIK = GatewayMetric(

@@ -9,7 +9,15 @@ from collections import Counter
 import pytest
 
 from daemon.request_metrics import gateway_rules
-from daemon.request_metrics.gateway_series import ENVOY_GATEWAY, ISTIO, NGINX, TRAEFIK, GatewaySeries, Version
+from daemon.request_metrics.gateway_series import (
+    ENVOY_COUNTERS,
+    ENVOY_GATEWAY,
+    ISTIO,
+    NGINX,
+    TRAEFIK,
+    GatewaySeries,
+    Version,
+)
 from daemon.request_metrics.shared_rules import RuleSet
 
 pytestmark = pytest.mark.e2e
@@ -121,3 +129,39 @@ def test_only_failures_of_the_own_service_count_at_traefik(service, status, aler
         return f'namespace="edge",service="{service}",code="{code}"' if code == status else PLAIN.format(version, code)
 
     assert len(first_alerts(alerting_binaries, tmp_path, (status, 1, FOREVER), name=name, runs=1)) == alerts
+
+
+def test_each_rule_of_a_route_with_a_dot_counts(alerting_binaries, tmp_path):
+    """The series have the names of tests/data/envoy-gateway/dotted.prom. Only the second rule has failures."""
+    clusters = "httproute/shop/web.example-a.com/rule/{}/backend/{}".format
+    versions = (
+        Version("shop", [f"web-{name}"], name == "stable", clusters=[clusters(rule, backend) for rule in (0, 1)])
+        for backend, name in enumerate(("stable", "canary"))
+    )
+    stable, canary = versions
+    template, stem = gateway_rules.share("web", [GatewaySeries(ENVOY_GATEWAY, canary, stable, ["edge"])], 15)
+    counted = {(0, 0, 200): 200, (0, 1, 200): 50, (1, 0, 200): 100, (1, 1, 200): 20, (1, 1, 503): 30}
+    inputs = [
+        {
+            "series": f"envoy_cluster_example_a_com_rule_{rule}_backend_{backend}_upstream_rq"
+            f'{{envoy_response_code="{status}",envoy_cluster_name="httproute/shop/web"}}',
+            "values": f"0+{requests}x20",
+        }
+        for (rule, backend, status), requests in counted.items()
+    ]
+    assert all(re.fullmatch(ENVOY_COUNTERS, series["series"].partition("{")[0]) for series in inputs)
+    expected = {
+        'sum(pullback:canary_gateway_requests{canary="web", track="canary"})': 100,
+        'sum(pullback:canary_gateway_requests{canary="web", track="stable"})': 300,
+        'count(ALERTS{canary="web"})': 1,
+    }
+    checks = [
+        {"expr": query, "eval_time": "300s", "exp_samples": [{"labels": "{}", "value": value}]}
+        for query, value in expected.items()
+    ]
+    test = {"interval": "15s", "input_series": inputs, "promql_expr_test": checks}
+    (tmp_path / "rules").write_text(json.dumps({"groups": RuleSet(template, {"web": stem}).render("shop")}))
+    (tmp_path / "test").write_text(json.dumps({"rule_files": ["rules"], "evaluation_interval": "15s", "tests": [test]}))
+    command = [alerting_binaries.promtool, "test", "rules", tmp_path / "test"]
+    done = subprocess.run(command, capture_output=True, text=True, check=False)
+    assert done.returncode == 0, done.stdout + done.stderr

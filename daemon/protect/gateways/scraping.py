@@ -57,16 +57,18 @@ async def tells_versions_apart(prometheus: Endpoint, gateway: Gateway, stable: V
         metrics = await prometheus.of_pod(entry.namespace, name, url).read_text()
     except errors.ExternalError:
         return True
-    return re.search(f'"({gateway_series.name_envoy_clusters(stable)})"', metrics) is not None
+    forms = gateway_series.ENVOY_GATEWAY.select(stable)
+    return any(re.search(f'^{form.counter}.*"({form.pattern})"', metrics, re.MULTILINE) for form in forms)
 
 
 def build_monitor(gateway: Gateway, scrape_seconds: int) -> dict[str, Any]:
     """The spec of a PodMonitor. It keeps only the counter, because a gateway can have very many series."""
     entry, pod = gateway.entry, gateway.pod
+    counter = gateway_series.ENVOY_COUNTERS if pod.program is Program.ENVOY_GATEWAY else METRICS[pod.program].counter
     endpoint: dict[str, Any] = {
         "path": entry.path.partition("?")[0],
         "interval": f"{scrape_seconds}s",
-        "metricRelabelings": [{"action": "keep", "sourceLabels": ["__name__"], "regex": METRICS[pod.program].counter}],
+        "metricRelabelings": [{"action": "keep", "sourceLabels": ["__name__"], "regex": counter}],
     }
     endpoint |= select_port(pod.document, pod.container, entry.port)
     return {

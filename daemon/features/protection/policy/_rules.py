@@ -21,6 +21,7 @@ from daemon.request_metrics import (
     blind_spots,
     description,
     families,
+    gateway_rules,
     gateway_series,
     shared_rules,
     spellings,
@@ -41,7 +42,9 @@ _OF_FAILURES = re.compile(r"error|fail|exception")
 _STATUS_LABELS = frozenset({families.ERROR_TYPE, *(label for one in families.FAMILIES for label in one.status)})
 _SERVER_ERROR = re.compile(r"[\^(]*5(\.|\d\d|xx|\[|\\d)")
 _GENERIC_DIGITS = re.compile(r"\[[^]]{0,100}\]|\{[\d,]{1,10}\}")
-_OF_GATEWAYS = {one.counter for one in (gateway_series.TRAEFIK, gateway_series.NGINX, gateway_series.ENVOY_GATEWAY)}
+_OF_GATEWAYS = re.compile(
+    f"{gateway_series.TRAEFIK.counter}|{gateway_series.NGINX.counter}|{gateway_series.ENVOY_COUNTERS}"
+)
 _OF_PROXIES = {name for one in families.PROXY_FAMILIES for name in (one.counter, one.histogram)}
 _ORIGIN_LABELS = (*blind_spots.TARGET_LABELS, "reporter", description.SIDECAR.label, "tls")
 
@@ -281,7 +284,7 @@ class RuleExamination:
             return _Reading(bool(self._look_up(_Operand(selector))))
         status = [one for one in selector.matchers if _is_status(one)]
         others = [one for one in selector.matchers if one not in status and one.label != "__name__"]
-        if selector.metric in _OF_GATEWAYS and labels & gateway_series.SERVICE_LABELS:
+        if _OF_GATEWAYS.fullmatch(selector.metric) and labels & gateway_series.SERVICE_LABELS:
             return self._read_gateway(selector.metric, others, group, has_status=bool(status))
 
         def selects(*, stable: bool, is_of_revision: bool) -> bool:
@@ -310,7 +313,8 @@ class RuleExamination:
         """Its series name a Service in the gateway's own way, so only the labels of the rule can name the canary."""
         canary = self._canary
         services = {canary.canary_service} if self._has_traffic else {name for _, name in canary.services}
-        if group in self._stems and not self._has_traffic:
+        is_generated = any(record.group == group for record in self._rules.records.get(gateway_rules.REQUESTS, ()))
+        if is_generated and not self._has_traffic:
             services.add(canary.stable_service)  # generated rules read both versions alike
         named = (
             one.value for one in matchers if one.label in gateway_series.SERVICE_LABELS and "!" not in one.operator

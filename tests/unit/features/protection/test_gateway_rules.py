@@ -9,17 +9,25 @@ from daemon.features.protection.policy import _rules
 from daemon.model.alert import LabelNames
 from daemon.model.route import Backend, CanaryBackends
 from daemon.request_metrics import gateway_rules, shared_rules
-from daemon.request_metrics.gateway_series import TRAEFIK, GatewaySeries, Version
+from daemon.request_metrics.gateway_series import ENVOY_GATEWAY, TRAEFIK, GatewaySeries, Version
 from tests.support.builders import samples
 
 
 @pytest.mark.parametrize("has_traffic", [False, True])
-def test_stable_stands_for_the_canary_only_between_releases(has_traffic):
+@pytest.mark.parametrize(
+    ("metric", "stable_series"),
+    [(TRAEFIK, "-stable"), (ENVOY_GATEWAY, r"envoy_cluster_example_com_rule_0_backend_1_upstream_rq\{")],
+    ids=["Traefik", "a route with a dot at Envoy Gateway"],
+)
+def test_stable_stands_for_the_canary_only_between_releases(has_traffic, metric, stable_series):
     names = "podinfo-canary", "podinfo-stable"
     backends = CanaryBackends("shop", *(frozenset({Backend("shop", one)}) for one in names))
     canary = dataclasses.replace(samples.discovered(), explicit_backends=backends)
-    versions = (Version("shop", [one], is_stable=one == names[1]) for one in names)
-    member = gateway_rules.share("podinfo", [GatewaySeries(TRAEFIK, *versions, ("traefik",))], 15)
+    versions = (
+        Version("shop", [name], bool(index), clusters=[f"httproute/shop/podinfo.example.com/rule/0/backend/{index}"])
+        for index, name in enumerate(names)
+    )
+    member = gateway_rules.share("podinfo", [GatewaySeries(metric, *versions, ("traefik",))], 15)
     (rules,) = shared_rules.arrange({}, {"podinfo": [member]}).values()
     loaded = [
         {**one, "name": one.get("record") or one["alert"], "query": one["expr"]}
@@ -29,7 +37,7 @@ def test_stable_stands_for_the_canary_only_between_releases(has_traffic):
     known = _rules.read_rules({"groups": [{"rules": loaded}]}, (samples.ROLLBACK,))
 
     examination = _rules.RuleExamination(canary, known, LabelNames(), has_traffic=has_traffic)
-    of_stable = re.findall(r'-stable.*?"pullback_operand", "(\d+)"', " ".join(examination.queries))
+    of_stable = re.findall(stable_series + r'.*?"pullback_operand", "(\d+)"', " ".join(examination.queries))
     working = examination.find_working([({"pullback_operand": one}, 1.0) for one in of_stable])
 
     assert bool(working) is not has_traffic
