@@ -107,7 +107,7 @@ async def _wait(settings: Settings, ref: CanaryRef, timeout: float) -> tuple[Res
             try:
                 narrow = cluster.with_namespaces(settings, {ref.namespace, canary.workload_namespace})
                 view = await cluster.read_cluster(narrow, client, warn=lambda _: None)
-                is_running = is_running or not await read_downtime(settings, client)
+                is_running = not await read_downtime(settings, client)
             except (errors.Unavailable, errors.RateLimited) as error:
                 terminal.print_warning(f"trying again: {error}")
 

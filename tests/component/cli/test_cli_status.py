@@ -19,6 +19,8 @@ from pathlib import Path
 import pytest
 import yaml
 
+from daemon.cli import wait
+from daemon.protect import webhooks
 from tests.support.cluster.api import ROOT, Cluster
 from tests.support.cluster.canary_setup import CANARIES, CanarySetup
 from tests.support.cluster.cli_runner import Pullback
@@ -243,3 +245,18 @@ async def test_status_warns_if_no_replica_is_active(
     config.write_text(yaml.safe_dump({"lease": {"namespace": setup.namespace}}))
     code, _, errors = await pullback("status", "--config", str(config))
     assert (code, "no replica of Pullback has been active for 10 min" in errors) == (0, warns), errors
+
+
+async def test_wait_says_that_pullback_has_stopped_during_the_release(setup, pullback, monkeypatch):
+    downtimes = iter([0.0])
+
+    async def read_downtime(*_):
+        return next(downtimes, 600.0)
+
+    monkeypatch.setattr(wait, "read_downtime", read_downtime)
+    monkeypatch.setattr(wait, "_POLL_SECONDS", 0.05)
+    await setup.add_canary()
+    hooks = webhooks.add([], "pullback.pullback", "http://pullback.pullback", setup.namespace, "x", gates=False)
+    await setup.merge(CANARIES, "podinfo", {"spec": {"analysis": {"webhooks": hooks}}})
+    _, _, progress = await pullback("wait", "podinfo", "-n", setup.namespace, "--timeout", "2s")
+    assert "no replica of Pullback is active" in progress
