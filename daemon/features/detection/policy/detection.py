@@ -496,6 +496,13 @@ def has_stable_trouble(comparison: Comparison) -> bool:
     return peak > _TROUBLE or stable.failed > _TROUBLE * stable.requests or stable.error_share > FAILS_FAR_MORE
 
 
+def describe_unclear(comparison: Comparison) -> str:
+    """Why the counted failures say nothing about the canary. Empty if some source knows most outcomes."""
+    if 2 * max(comparison.clear_requests) < comparison.total.canary:
+        return "the request metrics do not tell a successful gRPC call from a failed one"
+    return ""
+
+
 def needs_more_requests(comparison: Comparison, limits: DetectionLimits) -> bool:
     """Whether the canary has failed more often than stable, on too few requests for a decision."""
     total = comparison.total

@@ -4,7 +4,7 @@ import dataclasses
 from collections.abc import Sequence
 
 from daemon.features.detection.policy import durations, recent_load, sequential_test
-from daemon.features.detection.policy.detection import Comparison, to_counts
+from daemon.features.detection.policy.detection import Comparison, describe_unclear, to_counts
 from daemon.features.detection.policy.harm import describe_counts
 from daemon.features.detection.policy.sequential_test import NO_REQUESTS, Counts, SequentialTest
 from daemon.model.gate import CheckResult, CheckState
@@ -23,6 +23,8 @@ _MAX_NO_DIFFERENCE = 1e18
 
 def find_doubt(comparison: Comparison, limits: DetectionLimits) -> str:
     """Why few failures do not show that the canary is healthy, even without a suspicion. Empty if they do."""
+    if unclear := describe_unclear(comparison):
+        return unclear
     completions, (canary, stable) = comparison.completions, comparison.loads
     is_unproved = completions.latest.expected >= _MIN_EXPECTED and not completions.is_above(limits.min_share)
     if is_unproved or completions.is_below(limits.min_share):

@@ -80,8 +80,8 @@ def _explain_ignorance(requests: Comparison) -> str:
     if requests.total.canary < _MIN_REQUESTS and requests.seconds:
         count = f"fewer than {_MIN_REQUESTS} requests" if requests.total.canary else "no request"
         return f"the canary has completed {count}"
-    if 2 * max(requests.clear_requests) < requests.total.canary:
-        return "the request metrics do not tell a successful gRPC call from a failed one"
+    if unclear := detection.describe_unclear(requests):
+        return unclear
     if 2 * requests.total.canary_failed > requests.total.canary:
         return "most requests have failed, also on stable"
     return ""

@@ -126,6 +126,15 @@ def test_slight_slowness_holds_nothing_but_passes_no_check():
     assert "longer than 100 ms" in requests_check.find_doubt(comparisons[-1], _LIMITS)
 
 
+@pytest.mark.parametrize(("unclear", "has_doubt"), [(0, False), (10, False), (30, True), (50, True)])
+def test_calls_whose_outcome_no_counter_shows_pass_no_check(unclear, has_doubt):
+    comparison = Comparison()
+    for _ in range(30):
+        canary, stable = RequestCounters(50, unclear=unclear), RequestCounters(450, unclear=9 * unclear)
+        comparison = detection.add_interval(comparison, (), (), 1.0, _LIMITS, GatewayInterval(canary, stable))
+    assert ("gRPC call" in requests_check.find_doubt(comparison, _LIMITS)) is has_doubt
+
+
 def _pod(name: str, requests: int, slow_share: float, serving: float) -> PodInterval:
     slow = round(requests * slow_share)
     return PodInterval(name, RequestCounters(requests, 0, ((0.1, requests - slow), (math.inf, requests))), serving)
