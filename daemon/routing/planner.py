@@ -92,7 +92,16 @@ def plan_next_weight(route: Route, backends: CanaryBackends, percent: float) -> 
     if 0 < percent < FULL_WEIGHT:
         highest = max((split.shared_percent for split in splits), default=0.0)
         splits = [split for split in splits if not _is_kept_below(split.shared_percent, highest)]
-    return plan_splits(route, [(split, split_weights(split.weights, split.roles, percent)) for split in splits])
+    return plan_splits(route, [(split, _split_exactly(route.rules[split.index], split, percent)) for split in splits])
+
+
+def _split_exactly(rule: Rule, split: "Split", percent: float) -> list[int]:
+    """With the sum 105, the canary would get 24.76% for 25%, and never reach that stage. The sum then becomes 100."""
+    with_same_sum = split_weights(split.weights, split.roles, percent)
+    if Role.OTHER in split.roles or not all(entry.writable for entry in rule.backends):
+        return with_same_sum  # the sum is not Pullback's to change
+    in_percent = split_weights(split.weights, split.roles, percent, total=FULL_WEIGHT)
+    return min(with_same_sum, in_percent, key=lambda weights: abs(split.percent(weights) - percent))
 
 
 def _is_kept_below(percent: float, highest: float) -> bool:
@@ -198,15 +207,15 @@ def _restore_backends(
         edits.append(SetWeight(index, largest, min(weights[largest] + freed, rule.weight_semantics.largest)))
 
 
-def split_weights(weights: Sequence[int], roles: Sequence[Role], percent: float) -> list[int]:
+def split_weights(weights: Sequence[int], roles: Sequence[Role], percent: float, *, total: int = 0) -> list[int]:
     """The weights with which the canary gets ``percent`` of what it shares with stable.
 
     The first canary backend and the largest stable backend share it. The other backends of both roles get 0. A
-    percentage above 0 never becomes 0, and one below 100 never becomes 100.
+    percentage above 0 never becomes 0, and one below 100 never becomes 100. ``total`` replaces their present sum.
     """
     canary = [index for index, role in enumerate(roles) if role is Role.CANARY]
     stable = [index for index, role in enumerate(roles) if role is Role.STABLE]
-    total = sum(weights[index] for index in (*canary, *stable)) or FULL_WEIGHT
+    total = total or sum(weights[index] for index in (*canary, *stable)) or FULL_WEIGHT
     if total < FULL_WEIGHT and round(total * percent / FULL_WEIGHT, 6) % 1:
         total = FULL_WEIGHT  # the present sum is too small for this percentage
     weight = round(total * percent / FULL_WEIGHT)

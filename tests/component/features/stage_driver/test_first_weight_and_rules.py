@@ -73,6 +73,22 @@ def test_a_rule_that_its_owner_has_set_back_skips_the_stages(tmp_path):
     run_staged(scenario, tmp_path, seed=0)
 
 
+@pytest.mark.parametrize(("stable", "canary"), [(100, 5), (100, 10)])
+def test_the_stages_continue_from_weights_that_are_no_percentages(tmp_path, stable, canary):
+    """No whole weights with the sum 105 or 110 give the canary 25%."""
+
+    async def scenario(release):
+        rules = [{"route": [to("stable", stable), to("canary", canary)]}]
+        release.api.patch(ROUTES, NAME, NAMESPACE, {"spec": {"http": rules}}, manager="helm")
+        async with release.daemon():
+            await release.wait_for(lambda: release.weight > 10, within=150, every=1)
+            assert release.api.read(ROUTES, NAME, NAMESPACE)["spec"]["http"] == [
+                {"route": [to("stable", 75), to("canary", 25)]}
+            ]
+
+    run_staged(scenario, tmp_path, seed=0)
+
+
 @pytest.mark.parametrize(("checkout", "expected"), [(0, 0), (5, 5), (20, 50)])
 def test_a_request_raises_no_rule_that_its_owner_keeps_below_the_others(tmp_path, checkout, expected):
     async def scenario(release):
