@@ -5,7 +5,7 @@ from collections.abc import Iterable
 
 from daemon import errors
 from daemon.core.cluster.store import Store
-from daemon.kubernetes._analysis_runs import add_measurements
+from daemon.kubernetes.analysis_runs import add_measurements
 from daemon.kubernetes.client import KubernetesClient
 from daemon.model.canary import Canary
 

@@ -10,8 +10,8 @@ from collections.abc import Mapping
 from typing import TypedDict
 
 from daemon.kubernetes import argo_steps, argo_traffic, deployments
-from daemon.kubernetes._analysis_runs import read_analysis
 from daemon.kubernetes.adapter import Json, SubsetLookup
+from daemon.kubernetes.analysis_runs import read_analysis
 from daemon.kubernetes.argo_traffic import read_count
 from daemon.kubernetes.object_parser import object_parser
 from daemon.model import annotations

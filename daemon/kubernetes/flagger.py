@@ -9,7 +9,7 @@ from typing import Any
 from daemon.compat import stored
 from daemon.kubernetes.object_parser import object_parser
 from daemon.model import annotations as model_annotations
-from daemon.model._analysis import ControllerAnalysis, describe_failures
+from daemon.model.analysis import ControllerAnalysis, describe_failures
 from daemon.model.canary import Canary, CanaryPhase, CanaryRef, SavedDeadline, SkippedAnalysis
 from daemon.model.gate import WebhookType, find_short_webhook
 from daemon.parsing import formats

@@ -11,8 +11,8 @@ import functools
 import json
 from typing import Any, NamedTuple
 
-from daemon.model._coverage import Coverage, read_coverage
 from daemon.model.canary import Canary
+from daemon.model.coverage import Coverage, read_coverage
 from daemon.model.resources import FLAGGER_CANARY
 from daemon.parsing import formats, json_reader, lenient
 from daemon.parsing.text import truncate_line

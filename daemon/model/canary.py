@@ -6,7 +6,7 @@ import enum
 import functools
 from collections.abc import Iterable, Mapping
 
-from daemon.model._analysis import ControllerAnalysis
+from daemon.model.analysis import ControllerAnalysis
 from daemon.model.hold import Hold
 from daemon.model.resources import DEPLOYMENT, FLAGGER_CANARY, ObjectKind
 from daemon.model.rollout_steps import HeldAt, RolloutProgress

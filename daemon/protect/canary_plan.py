@@ -11,8 +11,8 @@ from daemon.features.detection.whole_service import find_whole_service
 from daemon.kubernetes._gitops import find_field_owner
 from daemon.kubernetes.canary_client import KubernetesCanaryClient
 from daemon.model import annotations
-from daemon.model._coverage import Coverage
 from daemon.model.canary import Canary
+from daemon.model.coverage import Coverage
 from daemon.model.measurements import MeasuredPod
 from daemon.model.resources import CANARIES
 from daemon.protect import webhooks

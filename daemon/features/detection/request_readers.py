@@ -27,8 +27,8 @@ from daemon.features.detection.route_coverage import (
 )
 from daemon.features.detection.subset_counters import find_subsets
 from daemon.features.detection.version_reader import VersionReader
-from daemon.model._coverage import Fault
 from daemon.model.canary import Canary, Workload
+from daemon.model.coverage import Fault
 from daemon.model.measurements import (
     SOURCE_SEPARATOR,
     GatewayInterval,

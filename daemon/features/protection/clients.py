@@ -13,11 +13,11 @@ from daemon.features.protection.policy import _delivery, _rules
 from daemon.kubernetes._access_review import is_allowed
 from daemon.kubernetes.client import KubernetesClient
 from daemon.kubernetes.status_fields import read_list, read_mapping, read_text
-from daemon.model._coverage import Coverage, Fault
 from daemon.model._protection import Link, protect_command, read_evidence
 from daemon.model.alert import LabelNames, PolicyRule
 from daemon.model.alert_delivery import PollSelection
 from daemon.model.canary import Canary
+from daemon.model.coverage import Coverage, Fault
 from daemon.model.resources import ROLLBACKS, ROLLOUTS
 from daemon.ownership import DAEMON
 from daemon.parsing import strict_yaml

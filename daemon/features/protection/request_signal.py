@@ -12,9 +12,9 @@ from daemon.features.detection.request_readers import PodReader
 from daemon.features.detection.version_reader import VersionReader
 from daemon.features.detection.whole_service import count_whole_service
 from daemon.features.protection.worker_survey import WorkerSurvey
-from daemon.model._coverage import GRPC, HTTP, Coverage, Fault
 from daemon.model._protection import Link, is_expected, protect_command
 from daemon.model.canary import Canary, CanaryRef
+from daemon.model.coverage import GRPC, HTTP, Coverage, Fault
 from daemon.model.measurements import SOURCE_SEPARATOR, RequestCounters
 from daemon.model.route import Route
 from daemon.parsing.lenient import mapping, sequence

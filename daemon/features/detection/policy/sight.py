@@ -4,7 +4,7 @@ import dataclasses
 import math
 from collections.abc import Iterable, Mapping, Sequence
 
-from daemon.model._coverage import Fault
+from daemon.model.coverage import Fault
 from daemon.model.measurements import SOURCE_SEPARATOR, RequestCounters, add_up
 from daemon.model.route import Route, Service
 from daemon.model.service import ServicePort, ServiceSpec

@@ -22,8 +22,8 @@ from daemon.features.detection.request_readers import GatewayReader, PodReader
 from daemon.features.protection.request_signal import RequestSignal
 from daemon.kubernetes.services import read_service
 from daemon.model import _protection
-from daemon.model._coverage import Fault
 from daemon.model._protection import Evidence, Link
+from daemon.model.coverage import Fault
 from daemon.model.measurements import DetectionLimits, GatewayInterval, PodInterval, TrafficSplit, add_up
 from daemon.routing.kinds import ROUTE_KINDS
 from tests.support.builders import samples

@@ -8,7 +8,7 @@ from daemon.cli import status_report
 from daemon.features.status.health_cache import health_document
 from daemon.features.status.policy import _story, canary_health
 from daemon.features.status.query_service import revision_document
-from daemon.kubernetes._analysis_runs import add_measurements, read_analysis
+from daemon.kubernetes.analysis_runs import add_measurements, read_analysis
 from daemon.model.canary import CanaryPhase
 from daemon.model.gate import CheckState
 from daemon.model.release_memory import ReleaseMemory, Source, StoredBaseline

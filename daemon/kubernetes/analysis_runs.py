@@ -5,7 +5,7 @@ from collections.abc import Iterator, Mapping
 from typing import Any
 
 from daemon.kubernetes.client import KubernetesClient
-from daemon.model._analysis import ControllerAnalysis, describe_failures
+from daemon.model.analysis import ControllerAnalysis, describe_failures
 from daemon.model.canary import Canary
 from daemon.model.resources import ROLLOUTS
 from daemon.parsing.lenient import at, sequence, text
