@@ -168,6 +168,8 @@ class Harms:
     unmatched: tuple[float, float] = (0.0, 0.0)
     """The refusals of canary and stable that have no endpoint."""
     denials: Denials = dataclasses.field(default_factory=Denials)
+    struck: frozenset[str] = frozenset()
+    """The endpoints that harmed users before a restart, also if they have given good answers since."""
 
     def restart(self, unanswered: Iterable[str] = ()) -> "Harms":
         """Keeps how often stable has failed, so that the first failures of the canary meet a known rate."""
@@ -175,7 +177,8 @@ class Harms:
         total = _Scope(watches={Harm.FAILED: Watch(stable=(stable.requests, stable.failed), refuting=before.refuting)})
         harmful = {name for name, one in self.endpoints.items() if one.has_repeated_harm}
         denials = self.denials.restart(stable.requests, stable.statuses)
-        return Harms(total, untested=self.untested.union(harmful, unanswered), denials=denials)
+        untested = self.untested.union(harmful, unanswered)
+        return Harms(total, untested=untested, denials=denials, struck=self.struck | untested)
 
     def add(
         self,
@@ -209,10 +212,13 @@ class Harms:
                 del known[min(reversed(known), key=lambda one: known[one].count_harmed(Harm.FAILED))]
             if name in known or (is_real and len(known) < MAX_ENDPOINTS):
                 own = shared._replace(sample_size=sample_sizes.get(name, math.inf)) if sample_sizes else shared
+                if own.is_after_strike and name not in self.struck:
+                    # The strike has no evidence against this endpoint, so it needs all of its own.
+                    own = own._replace(is_after_strike=False)
                 known[name] = known.get(name, _Scope()).add(served, baseline, rules, own)
         untested = self.untested.difference(name for name in new if name not in known or known[name].has_worked)
         total = self.total.add(canary, stable, rules, context)
-        return Harms(total, known, has_unmatched, untested, all_unmatched, denials)
+        return Harms(total, known, has_unmatched, untested, all_unmatched, denials, self.struck)
 
     def _find_lost_routes(self, canary: Tally, stable: Tally, ratio: float) -> set[str]:
         """The endpoints to which the refusals without an endpoint belong. The tallies have all requests, and these.

@@ -119,6 +119,13 @@ def test_clusters_that_only_a_canary_with_little_traffic_meets(model, seed):
     assert false_rollback(model, seed) == ""
 
 
+def test_a_strike_for_one_endpoint_does_not_count_against_another():
+    """In this release, clients retry two failed requests to a rare endpoint soon after the strike."""
+    controller, _ = observe_healthy("retries", 41)
+    assert controller.verdict.strikes
+    assert controller.is_promoted
+
+
 @pytest.mark.parametrize("at_first", [0, 50])
 def test_a_gateway_alone_shows_missing_requests_only_if_it_has_counted_the_canary(at_first):
     comparisons = [detection.Comparison()]
