@@ -48,6 +48,7 @@ class MonitoredRelease(protocols.Observer):
 
     ``event`` gets the release and a request, and returns the changed fields. ``gateway`` is ``divided``, ``undivided``
     as Envoy Gateway with its default settings, or None. ``quiet_before``: how long Pullback runs before the release.
+    ``rate_before``: the requests per second until the first weight.
     ``leader_changes`` are times. ``after``: how long the simulation goes on after the end of the release.
     """
 
@@ -61,6 +62,7 @@ class MonitoredRelease(protocols.Observer):
         gateway="divided",
         has_pod_metrics=True,
         rate=25,
+        rate_before=None,
         seed=0,
         quiet_before=30,
         leader_changes=(),
@@ -70,6 +72,7 @@ class MonitoredRelease(protocols.Observer):
     ):
         self._event, self._can_cut, self._gateway, self._has_pod_metrics = event, can_cut, gateway, has_pod_metrics
         self._rate, self._source, self._after, self._longest = rate, random.Random(seed), after, longest
+        self._rate_before = rate_before or rate
         self._began, self._leader_changes = quiet_before + _START_SECONDS, collections.deque(leader_changes)
         new, old = (frozenset({Backend("shop", name)}) for name in _SERVICES)
         self._canary = samples.canary(
@@ -236,7 +239,7 @@ class MonitoredRelease(protocols.Observer):
         self._routed = weight if self.now - changed_at >= _ROUTE_SECONDS else self._routed
         while self._next_at < self.now:
             self._send(self._next_at)
-            self._next_at += self._source.expovariate(self._rate)
+            self._next_at += self._source.expovariate(self._rate if self._next_at >= 0 else self._rate_before)
         done = collections.defaultdict(list)
         while self._due and self._due[0][0] <= self.now:
             _, _, key, request = heapq.heappop(self._due)

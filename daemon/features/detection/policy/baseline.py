@@ -6,7 +6,7 @@ from collections.abc import Iterator
 from typing import NamedTuple
 
 from daemon.features.detection.policy import _symptoms
-from daemon.features.detection.policy.harm import FAILS_FAR_MORE, Harms, Sign, build_rules
+from daemon.features.detection.policy.harm import FAILS_FAR_MORE, Harms, Sign, build_rules, count_refused
 from daemon.features.detection.policy.harm_run import Context, Level, rate
 from daemon.features.detection.policy.pods import PodHistory, judge_pods
 from daemon.features.detection.policy.sequential_test import Counts
@@ -98,19 +98,24 @@ class Course:
     seconds: float = 0.0
     slowness: Slowness = dataclasses.field(default_factory=Slowness)
     slow_endpoints: SlowEndpoints = dataclasses.field(default_factory=SlowEndpoints)
+    unrefused: float = 0.0
+    """The requests that have got no refusal."""
 
     def add(
         self, served: RequestCounters, seconds: float, baseline: Baseline, limits: DetectionLimits, share: float = 1.0
     ) -> "Course":
         """``share``: the part of these requests that the new version has got."""
-        # A scanner adds requests, so the earlier rate limits how many good answers are expected.
-        expected = min(served.requests, baseline.rate * seconds or served.requests)
+        now, unrefused = self.seconds + seconds, self.unrefused + served.requests - count_refused(served)
+        # A scanner adds requests, so the earlier rate limits how many good answers are expected. But a scanner gets
+        # refusals, so a higher rate of other answers means that the service has more users than before.
+        of_users = max(baseline.rate, unrefused / now) * seconds if baseline.rate and seconds else served.requests
+        expected = min(served.requests, of_users)
         # Nobody may be calling the other endpoints now.
         in_use = {*self.harms.endpoints, *(one.name for one in served.endpoints)}
         samples = {name: one for name, one in _find_samples(baseline).items() if name in in_use}
         endpoints = tuple(one.scale_to(_TIMES * expected) for one in samples.values())
         past = scale_counters(baseline.stable, _TIMES * expected / baseline.stable.requests, endpoints)
-        now, rules = self.seconds + seconds, build_rules(limits, _REPLACEMENT_SECONDS)
+        rules = build_rules(limits, _REPLACEMENT_SECONDS)
         rules = {harm: one._replace(seconds=max(one.seconds, baseline.start_seconds)) for harm, one in rules.items()}
         sample_size = baseline.stable.requests if baseline.stable.requests < _AMPLE_REQUESTS else math.inf
         if 0 < share < 1 and self.harms.total.name_status(Harm.FAILED) in NO_ANSWER:
@@ -123,7 +128,7 @@ class Course:
         context = Context(now, 1 / _TIMES, 1.0, _CERTAIN, sample_size=sample_size)
         harms = self.harms.add(served, past, rules, context, sizes)
         slowness = self.slowness.add(_undilute(served, baseline.stable, share), past, seconds)
-        return Course(harms, now, slowness, self.slow_endpoints.add(served, past, seconds, harms))
+        return Course(harms, now, slowness, self.slow_endpoints.add(served, past, seconds, harms), unrefused)
 
     def find(self, limits: DetectionLimits, application: "Course") -> list[Sign]:
         """Clear harm is only a suspicion, because nothing shows that the release is its cause."""

@@ -43,6 +43,13 @@ def test_ordinary_errors_a_replaced_pod_and_a_scanner_are_not():
     assert seconds_to_finding(MEASURED, lambda _: 0.005, scanned=200) == math.inf
 
 
+@pytest.mark.parametrize("earlier_rate", [0.5, 5])
+def test_more_users_than_before_neither_hide_failures_nor_make_a_scanner_harmful(earlier_rate):
+    quieter = MEASURED._replace(rate=earlier_rate)
+    assert seconds_to_finding(quieter, lambda _: 0.1) == seconds_to_finding(MEASURED, lambda _: 0.1)
+    assert seconds_to_finding(quieter, lambda _: 0.005, scanned=200) == math.inf
+
+
 def test_a_version_that_has_recovered_from_a_strike_may_repeat_its_bad_start():
     recovered = MEASURED._replace(start_seconds=60)
     assert seconds_to_finding(MEASURED, lambda at: 0.3 * (at < 40)) < 40

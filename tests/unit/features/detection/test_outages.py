@@ -104,6 +104,14 @@ def test_a_short_past_does_not_hide_closed_connections_behind_one_counter(has_po
     assert MonitoredRelease(outage(-math.inf, math.inf, {"status": 502}, 0.005), **options).end == "promoted"
 
 
+@pytest.mark.parametrize("rate_before", [1, 3])
+def test_a_service_that_was_quiet_before_its_release_is_judged_as_fast_as_a_busy_one(rate_before):
+    options = {"can_cut": False, "gateway": "undivided", "quiet_before": 60, "rate_before": rate_before}
+    release = MonitoredRelease(on_canary({"status": 502}, 0.12), **options)
+    assert release.end == "rolled back"
+    assert len(release.harmed) <= 60
+
+
 @CONTROLLERS
 def test_a_release_waits_through_an_outage_of_a_dependency_and_ships(can_cut):
     release = MonitoredRelease(outage(15, 45), can_cut=can_cut)
