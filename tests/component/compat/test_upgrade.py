@@ -1,10 +1,12 @@
 """The daemon continues the work of earlier releases, and works with their custom resource definitions."""
 
+import datetime
 import json
 
 import aiohttp
 import pytest
 
+from daemon.kubernetes import verdict_fields
 from daemon.sandbox.kubernetes_api import KubernetesApi
 from tests.support.builders import objects as builders
 from tests.support.cluster import released
@@ -12,6 +14,7 @@ from tests.support.cluster.api import CRDS, Cluster
 from tests.support.cluster.canary_setup import AUTOSCALERS, CANARIES, ROUTES, CanarySetup
 from tests.support.cluster.cli_runner import pullback
 from tests.support.cluster.daemon_runner import eventually, running
+from tests.support.cluster.daemon_with_flagger import stays_false
 from tests.support.cluster.discovered_canary import NAME, routes, weights_by_rule
 from tests.support.cluster.scripted_verdicts import HEALTHY, STRUCK, ScriptedVerdicts
 from tests.support.servers.notice_setup import notice_servers
@@ -109,6 +112,29 @@ async def test_a_strike_and_a_pause_of_an_earlier_release_continue_and_end(clust
         assert await has_weight(struck, "stable", 0)
         verdicts.set("plain", HEALTHY)
         await eventually(lambda: has_weight(struck, "canary", 20))
+
+
+def test_the_memory_of_an_earlier_detection_is_read():
+    objects = [entry["object"] for entry in released.read(f"state-{released.OUTAGES}.yaml")["objects"]]
+    verdicts = [found["status"]["checks"][0]["verdict"] for found in objects if found["kind"] == "CanaryRevision"]
+    held, shared, recovered = (verdict_fields.read(verdict).memory for verdict in verdicts)
+    for memory, stored in zip((held, shared), verdicts, strict=False):
+        assert memory.outage.since == datetime.datetime.fromisoformat(stored["memory"]["outage"]["since"])
+        assert memory.baselines[0].recent[0].requests > 0
+    assert [recovery.weight for recovery in recovered.recoveries] == [20]
+
+
+async def test_no_release_advances_through_an_outage_that_an_earlier_release_has_found(cluster, http, tmp_path):
+    async def is_a_gate_open():
+        hooks = [builders.hook(namespace) for namespace in ("held", "flagger")]
+        return 200 in [(await daemon.hook("confirm-traffic-increase", hook))[0] for hook in hooks]
+
+    await released.load_state(http, released.OUTAGES)
+    struck = CanarySetup(http, "flagger")
+    async with running(cluster, tmp_path, detection={"mode": "act"}) as daemon:
+        await stays_false(is_a_gate_open, within=2)
+        await struck.set_weight(20)
+        await struck.wait_for_zero()
 
 
 async def test_unprotect_removes_what_an_earlier_protect_has_left(http, pullback):
