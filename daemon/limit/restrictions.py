@@ -18,6 +18,10 @@ _HOLD_ENDS = {
     Cause.FEW_REQUESTS: "after more requests, or after five minutes at this weight",
     Cause.RETURN: "after a minute without harm",
 }
+_KEPT_STRIKE_ENDS = (
+    "after a minute, if the service is well. It keeps its weight, because stable has too few ready pods for more"
+    " requests. More harm rolls it back"
+)
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
@@ -84,6 +88,9 @@ def _of_hold(facts: LimitFacts) -> Iterator[Restriction]:
     if hold is None:
         return
     cause = Cause.NO_READY_POD if hold.has_no_ready_pod else hold.cause
+    if cause is Cause.STRIKE and hold.keeps_weight:
+        yield Restriction(cause, hold.release, hold.evidence, _KEPT_STRIKE_ENDS, since=hold.since)
+        return
     max_weight = 0.0 if hold.takes_traffic else hold.limit
     closes_opt_in = hold.takes_traffic
     if cause is Cause.STRIKE and facts.canary.progress is not None:

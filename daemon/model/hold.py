@@ -30,10 +30,14 @@ class Hold:
     ended_by: str = ""
     """The person who has let the release continue. Only a lack of ready pods or a strike holds it again."""
     cause: Cause = Cause.SUSPICION
+    keeps_weight: bool = False
+    """The strike moves no requests, because stable lacked the pods for them when it began."""
+    pods: int = 0
+    """Without a controller: the ready pods of the canary before its strike."""
 
     @property
     def takes_traffic(self) -> bool:
-        return self.has_no_ready_pod or self.cause is Cause.STRIKE
+        return self.has_no_ready_pod or (self.cause is Cause.STRIKE and not self.keeps_weight)
 
     @property
     def is_active(self) -> bool:
@@ -49,6 +53,8 @@ class Hold:
             "requested": self.requested,
             "endedBy": _limit(self.ended_by) or None,
             "cause": None if self.cause is Cause.SUSPICION else self.cause,
+            "keepsWeight": self.keeps_weight or None,
+            "pods": self.pods or None,
         }
         return json.dumps({name: value for name, value in fields.items() if value is not None})
 
@@ -71,6 +77,8 @@ def read_hold(value: str | None) -> Hold | None:
             requested=_read_percent(fields.get("requested")),
             ended_by=_limit(fields.get("endedBy") or ""),
             cause=next((one for one in OVERRULABLE if one == fields.get("cause")), Cause.SUSPICION),
+            keeps_weight=fields.get("keepsWeight") is True,
+            pods=_read_count(fields.get("pods")),
         )
     except (LookupError, RecursionError, TypeError, ValueError):
         return _UNREADABLE
@@ -78,6 +86,10 @@ def read_hold(value: str | None) -> Hold | None:
 
 def _read_percent(value: object) -> float | None:
     return float(value) if isinstance(value, int | float) and 0 <= value <= FULL_PERCENT else None
+
+
+def _read_count(value: object) -> int:
+    return value if isinstance(value, int) and 0 < value < 2**31 else 0
 
 
 def _limit(text: object) -> str:

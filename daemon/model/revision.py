@@ -92,6 +92,8 @@ class WeightRecord:
     weight: float
     since: datetime.datetime
     version: str = ""
+    stable_pods: int = 0
+    """The replicas of stable at that time. 0 if they are unknown."""
 
 
 DETECTION_GATE = "detection"

@@ -65,6 +65,12 @@ class RolloutProgress:
         return None if has_passed else check
 
     @property
+    def completed_weight(self) -> float:
+        """The weight after the last complete step."""
+        completed = self.steps[: self.index]
+        return completed[-1].weight if completed else 0.0
+
+    @property
     def has_checks_left(self) -> bool:
         """Whether a check runs now, or follows before the traffic rises."""
         following = self.steps[self.index + 1 : self.find_next_increase(self.index)]

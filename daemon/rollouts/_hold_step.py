@@ -5,22 +5,27 @@ because that adds no traffic and can stop the release. The Rollout waits in the 
 then in the pause.
 """
 
+from daemon.model import capacity
+from daemon.model.canary import Canary
 from daemon.model.rollout_steps import HeldAt, RolloutProgress
 
 
-def find(progress: RolloutProgress, held: HeldAt | None, *, restarts: bool) -> int:
+def find(canary: Canary, *, restarts: bool) -> int:
     """The step after which the traffic would rise. ``restarts`` returns the Rollout to its first weight.
 
     It is the next pause at this traffic that follows all checks. Without one, it is the last of these checks. Without
     checks, it is the last pause that the Rollout has reached, else a pause at its first weight, else its last complete
     weight. A step that lowers the weight counts as a check, because a hold must neither delay nor undo it.
     """
+    progress, held = canary.progress or RolloutProgress(), canary.current_held_at
     steps = progress.steps
     if not steps:
         return 0
+    earliest = max(_find_earliest(progress), _find_earliest_with_pods(canary, progress))
+    if earliest == len(steps):
+        return earliest  # the promotion has begun, and stable lacks the pods even for the last step
     first_weight = next((step.weight for step in steps if step.weight), 0.0)
     first_raise = next((index for index, step in enumerate(steps) if step.weight > first_weight), len(steps))
-    earliest = _find_earliest(progress)
     position = _find_position(progress, held, len(steps))
     if restarts and steps[position].weight > first_weight:
         position = _find_position(progress, held, first_raise)
@@ -50,6 +55,12 @@ def _find_earliest(progress: RolloutProgress) -> int:
     else:
         earliest = progress.background_start if progress.background_start <= progress.index else 0
     return min(earliest, len(progress.steps) - 1)
+
+
+def _find_earliest_with_pods(canary: Canary, progress: RolloutProgress) -> int:
+    """The first step to which the Rollout can return without overloading a version."""
+    passed = enumerate(progress.steps[: progress.index])
+    return max((index + 1 for index, step in passed if not capacity.can_step_back(canary, step.weight)), default=0)
 
 
 def _find_position(progress: RolloutProgress, held: HeldAt | None, end: int) -> int:

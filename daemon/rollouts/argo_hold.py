@@ -32,7 +32,8 @@ def plan_hold(canary: Canary, limit: TrafficLimit, now: datetime.datetime) -> En
     held = canary.current_held_at
     if limit.blocker is None:
         return _plan_end(canary, progress, held, now)
-    step = _hold_step.find(progress, held, restarts=limit.find(Cause.STRIKE) is not None)
+    keeps_weight = canary.current_hold is not None and canary.current_hold.keeps_weight
+    step = _hold_step.find(canary, restarts=limit.find(Cause.STRIKE) is not None and not keeps_weight)
     reached = max(progress.index + progress.is_resumed, held.reached if held is not None else 0)
     is_unbounded = limit.find(Cause.PERSON, Cause.ALERT) is not None
     if step > progress.index:
@@ -52,13 +53,13 @@ def plan_hold(canary: Canary, limit: TrafficLimit, now: datetime.datetime) -> En
 def has_pause_step(canary: Canary) -> bool:
     """Whether the Rollout can wait without ``spec.paused``."""
     progress = canary.progress or RolloutProgress()
-    return _is_pause(progress, _hold_step.find(progress, canary.current_held_at, restarts=False))
+    return _is_pause(progress, _hold_step.find(canary, restarts=False))
 
 
 def is_in_checks(canary: Canary) -> bool:
     """Whether the Rollout still has checks to run at its weight. The limit task stops it when they have passed."""
     progress = canary.progress or RolloutProgress()
-    step = _hold_step.find(progress, canary.current_held_at, restarts=False)
+    step = _hold_step.find(canary, restarts=False)
     return step > progress.index or progress.running_check is not None
 
 

@@ -146,6 +146,7 @@ class RevisionRecorder:
     def _observe(self, canary: Canary) -> RevisionObservation:
         versions = [route.resource_version for route in self._store.routes(canary)]
         highest = max((version for version in versions if version.isdigit()), key=int, default="")
+        stable = self._store.stable_workload(canary)
         return RevisionObservation(
             now=self._clock.now(),
             canary=canary,
@@ -153,8 +154,9 @@ class RevisionRecorder:
             weight=self._snapshots.weight(canary),
             version=highest,
             known_as=self._store.version(canary),
-            stable=self._store.stable_workload(canary) if not canary.has_controller else None,
+            stable=stable if not canary.has_controller else None,
             opt_in_rules=self._find_opt_in_rules(canary),
+            stable_pods=stable.replicas if stable is not None else 0,
         )
 
     def _find_opt_in_rules(self, canary: Canary) -> tuple[OriginalValue, ...] | None:

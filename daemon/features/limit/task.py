@@ -155,6 +155,7 @@ class LimitTask:
             weights=record.weights if record is not None else (),
             steps=self.snapshots.weight_steps(canary),
             owner_weight=max(map(owner_weights.read_percent, lowered), default=0.0),
+            workload=self.store.workload(canary),
         )
         return find_next_hold(facts)
 

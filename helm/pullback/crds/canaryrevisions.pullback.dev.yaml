@@ -49,7 +49,7 @@ spec:
           description: Time since the start of the analysis.
       schema:
         openAPIV3Schema:
-          description: The history of one revision of a canary. Only Pullback writes it. Schema version 7.
+          description: The history of one revision of a canary. Only Pullback writes it. Schema version 8.
           type: object
           required: [spec]
           properties:
@@ -174,6 +174,9 @@ spec:
                       version:
                         description: The highest resource version of the routes at that time.
                         type: string
+                      stablePods:
+                        description: The replicas of stable at that time. A strike moves no requests to far fewer pods.
+                        type: integer
                 checks:
                   description: The newest result of each check.
                   type: array

@@ -60,6 +60,8 @@ class RevisionObservation:
     stable: Workload | None = None
     opt_in_rules: tuple[OriginalValue, ...] | None = None
     """What a rollback would replace. ``None`` if one can have begun."""
+    stable_pods: int = 0
+    """The replicas of stable, under every controller."""
 
 
 # -- which record
@@ -313,7 +315,8 @@ def _record_weight(record: CanaryRevision, observed: RevisionObservation) -> Can
     last = record.weights[-1] if record.weights else None
     if last is not None and (is_same_weight(last.weight, weight) or _is_older(observed.version, last.version)):
         return record
-    weights = (*record.weights, WeightRecord(weight, observed.now, observed.version))[-_MAX_WEIGHTS:]
+    reached = WeightRecord(weight, observed.now, observed.version, observed.stable_pods)
+    weights = (*record.weights, reached)[-_MAX_WEIGHTS:]
     previous = f"{last.weight:g}% -> " if last is not None else ""
     entry = TimelineEntry(observed.now, EntryKind.STAGE, f"{weight:g}", f"{previous}{weight:g}% of traffic")
     return timeline.add_entry(dataclasses.replace(record, weights=weights), entry)

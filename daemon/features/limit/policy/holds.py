@@ -3,7 +3,7 @@
 import dataclasses
 import datetime
 
-from daemon.model import annotations
+from daemon.model import annotations, capacity
 from daemon.model.canary import Canary, Workload
 from daemon.model.hold import Hold
 from daemon.model.limit import Cause
@@ -38,6 +38,8 @@ class HoldFacts:
     """The weights that the controller or the stage driver sets."""
     owner_weight: float = 0.0
     """The highest weight that a rule gets back when no limit is left."""
+    workload: Workload | None = None
+    """That of the canary."""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
@@ -54,14 +56,25 @@ def find_next_hold(facts: HoldFacts) -> NextHold:
         return _end(facts, old)
     hold = old or Hold(canary.release, facts.now, verdict.evidence)
     if cause is Cause.RETURN and hold.cause is Cause.STRIKE:
-        first = None if canary.has_controller else _find_first_weight(facts)
+        first = None if canary.has_controller else _find_first_limit(facts, hold)
         returning = dataclasses.replace(hold, cause=cause, since=facts.now, limit=first)
         return NextHold(returning, request=first if hold.requested else None)
+    if cause is Cause.RETURN and (higher := _find_next_limit(facts, hold)) is not None:
+        hold = dataclasses.replace(hold, since=facts.now, limit=higher)
+    if cause is Cause.STRIKE and hold.cause is not Cause.STRIKE:
+        hold = _note_capacity(facts, hold)
     if cause is not None and cause is not hold.cause:
         hold = dataclasses.replace(hold, cause=cause, since=facts.now, evidence=verdict.evidence, ended_by="")
     if hold.has_no_ready_pod != verdict.has_no_ready_pod:
         hold = dataclasses.replace(hold, evidence=verdict.evidence, has_no_ready_pod=verdict.has_no_ready_pod)
     return NextHold(_remember_stage(canary, hold) if canary.stage_driven else hold)
+
+
+def _note_capacity(facts: HoldFacts, hold: Hold) -> Hold:
+    """A strike decides once whether it moves requests, so that the weight does not follow each pod of stable."""
+    keeps_weight = not capacity.can_strike(facts.canary, facts.stable, facts.weight, facts.weights)
+    pods = facts.workload.ready_replicas if facts.workload is not None and not facts.canary.has_controller else 0
+    return dataclasses.replace(hold, keeps_weight=keeps_weight, pods=max(pods, hold.pods))
 
 
 def _find_cause(facts: HoldFacts, old: Hold | None) -> Cause | None:
@@ -94,9 +107,26 @@ def _returns(facts: HoldFacts, old: Hold) -> bool:
         interval = formats.duration_or_default(canary.analysis_interval, _FLAGGER_INTERVAL_SECONDS)
         # At its closed promotion gate, Flagger needs two intervals to send requests to the canary again.
         delay = datetime.timedelta(seconds=2 * interval if has_iterations else 0)
-        return facts.now - old.since < _RETURN_TIME + delay
-    skips_first = not canary.has_controller and exceeds(old.requested or facts.owner_weight, _find_first_weight(facts))
-    return old.cause is Cause.STRIKE and (has_iterations or skips_first)
+        return facts.now - old.since < _RETURN_TIME + delay or _find_next_limit(facts, old) is not None
+    owed = old.requested or facts.owner_weight
+    skips_first = not canary.has_controller and exceeds(owed, _find_first_limit(facts, old))
+    return old.cause is Cause.STRIKE and not old.keeps_weight and (has_iterations or skips_first)
+
+
+def _find_first_limit(facts: HoldFacts, hold: Hold) -> float:
+    return min(_find_first_weight(facts), capacity.find_bearable_weight(facts.workload, hold.pods, facts.owner_weight))
+
+
+def _find_next_limit(facts: HoldFacts, hold: Hold) -> float | None:
+    """A further step of a return, if it is due and the canary still lacks the pods for its owner's weight.
+
+    An autoscaler removes the pods of a canary at 0%, and adds them again only under load. So the limit always rises.
+    """
+    if hold.limit is None or facts.now - hold.since < _RETURN_TIME:
+        return None
+    bearable = capacity.find_bearable_weight(facts.workload, hold.pods, facts.owner_weight)
+    higher = max(bearable, capacity.add_headroom(hold.limit))
+    return higher if exceeds(facts.owner_weight, higher) else None
 
 
 def _find_first_weight(facts: HoldFacts) -> float:

@@ -1,0 +1,65 @@
+"""Whether a version has the ready pods for more requests. No hold or strike may overload them (invariant 20).
+
+Pullback does not know how many requests a pod can answer, so it compares with a load that the pods have had. If stable
+had four pods for all requests, and an autoscaler has left it two at 50%, a strike would double their load.
+"""
+
+import math
+from collections.abc import Iterable
+
+from daemon.model.canary import Canary, Workload
+from daemon.model.revision import WeightRecord
+from daemon.model.weights import FULL_PERCENT, exceeds
+
+_HEADROOM = 4 / 3
+"""A pod can take this multiple of its load, because by default every rolling update takes a quarter of the pods."""
+
+
+def can_strike(canary: Canary, stable: Workload | None, weight: float, weights: Iterable[WeightRecord]) -> bool:
+    """Whether stable can take the requests that a strike moves. ``weights`` are the earlier ones of this analysis."""
+    if canary.progress is not None:
+        return can_step_back(canary, next((step.weight for step in canary.progress.steps if step.weight), 0.0))
+    if stable is None:
+        return True
+    full_size = max([stable.replicas, *(record.stable_pods for record in weights)])
+    return _can_stable_bear(stable, full_size, weight, 0.0)
+
+
+def can_step_back(canary: Canary, step_weight: float) -> bool:
+    """Whether stable has the ready pods for an earlier step of a Rollout.
+
+    Argo Rollouts shrinks the canary to that step at once, but keeps its weight until stable has the pods for the rest.
+    Without a router, it replaces the pods within ``maxUnavailable``, as in any other step.
+    """
+    stable, progress, traffic = canary.own_stable_workload, canary.progress, canary.traffic
+    if stable is None or progress is None or traffic is None or not traffic.is_routed:
+        return True
+    weight = max(traffic.weight, progress.completed_weight)
+    if not exceeds(weight, step_weight):
+        return True
+    awaited_pods = math.floor(stable.replicas * (FULL_PERCENT - step_weight) / FULL_PERCENT)
+    return _count_ready(stable) >= awaited_pods and _can_stable_bear(stable, stable.replicas, weight, step_weight)
+
+
+def find_bearable_weight(workload: Workload | None, earlier_pods: int, earlier_weight: float) -> float:
+    """The highest whole weight for a canary that had ``earlier_pods`` for ``earlier_weight``."""
+    if workload is None or not earlier_weight or _count_ready(workload) * _HEADROOM >= earlier_pods:
+        return FULL_PERCENT
+    return max(1, math.floor(_HEADROOM * earlier_weight * _count_ready(workload) / earlier_pods))
+
+
+def add_headroom(weight: float) -> float:
+    """The next whole weight for pods that have been well at this one."""
+    return math.ceil(weight * _HEADROOM)
+
+
+def _can_stable_bear(stable: Workload, full_size: int, weight: float, lowered: float) -> bool:
+    """``full_size`` is the number of pods for all requests. The canary's ``weight`` would fall to ``lowered``."""
+    share_by_pods = FULL_PERCENT * _count_ready(stable) / max(1, full_size)
+    known_share = max(share_by_pods, FULL_PERCENT - weight)
+    return not exceeds(FULL_PERCENT - lowered, known_share * _HEADROOM)
+
+
+def _count_ready(workload: Workload) -> int:
+    """After a scale-down, the status still counts the pods that are about to end."""
+    return min(workload.ready_replicas, workload.replicas) if workload.has_status else workload.replicas
