@@ -13,6 +13,8 @@ from daemon.model.gate import CheckResult, CheckState, WebhookType
 from daemon.model.measurements import HOLD_PREFIX
 from daemon.model.release_memory import ReleaseMemory
 
+JUDGED_REQUESTS = 20
+"""A canary with fewer requests is never called healthy."""
 HEALTHY_PREFIX = "no finding: "
 _REPORTED = "no finding yet: "
 _NO_GATE = "no gate of Pullback holds the weight, so the controller can raise it: "

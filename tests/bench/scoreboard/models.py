@@ -31,6 +31,8 @@ SERVICES = (
     ),
     Service("keep-alive", 100, 0.02, 0.001, (20, 50), 150, "application", 5, pods=(1, 4), clients=8),
     Service("bursty", 30, 0.2, 0.02, (5, 20, 50), 90, timeout=30, burst=9, buckets=(0.1, 1, math.inf)),
+    # A few visitors at a time load pages with their assets, and a cookie keeps each on one version.
+    Service("sticky", 1, 0.05, 0.001, (5, 25, 50), 600, "gateway", 30, burst=6, clients=4, connection=300),
 )
 
 
@@ -115,6 +117,17 @@ def scanner(simulation: Simulation) -> None:
     simulation.further = lambda at: (
         [(simulation.pick(), 0, 404, 0.002) for _ in range(size)] if began < at < began + 40 else ()
     )
+
+
+def kept_connections(simulation: Simulation) -> None:
+    """Each caller that keeps a connection has opened it before the release, and never opens another."""
+    simulation.pick = lambda: STABLE + simulation.random.randrange(simulation.service.pods[1])
+
+
+def visitors_leave(simulation: Simulation) -> None:
+    """The traffic changes every two minutes, between a third and twice its usual rate."""
+    factors = [simulation.random.uniform(1 / 3, 2) for _ in range(50)]
+    simulation.load = lambda at: factors[int(at // 120) % len(factors)]
 
 
 # -- passing trouble: a strike is right, and a rollback is a loss
@@ -212,6 +225,8 @@ HEALTHY: tuple[Event, ...] = (
     jit,
     poison_retries,
     scanner,
+    kept_connections,
+    visitors_leave,
 )
 PASSING: tuple[Event, ...] = (cold_errors, cold_start, lost_database, eviction)
 FAULTS: tuple[Event, ...] = (
