@@ -53,8 +53,11 @@ def describe_one(fleet: Fleet) -> str:
     (one,) = fleet.plans
     if one.missing:
         return "\n".join([*_describe_coverage(one), f"{one.canary.ref} is not protected: {one.missing}"])
-    lines = [f"A rollback notifies {_name_recipients(fleet, one)}.", one.describe_signals(), *_describe_coverage(one)]
-    return "\n".join([*lines, f"{one.canary.ref} is protected"])
+    event, caveat = (
+        ("A page", ", but not by a rollback") if one.canary.is_promoted_without_users else ("A rollback", "")
+    )
+    lines = [f"{event} notifies {_name_recipients(fleet, one)}.", one.describe_signals(), *_describe_coverage(one)]
+    return "\n".join([*lines, *one.limits, f"{one.canary.ref} is protected{caveat}"])
 
 
 def _describe_coverage(plan: CanaryPlan) -> list[str]:
@@ -79,6 +82,8 @@ def describe_all(fleet: Fleet) -> str:
     covered = ((plan, " ".join(_describe_coverage(plan))) for plan in fleet.plans if plan.coverage and not plan.missing)
     for coverage, names in _group(covered).items():
         lines += _wrap(f"{', '.join(names)}: {coverage}")
+    for limit, names in _group((plan, limit) for plan in fleet.plans for limit in plan.limits).items():
+        lines += _wrap(limit if len(names) == len(rows) else f"{', '.join(names)}: {limit}")
     unprotected = [one for one in fleet.plans if one.missing]
     for reason, names in _group((one, one.missing) for one in unprotected).items():
         text = f"{', '.join(names)} {'are' if names[1:] else 'is'} not protected: {reason}"

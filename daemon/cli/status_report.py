@@ -252,7 +252,7 @@ def _format_canary(canary: dict[str, Any]) -> str:
         signals = f" by {' and '.join(protection['signals'])}" if protection["signals"] else ""
         rows.append(("protection", f"{protection['state']}{signals}: {protection['detail']}"))
         rows += [("", f"To fix it: {protection['fix']}")] if protection["fix"] else []
-        rows += [("", line) for line in describe_coverage(protection)]
+        rows += [("", line) for line in (*describe_coverage(protection), *protection.get("limits", ()))]
     rows.append(("alerts", messages.describe_alerts([*canary["alerts"], *canary.get("otherAlerts", ())])))
     if canary["advance"] is not None:
         rows.append(("advance", messages.describe_advance(canary["advance"])))

@@ -8,6 +8,7 @@ from daemon.core.correlation import versions
 from daemon.core.rollback.policy import messages
 from daemon.features.status.policy.canary_health import HealthState, without_statistics
 from daemon.model.canary import CanaryRef
+from daemon.model.decision import Reason
 from daemon.model.weights import FULL_PERCENT
 from daemon.parsing import text
 
@@ -70,7 +71,9 @@ def _format_canary(canary: _Json, rollbacks: Sequence[_Json], width: int) -> str
         *_describe_release(canary, own),
         *_describe_setup(canary),
     ]
-    return "\n".join([*title, *_fit(rows, width, _HEIGHT - len(title) - 1), "For all details, add -o wide."])
+    lines = [*title, *_fit(rows, width, _HEIGHT - len(title) - 1)]
+    lines += _fit_limits(canary["protection"].get("limits", ()), width, _HEIGHT - len(lines) - 1)
+    return "\n".join([*lines, "For all details, add -o wide."])
 
 
 # -- the rows
@@ -111,7 +114,7 @@ def _describe_release(canary: _Json, rollbacks: Sequence[_Json]) -> Iterator[_Ro
         weight = f" at {canary['weight']:g}%" if canary["isWeightKnown"] else ""
         yield "canary", f"{version}{weight}, {canary['weightReason']}"
     if rollbacks and rollbacks[0]["revision"] == canary["revision"]:
-        yield "rollback", _describe_rollback(rollbacks[0])
+        yield _describe_record(rollbacks[0])
     if canary["paused"] and health["state"] != HealthState.PAUSED:
         yield "paused", messages.describe_pause(canary["pause"])
     if status_report.is_verdict_shown(canary) and health["state"] not in {HealthState.IDLE, HealthState.ROLLED_BACK}:
@@ -120,6 +123,13 @@ def _describe_release(canary: _Json, rollbacks: Sequence[_Json]) -> Iterator[_Ro
         yield "verdict", f"{verdict['state']} at {messages.describe_time(verdict['at'])}{detail}"
     if canary["approval"] and canary["approval"]["revision"] == canary["revision"] and not _is_idle(canary):
         yield "approval", messages.describe_approval(canary["approval"])
+
+
+def _describe_record(record: _Json) -> _Row:
+    """A page after the promotion is stored as a ``Rollback`` too."""
+    if record["reason"].startswith(Reason.ALERT_AFTER_PROMOTION) and not record["dryRun"]:
+        return "page", f"at {messages.describe_time(record['received'])}; it has moved no traffic"
+    return "rollback", _describe_rollback(record)
 
 
 def _describe_rollback(rollback: _Json) -> str:
@@ -165,6 +175,15 @@ def _fit(rows: Sequence[_Row], width: int, height: int) -> list[str]:
         if len(lines) <= height:
             break
     return lines[:height]
+
+
+def _fit_limits(limits: Sequence[str], width: int, height: int) -> list[str]:
+    """As many as fit whole. They never take the space of what has happened and what to do."""
+    for count in range(len(limits), 0, -1):
+        lines = _fit([("limits", limit) for limit in limits[:count]], width, _MAX_ROW_LINES * count)
+        if len(lines) <= height:
+            return lines
+    return []
 
 
 def _wrap(label: str, content: str, width: int, most: int) -> list[str]:

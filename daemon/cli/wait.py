@@ -151,11 +151,24 @@ def _find_result(
         if record.phase in _FAILED_PHASES and not canary.is_under_analysis:
             return Result.FAILED, f"revision {record.revision} is {record.phase.lower()}"
         if record.phase is RevisionPhase.PROMOTED and health.state is HealthState.IDLE:
-            return Result.PROMOTED, f"{record.version or record.revision} is the stable version"
+            version = record.version or record.revision
+            return Result.PROMOTED, f"{version} is the stable version{_describe_unjudged(canary, record)}"
         return None
     if health.state is HealthState.IDLE and is_deployed and _is_noticed(canary, waited) and not canary.suspended:
         return Result.UNCHANGED, "no release is in progress, and the stable version runs these images"
     return None
+
+
+def _describe_unjudged(canary: Canary, record: CanaryRevision) -> str:
+    """A pipeline must not take every promotion for a good verdict. Empty if there was one, or none was asked for."""
+    verdict = record.detection.verdict if record.detection is not None else None
+    if not _protection.is_expected(canary) or (verdict is not None and not verdict.is_unjudged):
+        return ""
+    if canary.is_promoted_without_users:
+        reason = "users first reach it now, so Pullback can only page or revert"
+    else:
+        reason = (verdict.evidence if verdict is not None else "") or "no requests were compared"
+    return f", but the release was not judged: {reason}"
 
 
 def _is_noticed(canary: Canary, waited: float) -> bool:

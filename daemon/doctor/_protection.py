@@ -34,7 +34,8 @@ def _describe(found: _protection.ProtectionState) -> str:
     if found.coverage is None:
         return found.headline
     remedy = f"; to see more, {found.coverage.remedy}" if found.coverage.remedy else ""
-    return f"{found.state} by {' and '.join(found.signals)}. {found.coverage.describe()}{remedy}"
+    limits = f". {' '.join(found.limits)}" if found.limits else ""
+    return f"{found.state} by {' and '.join(found.signals)}. {found.coverage.describe()}{remedy}{limits}"
 
 
 def examine_recipients(settings: Settings, store: Store) -> Iterator[Finding]:

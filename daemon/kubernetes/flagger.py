@@ -98,6 +98,7 @@ def read_canary(document: Mapping[str, Any]) -> Canary:
         skips_analysis=bool(spec.get("skipAnalysis") or analysis.get("skipAnalysis")),
         analysis_interval=str(analysis.get("interval") or ""),
         weight_steps=_read_weight_steps(analysis),
+        is_promoted_without_users=_is_plain_blue_green(analysis),
         uses_step_weights=bool(analysis.get("stepWeights")) and not _read_integer(analysis.get("stepWeight")),
         config_hash=_hash_configs(configs),
         config_digests=digests,
@@ -197,6 +198,11 @@ def _read_saved_deadline(annotations: Mapping[str, str]) -> SavedDeadline | None
         return SavedDeadline(None)
     is_valid = value.isascii() and value.isdigit() and len(value) <= _MAX_DEADLINE_DIGITS
     return SavedDeadline(int(value)) if is_valid else None
+
+
+def _is_plain_blue_green(analysis: Mapping[str, Any]) -> bool:
+    """An A/B test and a mirror have iterations too, but they give the canary requests of users."""
+    return bool(_read_integer(analysis.get("iterations"))) and not (analysis.get("match") or analysis.get("mirror"))
 
 
 def _read_weight_steps(analysis: Mapping[str, Any]) -> tuple[float, ...]:

@@ -11,6 +11,7 @@ import functools
 import json
 from typing import Any, NamedTuple
 
+from daemon.model.blind_spots import WITHOUT_ROLLBACK, BlindSpot
 from daemon.model.canary import Canary
 from daemon.model.coverage import Coverage, read_coverage
 from daemon.model.resources import FLAGGER_CANARY
@@ -19,6 +20,7 @@ from daemon.parsing.text import truncate_line
 
 REQUEST = "requested"
 """A value of the annotation that asks the leader for a check."""
+NO_REPLICA = "no replica of Pullback is active"
 RENEW_AFTER = datetime.timedelta(minutes=10)
 _EXPIRES_AFTER = datetime.timedelta(minutes=15)
 """A daemon that may not write any more cannot store that either."""
@@ -93,13 +95,25 @@ class ProtectionState:
     was_protected: bool = False
     coverage: Coverage | None = None
     """None if no check has found out."""
+    blind_spots: frozenset[BlindSpot] = frozenset()
+
+    @property
+    def limits(self) -> list[str]:
+        """The blind spots in sentences, the most important first."""
+        return [spot.describe() for spot in BlindSpot if spot in self.blind_spots]
+
+    @property
+    def can_roll_back(self) -> bool:
+        return self.blind_spots.isdisjoint(WITHOUT_ROLLBACK)
 
     @property
     def headline(self) -> str:
         if not self.signals:
             return self.state.value
         missed = self.coverage.describe_missed() if self.coverage is not None else ""
-        return f"{self.state} by {' and '.join(self.signals)}" + (f", but can miss {missed}" if missed else "")
+        caveats = [] if self.can_roll_back else ["cannot roll back"]
+        caveats += [f"can miss {missed}"] if missed else []
+        return f"{self.state} by {' and '.join(self.signals)}" + (f", but {', and '.join(caveats)}" if caveats else "")
 
     def __str__(self) -> str:
         return f"{self.headline}: {self.detail}" + (f"; {self.fix}" if self.fix else "")
@@ -111,6 +125,7 @@ class ProtectionState:
             "detail": self.detail,
             "fix": self.fix or None,
             "coverage": self.coverage and self.coverage.as_json() | {"text": self.coverage.describe()},
+            "limits": self.limits,
         }
 
 
@@ -135,7 +150,7 @@ def evaluate(canary: Canary, now: datetime.datetime, *, is_running: bool = True)
     if problem := _examine_controller(canary):
         return report(problem)
     if not is_running:
-        return report(Link(False, "no replica of Pullback is active", "check its pods"))
+        return report(Link(False, NO_REPLICA, "check its pods"))
     if canary.is_by_replicas:
         return report(Link(None, "Pullback checks only canaries with a weight", "add a route with weights"))
     if evidence is None:
@@ -150,7 +165,10 @@ def evaluate(canary: Canary, now: datetime.datetime, *, is_running: bool = True)
     detail = "; ".join(one.text for one in sorted(signals.values(), key=lambda one: not one.holds))
     if working:
         coverage = _combine(evidence.requests, evidence.alerts)
-        return ProtectionState(State.PROTECTED, detail, signals=working, was_protected=True, coverage=coverage)
+        blind_spots = _examine_strategy(canary) | (coverage.blind_spots if coverage is not None else frozenset())
+        return ProtectionState(
+            State.PROTECTED, detail, signals=working, was_protected=True, coverage=coverage, blind_spots=blind_spots
+        )
     is_unknown = any(one.holds is None for one in signals.values())
     fix = evidence.requests.fix or evidence.alerts.fix
     return report(Link(None if is_unknown else False, detail, fix, evidence.requests.coverage))
@@ -163,6 +181,16 @@ def _combine(requests: Link, alerts: Link) -> Coverage | None:
         return requests.coverage
     known = requests.coverage or of_alerts
     return Coverage(known.seen | of_alerts.seen, known.protocol, requests.fix)
+
+
+def _examine_strategy(canary: Canary) -> frozenset[BlindSpot]:
+    if canary.is_promoted_without_users:
+        is_flagger = canary.object_kind == FLAGGER_CANARY
+        return frozenset({BlindSpot.BLUE_GREEN_CANARY if is_flagger else BlindSpot.BLUE_GREEN_ROLLOUT})
+    steps = canary.progress.steps if canary.progress is not None else ()
+    never_waits = bool(steps) and not any(step.is_pause or step.check for step in steps)
+    is_rolling_update = not steps and canary.traffic is not None and not canary.traffic.is_routed
+    return frozenset({BlindSpot.NO_PAUSE} if never_waits or is_rolling_update else ())
 
 
 def _examine_controller(canary: Canary) -> Link | None:

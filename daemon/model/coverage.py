@@ -5,6 +5,7 @@ import enum
 from collections.abc import Sequence
 from typing import Any
 
+from daemon.model.blind_spots import BlindSpot
 from daemon.parsing.lenient import mapping, sequence, text
 
 HTTP, GRPC = "HTTP", "gRPC"
@@ -25,6 +26,8 @@ class Coverage:
     seen: frozenset[Fault]
     protocol: str = HTTP
     remedy: str = ""
+    blind_spots: frozenset[BlindSpot] = frozenset()
+    """Those that follow from the source of the counters."""
 
     @property
     def missed(self) -> list[Fault]:
@@ -45,6 +48,7 @@ class Coverage:
             "sees": [fault.value for fault in Fault if fault in self.seen],
             "misses": [fault.value for fault in self.missed],
             "remedy": self.remedy or None,
+            "blindSpots": sorted(spot.value for spot in self.blind_spots),
         }
 
 
@@ -54,7 +58,8 @@ def read_coverage(document: object) -> Coverage | None:
     if not fields:
         return None
     seen = frozenset(fault for fault in Fault if fault.value in sequence(fields.get("sees")))
-    return Coverage(seen, GRPC if fields.get("protocol") == GRPC else HTTP, text(fields.get("remedy")))
+    blind_spots = frozenset(spot for spot in BlindSpot if spot.value in sequence(fields.get("blindSpots")))
+    return Coverage(seen, GRPC if fields.get("protocol") == GRPC else HTTP, text(fields.get("remedy")), blind_spots)
 
 
 def _list(faults: Sequence[Fault]) -> str:

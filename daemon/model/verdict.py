@@ -77,6 +77,11 @@ class CanaryVerdict:
         """What the next leader must not miss."""
         return self.effect, self.strikes, self.memory.milestones
 
+    @property
+    def is_unjudged(self) -> bool:
+        """Whether Pullback knows the outcome of too few requests to say anything about the canary."""
+        return self.state is VerdictState.UNKNOWN and self.memory.sums.canary_clear < JUDGED_REQUESTS
+
     def describe(self) -> str:
         return (_LASTING if self.is_lasting else "") + self.evidence
 

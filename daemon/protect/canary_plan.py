@@ -57,6 +57,7 @@ class CanaryPlan:
     namesake: str = ""
     """Why the counters of its Traefik do not count."""
     coverage: Coverage | None = None
+    limits: Sequence[str] = ()
 
     @property
     def canaries(self) -> KubernetesCanaryClient:
@@ -178,9 +179,10 @@ class CanaryPlan:
             f"{canary.object_kind.kind} {canary.ref}",
             (annotations.DETECTION, annotations.DETECTION_ACTS),
         )
+        action = "pages" if canary.is_promoted_without_users else "rolls back"
         return [
             Change(
-                f"{subject}: switch the detection on, which rolls back if more requests fail than with stable",
+                f"{subject}: switch the detection on, which {action} if more requests fail than with stable",
                 lambda: self.annotate(name, value),
                 comment=f"{subject} needs the annotation {name}: {value}",
             )

@@ -86,7 +86,7 @@ async def _check(plan: CanaryPlan, lost_probe: str, interval: float) -> bool:
         return isinstance(error, errors.NotFound | errors.Rejected)
     found = _protection.evaluate(canary, evidence.at)
     plan.signals = tuple(one for one in found.signals if one != "alerts" or not lost_probe)
-    plan.coverage = found.coverage
+    plan.coverage, plan.limits = found.coverage, found.limits
     plan.missing = "" if plan.signals else "; ".join(filter(None, (found.detail, found.fix, lost_probe)))
     plan.detail = f"alerts do not work, because {lost_probe}" if lost_probe else found.detail
     return bool(not plan.expects_alerts or evidence.alerts.holds or not evidence.write.holds or canary.skips_analysis)

@@ -1,6 +1,7 @@
 """Collects the facts that a gate needs: the canary, the record of its revision, its weight and its check results."""
 
 import dataclasses
+import datetime
 from collections.abc import Mapping
 from typing import Any
 
@@ -171,6 +172,9 @@ class GateContext:
         is_replaced = workload is None or workload.template_hash != template
         version = record.version if record is not None and is_replaced else self._store.version_label(workload)
         return CheckTarget(canary, template, images, weight, run, window, version, self._find_own_service(canary))
+
+    def now(self) -> datetime.datetime:
+        return self._clock.now()
 
     def find_silence(self, canary: Canary) -> WebhookSilence | None:
         """``None`` while Flagger reaches the gates."""

@@ -63,12 +63,13 @@ export function CanaryPage({ namespace, name, session }: { namespace: string; na
 }
 
 function Protection({ canary }: { canary: Canary }) {
-  const { state, signals, detail, fix, coverage } = canary.protection;
+  const { state, signals, detail, fix, coverage, limits } = canary.protection;
   return (
     <section aria-labelledby="protection">
       <h2 id="protection">Protection</h2>
       <p><b>{state}{signals.length > 0 && ` by ${signals.join(" and ")}`}</b>: {detail}.</p>
       {coverage && <p>{coverage.text}.{!fix && coverage.remedy && ` To see more, ${coverage.remedy}.`}</p>}
+      {limits?.map((limit) => <p key={limit}>{limit}</p>)}
       {fix && <p>To fix it: {fix}.</p>}
     </section>
   );

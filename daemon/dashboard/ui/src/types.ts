@@ -93,7 +93,8 @@ export interface Canary extends CanaryRow {
   kind: string;
   next: string | null;
   protection: { state: string; signals: string[]; detail: string; fix: string | null;
-    coverage: { protocol: string; sees: string[]; misses: string[]; remedy: string | null; text: string } | null };
+    coverage: { protocol: string; sees: string[]; misses: string[]; remedy: string | null; text: string } | null;
+    limits?: string[] };
   steps: number[];
   stages: { weight: number; soak: number; state: "passed" | "current" | "failed" | "ahead" }[];
   gates: Record<string, GateAnswer & { answered: GateAnswer | null }>;

@@ -2,8 +2,10 @@
 
 import dataclasses
 import math
+import re
 from collections.abc import Iterable, Mapping, Sequence
 
+from daemon.model.blind_spots import BlindSpot
 from daemon.model.coverage import Fault
 from daemon.model.measurements import SOURCE_SEPARATOR, RequestCounters, add_up
 from daemon.model.route import Route, Service
@@ -22,9 +24,14 @@ _ONLY_HTTP = frozenset(family.counter for family in families.HTTP_FAMILIES)
 _ONLY_GRPC = frozenset(family.counter for family in families.GRPC_FAMILIES)
 _ENVOY_SIDECAR = "envoy_http_downstream_rq_xx"
 """It has no status for a request whose client gives up."""
+_ERRORS_IN_CONTENT = re.compile(r"\b(graphql|gql|json-?rpc)\b", re.IGNORECASE)
+"""Endpoints whose protocol answers an error with the status 200."""
 
 GRPC_REMEDY = "export a metric with the gRPC code of each call from the pods, such as grpc_server_handled_total"
-METRICS_REMEDY = "expose request metrics on the pods and send some requests; see docs/reference/request-metrics.md"
+METRICS_REMEDY = (
+    "expose request metrics on the pods, or name a counter of its own in detection.metrics; "
+    "see docs/reference/request-metrics.md"
+)
 MERGE_REMEDY = "set mergeBackends: {} in the EnvoyProxy of its Gateway, so that Envoy counts each version"
 _GATEWAY_REMEDY = "let Pullback read its gateway; see The gateway in docs/how-to/protect.md"
 _MESH_REMEDY = "give its pods a sidecar of Istio or Linkerd"
@@ -88,6 +95,24 @@ def find_remedy(seen: Faults, at_pods: Sequence[RequestCounters], *, is_grpc: bo
     if not {Fault.HANGS, Fault.CLOSED} <= seen:
         return _MESH_REMEDY if is_grpc else _GATEWAY_REMEDY
     return "" if Fault.SLOW in seen else _HISTOGRAM_REMEDY
+
+
+def find_blind_spots(
+    at_pods: Sequence[RequestCounters], by_gateway: Sequence[RequestCounters], *, has_router: bool
+) -> frozenset[BlindSpot]:
+    """The arguments have all that each source has counted since its start."""
+    endpoints = {endpoint.name for counters in at_pods for endpoint in counters.endpoints}
+    has_proxy = bool(by_gateway) or not all(counters.is_from_application for counters in at_pods)
+    has_only_http = all(_list_sources(counters) <= _ONLY_HTTP for counters in at_pods if counters.is_from_application)
+    applies = {
+        BlindSpot.CONTENT: True,
+        BlindSpot.ERRORS_IN_CONTENT: has_only_http and any(map(_ERRORS_IN_CONTENT.search, endpoints)),
+        BlindSpot.EXCEPTIONS: not has_proxy and any(counters.hides_exceptions for counters in at_pods),
+        BlindSpot.KEPT_CONNECTIONS: not (has_router or has_proxy),
+        BlindSpot.NO_ENDPOINTS: not endpoints,
+        BlindSpot.BROKEN_OFF: any(counters.source == _TRAEFIK for counters in by_gateway),
+    }
+    return frozenset(spot for spot in applies if applies[spot])
 
 
 # -- the protocol

@@ -10,6 +10,8 @@ import enum
 from collections.abc import Callable, Iterable
 
 from daemon.core.correlation import versions
+from daemon.core.rollback.policy.application_alerts import is_page_after_promotion
+from daemon.model.decision import without_reason
 from daemon.model.notice import ChannelStyle, DeliveryState, Notice, NoticeAction, NoticeSummary
 from daemon.model.rollback import ConditionType, Rollback, RollbackPhase, Trigger
 from daemon.model.rollback_status import GITOPS, CleanupState, FollowUp, FollowUpState
@@ -96,7 +98,8 @@ def list_entries(record: Rollback) -> tuple[NoticeEntry, ...]:
     """The events so far, in order of time."""
     decided_at = record.timeline.decided_at or record.started_at
     revision = versions.describe_revision(record.version, record.revision)
-    entries = [NoticeEntry(NoticeEvent.DECIDED, decided_at, f"rollback of {revision}: {record.reason}")]
+    subject = f"{revision} after its promotion" if is_page_after_promotion(record) else f"rollback of {revision}"
+    entries = [NoticeEntry(NoticeEvent.DECIDED, decided_at, f"{subject}: {describe_reason(record)}")]
     entries += _condition_entries(record)
     if record.drift_corrections:
         since = record.timeline.zeroed_at or decided_at
@@ -114,6 +117,12 @@ def list_entries(record: Rollback) -> tuple[NoticeEntry, ...]:
     entries += _follow_up_entries(record)
     order = list(NoticeEvent)
     return tuple(sorted(entries, key=lambda entry: (entry.at, order.index(entry.event))))
+
+
+def describe_reason(record: Rollback) -> str:
+    """A finding in the bake is stored with the reason of an alert, although none fires."""
+    is_finding = is_page_after_promotion(record) and record.trigger is Trigger.DETECTION
+    return without_reason(record.reason) if is_finding else record.reason
 
 
 def describe_drift(record: Rollback) -> str:

@@ -198,6 +198,8 @@ def _describe_difference(verdict: CanaryVerdict, canary: Canary) -> tuple[str, s
     if verdict.state is VerdictState.SUSPECT:
         effect = "its weight is held" if can_hold(canary) else "nothing holds its weight"
         return "difference", f"may harm users, and {effect}", "Pullback decides without a person."
+    if verdict.is_unjudged:
+        return "unjudged", "cannot be judged, and its release continues", "If it harms users, roll it back."
     # Without a healthy verdict, the cause can also be that Pullback cannot read the canary.
     doubt = "differs from stable" if verdict.state is VerdictState.HEALTHY else "may harm users"
     return "continues", f"{doubt}, and its release continues", "If it harms users, roll it back."

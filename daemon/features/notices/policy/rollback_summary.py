@@ -120,7 +120,11 @@ def _build_text(record: Rollback) -> str:
     annotations = _alert_annotations(record)
     description = annotations.get("summary") or annotations.get("description") or ""
     revision = versions.describe_revision(record.version, record.revision)
-    parts = [f"{revision[0].upper()}{revision[1:]}: {record.reason}.", description, record.message]
+    parts = [
+        f"{revision[0].upper()}{revision[1:]}: {notice_plan.describe_reason(record)}.",
+        description,
+        record.message,
+    ]
     return " ".join(part if part.endswith((".", "!", "?")) else part + "." for part in parts if part)
 
 

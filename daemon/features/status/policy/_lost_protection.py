@@ -2,16 +2,27 @@
 
 import dataclasses
 
-from daemon.features.status.policy.canary_health import NO_PROBLEM, CanaryHealth, HealthState, _roll_back, _sentence
+from daemon.features.status.policy.canary_health import (
+    HELD,
+    NO_PROBLEM,
+    CanaryHealth,
+    HealthState,
+    _roll_back,
+    _sentence,
+)
 from daemon.model import _protection
 from daemon.model._protection import ProtectionState, State
 from daemon.model.canary import Canary
+
+_EXPIRING = "Nobody renews its hold, so the weight can rise."
 
 
 def add_protection(
     health: CanaryHealth, canary: Canary, weight: float | None, found: ProtectionState, *, is_expected: bool = False
 ) -> CanaryHealth:
     """More urgent states stay as they are. ``is_expected``: also if nobody has asked for its protection."""
+    if found.detail == _protection.NO_REPLICA and not canary.has_gates:
+        health = dataclasses.replace(health, why=health.why.replace(HELD, _EXPIRING))
     is_expected = is_expected or _protection.is_expected(canary)
     is_relevant = is_expected or (canary.skips_analysis and canary.analysis_skipped is None)
     is_exposed = bool(weight) and canary.is_under_analysis and found.was_protected and not found.signals

@@ -72,8 +72,10 @@ def _describe_detection(record: CanaryRevision | None, said: str) -> list[str]:
         count = "a strike" if len(strikes) == 1 else f"{len(strikes)} strikes, the last"
         problems.append(f"it has had {count} at {strikes[-1].at:%H:%M:%SZ}: {strikes[-1].evidence}")
     evidence = without_statistics(verdict.evidence)
-    if (verdict.is_lasting or verdict.awaits_evidence) and evidence not in said:
+    if verdict.is_lasting and evidence not in said:
         problems.append(f"the detection reports, without a hold: {evidence}")
+    elif verdict.awaits_evidence and evidence not in said:
+        problems.append("the detection needs more requests for a decision")
     return problems
 
 

@@ -16,6 +16,7 @@ from daemon.model.decision import GateAnswer, Reason, without_reason
 from daemon.model.notice import RollbackState
 from daemon.model.revision import CanaryRevision, EntryKind, RevisionPhase
 from daemon.model.rollback import Rollback, RollbackPhase, Trigger
+from daemon.model.verdict import VerdictState
 from daemon.model.weights import FULL_PERCENT, is_same_weight
 from daemon.rollouts.controllers import controller_of
 
@@ -45,6 +46,7 @@ NEEDS_ATTENTION = frozenset(HealthState) - {HealthState.PROGRESSING, HealthState
 """States that are unhealthy, or that wait for a person."""
 
 NO_PROBLEM = "No problem is known."
+HELD = "The weight is held."
 NO_ANALYSIS = "No revision is under analysis."
 _AT_STABLE = "All requests go to stable."
 _EARLIER_ALERT = "The alert can be about the previous version. Wait for its end, or roll back if this one fails too."
@@ -120,7 +122,7 @@ def evaluate(
             "If the alert concerns this canary, roll it back.",
             _command("rollback", canary, "--reason REASON"),
         )
-    health = found or _failure(canary, _last_good_version(canary, revisions))
+    health = found or _failure(canary, revisions)
     health = health or _release_health(canary, weight, gate)
     return dataclasses.replace(health, since=_find_start(health, canary, rollback, gate, revisions) or health.since)
 
@@ -249,13 +251,15 @@ def _escalation(canary: Canary, rollback: Rollback, weight: float | None, last_g
         has_all = canary.phase in _PROMOTED or is_same_weight(weight or 0.0, FULL_PERCENT)
         traffic = f"all requests go to {version}" if has_all else f"stable runs {version} too"
         why = f"Users are affected: {traffic}. The promotion has begun, so only a revert helps. {cause}"
+        doubt = "the alert is wrong" if rollback.alert is not None else "the new version is not the cause"
+        release = f"If {doubt}, end the rollback. No request moves:", _command("release", canary)
         return CanaryHealth(
             HealthState.ACTION_REQUIRED,
             why,
             since,
             _bring_back(last_good),
             _command("revert", canary),
-            ("If the alert is wrong, end the rollback. No request moves:", _command("release", canary)),
+            None if rollback.is_finished else release,
             affects_users=True,
         )
     traffic = f"Users are affected: {weight:g}% of the requests go to the canary. " if weight else ""
@@ -275,7 +279,7 @@ def _escalation(canary: Canary, rollback: Rollback, weight: float | None, last_g
     )
 
 
-def _failure(canary: Canary, last_good: str) -> CanaryHealth | None:
+def _failure(canary: Canary, revisions: Sequence[CanaryRevision]) -> CanaryHealth | None:
     if canary.phase is not CanaryPhase.FAILED:
         return None
     since = canary.analysis_started_at
@@ -284,9 +288,15 @@ def _failure(canary: Canary, last_good: str) -> CanaryHealth | None:
             HealthState.ACTION_REQUIRED,
             "The promotion failed while the canary had all requests.",
             since,
-            _bring_back(last_good),
+            _bring_back(_last_good_version(canary, revisions)),
             _command("revert", canary),
         )
+    if canary.is_own_abort:
+        # The abort comes before the record of its rollback.
+        checks = (record.detection for record in revisions if record.revision == canary.revision and record.detection)
+        evidence = next((check.verdict.evidence for check in checks if check.verdict.state is VerdictState.FAILING), "")
+        why = f"Pullback has aborted the release. {_sentence(without_statistics(evidence))}"
+        return CanaryHealth(HealthState.ROLLED_BACK, why.strip(), since, _FIX)
     return CanaryHealth(
         HealthState.ROLLED_BACK, f"{canary.controller} ended the analysis: the revision failed.", since, _FIX
     )

@@ -3,7 +3,7 @@
 import dataclasses
 
 from daemon.core.rollback.policy.messages import pullback_command
-from daemon.features.status.policy.canary_health import CanaryHealth, HealthState, without_statistics
+from daemon.features.status.policy.canary_health import HELD, CanaryHealth, HealthState, without_statistics
 from daemon.limit.restrictions import LimitFacts
 from daemon.limit.traffic_limit import find_limit
 from daemon.model.canary import Canary
@@ -42,7 +42,8 @@ def add_verdict(
     if hold is not None and limit.find(Cause.NO_READY_POD):
         return _describe_missing_pods(canary, hold, weight)
     suspicion = _describe(check) if check is not None and check.verdict.state is VerdictState.SUSPECT else ""
-    if (held := limit.find(*OVERRULABLE)) is not None:
+    # Without its annotation, a hold only closes the gates, and a Rollout has none.
+    if (held := limit.find(*OVERRULABLE)) is not None and (hold is not None or canary.has_gates):
         return _describe_hold(canary, limit, held, weight, suspicion or held.detail)
     if health.state is not HealthState.PROGRESSING:
         return health
@@ -64,7 +65,7 @@ def _describe_hold(
         why = f"Nothing holds the weight. {why}"
         return CanaryHealth(HealthState.ACTION_REQUIRED, why, held.since, _IF_HARMFUL, roll_back)
     if weight or held.cause is not Cause.STRIKE:
-        why = f"The weight is held. {why}"
+        why = f"{HELD} {why}"
     step = f"The release continues {(limit.find(Cause.PERSON) or held).ends}. To roll it back now:"
     resume = "If this is expected, let the release continue:", pullback_command("resume", canary.ref)
     return CanaryHealth(HealthState.BLOCKED, why, held.since, step, roll_back, resume)

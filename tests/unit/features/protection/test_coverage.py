@@ -20,13 +20,16 @@ from daemon.features.detection.policy import detection, verdict
 from daemon.features.detection.policy.pods import PodHistory
 from daemon.features.detection.request_readers import GatewayReader, PodReader
 from daemon.features.protection.request_signal import RequestSignal
+from daemon.kubernetes.argo_rollouts import parse_rollout
+from daemon.kubernetes.flagger import read_canary
 from daemon.kubernetes.services import read_service
 from daemon.model import _protection
 from daemon.model._protection import Evidence, Link
+from daemon.model.canary import ReportedTraffic
 from daemon.model.coverage import Fault
 from daemon.model.measurements import DetectionLimits, GatewayInterval, PodInterval, TrafficSplit, add_up
 from daemon.routing.kinds import ROUTE_KINDS
-from tests.support.builders import samples
+from tests.support.builders import objects, samples
 from tests.support.simulation.network import in_virtual_time
 from tests.support.traffic.controller import Controller
 
@@ -214,11 +217,11 @@ class Cluster:
             raise errors.Rejected("no metrics")
         return found
 
-    async def examine(self, **options):
+    async def examine(self, traffic=None, **options):
         """The state that all commands derive from the stored evidence."""
         gateways = GatewayReader(self.find_pods, self.read_gateway) if self._of_gateway else None
         self.signal = RequestSignal(self, "act", self, self, gateways, clock=self, **options)
-        self.canary = samples.canary(protection="requested", webhook_types=frozenset({"rollback"}))
+        self.canary = samples.canary(protection="requested", traffic=traffic, webhook_types=frozenset({"rollback"}))
         requests = await self.signal.examine(self.canary, has_traffic=False)
         evidence = Evidence(self.now(), requests, Link(False, "no alerts"), Link(True, "may write"))
         return _protection.evaluate(dataclasses.replace(self.canary, protection=evidence.dump()), self.now())
@@ -385,4 +388,62 @@ async def test_a_probe_that_reads_a_file_sends_no_request():
 
 async def test_a_quiet_canary_with_metrics_needs_only_requests():
     found = await Cluster("# TYPE http_requests_total counter\n").examine()
-    assert (found.state, found.fix) == ("unknown", "send it some requests; its pods have the metrics already")
+    assert found.state == "unknown"
+    assert found.fix.startswith("wait for requests")
+    assert "a queue consumer, name a counter of its own in detection.metrics" in found.fix
+
+
+_PROMETHEUS_NET = "".join(
+    f'{name}{{code="200",endpoint="/cart"}} 500\n'
+    for name in ("http_request_duration_seconds_count", "http_requests_received_total")
+)
+_BY_ENDPOINT = 'http_requests_total{status="200",path="/cart"} 500'
+
+
+@pytest.mark.parametrize(
+    ("of_pods", "gateway", "has_router", "blind_spots"),
+    [
+        (_BY_ENDPOINT, None, True, set()),
+        (_BY_ENDPOINT, None, False, {"kept-connections", "no-pause"}),
+        (_BY_ENDPOINT.replace("cart", "api/graphql"), None, True, {"errors-in-content"}),
+        (_BY_ENDPOINT, _TRAEFIK, True, {"broken-off"}),
+        ("", _NGINX, True, {"no-endpoints"}),
+        (_PROMETHEUS_NET, None, True, {"exceptions"}),
+        (_PROMETHEUS_NET, _NGINX, True, set()),
+    ],
+)
+async def test_only_the_limits_of_this_service_are_named(of_pods, gateway, has_router, blind_spots):
+    cluster = Cluster(of_pods, gateway.print("primary", _USUAL, 500) if gateway else "")
+    found = await cluster.examine(traffic=ReportedTraffic(0, is_routed=has_router))
+    assert found.blind_spots == {"content", *blind_spots}
+    assert len(found.as_json()["limits"]) == len(found.blind_spots)
+
+
+def _rollout(**strategy):
+    template = objects.deployment("shop")["spec"]["template"]
+    return parse_rollout({"metadata": {"name": "web"}, "spec": {"template": template, "strategy": strategy}}).canary
+
+
+def _flagger(**analysis):
+    document = objects.canary("shop")
+    document["spec"]["analysis"] = analysis
+    return dataclasses.replace(read_canary(document), webhook_types=frozenset({"rollback"}))
+
+
+@pytest.mark.parametrize(
+    ("canary", "can_roll_back", "remedy"),
+    [
+        (_rollout(blueGreen={"activeService": "web"}), False, "postPromotionAnalysis"),
+        (_rollout(blueGreen={"postPromotionAnalysis": {"templates": [{"templateName": "wait"}]}}), True, None),
+        (_rollout(canary={"steps": [{"setWeight": 20}]}), True, "and a pause"),
+        (_rollout(canary={"steps": [{"setWeight": 20}, {"pause": {}}]}), True, None),
+        (_flagger(iterations=5), False, "on_alert: revert"),
+        (_flagger(iterations=5, mirror=True), True, None),
+        (_flagger(stepWeight=10), True, None),
+    ],
+)
+def test_a_strategy_without_time_for_a_rollback_is_promised_none(canary, can_roll_back, remedy):
+    evidence = Evidence(samples.after(0), Link(True, "counted"), Link(False, "no alerts"), Link(True, "may write"))
+    found = _protection.evaluate(dataclasses.replace(canary, protection=evidence.dump()), evidence.at)
+    assert found.headline == "protected by requests" + ("" if can_roll_back else ", but cannot roll back")
+    assert [remedy in limit for limit in found.limits] == ([True] if remedy else [])

@@ -1,0 +1,20 @@
+"""What the page says about the pods of a promoted version."""
+
+import pytest
+
+from daemon.features.detection.policy.baseline import find_dying_pods
+from daemon.features.detection.policy.pods import PodHistory, observe_alone
+from daemon.model.measurements import MeasuredPod
+
+
+@pytest.mark.parametrize(("reason", "is_own_fault"), [("OOMKilled", True), ("Error", False)])
+def test_no_dependency_is_blamed_for_a_lack_of_memory(reason, is_own_fault):
+    history = PodHistory()
+    for now in range(120):
+        pods = [
+            MeasuredPod(name, (), crashes=1, last_exit=reason) if now > crashed_at else MeasuredPod(name, ())
+            for name, crashed_at in {"cart-1": 30, "cart-2": 100}.items()
+        ]
+        history = history.add(observe_alone(pods), now, has_traffic=True)
+    (sign,) = find_dying_pods(history, 120)
+    assert ("OOMKilled" in sign.text, "dependency" in sign.text) == (is_own_fault, not is_own_fault)

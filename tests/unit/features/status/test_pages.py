@@ -1,0 +1,201 @@
+"""Whoever is paged finds the same facts in ``pullback status``."""
+
+import dataclasses
+import datetime
+import types
+
+import pytest
+
+from daemon.app.cluster_view import build_cluster_view
+from daemon.app.dependencies import Dependencies
+from daemon.cli import status_summary, wait
+from daemon.cli.status_reader import Selection, StatusReader
+from daemon.features.notices.policy import notice_plan, rollback_summary
+from daemon.features.notices.policy.release_warnings import ReleaseFacts, select_finders
+from daemon.model.canary import NO_REVISION, AlertPause, CanaryPhase, Controller
+from daemon.model.hold import Hold
+from daemon.model.limit import PROMOTED_WHILE_HELD
+from daemon.model.notice import ChannelStyle, DeliveryState, NoticeAction, Severity
+from daemon.model.release_memory import Outage, OutagePhase, ReleaseMemory, Sums
+from daemon.model.resources import ObjectKind
+from daemon.model.revision import DETECTION_GATE, CheckRecord, EntryKind, RevisionPhase, TimelineEntry
+from daemon.model.rollback import Condition, ConditionType, RollbackPhase, Timeline, Trigger
+from daemon.model.rollout_steps import RolloutProgress, RolloutStep
+from daemon.model.verdict import CanaryVerdict, VerdictState, write_verdict
+from daemon.routing import routes
+from daemon.settings import Settings
+from tests.support.builders import objects, revision_samples, samples
+
+_NUMBERS = "9 of 30 requests failed"
+_ROLLOUT = {"controller": Controller.ARGO, "progress": RolloutProgress((RolloutStep(10, is_pause=True),))}
+
+
+def _ago(seconds):
+    return datetime.datetime.now(datetime.UTC) - datetime.timedelta(seconds=seconds)
+
+
+class Release:
+    """The objects of one canary, as the daemon and the commands read them."""
+
+    def __init__(
+        self, phase=CanaryPhase.PROGRESSING, *, verdict=None, rollback=None, stable_pods=2, entries=(), **fields
+    ):
+        self.canary = samples.canary(phase, **fields)
+        self.view = build_cluster_view(Settings(), types.SimpleNamespace(), Dependencies())
+        store, record = self.view.store, revision_samples.record(timeline=entries)
+        if verdict is not None:
+            result = write_verdict(verdict, self.canary, holds=True)
+            check = CheckRecord(DETECTION_GATE, "requests", result.state, result.detail, _ago(1), verdict)
+            record = dataclasses.replace(record, checks=(check,))
+        if phase is CanaryPhase.SUCCEEDED:
+            record = dataclasses.replace(record, phase=RevisionPhase.PROMOTED, promoted_at=_ago(120))
+        route = objects.virtual_service("shop", canary_weight=10 if self.canary.is_under_analysis else 0)
+        store.put_canary(self.canary)
+        store.put_route(routes.parse("VirtualService", route, "cluster.local"))
+        store.put_workload(samples.workload(template_hash=record.template_hash))
+        store.put_workload(samples.workload(name="podinfo-primary", ready_replicas=stable_pods, has_status=True))
+        store.put_revision(record)
+        if rollback is not None:
+            store.put_record(rollback)
+
+    def find_pages(self, kind):
+        """The texts of the incidents. Other kinds than those of ``select_finders`` come from a ``Rollback``."""
+        store, style, now = self.view.store, ChannelStyle.INCIDENT, _ago(0)
+        revisions, rollbacks, sent = (
+            store.revisions(samples.REF),
+            store.records(samples.REF),
+            DeliveryState("pager", ""),
+        )
+        if find := select_finders(style).get(kind):
+            lookups = lambda _: sent, store.destinations, store.revisions
+            notices = [
+                due.notice
+                for due in find(ReleaseFacts(now, self.canary, revisions, rollbacks, style, Severity.P1, *lookups))
+            ]
+        else:
+            summary = rollback_summary.build_summary(
+                rollbacks[0], self.canary, (), "", rollback_summary.SummaryOptions()
+            )
+            notices = notice_plan.plan_notices(
+                rollbacks[0], notice_plan.Channel("pager", style, True), lambda: summary, now
+            )
+        return [
+            f"{notice.summary.description} {notice.text}" for notice in notices if notice.action is NoticeAction.OPEN
+        ]
+
+    def status(self, *, is_running=True):
+        reader = StatusReader(Settings(), self.view, Selection("podinfo", "shop"), is_running=is_running)
+        return " ".join(status_summary.format_summaries(reader.read_document(), 100).split())
+
+    def wait(self):
+        health = wait._read_health(Settings(), self.view, self.canary, is_running=True)
+        return wait._find_result(self.view, self.canary, health, "t2", 10, is_settled=True)
+
+
+def _detected(phase, reason="canary-is-worse", condition=None, **times):
+    return samples.record(
+        phase,
+        trigger=Trigger.DETECTION,
+        alert=None,
+        reason=f"{reason}: {_NUMBERS}",
+        conditions=(Condition(*condition, "", _ago(60)),) if condition else (),
+        timeline=Timeline(started_at=_ago(60), **times),
+    )
+
+
+def _bake(**fields):
+    page = _detected(RollbackPhase.FAILED, "alert-after-promotion", (ConditionType.COMPLETED, "RevisionPromoted"))
+    return Release(CanaryPhase.SUCCEEDED, rollback=page, **fields)
+
+
+def _outage(phase):
+    outage = Outage(phase, _NUMBERS, changed_at=_ago(60))
+    return CanaryVerdict(VerdictState.HEALTHY, memory=ReleaseMemory(outage=outage))
+
+
+def _alerts():
+    return (AlertPause("a1", _ago(30), NO_REVISION, "CheckoutFails"),)
+
+
+def _held_promotion():
+    entry = TimelineEntry(_ago(60), EntryKind.ACTION, PROMOTED_WHILE_HELD, _NUMBERS)
+    return Release(CanaryPhase.SUCCEEDED, entries=(entry,))
+
+
+_PAGES = {
+    "rollback": (_NUMBERS, lambda: Release(rollback=_detected(RollbackPhase.ZEROED, zeroed_at=_ago(59)))),
+    "escalation": (_NUMBERS, lambda: Release(rollback=_detected(RollbackPhase.ESCALATED))),
+    "bake": (_NUMBERS, _bake),
+    "firing-alerts": ("CheckoutFails", lambda: Release(alert_pauses=_alerts())),
+    "further-alerts": ("CheckoutFails", lambda: _bake(alert_pauses=_alerts())),
+    "held-promotions": (_NUMBERS, _held_promotion),
+    "broken-stable": (_NUMBERS, lambda: Release(verdict=_outage(OutagePhase.ONLY_STABLE), **_ROLLOUT)),
+    "outages": ("has no ready pod", lambda: Release(stable_pods=0)),
+}
+"""By the kind of page: its main fact, and a release that causes it."""
+
+
+@pytest.mark.parametrize("kind", sorted({*_PAGES, *select_finders(ChannelStyle.INCIDENT)}))
+def test_status_has_the_facts_of_every_kind_of_page(kind):
+    fact, build = _PAGES[kind]
+    release = build()
+    (page,), status = release.find_pages(kind), release.status()
+    assert fact in page
+    assert fact in status
+    assert ": action required" in status or ": rolled back" in status
+    assert "No problem is known" not in status
+    assert "next Nothing" not in status
+
+
+def test_without_a_page_no_problem_is_known():
+    assert "No problem is known" in Release(**_ROLLOUT).status()
+
+
+def test_a_page_changes_no_result_of_a_pipeline():
+    assert Release(verdict=_outage(OutagePhase.ONLY_STABLE)).wait() is None
+    assert _held_promotion().wait()[0] is wait.Result.PROMOTED
+
+
+def test_a_finding_in_the_bake_is_called_neither_an_alert_nor_a_rollback():
+    release = _bake()
+    for text in (*release.find_pages("bake"), release.status().partition(" protection ")[0]):
+        assert "alert" not in text
+        assert "rollback" not in text
+
+
+@pytest.mark.parametrize(
+    ("is_own", "why"), [(True, f"Pullback has aborted the release. {_NUMBERS}."), (False, "Argo Rollouts ended")]
+)
+def test_wait_names_who_has_aborted_before_the_record_exists(is_own, why):
+    failing = CanaryVerdict(VerdictState.FAILING, _NUMBERS)
+    result, detail = Release(CanaryPhase.FAILED, verdict=failing, is_own_abort=is_own, **_ROLLOUT).wait()
+    assert result is wait.Result.FAILED
+    assert detail.startswith(why)
+
+
+@pytest.mark.parametrize(
+    ("requests", "is_blue_green", "end"),
+    [
+        (0, False, "was not judged: no request"),
+        (0, True, "can only page or revert"),
+        (500, False, "is the stable version"),
+    ],
+)
+def test_wait_says_that_a_release_was_not_judged(requests, is_blue_green, end):
+    verdict = CanaryVerdict(VerdictState.UNKNOWN, "no request", memory=ReleaseMemory(sums=Sums(canary_clear=requests)))
+    release = Release(
+        CanaryPhase.SUCCEEDED, verdict=verdict, detection_acts=True, is_promoted_without_users=is_blue_green
+    )
+    result, detail = release.wait()
+    assert result is wait.Result.PROMOTED
+    assert detail.endswith(end)
+
+
+@pytest.mark.parametrize("is_running", [True, False])
+@pytest.mark.parametrize("has_hold", [True, False])
+def test_a_rollout_is_called_held_only_while_a_daemon_renews_its_hold(has_hold, is_running):
+    hold = Hold("rev2", _ago(5), _NUMBERS) if has_hold else None
+    suspect, kind = CanaryVerdict(VerdictState.SUSPECT, _NUMBERS), ObjectKind("argoproj.io/v1alpha1", "Rollout")
+    status = Release(verdict=suspect, hold=hold, object_kind=kind, **_ROLLOUT).status(is_running=is_running)
+    assert ("The weight is held" in status) is (has_hold and is_running)
+    assert _NUMBERS in status
