@@ -1,4 +1,4 @@
-"""Whoever is paged finds the same facts in ``pullback status``."""
+"""A person who is paged finds the same facts in ``pullback status``."""
 
 import dataclasses
 import datetime
