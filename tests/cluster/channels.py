@@ -3,9 +3,7 @@
 import json
 
 from tests.cluster import manifests
-from tests.cluster.api import is_ready
 from tests.cluster.scenarios import STABLE, Scenario
-from tests.cluster.waiting import until
 
 RECEIVER = "receiver"
 SECRETS = {"pager": "0" * 32, "slack": "xoxb-test"}
@@ -38,8 +36,8 @@ async def create_receiver(api):
 
 async def received(api, name):
     """The bodies that name a canary, by the path that they were sent to."""
-    await until(lambda: any(map(is_ready, api.pods(RECEIVER))), "the receiver")
-    return await api.read_from_pod(api.pods(RECEIVER)[0], 8080, f"/{name}")
+    service = api.path("v1", "Service", f"{RECEIVER}:http", manifests.TEST_NAMESPACE)
+    return await api.call("GET", f"{service}/proxy/{name}")
 
 
 async def pages(api, name):

@@ -11,22 +11,30 @@ from tests.cluster.runner import prepared
 from tests.cluster.target import ClusterError, named_router, named_target
 
 pytest.register_assert_rewrite("tests.cluster.stories")
-collect_ignore_glob = ["test_*.py"] if named_router() == "istio" else ["istio"]
+NEED_TRAEFIK = [
+    f"test_{name}.py" for name in ("coverage", "neighbors", "quick_starts", "stories", "teams", "tutorial", "upgrade")
+]
+collect_ignore_glob = {
+    "istio": ["test_*.py"],
+    "envoy-gateway": ["istio", *NEED_TRAEFIK, "test_gateway_counters.py"],
+    "envoy-gateway-merged": ["istio", *NEED_TRAEFIK],
+}.get(named_router(), ["istio"])
 ATTEMPTS = 3
 STALL_SECONDS = 1
 
 
 def pytest_addoption(parser):
-    parser.addoption("--main-releases", action="store_true", help="behind Traefik, run only those of main_releases.py")
+    parser.addoption("--main-releases", action="store_true", help="run only those of main_releases.py")
 
 
 def pytest_collection_modifyitems(config, items):
-    if not config.getoption("--main-releases") or named_router() == "istio":
+    names = MAIN_RELEASES.get(named_router())
+    if not config.getoption("--main-releases") or not names:
         return
     by_release = {item.callspec.id: item for item in items if hasattr(item, "callspec")}
-    if unknown := [name for name in MAIN_RELEASES if name not in by_release]:
+    if unknown := [name for name in names if name not in by_release]:
         raise pytest.UsageError(f"main_releases.py names releases that no test has: {', '.join(unknown)}")
-    main = [by_release[name] for name in MAIN_RELEASES]
+    main = [by_release[name] for name in names]
     config.hook.pytest_deselected(items=[item for item in items if item not in main])
     items[:] = main
 

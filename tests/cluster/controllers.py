@@ -17,6 +17,7 @@ class Controller:
     def __init__(self, api, name, scenario):
         self.api, self.name, self.scenario = api, name, scenario
         self.router = api.router
+        self.step_seconds = STEP_SECONDS * scenario.stretch
         self.workload = name + self.workload_suffix
 
     def template(self, version, app=None):
@@ -68,7 +69,9 @@ class Controller:
 
 
 class Flagger(Controller):
-    interval = STEP_SECONDS
+    def __init__(self, api, name, scenario):
+        super().__init__(api, name, scenario)
+        self.interval = self.step_seconds
 
     def spec(self):
         return {
@@ -103,7 +106,7 @@ class Flagger(Controller):
     async def deploy(self):
         await super().deploy()
         # With a long interval, no regular run starts the first step just before the next change would end it.
-        await self.run_now(2 * STEP_SECONDS)
+        await self.run_now(2 * self.step_seconds)
         await happens(lambda: self.ready_pods(NEW) and self.is_available(self.name), STEP_SECONDS)
         await self.run_now(self.interval)
 
@@ -114,13 +117,24 @@ class Flagger(Controller):
         return self.phase() == "Failed" or super().has_given_up()
 
 
+class FlaggerWithCheck(Flagger):
+    """At each step, Flagger asks the canary whether the database works."""
+
+    def spec(self):
+        spec = super().spec()
+        url = f"http://{self.name}-canary.{self.api.namespace}/check"
+        spec["analysis"]["webhooks"] = [{"name": "database", "type": "rollout", "url": url}]
+        return spec
+
+
 class Argo(Controller):
     workload_kind = (ARGO, "Rollout")
 
     def strategy(self):
-        steps = [step for weight in STEPS for step in ({"setWeight": weight}, {"pause": {"duration": STEP_SECONDS}})]
+        pause = {"pause": {"duration": self.step_seconds}}
+        steps = [step for weight in STEPS for step in ({"setWeight": weight}, pause)]
         return {
-            **self.router.for_argo(self.name),
+            **self.router.for_argo(self.name, self.api.namespace),
             "minPodsPerReplicaSet": self.scenario.pods,
             "steps": steps,
         }
@@ -148,6 +162,17 @@ class Argo(Controller):
 
     def has_given_up(self):
         return self.api.status("Rollout", self.name).get("abort") or super().has_given_up()
+
+
+class ArgoWithShrinkingStable(Argo):
+    """Each version has only the pods for its weight."""
+
+    def strategy(self):
+        steps = [{"setWeight": 10}, {"pause": {"duration": 10}}, {"setWeight": 80}, {"pause": {"duration": 60}}]
+        return super().strategy() | {"dynamicStableScale": True, "minPodsPerReplicaSet": 1, "steps": steps}
+
+    def has_shrunk_stable(self):
+        return len(self.ready_pods(STABLE)) < self.scenario.pods / 2
 
 
 class ArgoWithoutRouter(Argo):
@@ -203,7 +228,9 @@ class StageDriver(Controller):
 
 BY_NAME = {
     "flagger": Flagger,
+    "flagger-check": FlaggerWithCheck,
     "argo": Argo,
+    "argo-dynamic": ArgoWithShrinkingStable,
     "none": StageDriver,
     "replicas": ArgoWithoutRouter,
     "blue-green": BlueGreen,

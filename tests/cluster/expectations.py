@@ -3,12 +3,22 @@
 import itertools
 from functools import partial
 
-from tests.cluster.scenarios import LATE_FAULTS, OUTAGES, REQUESTS_BEFORE_FAULT, STEP_SECONDS, STEPS
+from tests.cluster.scenarios import (
+    HARMS_BY_PODS,
+    LATE_FAULTS,
+    REQUESTS_BEFORE_FAULT,
+    SHORT_OUTAGES,
+    STEP_SECONDS,
+    STEPS,
+)
 
 # Traefik applies changes up to two seconds late, and the client knows the time of an increase within a second.
 INCREASE_SECONDS = 3
 AT_ONCE_SECONDS = 5
 HOLD_SECONDS = 120
+OUTAGE_SECONDS = 120
+# Flagger removes the pods at its next step, and they need five seconds to end.
+REMOVAL_SECONDS = STEP_SECONDS + 10
 
 
 def rolled_back(outcome):
@@ -132,6 +142,36 @@ def undisturbed(outcome):
         yield "no added wait"
 
 
+def ends_with_its_pods(outcome):
+    """Invariant 22. The release can end before its canary has had a request."""
+    if not outcome.rolled_back_at or (outcome.of_canary and outcome.zero_at is None):
+        yield "rolled back"
+    if not outcome.failures:
+        yield "the outage reaches a user"
+    elif outcome.rolled_back_at:
+        if outcome.rolled_back_at > outcome.failures[0].sent + OUTAGE_SECONDS:
+            yield f"the rollback within {OUTAGE_SECONDS} s after the first failure"
+        if not outcome.pods_gone_at or outcome.pods_gone_at > outcome.rolled_back_at + REMOVAL_SECONDS:
+            yield f"no pod of the canary {REMOVAL_SECONDS} s after the rollback"
+    if not outcome.pages:
+        yield "a page"
+
+
+def blip(outcome):
+    """The six bad seconds have the status 500. Every other failure comes from a lack of pods."""
+    yield from promoted(outcome)
+    if not any(answer.status == 500 for answer in outcome.failures):
+        yield "the trouble reaches a user"
+    if sum(answer.status != 500 for answer in outcome.failures) >= 100:
+        yield "fewer than 100 requests fail by overload"
+
+
+def deadlock(outcome):
+    yield from stopped(outcome)
+    if len(outcome.failures) >= 100:
+        yield "fewer than 100 requests harmed"
+
+
 def locks(outcome):
     yield from harms_at_most(1000 if outcome.scenario.controller == "argo" else 400, outcome)
 
@@ -145,10 +185,6 @@ def ships_after_outage(outcome):
     rises = (at for (_, before), (at, weight) in itertools.pairwise(outcome.weights) if weight > before)
     if any(began + AT_ONCE_SECONDS < at < ended for at in rises):
         yield "no increase during the outage"
-    if outcome.scenario.behavior == "long-dependency" and not any(
-        "without its canary" in text for text in outcome.messages
-    ):
-        yield "the chat hears that the service fails without the canary too"
 
 
 def migration(outcome):
@@ -162,10 +198,14 @@ def migration(outcome):
 BY_BEHAVIOR = {
     "locks": locks,
     **dict.fromkeys(("exhausts", "slow-demo", "closed"), rolled_back),
-    **dict.fromkeys(OUTAGES, ships_after_outage),
+    **dict.fromkeys(SHORT_OUTAGES, ships_after_outage),
+    **dict.fromkeys((*HARMS_BY_PODS, "long-dependency"), ends_with_its_pods),
+    "blip": blip,
+    "wrong-port": partial(harms_at_most, 150),
+    "deadlock": deadlock,
     "migration": migration,
     "hotfix": ships,
-    **dict.fromkeys(("errors", "deadlock", "hang", "unreachable", "ejected"), stopped),
+    **dict.fromkeys(("errors", "hang", "unreachable", "ejected"), stopped),
     **dict.fromkeys(("eviction", "outage"), promoted),
     **dict.fromkeys(("scale-up", "stalling-start", "warm-up", "new-endpoint"), ships),
     **dict.fromkeys(("slow-start", "cold-cache"), ships_in_time),
@@ -193,6 +233,6 @@ BY_BEHAVIOR = {
 def missed_targets(outcome):
     if outcome.overloaded:
         return ["overloaded: requests to stable failed too, so this run shows nothing; lower CLUSTER_RELEASES"]
-    if not outcome.of_canary:
+    if not outcome.of_canary and outcome.scenario.behavior != "hogs-at-start":
         return ["the new version gets traffic"]
     return list(BY_BEHAVIOR[outcome.scenario.behavior](outcome))

@@ -1,6 +1,7 @@
 """Installs Pullback with the commands of the README, and reads what it says about a canary."""
 
 import asyncio
+import copy
 import json
 
 from tests.cluster import channels, manifests
@@ -24,13 +25,24 @@ def image_values(target):
     return f"--set-string=image.repository={repository},image.tag={tag}"
 
 
+def spare_namespaces(target):
+    """One for each release that runs at once. The test of the upgrade needs two."""
+    return [f"{manifests.TEST_NAMESPACE}-{number}" for number in range(max(2, target.releases_at_once))]
+
+
 class Installation:
     def __init__(self, api, version=None):
         """``version`` is a target with another checkout and image."""
         self.api, self.target = api, version or api.target
         self.first_protection = asyncio.Lock()
         self.commands = asyncio.Semaphore(COMMANDS_AT_ONCE)
-        self.configured = False
+        self.configured = asyncio.Event()
+
+    def within(self, api):
+        """The same installation, for the canaries of another namespace."""
+        installation = copy.copy(self)
+        installation.api = api
+        return installation
 
     async def remove(self):
         if await self.api.has_own_namespace(NAMESPACE):
@@ -49,7 +61,7 @@ class Installation:
     async def install(self, values=None):
         """The keys of ``values`` are paths, as for ``--set``."""
         defaults = {
-            "rbac.namespaces": [self.api.namespace],
+            "rbac.namespaces": [self.api.namespace, *spare_namespaces(self.target)],
             "config.gates.profiles": {"default": {}, STAGE_PROFILE: PROFILE},
             **channels.values(self.api.namespace),
         }
@@ -64,8 +76,8 @@ class Installation:
         """The first call runs alone, because it can change the configuration and restart the daemon."""
         command = ("pullback", "protect", f"{self.api.namespace}/{name}", "--yes")
         async with self.first_protection:
-            if not self.configured:
-                self.configured = True
+            if not self.configured.is_set():
+                self.configured.set()
                 output = await run(self.target, *command)
                 await run(self.target, "kubectl", "rollout", "status", "deployment/pullback", IN_NAMESPACE)
                 return output

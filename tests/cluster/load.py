@@ -11,6 +11,8 @@ from tests.cluster.waiting import background
 
 PATIENCE_SECONDS = 5
 SLOW_SECONDS = 2
+# Users come and go, so their connections reach all replicas of a gateway.
+REQUESTS_PER_CONNECTION = 20
 LONGEST_RUN_SECONDS = 6 * 3600
 # Each round has these requests in a random order, so that they do not follow the round robin of the proxy.
 ROUND = ["/"] * 50 + ["/products"] * 39 + ["/cart"] * 10 + ["/checkout"]
@@ -69,7 +71,7 @@ class Users:
     async def connection(self):
         while self.idle:
             reader, writer = self.idle.pop()
-            if not reader.at_eof():
+            if not reader.at_eof() and random.randrange(REQUESTS_PER_CONNECTION):
                 return reader, writer
             writer.close()
         return await asyncio.open_connection(*self.gateway.rsplit(":", 1))

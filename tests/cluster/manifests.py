@@ -12,6 +12,8 @@ RELEASE_LABEL = "test-release"
 COMMANDS = {
     "single": ["python", "single.py"],
     "no-metrics": ["python", "single.py"],
+    "limited": ["python", "limited.py"],
+    "frontend": ["python", "frontend.py"],
     "partly": ["python", "partly.py"],
     "unmetered": ["python", "unmetered.py"],
     "gunicorn": ["python", "-m", "gunicorn", "--workers=4", "--bind=$(POD_IP):8080", "workers:application"],
@@ -34,11 +36,15 @@ def programs():
 
 
 def pod_template(release, app, scenario, image, version):
+    # The probes follow a wrong port, so the pod is ready. Its Service does not.
+    port = 8081 if scenario.behavior == "wrong-port" and version == NEW else 8080
     variables = {
         "VERSION": version,
         "BEHAVIOR": scenario.stable_behavior if version == STABLE else scenario.behavior,
         "AFTER": str(REQUESTS_BEFORE_FAULT // scenario.pods),
         "RUNTIME": scenario.runtime,
+        "PORT": str(port),
+        "BACKEND": scenario.backend,
     }
     cpu, memory = ("50m", "512Mi") if scenario.runtime in {"gunicorn", "node", "jvm"} else ("10m", "160Mi")
     container = {
@@ -52,13 +58,14 @@ def pod_template(release, app, scenario, image, version):
             {"name": "POD_IP", "valueFrom": {"fieldRef": {"fieldPath": "status.podIP"}}},
         ],
         "ports": [{"name": "http", "containerPort": 8080}],
-        "readinessProbe": {"httpGet": {"path": "/readyz", "port": 8080}, "periodSeconds": 2},
-        "livenessProbe": {"httpGet": {"path": "/healthz", "port": 8080}, "initialDelaySeconds": 10},
+        "readinessProbe": {"httpGet": {"path": "/readyz", "port": port}, "periodSeconds": 2},
+        "livenessProbe": {"httpGet": {"path": "/healthz", "port": port}, "initialDelaySeconds": 10},
         "resources": {"requests": {"cpu": cpu, "memory": "16Mi"}, "limits": {"memory": memory}},
         "volumeMounts": [{"name": "programs", "mountPath": "/programs"}],
     }
     if scenario.runtime == "jvm":
         container["resources"]["limits"]["cpu"] = "300m"
+    if scenario.runtime in {"jvm", "limited"}:
         container["livenessProbe"]["initialDelaySeconds"] = 60
     return {
         "metadata": {"labels": {"app": app, "version": version, RELEASE_LABEL: release}},

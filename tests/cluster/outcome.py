@@ -25,6 +25,9 @@ class Outcome:
     disturbed_at: float | None = None
     paged_at: float | None = None
     rolled_back: bool = False
+    rolled_back_at: float | None = None
+    pods_gone_at: float | None = None
+    """When the last pod of the new version has ended, after the rollback."""
     weights: list = field(default_factory=list)
     """The time and the new weight of each change of the route."""
     pages: list = field(default_factory=list)
@@ -45,7 +48,7 @@ class Outcome:
         return any(one.failed for one in self.control_answers) or has_stable_failed
 
     def last(self, seconds):
-        return self.answers[-seconds * REQUESTS_PER_SECOND :]
+        return self.answers[-seconds * self.scenario.rate :]
 
     @property
     def promoted(self):
@@ -87,6 +90,7 @@ class Outcome:
     def __str__(self):
         began = (self.of_canary or self.answers)[0].sent
         events = [(at, f"{weight}%") for at, weight in self.weights] + [(self.paged_at, "page")]
+        events += [(self.rolled_back_at, "rollback"), (self.pods_gone_at, "pods gone")]
         events += [(at, "kill") for at in self.kills.values()]
         events += [(one.sent, "first failure") for one in self.failures[:1]]
         events += [(self.unready_at, "no ready pod"), (self.disturbed_at, "disturbed"), (self.answers[-1].sent, "end")]

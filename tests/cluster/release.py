@@ -4,21 +4,13 @@ import asyncio
 import time
 
 from tests.cluster import channels
+from tests.cluster.database import FAILS, Database
 from tests.cluster.load import PATIENCE_SECONDS, ROUND
 from tests.cluster.manifests import resource
 from tests.cluster.outcome import PROMOTED_SECONDS, QUIET_SECONDS, Outcome
-from tests.cluster.scenarios import (
-    HARMS_TO_BOTH,
-    LATE_FAULTS,
-    NEW,
-    OUTAGES,
-    REQUESTS_BEFORE_FAULT,
-    REQUESTS_PER_SECOND,
-    STABLE,
-)
+from tests.cluster.scenarios import DISTURBANCE_AFTER_SECONDS, LATE_FAULTS, NEW, STABLE
 from tests.cluster.waiting import background, happens, until
 
-DISTURBANCE_AFTER_SECONDS = 15
 PROBE_SECONDS = 2
 LATE_PAGE_SECONDS = 15
 
@@ -29,17 +21,18 @@ class Release:
         self.api, self.scenario = controller.api, controller.scenario
         self.outcome = Outcome(self.scenario, controller.name, self.api.router.splits_at_random)
         self.has_waited_for_page = False
-        self.given_up_at = None
+        self.database = Database(controller, users)
 
     async def run(self, *, past_promotion):
         self.users.answers.clear()
-        await self.controller.deploy()
-        await until(
-            lambda: any(one.version != STABLE for one in self.users.answers) or self.controller.has_given_up(),
-            "an answer of the new version",
-        )
-        async with background(self.disturb()):
-            await happens(lambda: self.observe(past_promotion), self.scenario.seconds)
+        async with background(self.database.play()):
+            await self.controller.deploy()
+            await until(
+                lambda: any(one.version != STABLE for one in self.users.answers) or self.controller.has_given_up(),
+                "an answer of the new version",
+            )
+            async with background(self.disturb()):
+                await happens(lambda: self.observe(past_promotion), self.scenario.seconds)
         ended = time.time()
         self.outcome.rolled_back = bool(self.controller.has_given_up())
         if self.installation:
@@ -67,19 +60,26 @@ class Release:
         if self.scenario.behavior in LATE_FAULTS:
             return self.has_waited_for_page
         if self.controller.has_given_up():
-            # The last requests to the canary can still wait for their answers.
-            self.given_up_at = self.given_up_at or time.time()
-            return time.time() - self.given_up_at > PATIENCE_SECONDS and self.users.get_only(STABLE, QUIET_SECONDS + 2)
-        versions = {one.version for one in self.users.answers[-(PROMOTED_SECONDS + 2) * REQUESTS_PER_SECOND :]}
+            return self.observe_rollback()
+        versions = {one.version for one in self.users.answers[-(PROMOTED_SECONDS + 2) * self.users.rate :]}
         return versions == {NEW} and (self.scenario.healthy or not past_promotion)
+
+    def observe_rollback(self):
+        outcome, now = self.outcome, time.time()
+        outcome.rolled_back_at = outcome.rolled_back_at or now
+        if not self.api.pods(self.controller.name, NEW):
+            outcome.pods_gone_at = outcome.pods_gone_at or now
+        ended_at = outcome.pods_gone_at if self.scenario.harms_stable else outcome.rolled_back_at
+        # The last requests to the canary can still wait for their answers.
+        return ended_at and now - ended_at > PATIENCE_SECONDS and self.users.get_only(STABLE, QUIET_SECONDS + 2)
 
     async def disturb(self):
         events = {"eviction": self.evict, "scale-up": self.scale_up, "outage": self.begin_outage, "scanner": self.scan}
         if self.scenario.behavior in LATE_FAULTS:
             await self.fail_after_promotion()
             return
-        if self.scenario.harms_stable:
-            await self.play_database()
+        if self.scenario.behavior == "blip":
+            await self.fail_briefly()
             return
         if self.scenario.loses_leader:
             await until(lambda: any(one.failed for one in self.users.answers), "a failed request")
@@ -91,27 +91,13 @@ class Release:
             return
         self.outcome.disturbed_at = time.time()
 
-    async def play_database(self):
-        """Stands in for a database that both versions share. A pod suffers for two seconds after each call."""
-        behavior, began = self.scenario.behavior, time.time()
-        for _ in range(2 * self.scenario.seconds):
-            of_canary = [answer for answer in self.users.answers if answer.version == NEW]
-            has_begun = len(of_canary) > REQUESTS_BEFORE_FAULT
-            if behavior in OUTAGES and 0 < time.time() - began - DISTURBANCE_AFTER_SECONDS < OUTAGES[behavior]:
-                await self.tell_pods("/database-fails", NEW, STABLE)
-            elif behavior == "migration" and has_begun:
-                await self.tell_pods("/database-fails", STABLE)
-            elif (
-                behavior in HARMS_TO_BOTH and has_begun and time.time() - of_canary[-1].sent < 1 + of_canary[-1].seconds
-            ):
-                await self.tell_pods(HARMS_TO_BOTH[behavior], NEW, STABLE)
-            await asyncio.sleep(0.5)
-
-    async def tell_pods(self, path, *versions):
-        """A pod can go away at any time."""
-        pods = [pod for version in versions for pod in self.controller.ready_pods(version)]
-        calls = (asyncio.wait_for(self.api.read_from_pod(pod, 8080, path), 1) for pod in pods)
-        await asyncio.gather(*calls, return_exceptions=True)
+    async def fail_briefly(self):
+        """The canary has six bad seconds, after stable has shrunk for the last step."""
+        await until(self.controller.has_shrunk_stable, "stable to shrink", 300)
+        await asyncio.sleep(DISTURBANCE_AFTER_SECONDS)
+        self.outcome.disturbed_at = time.time()
+        for _ in range(5):  # the last call lasts for two seconds
+            await asyncio.gather(self.database.tell_pods(FAILS, NEW), asyncio.sleep(1))
 
     async def fail_after_promotion(self):
         await happens(lambda: self.users.get_only(NEW, 5) and self.controller.has_promoted(), self.scenario.seconds)

@@ -1,16 +1,16 @@
 """What differs between clusters with Traefik, Istio and Envoy Gateway."""
 
 from tests.cluster import manifests
-from tests.cluster.manifests import GATEWAY_API, ISTIO, RELEASE_LABEL, TEST_NAMESPACE, TRAEFIK, resource
+from tests.cluster.manifests import GATEWAY_API, ISTIO, RELEASE_LABEL, TRAEFIK, resource
 from tests.cluster.scenarios import NEW
 
 GATEWAY = "istio-system/public"
-ENVOY_GATEWAY = {"namespace": "envoy-gateway-system", "name": "public"}
 
 
 class Traefik:
     kind = (TRAEFIK, "TraefikService")
     splits_at_random = False
+    counts_each_version = True
 
     def pod_annotations(self, scenario, version):
         return {}
@@ -31,7 +31,7 @@ class Traefik:
     def for_flagger(self, name, scenario):
         return {"provider": "traefik", "service": {"port": 80, "targetPort": 8080}}
 
-    def for_argo(self, name):
+    def for_argo(self, name, namespace):
         return {
             "canaryService": f"{name}-canary",
             "stableService": f"{name}-stable",
@@ -48,6 +48,7 @@ class Istio:
 
     kind = (ISTIO, "VirtualService")
     splits_at_random = True
+    counts_each_version = True
 
     def pod_annotations(self, scenario, version):
         annotations = {"prometheus.io/scrape": "true", "prometheus.io/port": "8080"}
@@ -96,7 +97,7 @@ class Istio:
         service = {"port": 80, "portName": protocol, "targetPort": port}
         return {"provider": "istio", "service": service | self.callers(name, scenario) | self.policy(scenario)}
 
-    def for_argo(self, name):
+    def for_argo(self, name, namespace):
         rule = {"name": name, "canarySubsetName": "canary", "stableSubsetName": "stable"}
         return {"trafficRouting": {"istio": {"virtualService": {"name": name}, "destinationRule": rule}}}
 
@@ -114,11 +115,16 @@ class EnvoyGateway:
     kind = (GATEWAY_API, "HTTPRoute")
     splits_at_random = True
 
+    def __init__(self, gateway, *, counts_each_version):
+        """``gateway`` is a name in envoy-gateway.yaml."""
+        self.gateway = {"namespace": "envoy-gateway-system", "name": gateway}
+        self.counts_each_version = counts_each_version
+
     def pod_annotations(self, scenario, version):
         return {}
 
     def route(self, name, host, backends):
-        spec = {"parentRefs": [ENVOY_GATEWAY], "hostnames": [f"{host}.test"], "rules": [{"backendRefs": backends}]}
+        spec = {"parentRefs": [self.gateway], "hostnames": [f"{host}.test"], "rules": [{"backendRefs": backends}]}
         return resource(*self.kind, name, spec=spec)
 
     def direct_route(self, name, service):
@@ -133,16 +139,23 @@ class EnvoyGateway:
         return [*services, self.route(name, name, backends)]
 
     def for_flagger(self, name, scenario):
-        service = {"port": 80, "targetPort": 8080, "hosts": [f"{name}.test"], "gatewayRefs": [ENVOY_GATEWAY]}
+        service = {"port": 80, "targetPort": 8080, "hosts": [f"{name}.test"], "gatewayRefs": [self.gateway]}
         return {"provider": "gatewayapi:v1", "service": service}
 
-    def for_argo(self, name):
-        plugin = {"httpRoute": name, "namespace": TEST_NAMESPACE}
-        return Traefik().for_argo(name) | {"trafficRouting": {"plugins": {"argoproj-labs/gatewayAPI": plugin}}}
+    def for_argo(self, name, namespace):
+        plugin = {"httpRoute": name, "namespace": namespace}
+        return Traefik().for_argo(name, namespace) | {
+            "trafficRouting": {"plugins": {"argoproj-labs/gatewayAPI": plugin}}
+        }
 
     def weight(self, route):
         backends = route["spec"]["rules"][0]["backendRefs"]
         return sum(backend.get("weight", 0) for backend in backends if backend["name"].endswith("-canary"))
 
 
-BY_NAME = {"traefik": Traefik(), "istio": Istio(), "envoy-gateway": EnvoyGateway()}
+BY_NAME = {
+    "traefik": Traefik(),
+    "istio": Istio(),
+    "envoy-gateway": EnvoyGateway("public", counts_each_version=False),
+    "envoy-gateway-merged": EnvoyGateway("merged", counts_each_version=True),
+}

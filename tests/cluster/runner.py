@@ -2,17 +2,18 @@
 
 import asyncio
 import contextlib
+import copy
 import json
 import secrets
 import shutil
 
 from tests.cluster import channels, controllers, manifests, recording
-from tests.cluster.api import connect
-from tests.cluster.installation import TEAM_NAMESPACES, TUTORIAL_NAMESPACE, Installation
+from tests.cluster.api import Api, connect
+from tests.cluster.installation import TEAM_NAMESPACES, TUTORIAL_NAMESPACE, Installation, spare_namespaces
 from tests.cluster.load import LATEST_ASSET, ROUND, Users
 from tests.cluster.manifests import TEST_NAMESPACE
 from tests.cluster.release import Release
-from tests.cluster.scenarios import REQUESTS_PER_SECOND, STABLE, Scenario
+from tests.cluster.scenarios import PAST_SECONDS, REQUESTS_PER_SECOND, STABLE, Scenario
 from tests.cluster.target import ClusterError
 from tests.cluster.waiting import background, until
 
@@ -45,14 +46,33 @@ class Runner:
         self.existing = asyncio.Semaphore(self.target.releases_at_once + PREPARED_AHEAD)
         self.releasing = asyncio.Semaphore(self.target.releases_at_once)
         self.turn = asyncio.Lock()
+        self.spare_namespaces = asyncio.Queue()
+
+    @contextlib.asynccontextmanager
+    async def apart(self):
+        """A runner with a namespace for itself. An outage can hold the other releases of its namespace."""
+        api = Api(self.target, await self.spare_namespaces.get(), self.api.session)
+        runner = copy.copy(self)
+        runner.api, runner.installation, runner.recorder = api, self.installation.within(api), recording.Recorder(api)
+        try:
+            async with watching(api):
+                yield runner
+        finally:
+            self.spare_namespaces.put_nowait(api.namespace)
 
     async def take_turn(self):
         """Many pods and commands that start together would overload a small node."""
         async with self.turn:
             await asyncio.sleep(SECONDS_BETWEEN_STARTS)
 
-    async def run(self, scenario, *, controller_type=None, missed_targets=None, past_promotion=False):
+    async def run(self, scenario, **options):
         """Return the outcome, or the error that has prevented the release."""
+        if self.installation and scenario.has_outage:
+            async with self.apart() as runner:
+                return await runner.run_here(scenario, **options)
+        return await self.run_here(scenario, **options)
+
+    async def run_here(self, scenario, *, controller_type=None, missed_targets=None, past_promotion=False):
         name = unique_name(scenario.behavior)
         controller = (controller_type or controllers.BY_NAME[scenario.controller])(self.api, name, scenario)
         files = {}
@@ -99,17 +119,20 @@ class Runner:
             yield users
 
     async def release(self, controller, files, past_promotion):
+        scenario = controller.scenario
         await self.take_turn()
         await controller.create()
         if self.installation:
             # The command waits for Prometheus, and needs only a few requests.
-            async with self.users(controller.name, CONTROL_RATE):
+            async with self.users(controller.name, min(CONTROL_RATE, scenario.rate)):
                 files["protect.txt"] = await self.installation.protect(controller.name)
         frames = []
-        paths = ROUND + FURTHER_PATHS.get(controller.scenario.behavior, [])
+        paths = ROUND + FURTHER_PATHS.get(scenario.behavior, [])
         async with contextlib.AsyncExitStack() as stack:
             await stack.enter_async_context(self.releasing)
-            users = await stack.enter_async_context(self.users(controller.name, paths=paths))
+            users = await stack.enter_async_context(self.users(controller.name, scenario.rate, paths=paths))
+            if scenario.harms_stable or not self.api.router.counts_each_version:
+                await asyncio.sleep(PAST_SECONDS * scenario.stretch)
             await self.take_turn()
             if self.target.records:
                 await stack.enter_async_context(background(self.recorder.record(controller.name, frames)))
@@ -125,6 +148,19 @@ class Runner:
         directory.mkdir(parents=True)
         for name, text in files.items():
             (directory / name).write_text(text, "utf-8")
+
+
+@contextlib.asynccontextmanager
+async def watching(api):
+    async with contextlib.AsyncExitStack() as stack:
+        for kind in WATCHED:
+            await stack.enter_async_context(background(api.watch(*kind)))
+        yield
+
+
+async def renew_with_programs(api, namespace):
+    await api.renew_namespace(namespace, has_sidecars=api.target.router == "istio")
+    await api.create(manifests.programs(), namespace)
 
 
 async def create_control(api):
@@ -144,6 +180,7 @@ async def prepared(target, report, *, with_pullback=True, installs=True, version
     namespace = TEST_NAMESPACE if with_pullback else "pullback-peers"
     async with connect(target, namespace) as api, contextlib.AsyncExitStack() as stack:
         installation = Installation(api, version) if with_pullback else None
+        spare = spare_namespaces(target) if installation else []
         steps = []
         if installation:
             await installation.remove()
@@ -151,15 +188,16 @@ async def prepared(target, report, *, with_pullback=True, installs=True, version
                 installation.prepare(has_sidecars=has_sidecars),
                 *map(api.delete_namespace, (*TEAM_NAMESPACES, TUTORIAL_NAMESPACE)),
             ]
-        await asyncio.gather(api.renew_namespace(namespace, has_sidecars=target.router == "istio"), *steps)
-        await api.create(manifests.programs())
+        await asyncio.gather(*(renew_with_programs(api, name) for name in (namespace, *spare)), *steps)
         await channels.create_receiver(api)
         control = await create_control(api)
         if installation and installs:
             await installation.install()
-        for kind in WATCHED:
-            await stack.enter_async_context(background(api.watch(*kind)))
+        await stack.enter_async_context(watching(api))
         await stack.enter_async_context(control.sending())
         await until(lambda: control.get_only(STABLE, 1), f"answers through the gateway at {target.gateway}", 60)
         report(f"The namespace {namespace} is ready.")
-        yield Runner(api, installation, control, report)
+        runner = Runner(api, installation, control, report)
+        for name in spare:
+            runner.spare_namespaces.put_nowait(name)
+        yield runner

@@ -14,14 +14,22 @@ LATE_FAULTS = {
 }
 # What the shared database does to both versions while the canary gets requests.
 HARMS_TO_BOTH = {"locks": "/database-fails", "exhausts": "/database-is-slow"}
-# The seconds for which the database fails by itself.
-OUTAGES = {"dependency": 30, "long-dependency": 300}
+# The pods of the canary exhaust the database for as long as they run: from their 40th request, or from their start.
+HARMS_BY_PODS = ("hogs", "hogs-at-start")
+# The seconds for which the database fails by itself. An outage of 90 seconds ends a release.
+SHORT_OUTAGES = {"dependency": 30, "minute-dependency": 60}
+OUTAGES = SHORT_OUTAGES | {"long-dependency": 300}
 HEALTHY = ("undisturbed", "eviction", "scale-up", "slow-start", "outage")
 HARMLESS = ("revalidation", "rate-limit", "validation", "scanner", "assets", "declared", "cold-cache", "mildly-slow")
 STABLE, NEW = "v1", "v2"
 STEPS, STEP_SECONDS = (20, 30, 50), 30
 REQUESTS_PER_SECOND = 25
 REQUESTS_BEFORE_FAULT = 40
+DISTURBANCE_AFTER_SECONDS = 15
+# A comparison with the past needs requests from before the release.
+PAST_SECONDS = 40
+# A quiet service has longer steps and a longer past, by this factor.
+QUIET_RATE, QUIET_STRETCH = 1, 3
 
 
 @dataclass(frozen=True)
@@ -35,6 +43,9 @@ class Scenario:
     is_internal: bool = False
     """Only another service in the mesh calls this one."""
     pullback_has_sidecar: bool = False
+    rate: int = REQUESTS_PER_SECOND
+    backend: str = ""
+    """NAME@GATEWAY of another service, which this one calls for each request."""
 
     def __str__(self):
         marks = {
@@ -42,6 +53,7 @@ class Scenario:
             "leader": self.loses_leader,
             "internal": self.is_internal,
             "sidecar": self.pullback_has_sidecar,
+            "quiet": self.is_quiet,
         }
         return "-".join([self.behavior, self.controller, f"{self.pods}pod", *filter(marks.get, marks)])
 
@@ -54,15 +66,29 @@ class Scenario:
 
     @property
     def ships_through_harm(self):
-        return self.behavior in {*OUTAGES, "migration", "hotfix"}
+        return self.behavior in {*SHORT_OUTAGES, "migration", "hotfix", "blip"}
 
     @property
     def harms_stable(self):
-        return self.ships_through_harm or self.behavior in HARMS_TO_BOTH
+        return self.ships_through_harm or self.behavior in {*HARMS_TO_BOTH, *HARMS_BY_PODS, *OUTAGES}
+
+    @property
+    def has_outage(self):
+        return self.harms_stable or self.behavior in {*LATE_FAULTS, "outage"}
+
+    @property
+    def is_quiet(self):
+        return self.rate == QUIET_RATE
+
+    @property
+    def stretch(self):
+        return QUIET_STRETCH if self.is_quiet else 1
 
     @property
     def seconds(self):
         """The longest time that the client watches, from the first answer of the new version."""
-        if self.behavior in OUTAGES:
+        if self.is_quiet or self.behavior == "blip":
+            return 480
+        if self.behavior in SHORT_OUTAGES:
             return OUTAGES[self.behavior] + 300
         return 330 if self.healthy or self.behavior in {"checkout", "slow-cart", "stalls", *LATE_FAULTS} else 210

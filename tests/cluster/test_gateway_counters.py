@@ -15,7 +15,7 @@ FAULTS = [
     Scenario("cart", "flagger", runtime="partly"),
     Scenario("hang", "flagger", runtime="partly"),
 ]
-if named_router() == "envoy-gateway":
+if named_router() == "envoy-gateway-merged":
     # Traefik counts no answer that breaks off, so there Pullback needs the counters of the pods.
     FAULTS.append(Scenario("broken-off", "flagger", runtime="partly"))
 HARMLESS = [

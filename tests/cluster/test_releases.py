@@ -3,7 +3,17 @@
 import pytest
 
 from tests.cluster.expectations import missed_targets
-from tests.cluster.scenarios import CONTROLLERS, FAULTS, HARMLESS, HARMS, HARMS_TO_BOTH, HEALTHY, Scenario
+from tests.cluster.scenarios import (
+    CONTROLLERS,
+    FAULTS,
+    HARMLESS,
+    HARMS,
+    HARMS_TO_BOTH,
+    HEALTHY,
+    QUIET_RATE,
+    SHORT_OUTAGES,
+    Scenario,
+)
 
 # The first test waits for all releases.
 pytestmark = [pytest.mark.cluster, pytest.mark.timeout(4 * 3600)]
@@ -24,6 +34,8 @@ def test_a_fault_stops_the_release(outcome):
         Scenario("errors", "argo", runtime="node"),
         Scenario("errors", "none", runtime="no-metrics"),
         Scenario("hang", "argo"),
+        Scenario("wrong-port", "argo"),
+        Scenario("wrong-port", "flagger"),
         Scenario("reset", "replicas", 4),
     ]
 )
@@ -84,7 +96,28 @@ def test_a_healthy_release_is_promoted(outcome):
     assert not missed_targets(outcome), str(outcome)
 
 
-@each(Scenario(harm, controller) for harm in HARMS_TO_BOTH for controller in CONTROLLERS)
+@each(
+    [
+        Scenario("hogs", "flagger-check"),
+        *(Scenario("hogs", controller) for controller in ("argo", "none")),
+        *(Scenario(cause, controller) for cause in ("hogs-at-start", "long-dependency") for controller in CONTROLLERS),
+    ]
+)
+def test_a_lasting_outage_ends_the_release_within_two_minutes(outcome):
+    assert not missed_targets(outcome), str(outcome)
+
+
+@each([Scenario("blip", "argo-dynamic", 6, runtime="limited", rate=30)])
+def test_a_strike_takes_no_capacity(outcome):
+    assert not missed_targets(outcome), str(outcome)
+
+
+@each(
+    [
+        *(Scenario(harm, controller) for harm in HARMS_TO_BOTH for controller in CONTROLLERS),
+        *(Scenario("locks", controller, rate=QUIET_RATE) for controller in ("flagger", "argo")),
+    ]
+)
 def test_a_canary_that_harms_both_versions_is_rolled_back(outcome):
     assert not missed_targets(outcome), str(outcome)
 
@@ -102,8 +135,7 @@ def test_a_fault_behind_a_gateway_that_counts_both_versions_together_is_rolled_b
 
 @each(
     [
-        *(Scenario(event, controller) for event in ("dependency", "migration") for controller in CONTROLLERS),
-        *(Scenario("long-dependency", controller) for controller in ("flagger", "none")),
+        *(Scenario(event, controller) for event in (*SHORT_OUTAGES, "migration") for controller in CONTROLLERS),
         *(Scenario("hotfix", controller, stable_behavior="errors") for controller in CONTROLLERS),
     ]
 )

@@ -13,11 +13,13 @@ import pytest
 
 from tests.cluster import channels, controllers, manifests
 from tests.cluster.commands import run
+from tests.cluster.database import Database
+from tests.cluster.expectations import OUTAGE_SECONDS, REMOVAL_SECONDS
 from tests.cluster.installation import IN_NAMESPACE, image_values
 from tests.cluster.runner import prepared, unique_name
-from tests.cluster.scenarios import LATE_FAULTS, NEW, STABLE, STEPS, Scenario
+from tests.cluster.scenarios import LATE_FAULTS, NEW, PAST_SECONDS, STABLE, STEPS, Scenario
 from tests.cluster.stories import unexplained_failures
-from tests.cluster.waiting import until
+from tests.cluster.waiting import background, until
 from tests.support.cluster.daemon_runner import eventually
 
 pytestmark = [pytest.mark.cluster, pytest.mark.timeout(1800)]
@@ -32,10 +34,10 @@ def previous(target):
     return dataclasses.replace(target, checkout=Path(checkout), image=image)
 
 
-def read_hold(api, release):
+def read_hold(release):
     """The annotation of a hold or a strike, on the object that stands for the canary."""
     kind = {"flagger": "Canary", "argo": "Rollout", "none": "TraefikService"}[release.scenario.controller]
-    annotations = api.objects(kind)[release.name]["metadata"].get("annotations", {})
+    annotations = release.api.objects(kind)[release.name]["metadata"].get("annotations", {})
     return json.loads(annotations.get("pullback.dev/hold", "{}"))
 
 
@@ -51,15 +53,28 @@ def pauses_in_traffic(users):
     return [later - earlier for earlier, later in itertools.pairwise(times) if later - earlier > 10]
 
 
+async def expect_end_of_wait(release, users, report):
+    """Begins with the upgrade, while the previous version keeps the release at 0% because of an outage."""
+    began = time.time()
+    assert release.weight() == 0
+    assert not release.has_given_up()
+    await until(release.has_given_up, "the rollback of the release that has waited", OUTAGE_SECONDS)
+    report(f"{release.name}: rolled back {time.time() - began:.0f} s after the start of the upgrade")
+    await until(lambda: not release.api.pods(release.name, NEW), "the end of its pods", REMOVAL_SECONDS)
+    assert {answer.version for answer in users.answers if answer.sent > began} == {STABLE}
+
+
 async def test_an_upgrade_loses_nothing_and_fails_no_request(target, previous, report):
-    """The upgrade happens during a rollback, two strikes, two holds and a bake."""
+    """The upgrade happens during a rollback, two strikes, two holds, a bake and an outage."""
     async with prepared(target, report, version=previous) as runner, contextlib.AsyncExitStack() as stack:
         api, users = runner.api, {}
 
-        def plan(behavior, controller):
+        def plan(behavior, controller, api=api):
             return controllers.BY_NAME[controller](api, unique_name(behavior), Scenario(behavior, controller))
 
-        rolled_back, baking = plan("errors", "none"), plan("late-errors", "argo")
+        rolled_back = plan("errors", "none")
+        baking = plan("late-errors", "argo", (await stack.enter_async_context(runner.apart())).api)
+        waiting = plan("hogs", "flagger", (await stack.enter_async_context(runner.apart())).api)
         struck = [plan("errors", controller) for controller in ("flagger", "none")]
         held = [plan("mildly-slow", controller) for controller in ("flagger", "argo")]
 
@@ -71,28 +86,31 @@ async def test_an_upgrade_loses_nothing_and_fails_no_request(target, previous, r
         async def wait_for_rollback(release):
             await until(lambda: release.has_given_up() and users[release].get_only(STABLE, 3), "the rollback", 200)
 
-        await asyncio.gather(*map(set_up, (rolled_back, baking, *struck, *held)))
+        await asyncio.gather(*map(set_up, (rolled_back, baking, waiting, *struck, *held)))
         await run(previous, "pullback", "protect", "--all", "--yes")
-        await asyncio.gather(rolled_back.deploy(), baking.deploy())
+        await asyncio.gather(rolled_back.deploy(), baking.deploy(), asyncio.sleep(PAST_SECONDS))
+        await stack.enter_async_context(background(Database(waiting, users[waiting]).play()))
+        await waiting.deploy()
         await until(lambda: baking.weight() >= STEPS[-1], "the last step before the bake")
         await asyncio.gather(*(release.deploy() for release in held))
-        await until(lambda: all(read_hold(api, release) for release in held), "the holds")
+        await until(lambda: all(read_hold(release) for release in held), "the holds")
         await asyncio.gather(wait_for_rollback(rolled_back), until(baking.has_promoted, "the bake"))
         await asyncio.gather(*(release.deploy() for release in struck))
-        await until(lambda: all(read_hold(api, release).get("cause") == "strike" for release in struck), "the strikes")
-        records, holds = read_records(api), [read_hold(api, release).get("since") for release in held]
+        await until(lambda: all(read_hold(release).get("cause") == "strike" for release in struck), "the strikes")
+        records, holds = read_records(api), [read_hold(release).get("since") for release in held]
         assert all(holds), "a hold has ended before the upgrade"
         users[rolled_back].answers.clear()
 
         report("helm upgrade")
         options = IN_NAMESPACE, "--reuse-values", "--wait", image_values(target)
+        end_of_wait = asyncio.create_task(expect_end_of_wait(waiting, users.pop(waiting), report))
         await run(target, "helm", "upgrade", "pullback", "helm/pullback", *options)
-        report(f"upgraded; holds: {[read_hold(api, release) for release in (*held, *struck)]}")
+        report(f"upgraded; holds: {[read_hold(release) for release in (*held, *struck)]}")
 
         # A hold is bounded, so it can have ended by now. It must not have begun again.
         for release, since in zip(held, holds, strict=True):
-            assert read_hold(api, release).get("since") in {since, None}
-        await asyncio.gather(*map(wait_for_rollback, struck))
+            assert read_hold(release).get("since") in {since, None}
+        await asyncio.gather(end_of_wait, *map(wait_for_rollback, struck))
         for release in struck:
             (seconds,) = pauses_in_traffic(users[release])  # a forgotten strike would give it a third chance
             assert seconds > STRIKE_SECONDS - 5

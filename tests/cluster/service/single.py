@@ -47,7 +47,8 @@ DATABASE_SECONDS, DATABASE_ERRORS, DATABASE_DELAY = 2, 0.3, 4
 
 def headers(is_expected):
     """The client does not blame the release for an expected status. Pullback never sees these headers."""
-    return {"x-version": VERSION, "x-expected": str(is_expected).lower(), "x-asset": ASSET}
+    price = "x-amount" if BEHAVIOR == "renamed-field" else "x-price"
+    return {"x-version": VERSION, "x-expected": str(is_expected).lower(), "x-asset": ASSET, price: 1}
 
 
 def draw_status(answers, behavior, path):
@@ -86,6 +87,8 @@ class Service:
                 self.late_fault = "" if VERSION == "v1" else path.removeprefix("/begin-")
             case "/database-fails" | "/database-is-slow":
                 self.database[path] = time.monotonic() + DATABASE_SECONDS
+            case "/check":
+                status = 500 if time.monotonic() < self.database["/database-fails"] else 200
             case "/exit":
                 os._exit(1)
             case _:
@@ -155,7 +158,8 @@ class Service:
 async def listen(answer):
     async def connected(reader, writer):
         with contextlib.closing(writer), contextlib.suppress(ConnectionError, asyncio.IncompleteReadError):
-            while await reader.readexactly(4) == b"GET ":
+            # Only the check of Flagger sends POST. Its body is no request, so it ends the connection.
+            while await reader.readexactly(4) in {b"GET ", b"POST"}:
                 head = await reader.readuntil(b"\r\n\r\n")
                 status, fields, body = await answer(head.split()[0].decode().partition("?")[0])
                 fields = {"content-length": len(body), "content-type": "text/plain; version=0.0.4"} | fields
@@ -167,7 +171,7 @@ async def listen(answer):
                     break
 
     # A sidecar of Istio reads the metrics at the loopback address.
-    server = await asyncio.start_server(connected, [os.environ["POD_IP"], "127.0.0.1"], 8080)
+    server = await asyncio.start_server(connected, [os.environ["POD_IP"], "127.0.0.1"], int(os.environ["PORT"]))
     await server.serve_forever()
 
 

@@ -1,0 +1,56 @@
+"""Stands in for a database that both versions share. A pod suffers for two seconds after each call."""
+
+import asyncio
+import time
+
+from tests.cluster.load import LONGEST_RUN_SECONDS
+from tests.cluster.scenarios import (
+    DISTURBANCE_AFTER_SECONDS,
+    HARMS_BY_PODS,
+    HARMS_TO_BOTH,
+    NEW,
+    OUTAGES,
+    REQUESTS_BEFORE_FAULT,
+    STABLE,
+)
+
+FAILS = "/database-fails"
+# A quiet canary gets a request every five seconds, so only a longer lock harms all the time.
+LOCK_SECONDS, QUIET_LOCK_SECONDS = 1, 10
+
+
+class Database:
+    def __init__(self, controller, users):
+        self.controller, self.users = controller, users
+        self.api, self.scenario = controller.api, controller.scenario
+
+    async def play(self):
+        if not self.scenario.harms_stable:
+            return
+        path = HARMS_TO_BOTH.get(self.scenario.behavior, FAILS)
+        versions = (STABLE,) if self.scenario.behavior == "migration" else (NEW, STABLE)
+        for _ in range(2 * LONGEST_RUN_SECONDS):
+            if self.has_trouble():
+                await self.tell_pods(path, *versions)
+            await asyncio.sleep(0.5)
+
+    def has_trouble(self):
+        behavior, is_quiet = self.scenario.behavior, self.scenario.is_quiet
+        of_canary = [answer for answer in self.users.answers if answer.version == NEW]
+        has_begun = behavior == "hogs-at-start" or len(of_canary) > (0 if is_quiet else REQUESTS_BEFORE_FAULT)
+        if not has_begun:
+            return False
+        if behavior in HARMS_BY_PODS:
+            return any(pod["status"]["phase"] == "Running" for pod in self.api.pods(self.controller.name, NEW))
+        if behavior in OUTAGES:
+            return 0 < time.time() - of_canary[0].sent - DISTURBANCE_AFTER_SECONDS < OUTAGES[behavior]
+        if behavior in HARMS_TO_BOTH:
+            answered_at = of_canary[-1].sent + of_canary[-1].seconds
+            return time.time() - answered_at < (QUIET_LOCK_SECONDS if is_quiet else LOCK_SECONDS)
+        return behavior == "migration"
+
+    async def tell_pods(self, path, *versions):
+        """A pod can go away at any time."""
+        pods = [pod for version in versions for pod in self.controller.ready_pods(version)]
+        calls = (asyncio.wait_for(self.api.read_from_pod(pod, 8080, path), 1) for pod in pods)
+        await asyncio.gather(*calls, return_exceptions=True)
