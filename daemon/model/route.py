@@ -195,6 +195,8 @@ class Route:
     """Hosts such as ``*.example.com``."""
     delegates: frozenset[RouteRef] = frozenset()
     """The route objects to which it passes requests for its hosts."""
+    applied_fields: frozenset[str] = frozenset()
+    """JSON Pointers of the traffic fields that still have the value of a server-side apply."""
     _rules_by_service: Mapping[Service, tuple[int, ...]] = dataclasses.field(init=False, repr=False, compare=False)
 
     def __post_init__(self) -> None:

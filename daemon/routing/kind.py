@@ -58,6 +58,7 @@ def read_metadata(kind: str, document: Mapping[str, Any], *, managed_field: str 
         "has_own_fields": _has_own_fields(metadata.get("managedFields")),
         "is_patched_by_helm": _is_patched_by_helm(metadata.get("managedFields")),
         "writers": _writers(metadata.get("managedFields"), managed_field),
+        "applied_fields": _applied_fields(metadata.get("managedFields"), managed_field),
         "uid": text(metadata.get("uid")),
         "labels": string_map(metadata.get("labels")),
         "annotations": string_map(metadata.get("annotations")),
@@ -94,6 +95,20 @@ def _writers(managed: object, field: str) -> tuple[str, ...]:
     entries.sort(key=lambda entry: (text(entry.get("time")), not _has_created(entry)), reverse=True)
     names = (text(entry.get("manager")) for entry in entries)
     return tuple(dict.fromkeys(name for name in names if name))
+
+
+def _applied_fields(managed: object, field: str) -> frozenset[str]:
+    """Every kind has its weights within three levels, as in ``/spec/weighted/services``."""
+    applies = (entry for entry in map(mapping, sequence(managed)) if entry.get("operation") == "Apply")
+    root, paths = field.partition("/")[0], list[tuple[str, ...]]()
+    for entry in applies:
+        for name, children in mapping(mapping(entry.get("fieldsV1")).get(root)).items():
+            paths += [(root, name, child) for child in mapping(children)] or [(root, name)]
+    return frozenset("".join(map(_to_pointer_part, path)) for path in paths)
+
+
+def _to_pointer_part(managed_name: str) -> str:
+    return "/" + str(managed_name).removeprefix("f:").replace("~", "~0").replace("/", "~1")
 
 
 def _has_created(entry: Mapping[str, Any]) -> bool:

@@ -2,13 +2,16 @@
 
 The owner is the other client that writes the route: a person, Helm or a pipeline. Before Pullback lowers a rule, it
 stores a *copy* with the owner's weights, and with the percentages that the rule has because of Pullback. A rule with
-any other percentage has got new weights from its owner, and these replace the copy.
+any other percentage has got new weights from its owner, and these replace the copy. So do the percentages of
+Pullback if the owner applies them: a person who applies 0% during a strike wants the canary to stay there.
 
 With ``/checkout`` at 0% and the rest at 50%, a limit of 20% lowers only the rest. Its end gives the rest 50% again.
 """
 
 import dataclasses
 import datetime
+import hashlib
+import re
 from collections.abc import Iterable
 
 from daemon.model.route import OWNER_WEIGHTS, CanaryBackends, OriginalValue, Role, Route, RoutePatch, Rule
@@ -18,6 +21,9 @@ from daemon.parsing.lenient import mapping, sequence
 from daemon.routing import planner
 from daemon.routing.kinds import ROUTE_KINDS
 from daemon.routing.planner import Split, _RuleFinder
+
+_LAST_APPLIED = "kubectl.kubernetes.io/last-applied-configuration"
+_FROM_FIRST_INDEX = re.compile(r"/\d+(/.*)?$")
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
@@ -40,11 +46,14 @@ def limit_weights(
     """``stored`` are the earlier copies. Without ``may_rise``, no rule gets more than it has."""
     finder = _RuleFinder(route)
     earlier = {finder.find(copy): copy for copy in stored if copy.is_weights and copy.route == route.ref}
+    manifest = _hash_manifest(route)
     copies, targets = [], []
     for split in planner.find_splits(route, backends):
         rule, present = route.rules[split.index], split.percent(split.weights)
         copy = earlier.get(split.index)
         if copy is not None and not _is_unchanged(copy, rule, split):
+            copy = None
+        if copy is not None and _is_applied_since(copy, route, split, manifest):
             copy = None
         owned = split.weights if copy is None else list(copy.value["weights"])
         wanted = _apply_limit(split, owned, limit if may_rise else min(limit, present))
@@ -52,7 +61,7 @@ def limit_weights(
         if wanted != owned or split.weights != owned:
             # The write can fail, so the copy stays valid with the present percentage too.
             percents = {split.percent(weights) for weights in (split.weights, wanted) if weights != owned}
-            copies.append(_with_percents(copy or _new_copy(route, rule, split, now), percents))
+            copies.append(_with_state(copy or _new_copy(route, rule, split, now), percents, manifest))
     plan = planner.plan_splits(route, targets)
     patch = ROUTE_KINDS[route.ref.kind].patch(route, plan) if plan.edits else None
     return LimitedWeights(tuple(copies), patch)
@@ -94,6 +103,28 @@ def _is_unchanged(copy: OriginalValue, rule: Rule, split: Split) -> bool:
     return is_own_write or split.weights == owned
 
 
+def _is_applied_since(copy: OriginalValue, route: Route, split: Split, manifest: str) -> bool:
+    """Whether the owner has applied the lowered weights. That changes no weight, but leaves a trace in the metadata.
+
+    ``kubectl apply`` stores its manifest. A server-side apply owns the field again, which Pullback's write had taken.
+    """
+    if split.weights == list(copy.value["weights"]):
+        return False
+    has_new_manifest = bool(manifest) and mapping(copy.replaced_with).get("manifest", manifest) != manifest
+    return has_new_manifest or _find_managed_field(route.rules[split.index]) in route.applied_fields
+
+
+def _find_managed_field(rule: Rule) -> str:
+    """The weights are in the rule's backends, or in an annotation. A manager owns a list of a route as a whole."""
+    backend = rule.backends[0].pointer
+    return _FROM_FIRST_INDEX.sub("", backend if backend.startswith(rule.pointer) else rule.pointer)
+
+
+def _hash_manifest(route: Route) -> str:
+    manifest = route.annotations.get(_LAST_APPLIED, "")
+    return manifest and hashlib.sha256(manifest.encode(errors="replace")).hexdigest()[:16]
+
+
 def _new_copy(route: Route, rule: Rule, split: Split, now: datetime.datetime) -> OriginalValue:
     value = {
         "backends": _name_backends(rule),
@@ -105,8 +136,9 @@ def _new_copy(route: Route, rule: Rule, split: Split, now: datetime.datetime) ->
     return OriginalValue(route.ref, rule.section, rule.index, rule.name, OWNER_WEIGHTS, 0, value, identity)
 
 
-def _with_percents(copy: OriginalValue, percents: Iterable[float]) -> OriginalValue:
-    return dataclasses.replace(copy, replaced_with={**copy.replaced_with, "percents": sorted(percents)})
+def _with_state(copy: OriginalValue, percents: Iterable[float], manifest: str) -> OriginalValue:
+    state = {"percents": sorted(percents), "manifest": manifest}
+    return dataclasses.replace(copy, replaced_with={**copy.replaced_with, **state})
 
 
 def _name_backends(rule: Rule) -> list[str]:

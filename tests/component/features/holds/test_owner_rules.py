@@ -1,18 +1,19 @@
 """Each rule of a route gets the lower of its owner's weight and the limit (invariant 20)."""
 
 import asyncio
+import json
 
 import pytest
 
 from tests.support.builders import objects as builders
 from tests.support.cluster import argo_rollout_setup as argo
 from tests.support.cluster import discovered_canary
-from tests.support.cluster.canary_setup import DEPLOYMENTS, ROUTES
+from tests.support.cluster.canary_setup import CANARIES, DEPLOYMENTS, ROUTES
 from tests.support.cluster.daemon_runner import eventually, running
 from tests.support.cluster.daemon_with_flagger import stays_false
 from tests.support.cluster.discovered_canary import NAME, to, weights_by_rule
 from tests.support.cluster.limit_setup import protect, set_ready, verdicts
-from tests.support.cluster.scripted_verdicts import HEALTHY, STRUCK
+from tests.support.cluster.scripted_verdicts import HEALTHY, STRUCK, SUSPECT
 from tests.support.cluster.staged_release_setup import REVISIONS
 
 __all__ = ["verdicts"]
@@ -107,6 +108,124 @@ async def test_a_new_leader_gives_each_rule_its_own_weight_after_a_strike(
         await wait_for_others(setup, expected[-1])
         assert await canary_weights(setup) == expected
         await eventually(has_no_copy)
+
+
+async def apply_route(setup, weight, *, is_server_side):
+    """As `kubectl apply` does."""
+    route = discovered_canary.routes(setup.namespace, weight)
+    route["spec"] |= two_rules(weight, weight)["spec"]
+    if is_server_side:
+        path, options = f"{ROUTES.format(setup.namespace)}/{NAME}", {"fieldManager": "kubectl", "force": "true"}
+        headers = {"Content-Type": "application/apply-patch+yaml"}
+        async with setup.http.patch(path, data=json.dumps(route), params=options, headers=headers) as response:
+            assert response.status == 200, await response.text()
+    else:
+        route["metadata"]["annotations"] = {"kubectl.kubernetes.io/last-applied-configuration": json.dumps(route)}
+        await setup.merge(ROUTES, NAME, route, manager="kubectl-client-side-apply")
+
+
+async def wait_for_end_of_strike(setup):
+    async def has_ended():
+        return "strike" not in (await annotation(setup, "hold") or "")
+
+    await eventually(has_ended)
+
+
+@pytest.mark.parametrize("is_server_side", [False, True], ids=["client-side", "server-side"])
+@pytest.mark.parametrize(("applied", "expected"), [(None, 20), (0, 0)])
+async def test_a_person_can_take_a_canary_out_during_its_strike(
+    cluster, setup, tmp_path, verdicts, *, is_server_side, applied, expected
+):
+    async def has_no_copy():
+        return not await read_copies(setup)
+
+    await create_release(setup, 20, 20)
+    await apply_route(setup, 20, is_server_side=is_server_side)
+    async with running(cluster, tmp_path):
+        await wait_for_record(setup)
+        verdicts.set(setup.namespace, STRUCK)
+        await wait_for_others(setup, 0)
+        if applied is not None:
+            await apply_route(setup, applied, is_server_side=is_server_side)
+        verdicts.set(setup.namespace, HEALTHY)
+        await wait_for_end_of_strike(setup)
+        await eventually(has_no_copy)
+        assert await canary_weights(setup) == [expected, expected]
+
+
+@pytest.mark.parametrize("restriction", ["pause", "hold"])
+async def test_no_weight_returns_during_a_pause_or_a_hold(cluster, setup, tmp_path, verdicts, restriction):
+    """Under Flagger, no weight limits a route of the team. Only the closed gate keeps it at 0% after the strike."""
+
+    async def has_weight():
+        return await setup.weights("partners") == [90, 10]
+
+    async def set_pause(value):
+        await setup.merge(CANARIES, "podinfo", {"metadata": {"annotations": {"pullback.dev/paused": value}}})
+
+    await protect(setup)
+    await setup.create(
+        ROUTES, builders.virtual_service(setup.namespace, canary_weight=10) | {"metadata": {"name": "partners"}}
+    )
+    async with running(cluster, tmp_path):
+        await wait_for_record(setup)
+        verdicts.set(setup.namespace, STRUCK)
+        await setup.wait_for_zero("partners")
+        await set_pause("true" if restriction == "pause" else None)
+        verdicts.set(setup.namespace, SUSPECT if restriction == "hold" else HEALTHY)
+        await stays_false(has_weight, within=2)
+        await set_pause(None)
+        verdicts.set(setup.namespace, HEALTHY)
+        await eventually(has_weight)
+
+
+async def test_no_rule_returns_without_a_live_read(cluster, setup, tmp_path, verdicts):
+    """The rules wait for a ready pod, so they are due only after the read that ends the strike."""
+    if cluster.emulator is None:
+        pytest.skip("needs the faults of the embedded API")
+
+    async def has_traffic():
+        return any(await canary_weights(setup))
+
+    await discovered_canary.create_release(setup)
+    async with running(cluster, tmp_path):
+        await wait_for_record(setup)
+        verdicts.set(setup.namespace, STRUCK)
+        await wait_for_weights(setup, [0, 0])
+        await set_ready(setup, f"{NAME}-canary", 0)
+        verdicts.set(setup.namespace, HEALTHY)
+        await wait_for_end_of_strike(setup)
+        where = {"verb": "get", "resource": "deployments", "namespace": setup.namespace}
+        failure = cluster.emulator.faults.fail(503, times=None, **where)
+        await set_ready(setup, f"{NAME}-canary", 2)
+        await stays_false(has_traffic, within=1.5)
+        cluster.emulator.faults.remove(failure)
+        await wait_for_weights(setup, [100, 5])
+
+
+async def test_each_promotion_closes_a_preview_route_once_and_then_leaves_it_to_git(cluster, setup, tmp_path):
+    async def is_closed():
+        return (await setup.get(ROUTES, "preview"))["spec"] != spec
+
+    async def has_no_copy():
+        return not await read_copies(setup)
+
+    spec = {"hosts": ["preview.example"], "http": [{"route": [{"destination": {"host": "podinfo-canary"}}]}]}
+    await protect(setup)
+    await setup.set_weight(0)
+    await setup.create(
+        ROUTES, builders.virtual_service(setup.namespace) | {"metadata": {"name": "preview"}, "spec": spec}
+    )
+    async with running(cluster, tmp_path):
+        await wait_for_record(setup)
+        await setup.set_status(phase="Succeeded", promoted="7b8cb8dc5d", weight=0)
+        await eventually(is_closed)
+        await setup.merge(ROUTES, "preview", {"spec": spec}, manager="argocd-controller")
+        await stays_false(is_closed, within=1.5)
+        await setup.set_status(weight=0)
+        await eventually(has_no_copy)
+        await setup.set_status(phase="Finalising", weight=0)
+        await eventually(is_closed)
 
 
 async def test_a_pause_keeps_its_weight_while_stable_restarts(cluster, setup, tmp_path, pullback):
