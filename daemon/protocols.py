@@ -123,6 +123,10 @@ class CanaryClient(Protocol):
         """
         ...
 
+    async def set_interval(self, canary: Canary, interval: str | None) -> Canary:
+        """Writes Flagger's ``analysis.interval``, or removes it. Raises Conflict if the object has changed."""
+        ...
+
     async def abort(self, canary: CanaryRef) -> Canary:
         """Requests that the controller aborts the revision. Idempotent."""
         ...
@@ -208,6 +212,10 @@ class WorkloadClient(Protocol):
 
     async def scale(self, canary: CanaryRef, workload: Workload, replicas: int) -> None:
         """Raises Conflict if the workload has changed since it was observed."""
+        ...
+
+    async def empty_replica_set(self, canary: CanaryRef, pods: Workload) -> None:
+        """Scales it to 0. Raises Conflict if it has changed since it was observed."""
         ...
 
     async def list_autoscalers(self, workload: Workload) -> tuple[PausedAutoscaler, ...]:

@@ -113,6 +113,13 @@ class KubernetesCanaryClient:
         actor = Actor(canary.namespace)
         return read_canary(await self._client.merge(actor, CANARIES, canary.namespace, canary.name, body))
 
+    async def set_interval(self, canary: Canary, interval: str | None) -> Canary:
+        ref, actor = canary.ref, Actor(canary.ref.namespace)
+        body = {"metadata": {"resourceVersion": canary.resource_version}, "spec": {"analysis": {"interval": interval}}}
+        written = await self._client.merge(actor, CANARIES, ref.namespace, ref.name, body)
+        released = await self._client.release_fields(actor, CANARIES, ref.namespace, ref.name, document=written)
+        return read_canary(released)
+
     async def restrain(self, canary: Canary, enforcement: Enforcement) -> Canary:
         return self._to_canary(canary, await self._adapter(canary).restrain(canary, enforcement))
 

@@ -25,6 +25,7 @@ from daemon.model.canary import CanaryRef, Workload
 from daemon.model.resources import (
     FIELD_MANAGER,
     HORIZONTAL_POD_AUTOSCALERS,
+    REPLICA_SETS,
     SCALED_OBJECTS,
     Resource,
 )
@@ -69,6 +70,11 @@ class KubernetesWorkloadClient:
 
     async def scale(self, canary: CanaryRef, workload: Workload, replicas: int) -> None:
         await deployments.scale(self._client, canary, workload, replicas)
+
+    async def empty_replica_set(self, canary: CanaryRef, pods: Workload) -> None:
+        body = {"metadata": {"resourceVersion": pods.resource_version}, "spec": {"replicas": 0}}
+        actor = Actor(canary.namespace)
+        await self._client.merge(actor, REPLICA_SETS, pods.namespace, pods.name, body, subresource="scale")
 
     async def list_autoscalers(self, workload: Workload) -> tuple[PausedAutoscaler, ...]:
         """Includes those whose pause was interrupted before Pullback gave up the ownership of its fields."""

@@ -56,6 +56,20 @@ class CleanupInput:
     """Why the canary must keep its pods."""
     is_stable_empty: bool = False
     """The stable backends reach no ready pod, or only those of the canary."""
+    has_outage: bool = False
+    """The service is clearly worse than before the release."""
+    stable: Workload | None = None
+
+    @property
+    def is_urgent(self) -> bool:
+        """The pods can cause an outage without requests, for example by exhausting a database (invariant 22)."""
+        can_stable_serve = not self.is_stable_empty and (self.stable is None or self.stable.can_serve)
+        return self.has_outage and can_stable_serve and self.options.policy is not CleanupPolicy.KEEP
+
+    @property
+    def has_unready_pods(self) -> bool:
+        """In either version."""
+        return any(pods.ready_replicas < pods.replicas for pods in (self.workload, self.stable) if pods is not None)
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
@@ -75,9 +89,16 @@ class ResumeAutoscalers:
     scalers: tuple[PausedAutoscaler, ...]
 
 
+@dataclasses.dataclass(frozen=True, slots=True)
+class EmptyReplicaSet:
+    """Scale the ReplicaSet of an aborted Rollout to 0."""
+
+    pods: Workload
+
+
 CleanupStep = (
     Wait | RecordCleanup | ShortenDeadline | RestoreDeadline | PauseAutoscalers | ResumeAutoscalers | ScaleCanaryToZero
-    | RestoreReplicas
+    | RestoreReplicas | EmptyReplicaSet
 )  # fmt: skip
 
 
@@ -90,6 +111,17 @@ def stop_scaling(state: CleanupInput, cleanup: Cleanup, workload: Workload) -> C
         f". If Argo CD or Flux manages this Deployment, {commit}"
     )
     return finish_cleanup(state, cleanup, CleanupState.MANUAL_ACTION, detail)
+
+
+def wait_for_data_plane(state: CleanupInput) -> Wait | None:
+    """Without a proof, the proxies get a fixed time to apply the routes."""
+    timeline = state.record.timeline
+    if timeline.proved_at is not None:
+        return None
+    if timeline.zeroed_at is None:
+        return Wait()
+    left = state.options.settle - (state.now - timeline.zeroed_at).total_seconds()
+    return Wait(seconds=left) if left > 0 else None
 
 
 def wait_for_evidence(state: CleanupInput) -> Wait | None:

@@ -7,6 +7,8 @@ import dataclasses
 from collections.abc import Iterable
 
 from daemon.model.canary import Canary, CanaryPhase, Workload
+from daemon.model.release_memory import OutagePhase
+from daemon.model.revision import CanaryRevision
 from daemon.model.rollback import Rollback
 from daemon.model.rollback_status import (
     FINISHED_CLEANUPS,
@@ -64,6 +66,12 @@ def plan_cleanup(state: CleanupInput) -> CleanupStep:
 def needs_live_read(step: CleanupStep) -> bool:
     """Whether the step changes the cluster or ends the cleanup (invariant 17)."""
     return step.cleanup.state in FINISHED_CLEANUPS if isinstance(step, RecordCleanup) else not isinstance(step, Wait)
+
+
+def has_outage(record: CanaryRevision | None) -> bool:
+    """By the stored verdict, so that it also counts for the rollback of a person or an alert."""
+    outage = record.detection.verdict.memory.outage if record is not None and record.detection is not None else None
+    return outage is not None and outage.phase is not OutagePhase.RECOVERED
 
 
 def has_paused_autoscalers(record: Rollback) -> bool:

@@ -11,7 +11,7 @@ from typing import assert_never
 
 from daemon import errors, protocols
 from daemon.compat.live_reads import had_no_reader
-from daemon.core.cluster.policy import empty_routes
+from daemon.core.cluster.policy import empty_routes, revisions
 from daemon.core.cluster.record_updater import RecordUpdater
 from daemon.core.cluster.store import Store
 from daemon.core.leader.election import Leadership
@@ -25,7 +25,7 @@ from daemon.model.canary import Canary, CanaryPhase, CanaryRef, Workload
 from daemon.model.rollback import Rollback, StatusPatch
 from daemon.model.rollback_status import FINISHED_CLEANUPS, Cleanup, CleanupState, FollowUpState, PausedAutoscaler
 from daemon.model.route import Route, describe_needed_pods
-from daemon.rollouts import cleanup_steps
+from daemon.rollouts import cleanup_steps, early_pass
 from daemon.rollouts.progress_deadline import (
     SHORT_DEADLINE_SECONDS,
     RestoreDeadline,
@@ -80,7 +80,7 @@ class CleanupTask:
         records = self._store.records(ref)
         if any(self._is_open(record) for record in self._find_records(ref)):
             return True
-        if self._can_have_forgotten_autoscalers(ref, records):
+        if self._can_have_forgotten_autoscalers(ref, records) or self._plan_interval(ref) is not None:
             return True
         return plan_orphan_restore(self._store.canary(ref), records) is not None
 
@@ -96,9 +96,19 @@ class CleanupTask:
                 failure = failure or error
             except errors.ExternalError as error:
                 failure = failure or error
+        if (change := self._plan_interval(ref)) is not None:
+            leadership.check()
+            await self._store.put_answer(self._canaries.set_interval(change.canary, change.interval))
         if failure is not None:
             raise failure
         return min((seconds for seconds in waits if seconds is not None), default=None)
+
+    def _plan_interval(self, ref: CanaryRef) -> early_pass.SetInterval | None:
+        if (canary := self._store.canary(ref)) is None:
+            return None
+        active = (record for record in self._store.records(ref) if record.is_active and self._is_open(record))
+        is_due = any(early_pass.is_pass_due(self._build_input(record), canary) for record in active)
+        return early_pass.plan_interval(canary, is_due=is_due)
 
     # -- values whose record was deleted
 
@@ -204,6 +214,7 @@ class CleanupTask:
             self._replicas_since.setdefault(ref, now)
         else:
             self._replicas_since.pop(ref, None)
+        revision = revisions.find_current(self._store.revisions(ref), canary) if canary else None
         return cleanup_steps.CleanupInput(
             now=now,
             record=record,
@@ -216,6 +227,8 @@ class CleanupTask:
             raised_since=self._replicas_since.get(ref),
             evidence_waited=self._seconds_without_evidence(record),
             options=self._options,
+            has_outage=cleanup_policy.has_outage(revision),
+            stable=self._store.stable_workload(canary) if canary else None,
         )
 
     def _seconds_without_evidence(self, record: Rollback) -> float:
@@ -245,6 +258,9 @@ class CleanupTask:
                 await self._restore_autoscalers(record, autoscalers)
             case steps.ScaleCanaryToZero(_, workload, ends):
                 await self._scale_to_zero(record, workload, ends, leadership)
+            case cleanup_steps.EmptyReplicaSet(pods):
+                await self._workloads.empty_replica_set(record.canary, pods)
+                await self._record_scale_down(record, _cleanup(record), pods)
             case steps.RestoreReplicas(_, workload, replicas):
                 await self._workloads.scale(record.canary, workload, replicas)
                 await self._update(record, dataclasses.replace(_cleanup(record), scaled_from=0))
@@ -256,6 +272,9 @@ class CleanupTask:
         await self._update(record, saved)
         leadership.check()
         await self._workloads.scale(record.canary, workload, 0)
+        await self._record_scale_down(record, saved, workload, ends)
+
+    async def _record_scale_down(self, record: Rollback, saved: Cleanup, workload: Workload, ends: str = "") -> None:
         detail = f"{workload.name} scaled from {workload.replicas} to 0"
         detail += f", which ends {ends}" if ends else ""
         done = dataclasses.replace(

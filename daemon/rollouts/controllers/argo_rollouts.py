@@ -16,7 +16,14 @@ from daemon.model.rollout_steps import Enforcement
 from daemon.model.route import Route, RouteRef, Service
 from daemon.model.steps import ABORT_ROLLOUT_PATCH, Wait
 from daemon.rollouts import argo_hold
-from daemon.rollouts.cleanup_steps import CleanupInput, CleanupStep, finish_cleanup
+from daemon.rollouts.cleanup_steps import (
+    CleanupInput,
+    CleanupStep,
+    EmptyReplicaSet,
+    finish_cleanup,
+    wait_for_data_plane,
+    wait_for_evidence,
+)
 from daemon.rollouts.controller import (
     ControllerCommands,
     ControllerTexts,
@@ -166,9 +173,17 @@ class ArgoRollouts:
         return None if 2 * ready >= needed else Wait(detail)
 
     def plan_cleanup(self, state: CleanupInput, cleanup: Cleanup, canary: Canary) -> CleanupStep:
-        """One Rollout runs both versions, and only Argo Rollouts can separate them."""
-        if canary.phase is not CanaryPhase.FAILED:
+        """Argo Rollouts keeps the pods for 30 seconds by default, and for as long as a stable pod is not ready.
+
+        That is too long in an outage. It does not scale the ReplicaSet in that time, so Pullback can.
+        """
+        if canary.phase is not CanaryPhase.FAILED or cleanup.scaled_down:
             return Wait()
+        if state.is_urgent and canary.replica_set is not None and canary.replica_set.replicas:
+            is_closed = state.record.timeline.proved_at is not None or self.reports_zero(canary)
+            if not (is_closed and state.routes_at_zero):
+                return Wait()
+            return wait_for_data_plane(state) or wait_for_evidence(state) or EmptyReplicaSet(canary.replica_set)
         detail = "Argo Rollouts scales the aborted ReplicaSet down itself (abortScaleDownDelaySeconds)"
         return finish_cleanup(state, cleanup, CleanupState.KEPT, detail)
 

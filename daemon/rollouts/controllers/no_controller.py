@@ -20,6 +20,7 @@ from daemon.rollouts.cleanup_steps import (
     PauseAutoscalers,
     finish_cleanup,
     stop_scaling,
+    wait_for_data_plane,
     wait_for_evidence,
 )
 from daemon.rollouts.controller import (
@@ -119,19 +120,18 @@ class NoController:
             return Wait()
         if state.needed_pods:
             return finish_cleanup(state, cleanup, CleanupState.KEPT, state.needed_pods)
-        if timeline.proved_at is None:
-            # If a Service selects the pods of both versions, zero cannot be proved before the canary pods are deleted.
-            if not state.shared_paths or timeline.zeroed_at is None:
-                return Wait()
-            left = state.options.settle - (state.now - timeline.zeroed_at).total_seconds()
-            if left > 0:
-                return Wait(seconds=left)
+        # If a Service selects the pods of both versions, zero cannot be proved before the canary pods are deleted.
+        # In an outage, a proof by Prometheus would take too long.
+        if timeline.proved_at is None and not (state.shared_paths or state.is_urgent):
+            return Wait()
+        if wait := wait_for_data_plane(state):
+            return wait
         if workload is None and not canary.workload:
             return finish_cleanup(
                 state, cleanup, CleanupState.KEPT, "the Deployment of its pods is unknown (pullback.dev/workload)"
             )
         if workload is None or workload.replicas == 0:
-            return finish_cleanup(state, cleanup, CleanupState.DONE, "0% is proved, and the canary has 0 replicas")
+            return finish_cleanup(state, cleanup, CleanupState.DONE, "the canary has 0% and 0 replicas")
         if workload.name == canary.stable_workload:
             detail = f"Deployment {workload.name} also runs the stable version: see pullback.dev/workload"
             return finish_cleanup(state, cleanup, CleanupState.KEPT, detail)

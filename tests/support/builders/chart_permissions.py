@@ -18,6 +18,7 @@ DAEMON: Permissions = {
     "replicasets.apps": {"list", "watch"},  # a watch; pod_templates.py
     "deployments.apps": READ,  # a watch; evidence/, checks/
     "deployments/scale.apps": {"patch"},  # workload_client.py
+    "replicasets/scale.apps": {"patch"},
     "rollbacks.pullback.dev": READ | {"create", "delete"},  # rollback_client.py
     "rollbacks/status.pullback.dev": {"patch"},
     "canaryrevisions.pullback.dev": READ | {"create", "delete"},  # revision_client.py

@@ -39,7 +39,7 @@ ACCESS_KINDS = {
 EDIT = ["get", "list", "watch", "create", "update", "patch", "delete", "deletecollection"]
 EDITOR: dict[str, list[str]] = {
     "": ["configmaps", "events", "pods", "secrets", "services"],
-    "apps": ["deployments", "deployments/scale", "replicasets"],
+    "apps": ["deployments", "deployments/scale", "replicasets", "replicasets/scale"],
     "argoproj.io": ["applications", "rollouts"],
     "autoscaling": ["horizontalpodautoscalers"],
     "batch": ["jobs"],

@@ -21,7 +21,7 @@ from daemon.features.cleanup.policy import (
     plan_cleanup,
     plan_orphan_restore,
 )
-from daemon.model.canary import Canary, CanaryPhase, Controller, SavedDeadline
+from daemon.model.canary import Canary, CanaryPhase, Controller, ReportedTraffic, SavedDeadline
 from daemon.model.rollback import Rollback, RollbackPhase, Timeline
 from daemon.model.rollback_status import (
     Cleanup,
@@ -32,6 +32,9 @@ from daemon.model.rollback_status import (
     PausedAutoscaler,
 )
 from daemon.model.steps import RestoreReplicas, ScaleCanaryToZero, Wait
+from daemon.parsing.formats import parse_duration
+from daemon.rollouts.cleanup_steps import EmptyReplicaSet
+from daemon.rollouts.early_pass import plan_interval
 from tests.support.builders import samples
 
 WAITING = Cleanup(CleanupState.WAITING, "", samples.after(61), template_hash="t1")
@@ -439,3 +442,42 @@ def test_the_target_of_flagger_is_scaled_only_after_it_has_accepted_the_failure(
         assert status_weight != 100
         assert raised_at == 0.0
     assert not isinstance(step, ShortenDeadline | RestoreDeadline), "the record stores the original deadline first"
+
+
+# -- in an outage
+
+UNPROVED = Timeline(started_at=samples.after(61), zeroed_at=samples.after(61.01))
+
+
+@pytest.mark.parametrize(
+    ("changes", "removes_pods"),
+    [
+        pytest.param({}, True, id="outage"),
+        pytest.param({"has_outage": False}, False, id="no outage"),
+        pytest.param({"now": samples.after(65)}, False, id="the proxies need their time"),
+        pytest.param({"routes_at_zero": False}, False, id="a route is open"),
+        pytest.param({"stable": samples.workload(ready_replicas=0, has_status=True)}, False, id="the only ready pods"),
+        pytest.param({"options": CleanupOptions(policy=CleanupPolicy.KEEP)}, False, id="keep"),
+    ],
+)
+def test_an_outage_waits_neither_for_the_proof_nor_for_a_controller(changes, removes_pods):
+    def plan(canary, **fields):
+        return plan_cleanup(
+            state(canary=canary, record=record(timeline=UNPROVED), **{"has_outage": True} | fields | changes)
+        )
+
+    closed = ReportedTraffic(0, is_applied=True)
+    rollout = failed(controller=Controller.ARGO, abort_requested=True, traffic=closed, replica_set=samples.workload())
+    unready = samples.workload(template_hash="t1", ready_replicas=0)
+    assert isinstance(plan(without_controller()), ScaleCanaryToZero) is removes_pods
+    assert isinstance(plan(rollout), EmptyReplicaSet) is removes_pods
+    assert isinstance(plan(samples.canary(), workload=unready), RecordCleanup) is removes_pods
+    assert not isinstance(plan(dataclasses.replace(rollout, traffic=ReportedTraffic(20))), EmptyReplicaSet)
+
+
+@pytest.mark.parametrize("interval", ["", "1m", "45s", "1m30s"])
+def test_the_interval_of_flagger_changes_by_a_millisecond_and_returns(interval):
+    changed = plan_interval(samples.canary(analysis_interval=interval), is_due=True).interval
+    assert parse_duration(changed) == pytest.approx(parse_duration(interval or "1m") + 0.001)
+    assert plan_interval(samples.canary(analysis_interval=changed), is_due=True) is None
+    assert plan_interval(samples.canary(analysis_interval=changed), is_due=False).interval == (interval or None)
