@@ -4,6 +4,7 @@ Pullback does not know how many requests a pod can answer, so it compares with a
 had four pods for all requests, and an autoscaler has left it two at 50%, a strike would double their load.
 """
 
+import dataclasses
 import math
 from collections.abc import Iterable
 
@@ -37,6 +38,10 @@ def can_step_back(canary: Canary, step_weight: float) -> bool:
     weight = max(traffic.weight, progress.completed_weight)
     if not exceeds(weight, step_weight):
         return True
+    if canary.dynamic_stable_scale:
+        # Just after a step, stable still has ready pods that Argo Rollouts is about to remove.
+        staying_pods = math.ceil(stable.replicas * (FULL_PERCENT - weight) / FULL_PERCENT)
+        stable = dataclasses.replace(stable, ready_replicas=min(stable.ready_replicas, staying_pods))
     awaited_pods = math.floor(stable.replicas * (FULL_PERCENT - step_weight) / FULL_PERCENT)
     return _count_ready(stable) >= awaited_pods and _can_stable_bear(stable, stable.replicas, weight, step_weight)
 

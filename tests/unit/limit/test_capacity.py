@@ -52,6 +52,14 @@ def test_a_strike_needs_the_pods_of_stable(before, stable, weight, can_strike):
     ],
 )
 def test_a_rollout_returns_only_to_a_step_for_which_stable_has_pods(cause, steps, index, weight, stable, expected):
+    assert find_step(cause, steps, index, weight, stable) == expected
+
+
+def test_stable_pods_that_argo_rollouts_is_about_to_remove_do_not_count():
+    assert find_step(Cause.STRIKE, (10, PAUSE, 80, PAUSE), 3, 80, pods(6), dynamic_stable_scale=True) == 3
+
+
+def find_step(cause, steps, index, weight, stable, **fields):
     listed = [{"setWeight": step} if isinstance(step, int) else step for step in steps]
     rollout = {"spec": {"strategy": {"canary": {"steps": listed}}}, "status": {"currentStepIndex": index}}
     canary = samples.canary(
@@ -60,9 +68,10 @@ def test_a_rollout_returns_only_to_a_step_for_which_stable_has_pods(cause, steps
         traffic=ReportedTraffic(weight),
         progress=read_progress(rollout, has_own_pause=False),
         own_stable_workload=stable,
+        **fields,
     )
     planned = plan_hold(canary, TrafficLimit((Restriction(cause, "rev2", "", ""),)), samples.after(0))
-    assert planned.held_at.step == expected
+    return planned.held_at.step
 
 
 @pytest.mark.parametrize(
