@@ -35,7 +35,7 @@ def can_step_back(canary: Canary, step_weight: float) -> bool:
     stable, progress, traffic = canary.own_stable_workload, canary.progress, canary.traffic
     if stable is None or progress is None or traffic is None or not traffic.is_routed:
         return True
-    weight = max(traffic.weight, progress.completed_weight)
+    weight = max(traffic.weight or 0.0, progress.completed_weight)
     if not exceeds(weight, step_weight):
         return True
     if canary.dynamic_stable_scale:

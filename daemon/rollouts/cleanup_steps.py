@@ -59,6 +59,8 @@ class CleanupInput:
     has_outage: bool = False
     """The service is clearly worse than before the release."""
     stable: Workload | None = None
+    awaits_controller: bool = False
+    """The routes that Pullback can read are at 0, and only the controller knows about the other paths."""
 
     @property
     def is_urgent(self) -> bool:

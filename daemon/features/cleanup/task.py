@@ -214,13 +214,15 @@ class CleanupTask:
             self._replicas_since.setdefault(ref, now)
         else:
             self._replicas_since.pop(ref, None)
+        is_at_zero = all(status.at_zero for status in statuses)
         revision = revisions.find_current(self._store.revisions(ref), canary) if canary else None
         return cleanup_steps.CleanupInput(
             now=now,
             record=record,
             canary=canary,
             workload=workload,
-            routes_at_zero=routes_known and all(status.at_zero for status in statuses),
+            routes_at_zero=routes_known and is_at_zero,
+            awaits_controller=is_at_zero and not routes_known,
             shared_paths=describe_paths_to_pods(self._store, canary, statuses) if canary else "",
             is_stable_empty=canary is not None and empty_routes.is_stable_empty(self._store.destinations(canary)),
             needed_pods=describe_needed_pods(statuses),

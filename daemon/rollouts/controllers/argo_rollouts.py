@@ -181,7 +181,7 @@ class ArgoRollouts:
             return Wait()
         if state.is_urgent and canary.replica_set is not None and canary.replica_set.replicas:
             is_closed = state.record.timeline.proved_at is not None or self.reports_zero(canary)
-            if not (is_closed and state.routes_at_zero):
+            if not is_closed or not (state.routes_at_zero or state.awaits_controller):
                 return Wait()
             return wait_for_data_plane(state) or wait_for_evidence(state) or EmptyReplicaSet(canary.replica_set)
         detail = "Argo Rollouts scales the aborted ReplicaSet down itself (abortScaleDownDelaySeconds)"

@@ -14,6 +14,7 @@ from daemon.model.revision import WeightRecord
 from daemon.rollouts.argo_hold import plan_hold
 from tests.support.builders import samples
 from tests.support.cluster.scripted_verdicts import HEALTHY, STRUCK
+from tests.support.traffic.monitored_release import MonitoredRelease
 
 PAUSE, ANALYSIS = {"pause": {"duration": "30s"}}, {"analysis": {}}
 
@@ -59,6 +60,12 @@ def test_stable_pods_that_argo_rollouts_is_about_to_remove_do_not_count():
     assert find_step(Cause.STRIKE, (10, PAUSE, 80, PAUSE), 3, 80, pods(6), dynamic_stable_scale=True) == 3
 
 
+@pytest.mark.parametrize(("index", "weight", "ready", "expected"), [(5, 25, 8, 3), (7, 35, 7, 5)])
+def test_small_steps_with_dynamic_stable_scale_leave_a_way_back(index, weight, ready, expected):
+    steps = ({"setCanaryScale": {"replicas": 3}}, {"pause": {}}, 15, PAUSE, 25, PAUSE, 35, PAUSE)
+    assert find_step(Cause.STRIKE, steps, index, weight, pods(ready, 10), dynamic_stable_scale=True) == expected
+
+
 def find_step(cause, steps, index, weight, stable, **fields):
     listed = [{"setWeight": step} if isinstance(step, int) else step for step in steps]
     rollout = {"spec": {"strategy": {"canary": {"steps": listed}}}, "status": {"currentStepIndex": index}}
@@ -94,3 +101,25 @@ def test_the_weight_of_a_pipeline_returns_with_the_pods_of_the_canary(first_weig
             canary = dataclasses.replace(canary, hold=hold and read_hold(hold.dump()))
         found.append(hold.limit if hold else "free")
     assert found[1:] == [*limits, "free"]
+
+
+class ReleaseWithSmallStable(MonitoredRelease):
+    """Stable has half of its pods, so a strike at 50% keeps the weight."""
+
+    def stable_workload(self, _):
+        return pods(2, 4)
+
+    def _set_weight(self, weight):
+        super()._set_weight(max(weight, self.percent) if self.end == "stuck" else weight)
+
+
+@pytest.mark.parametrize(("bad_seconds", "end", "longest_harm"), [(6, "promoted", 6), (600, "rolled back", 15)])
+def test_a_strike_that_only_holds_ends_the_release_as_soon_as_the_harm_lasts(bad_seconds, end, longest_harm):
+    def fail(_, request):
+        return (
+            request.pod == "canary" and 0 < request.at - 70 < bad_seconds and request.chance < 0.3 and {"status": 500}
+        )
+
+    release = ReleaseWithSmallStable(fail)
+    assert (release.end, len(release.verdict.strikes)) == (end, 1)
+    assert release.harmed[-1] - release.harmed[0] < longest_harm

@@ -471,6 +471,8 @@ def test_an_outage_waits_neither_for_the_proof_nor_for_a_controller(changes, rem
     unready = samples.workload(template_hash="t1", ready_replicas=0)
     assert isinstance(plan(without_controller()), ScaleCanaryToZero) is removes_pods
     assert isinstance(plan(rollout), EmptyReplicaSet) is removes_pods
+    with_unread_path = plan(rollout, routes_at_zero=False, awaits_controller=changes.get("routes_at_zero", True))
+    assert isinstance(with_unread_path, EmptyReplicaSet) is removes_pods
     assert isinstance(plan(samples.canary(), workload=unready), RecordCleanup) is removes_pods
     assert not isinstance(plan(dataclasses.replace(rollout, traffic=ReportedTraffic(20))), EmptyReplicaSet)
 
