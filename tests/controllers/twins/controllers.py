@@ -50,7 +50,8 @@ class Argo:
             yield "VirtualService", NAME, drivers.virtual_service()
         for name in services.values():
             yield "Service", name, drivers.service()
-        yield "Rollout", NAME, drivers.workload(replicas=3) | {"strategy": {kind: strategy | services | routing}}
+        workload = drivers.workload(replicas=self._plan.replicas)
+        yield "Rollout", NAME, workload | {"strategy": {kind: strategy | services | routing}}
 
     @property
     def _status(self):

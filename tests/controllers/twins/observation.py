@@ -10,6 +10,10 @@ from tests.support.traffic.canary_shares import MAIN_RULE
 
 LASTING_SECONDS = 5.0
 """Pullback and the controllers need a moment for their writes. A split that lasts longer is no transition."""
+_OVERLOAD_SECONDS = 2.0
+"""The route and the ReplicaSets do not change in the same write."""
+_HEADROOM = 4 / 3
+_LONGEST_OUTAGE_SECONDS = 120.0
 
 
 class End(enum.StrEnum):
@@ -25,6 +29,13 @@ class Split(NamedTuple):
     shares: dict
 
 
+class Load(NamedTuple):
+    """The percentage of the ordinary requests that one ready pod gets, by version, from a time on."""
+
+    since: float
+    by_version: dict
+
+
 @dataclasses.dataclass
 class Observation:
     """All times are seconds since the deployment."""
@@ -32,6 +43,9 @@ class Observation:
     end: End = End.WAITING
     ended_at: float = math.inf
     splits: list[Split] = dataclasses.field(default_factory=list)
+    loads: list[Load] = dataclasses.field(default_factory=list)
+    pods_gone_at: float = math.inf
+    """When an aborted release had no pods of the new version left."""
     last_step: int = -1
     doomed_at: float | None = None
     """When the check began that is going to fail."""
@@ -55,6 +69,21 @@ class Observation:
     def peak(self, rule):
         return max((split.shares.get(rule, 0) for split in self.splits), default=0)
 
+    def peak_load(self, version):
+        """The highest load that a pod of the version has had for more than a moment."""
+        changes = itertools.pairwise([*self.loads, Load(self.ended_at, {})])
+        periods = [(load.by_version[version], following.since - load.since) for load, following in changes]
+        total_seconds = 0.0
+        for percent, seconds in sorted(periods, reverse=True):
+            total_seconds += seconds
+            if total_seconds > _OVERLOAD_SECONDS:
+                return percent
+        return 0.0
+
+    def seconds_to_removal(self):
+        """From the start of the failing check. The time at 0% counts, because pods can do harm without requests."""
+        return self.pods_gone_at - (self.ended_at if self.doomed_at is None else self.doomed_at)
+
     def increases(self, start, stop):
         """The weights to which the main rule has risen between two times."""
         weights = [(split.since, split.shares.get(MAIN_RULE, 0)) for split in self.splits]
@@ -67,8 +96,11 @@ class Observation:
         return sum(seconds for shares, seconds in self.periods(self.doomed_at) if shares)
 
 
-def find_violations(alone, twin, interval):
-    """Invariant 20. ``interval`` is the time between two measurements of the controller."""
+def find_violations(alone, twin, interval, resting_seconds=0.0):
+    """Invariant 20. ``interval`` is the time between two measurements of the controller.
+
+    ``resting_seconds`` is the time for which a strike may keep the controller from measuring.
+    """
     if twin.end is End.PROMOTED and alone.end is not End.PROMOTED:
         yield f"it is promoted, but alone it is {alone.end}"
     elif alone.end is End.ABORTED and twin.end is not End.ABORTED:
@@ -79,6 +111,20 @@ def find_violations(alone, twin, interval):
         if twin.peak(rule) > alone.peak(rule):
             yield f"the rule {rule!r} gets {twin.peak(rule)}%, but alone at most {alone.peak(rule)}%"
     yield from _find_closed_rules(alone, twin)
+    yield from _find_overloads(alone, twin)
+    if alone.end is twin.end is End.ABORTED:
+        delay = twin.seconds_to_removal() - alone.seconds_to_removal()
+        if delay > interval + resting_seconds or twin.seconds_to_removal() > _LONGEST_OUTAGE_SECONDS:
+            yield f"the pods of the failed version are gone {delay:.0f} s later"
+
+
+def _find_overloads(alone, twin):
+    """A hold can make a load last that is brief alone. So each pod may also get what stable's had at the start."""
+    usual = alone.loads[0].by_version["v1"]
+    for version in ("v1", "v2"):
+        load, load_alone = twin.peak_load(version), max(usual, alone.peak_load(version))
+        if load > _HEADROOM * load_alone:
+            yield f"a pod of {version} gets {load:.0f}% of the requests, but alone at most {load_alone:.0f}%"
 
 
 def _find_closed_rules(alone, twin):

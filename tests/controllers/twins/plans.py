@@ -19,6 +19,10 @@ class Plan:
     """Of the Rollout, or the analysis of Flagger's Canary."""
     person_pauses_at: int | None = None
     """The step in which a person sets ``spec.paused``."""
+    replicas: int = 3
+    """Of the Rollout."""
+    pod_start_seconds: float = 1.5
+    """A step that starts a pod lasts this long, so that a restriction can begin in it."""
 
     @property
     def controller(self):
@@ -60,6 +64,11 @@ def _blue_green(before, after):
     return {"blueGreen": {"prePromotionAnalysis": _analysis(before), "postPromotionAnalysis": _analysis(after)}}
 
 
+def _dynamic_scale(name, end, *steps):
+    """Stable shrinks with its weight. Its pods start so slowly that a lack of them lasts."""
+    return Plan(name, end, len(steps), _canary(*steps, dynamicStableScale=True), replicas=6, pod_start_seconds=5)
+
+
 def _flagger(metric=PASSING, gates=None, **analysis):
     """Its first step is at 0%. ``gates`` are the team's checks by the type of their webhook."""
     return {"metric": metric, "gates": gates or {}, "analysis": analysis or {"stepWeights": [20, 50]}}
@@ -97,6 +106,9 @@ PLANS = (
     Plan("argo-header-analysis", End.PROMOTED, 5, _canary(_ONE_POD, _HEADER, _PASSING_STEP, 20, _LONG_PAUSE)),
     Plan("argo-falling-weight", End.WAITING, 4, _canary(50, _PAUSE, 20, _MANUAL_PAUSE, 80)),
     Plan("argo-mirror", End.PROMOTED, 5, _canary(_ONE_POD, _MIRROR, _PAUSE, 20, _LONG_PAUSE)),
+    _dynamic_scale("argo-dynamic-pause", End.PROMOTED, 10, _PAUSE, 80, _LONG_PAUSE),
+    _dynamic_scale("argo-dynamic-passing", End.PROMOTED, 10, _PAUSE, 80, _PASSING_STEP),
+    _dynamic_scale("argo-dynamic-failing", End.ABORTED, 10, _PAUSE, 80, {"analysis": _analysis(FAILING)}),
     Plan("flagger-metric-passing", End.PROMOTED, 3, _flagger()),
     Plan("flagger-metric-failing", End.ABORTED, 3, _flagger(FAILING)),
     Plan("flagger-promotion-gate", End.WAITING, 3, _flagger(gates={"confirm-promotion": CLOSED_GATE})),

@@ -1,16 +1,18 @@
 """One release in its own namespace, from the installation of v1 until v2 is promoted, is aborted, or waits."""
 
 import asyncio
+import math
 import time
 
 from tests.controllers import drivers
 from tests.controllers.real_release import NAME, api_version, collection, now
 from tests.controllers.twins import controllers, team
-from tests.controllers.twins.observation import End, Observation, Split
+from tests.controllers.twins.observation import End, Load, Observation, Split
 from tests.support.cluster import controller_recordings
 from tests.support.cluster.canary_setup import CanarySetup
 from tests.support.cluster.scripted_verdicts import HEALTHY, STRUCK, SUSPECT
-from tests.support.traffic.traffic_observer import apply_event
+from tests.support.traffic.canary_shares import MAIN_RULE
+from tests.support.traffic.traffic_observer import apply_event, version_of
 
 _PATIENCE_SECONDS = 75
 """A release that should end, but does nothing for this time, is stuck."""
@@ -40,6 +42,8 @@ class TwinRelease:
         self.observation.pre_rollout_calls = self._stage.team.calls[self.namespace, team.PRE_ROLLOUT]
         if self.observation.pre_rollout_calls:
             self._note(f"calls of the team's pre-rollout hook: {self.observation.pre_rollout_calls}")
+        if self.observation.end is End.ABORTED:
+            await self._await_removal()
         self._deployed_at = None
         await self._remove()
         return self.observation
@@ -57,7 +61,8 @@ class TwinRelease:
 
     def notice(self, type_, document):
         apply_event(self._objects, type_, document)
-        self._events.append((now(), type_, document))
+        if self.observation.end is End.WAITING:
+            self._events.append((now(), type_, document))
         if self._deployed_at is not None and self.observation.end is End.WAITING:
             self._observe()
         self._has_news.set()
@@ -67,6 +72,7 @@ class TwinRelease:
         shares = controller.shares()
         if not seen.splits or seen.splits[-1].shares != shares:
             seen.splits.append(Split(seconds, shares))
+        self._observe_load(shares.get(MAIN_RULE, 0))
         seen.last_step = max(seen.last_step, controller.step())
         if seen.doomed_at is None and controller.is_doomed():
             seen.doomed_at = seconds
@@ -78,6 +84,33 @@ class TwinRelease:
             self._state = state
             self._note(state)
             self._marks.append((len(self._events), state, max(shares.values(), default=0)))
+
+    def _observe_load(self, weight):
+        seen, by_version = self.observation, {}
+        for version, percent in (("v1", 100 - weight), ("v2", weight)):
+            ready = self._count_pods(version, "readyReplicas")
+            by_version[version] = percent and (round(percent / ready, 1) if ready else math.inf)
+        if not seen.loads or seen.loads[-1].by_version != by_version:
+            seen.loads.append(Load(self._seconds(), by_version))
+            self._note(f"percent per ready pod {by_version}")
+
+    def _count_pods(self, version, field):
+        replica_sets = (document for document in self._objects.values() if document["kind"] == "ReplicaSet")
+        of_version = (found for found in replica_sets if version_of(found["spec"]["template"]) == version)
+        return sum(found["status"].get(field, 0) for found in of_version)
+
+    async def _await_removal(self):
+        deadline = self._seconds() + _PATIENCE_SECONDS
+        if self._is_paused():
+            await self._until(lambda: not self._is_paused() or self._seconds() > deadline)
+            self._note(f"spec.paused, which keeps the pods, is {self._is_paused()}")
+        await self._until(lambda: not self._count_pods("v2", "replicas") or self._seconds() > deadline)
+        if not self._count_pods("v2", "replicas"):
+            self.observation.pods_gone_at = self._seconds()
+            self._note("the pods of v2 are gone")
+
+    def _is_paused(self):
+        return bool(self._objects[self._controller.key]["spec"].get("paused"))
 
     def _has_annotation_of_pullback(self):
         annotations = self._objects[self._controller.key]["metadata"].get("annotations", {})

@@ -21,8 +21,6 @@ from tests.support.cluster.scripted_verdicts import ScriptedVerdicts
 from tests.support.servers.handler_server import HandlerServer
 
 _WATCHED = ("Rollout", "AnalysisRun", "Experiment", "Canary", "VirtualService", "Service", "Deployment", "ReplicaSet")
-_POD_START_SECONDS = 1.5
-"""A step that starts a pod lasts this long, so that a restriction can begin in it."""
 _SECONDS_BETWEEN_STARTS = 0.6
 _QUICK_ANSWER_SECONDS = 0.03
 _MAX_POSTPONEMENTS = 10
@@ -118,7 +116,8 @@ class Stage:
                     release.notice(event["type"], document)
 
     async def _start_pod(self, metadata):
-        await asyncio.sleep(_POD_START_SECONDS)
+        if release := self._releases.get(metadata["namespace"]):
+            await asyncio.sleep(release.twin.plan.pod_start_seconds)
         status = {"phase": "Running", "conditions": [{"type": "Ready", "status": "True"}]}
         path = f"{collection('Pod').format(metadata['namespace'])}/{metadata['name']}/status"
         headers = {"Content-Type": "application/merge-patch+json"}

@@ -69,11 +69,17 @@ def test_the_controller_follows_the_plan(observe, twin):
 @pytest.mark.parametrize("twin", TWINS, ids=str)
 def test_pullback_only_takes_away(observe, twin):
     alone, seen = observe(Twin(twin.plan)), observe(twin)
-    interval = controllers.BY_NAME[twin.plan.controller].interval
+    controller = controllers.BY_NAME[twin.plan.controller]
+    # Flagger's checks rest at 0%, and it needs one more interval to set its first weight again.
+    is_resting = (twin.plan.controller, twin.restriction) == ("flagger", "strike")
+    resting_seconds = controller.restricted_seconds + controller.interval if is_resting else 0
     report = "\n".join(["Alone:", *alone.trace, "With Pullback:", *seen.trace])
     print(report)
 
-    faults = [*find_violations(alone, seen, interval), *find_other_faults(twin, alone, seen)]
+    faults = [
+        *find_violations(alone, seen, controller.interval, resting_seconds),
+        *find_other_faults(twin, alone, seen),
+    ]
 
     if faults:
         pytest.fail("; ".join(faults), pytrace=False)

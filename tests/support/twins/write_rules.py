@@ -4,6 +4,8 @@
 controller and people have written.
 """
 
+import math
+
 from tests.support.traffic.canary_shares import shares_by_rule
 
 _STEP_PAUSE = "CanaryPauseStep"
@@ -54,12 +56,22 @@ def _check_steps(old, new, owned):
             yield f"leaves the check of step {old_index}"
         elif _pause_reasons(new) - _pause_reasons(old):
             yield "adds a pause condition, so Argo Rollouts ignores the result of the step's check"
+    if strategy.get("dynamicStableScale") and new_index < old_index:
+        yield from _check_pods(old, strategy["steps"][: new_index + 1], owned["spec"]["replicas"])
     starting_step = strategy.get("analysis", {}).get("startingStep", 0)
     if old.get("canary", {}).get("currentBackgroundAnalysisRunStatus") and new_index < starting_step <= old_index:
         yield "returns to a step before the background analysis, which ends it"
     awaits_person = strategy["steps"][reached : reached + 1] == [{"pause": {}}] and new_index == reached
     if awaits_person and _STEP_PAUSE in _pause_reasons(old) - _pause_reasons(new):
         yield "ends a pause step that waits for a person"
+
+
+def _check_pods(status, steps, replicas):
+    """Stable has shrunk with its weight, and the Rollout returns to the last of ``steps``."""
+    *_, weight = (0, *(step["setWeight"] for step in steps if "setWeight" in step))
+    stable_pods = math.ceil(replicas * status["canary"]["weights"]["stable"]["weight"] / 100)
+    if stable_pods < replicas * (100 - weight) // 100:
+        yield f"returns to {weight}%, although stable has only {stable_pods} of {replicas} pods"
 
 
 def _pause_reasons(status):
