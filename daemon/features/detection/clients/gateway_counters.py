@@ -1,7 +1,8 @@
 """Adds up the requests that a gateway has sent to each Service.
 
-A gateway can have thousands of series with 25 labels, so this parser caches the meaning of their labels. If a gateway
-has its own name for a backend, the result has this name with an empty namespace.
+A shared gateway has tens of thousands of series, and the same ones in each read. So this parser caches the meaning of
+each series, and adds up only the Services that somebody asks for. If a gateway has its own name for a backend, the
+result has this name with an empty namespace.
 """
 
 import dataclasses
@@ -13,9 +14,9 @@ from collections.abc import Callable, Iterator, Mapping
 from typing import NamedTuple
 
 from daemon import errors
-from daemon.features.detection.clients import _envoy_clusters
+from daemon.features.detection.clients import _envoy_clusters, _large_pages
 from daemon.features.detection.clients._envoy_clusters import Lost, Totals
-from daemon.features.detection.clients.request_counters import read_count, split_series
+from daemon.features.detection.clients.request_counters import read_count
 from daemon.features.detection.clients.status_names import name_status
 from daemon.model.measurements import PLAIN_INGRESS, RequestCounters, Status
 from daemon.model.route import Service
@@ -23,8 +24,9 @@ from daemon.request_metrics import families
 from daemon.request_metrics.families import Outcome
 
 _MAX_SERIES = 10_000
-_MAX_BUCKET_SERIES, _MAX_LIMITS = 50_000, 200
-"""With more series, the durations are left out."""
+_MAX_TIMED_SERIES, _MAX_LIMITS = 50_000, 200
+"""With more series of the histogram, the durations are left out."""
+_DOTTED_CLUSTER = re.compile(r"\n(envoy_cluster_(?!upstream_rq)[^{\n]{1,400}+\{.*)")
 _TRAEFIK_ROUTE = re.compile(r"(?:http|grpc)route-.*?-[0-9a-f]{20}-svc-")
 _STREAMS = frozenset({"websocket", "sse"})
 
@@ -49,9 +51,15 @@ class _Counted(NamedTuple):
     is_of_waypoint: bool
     is_unclear: bool
     status: Status | None
-    pods: Service | None
-    """Its second key, see ``read_services``."""
-    is_of_plain_ingress: bool
+    workload_keys: tuple[Service, ...]
+    """Its keys with ``by_workload``, see ``read_services``."""
+
+
+class _Values(NamedTuple):
+    """The series of one Service, with their numbers as text."""
+
+    counters: list[tuple[_Counted, str]]
+    histograms: list[str]
 
 
 @dataclasses.dataclass(slots=True)
@@ -83,6 +91,13 @@ class _Sums:
             self.other_rejected += 0.0 if counted.is_refusal else value
             self.abandoned += value if counted.is_abandoned else 0.0
 
+    def count_duration(self, bound: str, value: float) -> None:
+        """Without a ``bound``, the value is the sum of the histogram."""
+        if not bound:
+            self.duration += value
+        elif bound in self.buckets or len(self.buckets) < _MAX_LIMITS:
+            self.buckets[bound] = self.buckets.get(bound, 0.0) + value
+
     def to_counters(self, unit: float) -> RequestCounters:
         limits = {math.inf if bound == "+Inf" else read_count(bound): count for bound, count in self.buckets.items()}
         return RequestCounters(
@@ -99,6 +114,44 @@ class _Sums:
         )
 
 
+class _Page(Mapping[Service, RequestCounters]):
+    """The counters in one answer of a gateway. Those of a Service are added up when they are first asked for."""
+
+    def __init__(self, counter: str, values: Mapping[Service, _Values]) -> None:
+        self._counter = counter
+        self._services: dict[Service, _Values | RequestCounters] = dict(values)
+
+    def __iter__(self) -> Iterator[Service]:
+        return iter(self._services)
+
+    def __len__(self) -> int:
+        return len(self._services)
+
+    def __contains__(self, service: object) -> bool:
+        return service in self._services
+
+    def __getitem__(self, service: Service) -> RequestCounters:
+        known = self._services[service]
+        if not isinstance(known, RequestCounters):
+            known = self._services[service] = self._add_up(known)
+        return known
+
+    def add_lost(self, lost: Mapping[str, Lost]) -> None:
+        """By cluster of Envoy. A cluster whose requests all hang has no series with a status."""
+        for cluster, requests in lost.items():
+            if any(requests) and (service := _find_envoy_service({"envoy_cluster_name": cluster})) is not None:
+                self._services[service] = requests.add_to(self.get(service, RequestCounters(source=self._counter)))
+
+    def _add_up(self, values: _Values) -> RequestCounters:
+        sums = _Sums(self._counter)
+        for counted, text in values.counters:
+            if (requests := read_count(text)) is not None:
+                sums.count(counted, requests)
+        for bound, value in _large_pages.read_histogram("\n".join(values.histograms)):
+            sums.count_duration(bound, value)
+        return sums.to_counters(_GATEWAYS[self._counter].seconds)
+
+
 def read_services(
     text: str, *, by_workload: bool = False, count_lost: Callable[[dict[str, Totals]], dict[str, Lost]] | None = None
 ) -> dict[Service, RequestCounters]:
@@ -109,64 +162,46 @@ def read_services(
 
     ``count_lost`` follows the clusters of an Envoy from read to read. Without it, the histograms must be up to date.
     """
-    lines = defaultdict[str, list[str]](list)
-    for line in text.split("\n"):
-        if (name := line[: line.find("{")]) in _NAMES:
-            lines[name].append(line)
-        elif "_rule_" in name and (repaired := _envoy_clusters.repair_name(line)) is not line:
-            lines[repaired[: repaired.find("{")]].append(repaired)
-    found: dict[Service, RequestCounters] = {}
-    for counter in _GATEWAYS:
-        if len(lines[counter]) > _MAX_SERIES:
-            raise errors.Rejected(f"more than {_MAX_SERIES:,} series of {counter}")
-        if lines[counter]:
-            found = _add_up(counter, lines, by_workload=by_workload)
-            if counter != _envoy_clusters.COUNTER:
-                return found
+    return dict(_read_page(text, by_workload=by_workload, count_lost=count_lost))
+
+
+def _read_page(
+    text: str, *, by_workload: bool, count_lost: Callable[[dict[str, Totals]], dict[str, Lost]] | None
+) -> Mapping[Service, RequestCounters]:
+    """As ``read_services``, but the Services that nobody asks for cost little."""
+    text = "\n" + text
+    counter = next((name for name in _GATEWAYS if f"\n{name}{{" in text), _envoy_clusters.COUNTER)
+    if counter != _envoy_clusters.COUNTER:
+        return _Page(counter, _sort_series(text, counter, by_workload=by_workload))
+    text = _DOTTED_CLUSTER.sub(lambda line: "\n" + _envoy_clusters.repair_name(line[1]), text)
+    page = _Page(counter, _sort_series(text, counter, by_workload=by_workload))
+    lines = {name: _large_pages.find_lines(text, name) for name in (counter, *_envoy_clusters.TOTALS)}
     totals = _envoy_clusters.read_totals(lines)
-    lost = count_lost(totals) if count_lost else {cluster: counts.lost for cluster, counts in totals.items()}
-    return _add_lost(found, lost)
+    page.add_lost(count_lost(totals) if count_lost else {cluster: counts.lost for cluster, counts in totals.items()})
+    return page
 
 
-def _add_lost(found: dict[Service, RequestCounters], lost: Mapping[str, Lost]) -> dict[Service, RequestCounters]:
-    """A cluster whose requests all hang has no series with a status."""
-    for cluster, requests in lost.items():
-        if any(requests) and (service := _find_envoy_service({"envoy_cluster_name": cluster})) is not None:
-            found[service] = requests.add_to(found.get(service, RequestCounters(source=_envoy_clusters.COUNTER)))
-    return found
+def _sort_series(text: str, counter: str, *, by_workload: bool) -> dict[Service, _Values]:
+    lines, values = _large_pages.find_lines(text, counter), defaultdict[Service, _Values](lambda: _Values([], []))
+    if len(lines) > _MAX_SERIES:
+        raise errors.Rejected(f"more than {_MAX_SERIES:,} series of {counter}")
+    for labels, requests in map(_large_pages.split_value, lines):
+        counted = _read_labels(counter, labels)
+        if counted is not None and counted.outcome is not Outcome.UNKNOWN:
+            for key in counted.workload_keys if by_workload else (counted.service,):
+                values[key].counters.append((counted, requests))
+
+    histograms = list(_large_pages.find_histograms(text, _GATEWAYS[counter].histogram))
+    for labels, numbers in histograms if len(histograms) <= _MAX_TIMED_SERIES else ():
+        counted = _read_labels(counter, labels)
+        if counted is not None and not counted.is_stream:
+            for key in counted.workload_keys if by_workload else (counted.service,):
+                if key in values:
+                    values[key].histograms.append(numbers)
+    return values
 
 
-def _add_up(counter: str, lines: defaultdict[str, list[str]], *, by_workload: bool) -> dict[Service, RequestCounters]:
-    gateway, totals = _GATEWAYS[counter], defaultdict[Service, _Sums](lambda: _Sums(counter))
-    read = functools.partial(_read_series, counter, by_workload=by_workload)
-    for key, counted, _, value in read(lines[counter]):
-        if counted.outcome is not Outcome.UNKNOWN:
-            totals[key].count(counted, value)
-    timed = lines[f"{gateway.histogram}_bucket"] + lines[f"{gateway.histogram}_sum"]
-    for key, counted, bound, value in read(timed if len(timed) <= _MAX_BUCKET_SERIES else []):
-        if counted.is_stream or (sums := totals.get(key)) is None:
-            continue
-        if not bound:
-            sums.duration += value
-        elif bound in sums.buckets or len(sums.buckets) < _MAX_LIMITS:
-            sums.buckets[bound] = sums.buckets.get(bound, 0.0) + value
-    return {service: sums.to_counters(gateway.seconds) for service, sums in totals.items()}
-
-
-def _read_series(
-    counter: str, lines: list[str], *, by_workload: bool
-) -> Iterator[tuple[Service, _Counted, str, float]]:
-    """The key, the meaning, the label ``le`` and the value of each series."""
-    for line in lines:
-        labels, bound, value = split_series(line)
-        if value is not None and (counted := _read_labels(counter, labels.removesuffix(',le=""'))) is not None:
-            is_apart = by_workload and counted.is_of_plain_ingress
-            yield (PLAIN_INGRESS, counted.service[1]) if is_apart else counted.service, counted, bound, value
-            if by_workload and counted.pods is not None:
-                yield counted.pods, counted, bound, value
-
-
-@functools.lru_cache(_MAX_SERIES)
+@functools.lru_cache(2 * _MAX_SERIES)
 def _read_labels(counter: str, text: str) -> _Counted | None:
     """A gateway has the same series in each read, so this is done once for each."""
     if '\\"' in text:
@@ -177,6 +212,8 @@ def _read_labels(counter: str, text: str) -> _Counted | None:
     if (service := gateway.find_service(labels)) is None:
         return None
     outcome = families.find_outcome(labels, gateway.status, is_grpc=_has_grpc_code(labels))
+    key = (PLAIN_INGRESS, service[1]) if labels.get("service", "").endswith("@kubernetes") else service
+    pods = _find_istio_pods(service, labels)
     return _Counted(
         service,
         outcome,
@@ -186,8 +223,7 @@ def _read_labels(counter: str, text: str) -> _Counted | None:
         labels.get("reporter") == "waypoint",
         families.is_unclear(labels),
         name_status(labels, gateway.status, outcome, is_grpc=_has_grpc_code(labels)),
-        _find_istio_pods(service, labels),
-        labels.get("service", "").endswith("@kubernetes"),
+        (key,) if pods is None else (key, pods),
     )
 
 
@@ -269,5 +305,3 @@ _GATEWAYS = {
     ),
 }
 """By the name of the counter."""
-_NAMES = {*_GATEWAYS, *(f"{one.histogram}_{part}" for one in _GATEWAYS.values() for part in ("bucket", "sum"))}
-_NAMES.update(_envoy_clusters.TOTALS)

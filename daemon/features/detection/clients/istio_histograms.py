@@ -4,7 +4,7 @@ import asyncio
 import contextlib
 import dataclasses
 import math
-from collections.abc import Awaitable, Callable
+from collections.abc import Awaitable, Callable, Mapping
 
 from daemon import errors
 from daemon.features.detection.policy.read_cost import EXTRA_SHARE, ReadCost
@@ -17,7 +17,7 @@ _FLUSH_SECONDS = 5.0
 _AFTER_ERROR_SECONDS = 60.0
 _KEPT_SECONDS = 300.0
 
-_Counters = dict[Service, RequestCounters]
+_Counters = Mapping[Service, RequestCounters]
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
@@ -48,6 +48,8 @@ class IstioHistograms:
         known = self._known.get((pod, url), _Known())
         if now < known.due_at:
             found, _ = await read(url)
+            if not known.counters:
+                return found
             return {key: _with_histogram(one, known.counters.get(key)) for key, one in found.items()}
         with contextlib.suppress(errors.ExternalError, TimeoutError):
             found, seconds = await read(url.replace(_COUNTERS, _WITH_HISTOGRAMS))
