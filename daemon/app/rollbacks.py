@@ -157,7 +157,7 @@ def build_sources(
     scraped = ScrapedPorts(PrometheusApi(session, url, settings.prometheus_access, configured.timeout)) if url else None
     pods = KubernetesPodClient(client, port=configured.port, path=configured.path, scraped=scraped)
     gateways = configured.used_gateways
-    reader = GatewayReader(lambda: find_gateways(client, gateways), metrics.read_gateway) if gateways else None
+    reader = GatewayReader(lambda: find_gateways(client, gateways), metrics.time_gateway) if gateways else None
     return None if configured.source is CounterSource.GATEWAYS else pods, metrics, reader
 
 

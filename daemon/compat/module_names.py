@@ -122,7 +122,7 @@ MODULES: dict[str, tuple[str, ...]] = {
     "policy.correlation": ("core.correlation.canary_index",),
     "policy.detection": (
         "features.detection.policy.detection",
-        "features.detection.policy._sampling",
+        "legacy._sampling",
         "features.detection.policy.requests_check",
         "legacy.findings",
     ),

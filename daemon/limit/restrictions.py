@@ -16,6 +16,7 @@ _HOLD_ENDS = {
     Cause.STRIKE: "from its first step after a minute, if the service is well. More harm rolls it back",
     Cause.SUSPICION: "by itself, or is rolled back if the canary harms users",
     Cause.FEW_REQUESTS: "after more requests, or after five minutes at this weight",
+    Cause.NO_SAMPLE: "when Pullback has read its requests, or after two minutes",
     Cause.RETURN: "after a minute without harm",
 }
 _KEPT_STRIKE_ENDS = (

@@ -18,6 +18,8 @@ class Cause(enum.StrEnum):
     SUSPICION = "suspicion"
     FEW_REQUESTS = "few-requests"
     """The promotion waits for evidence."""
+    NO_SAMPLE = "no-sample"
+    """The detection is behind."""
     RETURN = "return"
     """After a strike, a canary whose steps nobody repeats must first serve requests again for a time."""
     FAILED_CHECK = "failed-check"

@@ -66,16 +66,22 @@ class CanaryVerdict:
     """How long suspicions of harm have recently held it."""
     memory: ReleaseMemory = _NO_MEMORY
     """What the next leader needs besides these fields."""
+    sampled_weight: float | None = None
+    """The weight of the step from which the verdict has requests. At a higher one, the gates wait. Without this field,
+    they wait for no sample."""
+    awaits_sample: bool = False
+    """The detection is behind, and holds the release until it has read the canary."""
 
     @property
     def effect(self) -> tuple[object, ...]:
         """What does not change with the numbers of requests."""
-        return self.state, self.is_lasting, self.has_no_ready_pod, self.is_struck, self.awaits_evidence
+        waits = self.awaits_evidence, self.awaits_sample
+        return self.state, self.is_lasting, self.has_no_ready_pod, self.is_struck, *waits
 
     @property
     def milestones(self) -> tuple[object, ...]:
         """What the next leader must not miss."""
-        return self.effect, self.strikes, self.memory.milestones
+        return self.effect, self.strikes, self.memory.milestones, self.sampled_weight
 
     @property
     def is_unjudged(self) -> bool:

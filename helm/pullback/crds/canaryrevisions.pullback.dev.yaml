@@ -537,6 +537,14 @@ spec:
                                 description: Set while the promoted version is compared with its baseline.
                                 type: string
                                 format: date-time
+                          sampledWeight:
+                            description: 'The weight of the step from which the verdict has requests. At a higher one, the gates wait. Without this field,
+
+                              they wait for no sample.'
+                            type: number
+                          awaitsSample:
+                            description: The detection is behind, and holds the release until it has read the canary.
+                            type: boolean
                       # End of the generated part.
                       at:
                         description: When the check ended.

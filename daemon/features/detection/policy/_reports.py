@@ -12,7 +12,9 @@ _BAD_NEWS = frozenset({VerdictState.SUSPECT, VerdictState.FAILING})
 
 def find_restriction(verdict: CanaryVerdict | None) -> tuple[object, ...] | None:
     """What leader tasks act on. None if the verdict restricts nothing."""
-    is_restricting = verdict is not None and (verdict.state in _BAD_NEWS or verdict.awaits_evidence)
+    is_restricting = verdict is not None and (
+        verdict.state in _BAD_NEWS or verdict.awaits_evidence or verdict.awaits_sample
+    )
     return verdict.effect if verdict is not None and is_restricting else None
 
 
@@ -21,6 +23,8 @@ def seconds_between_reports(verdict: CanaryVerdict, last: CanaryVerdict) -> floa
     if find_restriction(verdict) != find_restriction(last):
         return 0.0
     if (verdict.strikes, verdict.memory.milestones) != (last.strikes, last.memory.milestones):
+        return 0.0
+    if verdict.sampled_weight != last.sampled_weight:  # a gate waits for it
         return 0.0
     if verdict.effect != last.effect:
         return _CHANGE_REPORT_SECONDS

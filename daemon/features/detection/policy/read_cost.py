@@ -2,12 +2,16 @@
 
 import dataclasses
 import statistics
-from collections.abc import Sequence
+from collections.abc import Iterable, Sequence
 
 ACTING_SHARE, REPORTING_SHARE = 0.016, 0.004
 """Of the time of a pod. The average answer takes longer than the fastest, so these leave room below 3%."""
 EXTRA_SHARE = 0.005
 """For the histograms of a sidecar, and for the application behind it."""
+_GATEWAY_SHARE = 0.045
+"""Of the time of each replica, which leaves room below 5%."""
+_MAX_UNCERTAIN_GATEWAY_SECONDS = 0.15
+"""What Traefik needs for a page with 3,000 series."""
 _MIN_ANSWERS, _MAX_ANSWERS = 3, 10
 """The first answers of a process are slow, so they alone decide nothing."""
 _CERTAIN_ANSWERS, _MAX_UNCERTAIN_SECONDS = 5, 0.1
@@ -39,6 +43,17 @@ class ReadCost:
 def pause_after(cost: float, share: float) -> float:
     """The seconds from one read of this cost to the next."""
     return cost / share if cost / share > _MIN_PAUSE_SECONDS else 0.0
+
+
+def pause_of_gateways(replicas: Iterable[ReadCost]) -> float:
+    """The seconds from one read of all replicas to the next. One overloaded replica must not blind the detection."""
+    costs = [
+        min(answers) if len(answers) >= _MIN_ANSWERS else min(*answers, _MAX_UNCERTAIN_GATEWAY_SECONDS)
+        for replica in replicas
+        if (answers := replica.answers)
+    ]
+    most = max(_MAX_UNCERTAIN_GATEWAY_SECONDS, _OUTLIER * statistics.median_low(costs or [0.0]))
+    return pause_after(min(max(costs, default=0.0), most), _GATEWAY_SHARE)
 
 
 def cost_of_round(canary: Sequence[float], stable: Sequence[float]) -> float:

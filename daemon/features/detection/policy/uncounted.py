@@ -13,6 +13,8 @@ _ROUTE_SECONDS = 10.0
 """How long a gateway can still apply the earlier weight."""
 _READ_SECONDS, _FEW = 1.5, 3
 """Pods and gateways are not read at the same moment."""
+_ROUNDS_APART = 1.5
+"""The same for a large gateway, in its pauses. A round itself takes time, too."""
 _TIMES = 2.0
 """By this factor, the two differences can disagree, and the canary can take longer than stable."""
 
@@ -53,7 +55,8 @@ class Uncounted:
         self, served: float, sent: GatewayInterval, rate: float, usual_seconds: float
     ) -> tuple["Uncounted", GatewayInterval]:
         """``rate`` and ``usual_seconds`` are those of stable. An application can count a stream when it begins."""
-        under_way = _FEW + self.ratio * rate * (_READ_SECONDS + _TIMES * usual_seconds)
+        apart_seconds = max(_READ_SECONDS, _ROUNDS_APART * sent.round_seconds)
+        under_way = _FEW + self.ratio * rate * (apart_seconds + _TIMES * usual_seconds)
         if self.has_direct_callers or self.by_pods > _TIMES * max(0.0, self.by_weight) + under_way:
             return dataclasses.replace(self, has_direct_callers=True), sent
         # After a stall, many answers leave at once. Only a later read of the gateway shows whether they have arrived.

@@ -29,13 +29,15 @@ from daemon.model.limit import Cause
 from daemon.model.measurements import HOLD_PREFIX
 from daemon.model.resources import DEPLOYMENT
 from daemon.model.revision import CanaryRevision
-from daemon.model.weights import FULL_PERCENT, is_same_weight
+from daemon.model.weights import FULL_PERCENT, exceeds, is_same_weight
 from daemon.parsing.formats import describe_duration
 from daemon.parsing.text import utf8_prefix
 from daemon.rollouts.controllers import controller_of
 
 _MIN_WINDOW_SECONDS = 60.0
 _MAX_SOAK_TOLERANCE_SECONDS = 2.0
+_SAMPLE_WAIT = datetime.timedelta(minutes=3)
+"""From the last verdict. The leader ends the wait sooner, unless it is gone or cannot write."""
 _PAUSES = {Cause.PERSON: Reason.PAUSED, Cause.ALERT: Reason.ALERT_PAUSES}
 _SHOWN_AGE_SECONDS = 60.0
 """A result that is older is shown with its age."""
@@ -118,7 +120,9 @@ def promotion(snapshot: GateSnapshot) -> GateAnswer:
 
 def hold_only(snapshot: GateSnapshot) -> GateAnswer:
     """Can a canary without gates get more traffic? It needs no soak time, check or approval."""
-    closed = first_closed(_check_limit(snapshot), _check_fresh(snapshot), _check_step_weight(snapshot))
+    closed = first_closed(
+        _check_limit(snapshot), _check_fresh(snapshot), _check_step_weight(snapshot), _check_sample(snapshot)
+    )
     return closed or open_gate(Reason.OPEN, "nothing holds the weight")
 
 
@@ -132,6 +136,7 @@ def find_blocker(snapshot: GateSnapshot) -> GateAnswer | None:
         _check_step_weight(snapshot),
         _check_approval_webhook(snapshot),
         _check_soak(snapshot),
+        _check_sample(snapshot),
     )
 
 
@@ -222,6 +227,17 @@ def _check_limit(snapshot: GateSnapshot) -> GateAnswer | None:
     if blocker.cause in _PAUSES:
         return closed_gate(Verdict.PAUSE, _PAUSES[blocker.cause], blocker.detail)
     return closed_gate(Verdict.IGNORE, Reason.CHECK_UNDECIDED, HOLD_PREFIX + blocker.detail)
+
+
+def _check_sample(snapshot: GateSnapshot) -> GateAnswer | None:
+    """The verdict on an earlier step says nothing about this one (invariant 23)."""
+    check, weight = snapshot.record.detection if snapshot.record is not None else None, snapshot.weight or 0.0
+    if check is None or check.verdict.sampled_weight is None or not exceeds(weight, check.verdict.sampled_weight):
+        return None
+    if snapshot.canary.is_hold_ended or snapshot.is_revert or snapshot.now - check.at >= _SAMPLE_WAIT:
+        return None
+    detail = f"the detection has not read the requests at {weight:g}% yet"
+    return closed_gate(Verdict.IGNORE, Reason.CHECK_UNDECIDED, detail)
 
 
 def _check_step_weight(snapshot: GateSnapshot) -> GateAnswer | None:

@@ -91,6 +91,8 @@ def _find_cause(facts: HoldFacts, old: Hold | None) -> Cause | None:
         return Cause.STRIKE if verdict.is_struck else Cause.SUSPICION
     if old is not None and _returns(facts, old):
         return Cause.RETURN
+    if verdict.awaits_sample:
+        return Cause.NO_SAMPLE
     return Cause.FEW_REQUESTS if verdict.awaits_evidence and _is_new_at_last_step(facts) else None
 
 

@@ -19,6 +19,7 @@ _HOLDS = {
     Cause.SUSPICION: "Pullback cannot rule out harm",
     Cause.STRIKE: "The canary has a strike",
     Cause.RETURN: "The canary starts again after a strike",
+    Cause.NO_SAMPLE: "Pullback cannot judge the canary now",
     Cause.FEW_REQUESTS: "The promotion waits for more requests",
 }
 

@@ -1,6 +1,6 @@
 """Measurements stay within their share of the CPU."""
 
-from daemon.features.detection.policy._sampling import Candidate, CpuBudget, choose_canaries
+from daemon.legacy._sampling import Candidate, CpuBudget, choose_canaries
 
 
 def _simulate(canaries: int, pods: int, cost: float, seconds: float) -> tuple[float, float]:
