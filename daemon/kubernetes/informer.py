@@ -18,11 +18,14 @@ from collections.abc import AsyncIterator, Awaitable, Callable, Iterable, Sequen
 from daemon import errors, protocols
 from daemon.concurrency.time_slices import iterate_in_slices
 from daemon.kubernetes.client import PAGE_SIZE, KubernetesClient
+from daemon.kubernetes.list_turns import ListTurns
 from daemon.kubernetes.transport.responses import Page, ReceivedObject, WatchEvent
 from daemon.model.resources import ROLLBACKS, Resource
 
 _PROBE_SECONDS = 2.0
 """Duration of the first watch after a failure."""
+_LIST_PATIENCE = 5.0
+"""A page of 500 objects can take so many times as long as a request for one."""
 
 
 class Event(enum.Enum):
@@ -89,9 +92,11 @@ class Informer:
         random_source: protocols.Random,
         timing: InformerTiming,
         wait_for_handler: Callable[[], Awaitable[None]] | None = None,
+        turns: ListTurns | None = None,
     ) -> None:
         """``wait_for_handler`` is awaited after each list and each event, so that ``receive`` can finish its work."""
         self._wait_for_handler = wait_for_handler
+        self._turns = turns or ListTurns()
         self._client = client
         self._versions = tuple(versions)
         self.namespace = namespace
@@ -146,12 +151,13 @@ class Informer:
     async def _list(self) -> str:
         listed: dict[tuple[str, str], str] = {}
         version = ""
-        async for page in self._pages():
-            self._record_contact()
-            version = page.version
-            async for item in page.objects():
-                listed[item.key] = item.version
-                self._receive(Event.UPDATED, item)
+        async with self._turns.take(has_objects=bool(self._known_versions)):
+            async for page in self._pages():
+                self._record_contact()
+                version = page.version
+                async for item in page.objects():
+                    listed[item.key] = item.version
+                    self._receive(Event.UPDATED, item)
         await self._replace_known(listed)
         self._handle_success()
         return version
@@ -171,7 +177,7 @@ class Informer:
         size = max(1, PAGE_SIZE >> 2 * min(self._failures, 5))
         for resource in self._versions:
             try:
-                async for page in self._client.pages(resource, self.namespace, size=size):
+                async for page in self._client.pages(resource, self.namespace, size=size, patience=_LIST_PATIENCE):
                     self.resource = resource
                     yield page
             except errors.NotFound as error:

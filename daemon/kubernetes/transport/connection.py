@@ -6,6 +6,7 @@ with status 201.
 """
 
 import asyncio
+import asyncio.sslproto
 import copy
 import os
 import pathlib
@@ -25,6 +26,9 @@ from daemon.parsing import json_writer
 _MAX_CONNECTIONS = 0
 """No limit: a route write must not wait for a connection that a watch or a slow request occupies."""
 _READ_BUFFER_BYTES = 256 * 1024
+_TLS_BUFFER_BYTES = 32 * 1024
+"""Two TLS records. Each kind in each namespace has a connection for its watch, and asyncio would keep 256 KiB for each.
+It has no setting for a single connection."""
 _AUTH_PROVIDERS = ("oidc", "gcp")
 _TokenSource = credentials.TokenFile | credentials.ExecPlugin | _oidc.OidcToken
 POD_NAMESPACE_FILE = pathlib.Path("/var/run/secrets/kubernetes.io/serviceaccount/namespace")
@@ -194,6 +198,7 @@ def _find_token_source(selected: kubeconfigs.Context, tls: ssl.SSLContext) -> _T
 
 async def _open_api(configuration: Any, tls: ssl.SSLContext) -> Any:
     """Replaces the session of kubernetes_asyncio, which reads the proxy variables in a thread for each request."""
+    asyncio.sslproto.SSLProtocol.max_size = _TLS_BUFFER_BYTES
     scheme, _, address = (configuration.proxy or "http://").partition("://")
     connector: aiohttp.TCPConnector
     if scheme in {"socks5", "socks5h"}:

@@ -3,8 +3,11 @@
 import asyncio
 from types import SimpleNamespace
 
+import pytest
+
 from daemon import errors
 from daemon.kubernetes.informer import Informer, Informers, InformerTiming
+from daemon.kubernetes.list_turns import ListTurns
 from daemon.model.resources import CANARIES
 from tests.support.simulation.network import in_virtual_time
 
@@ -49,3 +52,40 @@ async def test_lost_access_to_one_namespace_never_makes_another_one_outdated():
     await asyncio.gather(running, return_exceptions=True)
     assert seen == {(True, "")}
     assert not informers.is_kind_current(CANARIES.kind, "blog")
+
+
+class SlowClient:
+    """A list takes a second, and then fails with ``error``, if there is one."""
+
+    def __init__(self, error=None, cause=None):
+        self.error, self.cause, self.began_at = error, cause, []
+
+    async def pages(self, *_, **__):
+        self.began_at.append(round(asyncio.get_running_loop().time()))
+        await asyncio.sleep(1)
+        if self.error:
+            raise self.error from self.cause
+        for page in ():
+            yield page
+
+    async def watch(self, *_, **__):
+        yield await asyncio.Future()
+
+
+@pytest.mark.parametrize(
+    ("failure", "lists"),
+    [((), 20), ((errors.NotFound("no such kind"),), 4), ((errors.NotFound("optional"), errors.Rejected("403")), 20)],
+    ids=["installed", "absent", "forbidden"],
+)
+@in_virtual_time
+async def test_many_namespaces_list_in_turns_and_share_the_absence_of_a_kind(failure, lists):
+    client, longest = SlowClient(*failure), SimpleNamespace(between=lambda _, most: most)
+    options = {"receive": print, "report": print, "timing": InformerTiming(), "turns": ListTurns(7)}
+    informers = [
+        Informer(client, [CANARIES], f"team-{number}", random_source=longest, **options) for number in range(20)
+    ]
+    with pytest.raises(TimeoutError):
+        await asyncio.wait_for(asyncio.gather(*(informer.run() for informer in informers)), 6)
+    assert all(informer.has_synced for informer in informers)
+    assert len(client.began_at) == lists
+    assert max(map(client.began_at.count, client.began_at)) == 4

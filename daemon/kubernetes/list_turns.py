@@ -1,0 +1,36 @@
+"""Lets the informers of one kind, one for each namespace, list in turns."""
+
+import asyncio
+import contextlib
+import math
+from collections.abc import AsyncIterator
+
+from daemon import errors
+
+_LISTS_AT_ONCE = 4
+"""Hundreds at once would each open a connection, and then miss their time limit together."""
+
+
+class ListTurns:
+    """Each kind has its own turns, so a kind whose lists hang delays no other."""
+
+    def __init__(self, absent_seconds: float = 0.0) -> None:
+        """For ``absent_seconds``, the answer that the kind is not installed stands for all namespaces."""
+        self._absent_seconds = absent_seconds
+        self._places = asyncio.Semaphore(_LISTS_AT_ONCE)
+        self._absence, self._absent_until = "", -math.inf
+
+    @contextlib.asynccontextmanager
+    async def take(self, *, has_objects: bool) -> AsyncIterator[None]:
+        """Raises NotFound if the kind was just found absent. An informer that ``has_objects`` always asks itself."""
+        now = asyncio.get_running_loop().time
+        async with self._places:
+            if now() < self._absent_until and not has_objects:
+                raise errors.NotFound(self._absence)
+            try:
+                yield
+            except errors.NotFound as error:
+                # An optional kind also counts as absent where it is forbidden, which says nothing about the others.
+                if not isinstance(error.__cause__, errors.Rejected):
+                    self._absence, self._absent_until = str(error), now() + self._absent_seconds
+                raise
