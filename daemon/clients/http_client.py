@@ -4,6 +4,7 @@ Errors do not quote the response, because the users of a canary's namespace can 
 may not have access to the service itself.
 """
 
+import asyncio
 import dataclasses
 import ipaddress
 import socket
@@ -29,6 +30,8 @@ class HttpResponse:
     headers: Mapping[str, str]
     body: bytes
     is_complete: bool
+    headers_at: float = dataclasses.field(default=0.0, compare=False)
+    """When the headers arrived, in the time of the event loop."""
 
     def json(self, service: str) -> Any:
         """The decoded body. Raises Unreadable if it is not JSON."""
@@ -60,8 +63,9 @@ async def send(
             method, url, headers=headers, data=data, ssl=tls, timeout=aiohttp.ClientTimeout(total=None),
             allow_redirects=False,
         ) as response:  # fmt: skip
+            headers_at = asyncio.get_running_loop().time()
             body, is_truncated = await http_responses.read_body(response, max_bytes)
-            return HttpResponse(url, response.status, response.headers, body, not is_truncated)
+            return HttpResponse(url, response.status, response.headers, body, not is_truncated, headers_at)
     except (aiohttp.ClientError, OSError) as error:
         raise errors.Unavailable(f"{service}: {http_responses.describe(error)}") from error
 

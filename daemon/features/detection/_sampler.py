@@ -18,6 +18,7 @@ from daemon.features.detection.whole_service import count_whole_service
 from daemon.model.canary import Canary
 from daemon.model.measurements import NO_COUNTERS, RequestCounters, TrafficSplit, add_up
 from daemon.model.release_memory import Source
+from daemon.rollouts.controllers import controller_of
 
 _WHOLE_SECONDS = 0.95
 """Finding the routes of a whole service is too much work for every measurement."""
@@ -75,6 +76,8 @@ class Sampler:
         self.steps = Steps()
         self.is_behind_gateway = False
         """The gateways have counted requests of this service. During the analysis, they tell its versions apart."""
+        self.services: frozenset[str] = frozenset()
+        """The names of the Services of both versions, from the analysis on."""
         self._store = store
         self._gateways = gateways
         self._canary, self._stable, self._whole = _Counters(), _Counters(), _Counters()
@@ -90,6 +93,7 @@ class Sampler:
 
     def follow_routes(self, canary: Canary) -> None:
         self.reader.follow_routes(self._store, canary)
+        self.services = frozenset(name for _, name in canary.services | controller_of(canary).stable_services(canary))
 
     def follow_weight(self, weight: float | None) -> None:
         if weight and self.steps.present.weight == 0:
@@ -192,9 +196,12 @@ class Sampler:
     async def read_service(self, canary: Canary, order: Order, *, is_idle: bool) -> Sample:
         """Outside the analysis. Raises ExternalError if the pods cannot be listed."""
         _, stable = self.reader.versions
-        has_no_metrics = bool(stable.unreadable) and not stable.answers
-        if not (is_idle and has_no_metrics and _now() - self._asked_at < _UNREADABLE_SECONDS):
-            self._asked_at = _now() if order.stable_pods else self._asked_at
+        has_no_metrics = (
+            bool(stable.unreadable) and not stable.answers and _now() - self._asked_at < _UNREADABLE_SECONDS
+        )
+        # After a release, the pods are listed for their states also without a read.
+        if not is_idle or self.reader.has_late_answers or (order.stable_pods and not has_no_metrics):
+            self._asked_at = _now()
             workloads = self._store.workload(canary), self._store.stable_workload(canary)
             await self.reader.read_all(canary, workloads, order.stable_pods)
         self._note_reads()

@@ -56,12 +56,13 @@ class _Turns:
     task: asyncio.Task[None] | None = None
 
     def find_lateness(self, last_at: float, pause: Pause, now: float) -> float:
-        """0 within the shortest pause. A first read is due at once, but does not pass those that are overdue."""
+        """Negative within the shortest pause. A first read is due at once, but does not pass those that are overdue."""
         if now - last_at < pause.shortest:
-            return 0.0
-        return (
-            (now - last_at) / pause.longest if last_at > -math.inf else 1 + (now - self.waiting_since) / pause.longest
-        )
+            return -1.0
+        waited = now - last_at if math.isfinite(last_at) else pause.longest + now - self.waiting_since
+        lateness = waited / pause.longest
+        # A service between its releases stays behind each release that is twice overdue.
+        return 2 - 1 / lateness if lateness > 1 and self.followed.is_between_releases else lateness
 
 
 class _Read(NamedTuple):
@@ -98,6 +99,15 @@ class Scheduler:
         self._crowd = Crowd()
         self._releasing: set[str] = set()
         """The namespaces in which the detection acts on a release."""
+
+    @property
+    def _share(self) -> float:
+        return _pace.find_share(self._crowd, self._cpu_share)
+
+    @property
+    def is_busy(self) -> bool:
+        """Whether many services leave no time for reads that can wait."""
+        return len(self._turns) > _pace.FEW_SERVICES and self._budget.spare <= self._meter.seconds
 
     # -- who is read
 
@@ -169,24 +179,26 @@ class Scheduler:
         while True:
             before, by_size = _now(), min(len(self._turns) / _SERVICES_PER_SECOND, _LONGEST_TICK_SECONDS)
             await asyncio.sleep(max(self._interval / _TICKS_PER_INTERVAL, by_size))
-            now, share = _now(), self._cpu_share - self._gateway_share
+            now, share = _now(), max(0.0, self._share - self._gateway_share)
             self._budget = self._budget.after(min(now - before, _LONGEST_TICK_SECONDS), share, self._meter.take())
-            if self._budget.left > 0 and not self._burst.is_active:
+            if not self._burst.is_active:
                 chosen = self._budget.choose(self._list_requests(now))
                 with_pods = {read.ref for read in chosen if read.with_pods}
                 for ref in dict.fromkeys(read.ref for read in chosen):
                     self._start(ref, now, with_pods=ref in with_pods)
 
     def _list_requests(self, now: float) -> Iterator[Request[_Read]]:
+        least = 0.0 if self._budget.spare > 0 else 1.0
         for ref, turns in self._turns.items():
             pace, sampler = turns.pace, turns.followed.sampler
             if turns.task is not None or now < max(turns.not_before, turns.sampled_at + pace.with_news.shortest):
                 continue
-            pause = pace.with_news if turns.has_changed or sampler.has_news else pace.without_news
-            if lateness := turns.find_lateness(turns.sampled_at, pause, now):
-                yield Request(_Read(ref, with_pods=False), lateness, _SAMPLE_CPU_SECONDS)
-            lateness = turns.find_lateness(turns.pods_read_at, pace.pods, now)
-            if lateness and sampler.can_read_pods:
+            has_news = sampler.has_news
+            pause = pace.with_news if has_news or turns.has_changed else pace.without_news
+            if (lateness := turns.find_lateness(turns.sampled_at, pause, now)) >= least:
+                has_credit = has_news and turns.demand.decides
+                yield Request(_Read(ref, with_pods=False), lateness, _SAMPLE_CPU_SECONDS, has_credit)
+            if (lateness := turns.find_lateness(turns.pods_read_at, pace.pods, now)) >= least and sampler.can_read_pods:
                 pods = sampler.count_pods(pace.canary_pods, pace.stable_pods)
                 yield Request(_Read(ref, with_pods=True), lateness, pods * _SAMPLE_CPU_SECONDS)
 
@@ -236,16 +248,23 @@ class Scheduler:
             await self._burst.wait()
             # The first round also learns the labels, so it says little about the next ones.
             cpu_seconds = min(cost.answers) if len(cost.answers) > 1 else 0.0
-            pause = _pace.find_gateway_pause(self._crowd, self._interval, cpu_seconds, self._cpu_share)
+            pause = _pace.find_gateway_pause(self._crowd, self._interval, cpu_seconds, self._share)
             pause = max(pause, gateways.pause)
             self._gateway_share = cpu_seconds / pause
-            if self._turns and _now() - gateways.round_began_at >= pause:
+            if self._turns and _now() >= gateways.round_began_at + pause:
+                gateways.released = self._list_released()
                 await meter.run(gateways.read)
                 spent = meter.take()
                 cost = cost.add(spent) if gateways.counters else cost
             elif not self._turns and _now() - gateways.round_began_at >= _PAST_LIST_SECONDS:
                 gateways.forget()
-            await asyncio.sleep(self._interval)
+            # A release can begin at any time, and then the pause is shorter.
+            left = gateways.round_began_at + pause - _now() if self._turns else math.inf
+            await asyncio.sleep(min(self._interval, max(left, self._interval / _TICKS_PER_INTERVAL)))
+
+    def _list_released(self) -> frozenset[str]:
+        running = (turns.followed for turns in self._turns.values() if not turns.followed.is_between_releases)
+        return frozenset(name for followed in running for name in followed.sampler.services)
 
 
 def _now() -> float:

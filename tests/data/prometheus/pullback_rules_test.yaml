@@ -45,6 +45,7 @@ tests:
       - {eval_time: 12m, alertname: PullbackNoticesUndelivered, exp_alerts: []}
       - {eval_time: 12m, alertname: PullbackWatchdogMissing, exp_alerts: []}
       - {eval_time: 12m, alertname: PullbackAlertPollingFails, exp_alerts: []}
+      - {eval_time: 20m, alertname: PullbackDetectionBehind, exp_alerts: []}
       - {eval_time: 20m, alertname: PullbackGateClosed, exp_alerts: []}
       - {eval_time: 20m, alertname: PullbackWebhooksRejected, exp_alerts: []}
 
@@ -252,6 +253,23 @@ tests:
               summary: "Canary podinfo in shop has been waiting at confirm-promotion for 4h 0m 15s"
               description: "The gate confirm-promotion of podinfo has been closed for 4h 0m 15s, not counting soak times. `pullback status` shows the reason."
               runbook: "docs/runbook.md#pullbackgateclosed"
+
+  - name: releases that are behind in turns are told after a minute
+    interval: 15s
+    input_series:
+      - {series: 'pullback_detection_behind{job="pullback", instance="a", namespace="shop", canary="podinfo"}', values: "0 1 1 0 0 1 1 0"}
+      - {series: 'pullback_detection_behind{job="pullback", instance="a", namespace="shop", canary="cart"}', values: "0 0 0 1 1 1 0 0"}
+    alert_rule_test:
+      - {eval_time: 1m, alertname: PullbackDetectionBehind, exp_alerts: []}
+      - eval_time: 1m15s
+        alertname: PullbackDetectionBehind
+        exp_alerts:
+          - exp_labels: {severity: ticket, job: pullback}
+            exp_annotations:
+              summary: "The detection is behind with 2 of the releases"
+              description: "Pullback cannot read all canaries in time. Their gates wait for two minutes, and then the releases continue without a verdict. `pullback status -A` names them."
+              runbook: "docs/runbook.md#pullbackdetectionbehind"
+      - {eval_time: 1m45s, alertname: PullbackDetectionBehind, exp_alerts: []}
 
   - name: a canary without protection is told once after ten minutes; a protected one is not
     interval: 15s

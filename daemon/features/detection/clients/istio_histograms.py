@@ -4,7 +4,10 @@ import asyncio
 import contextlib
 import dataclasses
 import math
-from collections.abc import Awaitable, Callable, Mapping
+import re
+import urllib.parse
+from collections import ChainMap
+from collections.abc import Awaitable, Callable, Collection, Mapping
 
 from daemon import errors
 from daemon.features.detection.policy.read_cost import EXTRA_SHARE, ReadCost
@@ -16,6 +19,8 @@ _FLUSH_SECONDS = 5.0
 """Envoy updates its histograms no more often."""
 _AFTER_ERROR_SECONDS = 60.0
 _KEPT_SECONDS = 300.0
+_MAX_NAMED = 60
+"""The histograms of more Services are too large, too."""
 
 _Counters = Mapping[Service, RequestCounters]
 
@@ -27,6 +32,8 @@ class _Known:
     counters: _Counters = dataclasses.field(default_factory=dict)
     cost: ReadCost = dataclasses.field(default_factory=ReadCost)
     due_at: float = -math.inf
+    has_too_many: bool = False
+    """The read of all its histograms has failed."""
 
 
 class IstioHistograms:
@@ -36,9 +43,16 @@ class IstioHistograms:
         self._known: dict[tuple[str, str], _Known] = {}
         self._cleaned_at = -math.inf
 
-    async def read(self, pod: str, url: str, read: Callable[[str], Awaitable[tuple[_Counters, float]]]) -> _Counters:
+    async def read(
+        self,
+        pod: str,
+        url: str,
+        read: Callable[[str], Awaitable[tuple[_Counters, float]]],
+        released: Collection[str] = (),
+    ) -> _Counters:
         """``read`` returns the counters at a URL, and the seconds that the answer took. A ``url`` that does not ask for
-        Istio's counter is read as it is."""
+        Istio's counter is read as it is. A gateway with too many histograms is asked only for those of the Services
+        with the ``released`` names."""
         if _COUNTERS not in url:
             return (await read(url))[0]
         now = asyncio.get_running_loop().time()
@@ -46,19 +60,32 @@ class IstioHistograms:
             self._known = {key: one for key, one in self._known.items() if now - one.due_at < _KEPT_SECONDS}
             self._cleaned_at = now
         known = self._known.get((pod, url), _Known())
-        if now < known.due_at:
+        named = released if known.has_too_many else ()
+        if now < known.due_at or len(named) > _MAX_NAMED:
             found, _ = await read(url)
-            if not known.counters:
-                return found
-            return {key: _with_histogram(one, known.counters.get(key)) for key, one in found.items()}
+            timed = {key: _with_histogram(found[key], known.counters[key]) for key in known.counters if key in found}
+            return ChainMap(timed, found) if timed else found  # type: ignore[arg-type]  # nobody writes to it
         with contextlib.suppress(errors.ExternalError, TimeoutError):
-            found, seconds = await read(url.replace(_COUNTERS, _WITH_HISTOGRAMS))
+            found, seconds = await read(url.replace(_COUNTERS, _write_filter(named)))
             cost = known.cost.add(seconds)
-            self._known[pod, url] = _Known(found, cost, now + max(_FLUSH_SECONDS, cost.seconds / EXTRA_SHARE))
+            kept = {key: found[key] for key in found if key[1].partition("/")[0] in named} if named else found
+            due_at = now + max(_FLUSH_SECONDS, cost.seconds / EXTRA_SHARE)
+            self._known[pod, url] = _Known(kept, cost, due_at, has_too_many=bool(named))
             return found
         found, _ = await read(url)
-        self._known[pod, url] = _Known(due_at=now + _AFTER_ERROR_SECONDS)
+        can_ask_for_fewer = bool(released) and not named
+        self._known[pod, url] = _Known(
+            due_at=now + (0 if can_ask_for_fewer else _AFTER_ERROR_SECONDS), has_too_many=True
+        )
         return found
+
+
+def _write_filter(services: Collection[str]) -> str:
+    """In Envoy's own name of a series, the labels follow the metric. In old releases of Istio, they come first."""
+    if not services:
+        return _WITH_HISTOGRAMS
+    names = "|".join(re.sub("[^a-z0-9-]", ".", name) for name in sorted(services))
+    return f"{_WITH_HISTOGRAMS[:-1]}{urllib.parse.quote(f'($|.*[.]({names})[.])')})"
 
 
 def _with_histogram(counters: RequestCounters, earlier: RequestCounters | None) -> RequestCounters:

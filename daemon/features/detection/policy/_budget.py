@@ -10,9 +10,11 @@ from typing import Generic, NamedTuple, TypeVar
 
 Key = TypeVar("Key")
 
-_SPARE_SHARE = 0.15
+SPARE_SHARE = 0.15
 _SAVED_SECONDS = 0.15
 """The most CPU time that reads can use at once. Alerts share the event loop with them."""
+_CREDIT_SECONDS = 0.5
+"""Counters that are in memory already must not wait until a large list of pods is paid for."""
 
 
 class Pause(NamedTuple):
@@ -32,6 +34,7 @@ class Request(NamedTuple, Generic[Key]):
     key: Key
     lateness: float
     cpu_seconds: float
+    has_credit: bool = False
 
 
 class Budget(NamedTuple):
@@ -43,7 +46,7 @@ class Budget(NamedTuple):
     def after(self, seconds: float, share: float, spent: float) -> "Budget":
         left = self.left + share * seconds - spent
         # Due reads can exceed the spare share for hours. That debt must not slow the next single release.
-        spare = max(-_SAVED_SECONDS, self.spare + min(share, _SPARE_SHARE) * seconds - spent)
+        spare = max(-_SAVED_SECONDS, self.spare + min(share, SPARE_SHARE) * seconds - spent)
         saved = max(_SAVED_SECONDS, share * seconds)
         return Budget(min(left, saved), min(spare, saved))
 
@@ -51,8 +54,11 @@ class Budget(NamedTuple):
         """The latest first."""
         chosen, planned = [], 0.0
         for request in sorted(requests, key=lambda request: -request.lateness):
-            if planned >= (self.left if request.lateness >= 1 else min(self.left, self.spare)):
-                break
-            chosen.append(request.key)
-            planned += request.cpu_seconds
+            if request.lateness < 1:
+                available = min(self.left, self.spare)
+            else:
+                available = min(self.left + _CREDIT_SECONDS, _SAVED_SECONDS) if request.has_credit else self.left
+            if planned < available:
+                chosen.append(request.key)
+                planned += request.cpu_seconds
         return chosen

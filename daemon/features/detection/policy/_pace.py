@@ -4,20 +4,22 @@ import enum
 import math
 from typing import NamedTuple
 
-from daemon.features.detection.policy._budget import Pause
+from daemon.features.detection.policy._budget import SPARE_SHARE, Pause
 
 FEW_PODS = 3
 """Of each version outside the analysis, and of stable among many releases."""
 _MANY_PODS = 25
 """Of each version. The pods of a larger canary take turns."""
-_FEW_RELEASES = 10
+FEW_SERVICES = 10
 
 _URGENT_SECONDS = 1.0
 """For counters that are in memory already, and for a canary with signs of a fault."""
+_COMPARISONS_PER_SECOND = 50.0
+"""Of the counters of a fast gateway. Each takes about 2 ms, and the pods need time too."""
 _DECIDING_SECONDS = 3.0
 """Clear harm needs two or three samples, and must lose its traffic within 15 seconds."""
-_SECONDS_PER_RELEASE = 0.3
-_BESIDE_GATEWAYS_SECONDS = 30.0
+_SECONDS_PER_RELEASE = 0.45
+_BESIDE_GATEWAYS_SECONDS = 45.0
 """Pods add the endpoints to what the gateways count. Their pause grows with the releases, up to this."""
 _UNHURRIED_SECONDS = 60.0
 """For reads that no decision waits for."""
@@ -58,6 +60,9 @@ class Role(enum.Enum):
     RESTING = enum.auto()
 
 
+_OF_ANALYSIS = frozenset({Role.SERVING, Role.HELD, Role.STARTING, Role.WAITING})
+
+
 class Demand(NamedTuple):
     role: Role
     decides: bool = False
@@ -95,17 +100,17 @@ def find_pace(demand: Demand, crowd: Crowd, interval: float) -> Pace:
     """``interval`` is ``detection.interval``."""
     shortest, longest = _find_pause(demand, crowd, interval)
     releases = crowd.analysed + crowd.ended
-    is_crowded, is_serving = releases > _FEW_RELEASES, demand.role is Role.SERVING
-    is_compared = is_serving or demand.role is Role.HELD or (demand.role in _BEFORE_TRAFFIC and not is_crowded)
+    is_crowded, is_serving = releases > FEW_SERVICES, demand.role is Role.SERVING
+    is_compared = (is_serving and demand.decides) if is_crowded else demand.role in _OF_ANALYSIS
 
     if demand.has_signs:
-        of_pods = _DECIDING_SECONDS if demand.is_by_gateway else _URGENT_SECONDS
+        of_pods = 2 * _DECIDING_SECONDS if demand.is_by_gateway and is_crowded else _URGENT_SECONDS
     elif demand.is_by_gateway:
-        most = _BESIDE_GATEWAYS_SECONDS if is_serving else _UNHURRIED_SECONDS
+        most = _BESIDE_GATEWAYS_SECONDS if is_serving else 2 * _UNHURRIED_SECONDS
         of_pods = max(longest, min(most, longest / _DECIDING_SECONDS * _SECONDS_PER_RELEASE * releases))
     else:
         of_pods = longest
-    of_news = _URGENT_SECONDS if is_serving and demand.decides else longest
+    of_news = max(_URGENT_SECONDS, releases / _COMPARISONS_PER_SECOND) if is_serving and demand.decides else longest
     return Pace(
         with_news=Pause.between(shortest, of_news),
         without_news=Pause.between(2 * longest if is_crowded else shortest, 2 * longest),
@@ -115,9 +120,6 @@ def find_pace(demand: Demand, crowd: Crowd, interval: float) -> Pace:
         stable_pods=_MANY_PODS if is_compared and not is_crowded else FEW_PODS,
         list_seconds=_find_list_seconds(demand, crowd),
     )
-
-
-_BEFORE_TRAFFIC = frozenset({Role.STARTING, Role.WAITING})
 
 
 def _find_pause(demand: Demand, crowd: Crowd, interval: float) -> Pause:
@@ -143,6 +145,12 @@ def _find_list_seconds(demand: Demand, crowd: Crowd) -> float:
     if demand.is_watched:
         return _LIST_SECONDS + max(0, crowd.watched - _PROMPTLY_LISTED)
     return max(_BAKE_LIST_SECONDS, crowd.ended) if demand.is_promoted else math.inf
+
+
+def find_share(crowd: Crowd, cpu_share: float) -> float:
+    """A detection that only reports is not worth the whole share."""
+    is_needed = crowd.deciding or crowd.ended or crowd.between_releases
+    return cpu_share if is_needed else min(cpu_share, SPARE_SHARE)
 
 
 def find_gateway_pause(crowd: Crowd, interval: float, round_cpu_seconds: float, cpu_share: float) -> float:

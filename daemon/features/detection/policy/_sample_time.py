@@ -18,7 +18,7 @@ ROUTE_SECONDS = 1.0
 """Proxies need about this long to learn a weight, so a read that precedes it by less belongs to it."""
 _PATIENCE_SECONDS = 15.0
 """With an older sample, the detection is behind."""
-_LONG_PATIENCE_SECONDS = 90.0
+_LONG_PATIENCE_SECONDS = 180.0
 """The same for a source that no gate waits for."""
 _MISSED_READS = 3
 """A source that is read rarely for its own sake is late only after so many of its pauses."""

@@ -1,6 +1,7 @@
 """Decides how often pods are read, so that their answers take only a small share of a core. Pure."""
 
 import dataclasses
+import math
 import statistics
 from collections.abc import Iterable, Sequence
 
@@ -8,7 +9,7 @@ ACTING_SHARE, REPORTING_SHARE = 0.016, 0.004
 """Of the time of a pod. The average answer takes longer than the fastest, so these leave room below 3%."""
 EXTRA_SHARE = 0.005
 """For the histograms of a sidecar, and for the application behind it."""
-_GATEWAY_SHARE = 0.045
+_GATEWAY_SHARE = 0.048
 """Of the time of each replica, which leaves room below 5%."""
 _MAX_UNCERTAIN_GATEWAY_SECONDS = 0.15
 """What Traefik needs for a page with 3,000 series."""
@@ -45,15 +46,14 @@ def pause_after(cost: float, share: float) -> float:
     return cost / share if cost / share > _MIN_PAUSE_SECONDS else 0.0
 
 
-def pause_of_gateways(replicas: Iterable[ReadCost]) -> float:
-    """The seconds from one read of all replicas to the next. One overloaded replica must not blind the detection."""
+def pause_of_gateway(replicas: Iterable[ReadCost]) -> float:
+    """The seconds between two reads of one gateway. Each of the ``replicas`` has answered."""
     costs = [
-        min(answers) if len(answers) >= _MIN_ANSWERS else min(*answers, _MAX_UNCERTAIN_GATEWAY_SECONDS)
+        min(*replica.answers, math.inf if len(replica.answers) >= _MIN_ANSWERS else _MAX_UNCERTAIN_GATEWAY_SECONDS)
         for replica in replicas
-        if (answers := replica.answers)
     ]
-    most = max(_MAX_UNCERTAIN_GATEWAY_SECONDS, _OUTLIER * statistics.median_low(costs or [0.0]))
-    return pause_after(min(max(costs, default=0.0), most), _GATEWAY_SHARE)
+    # A new replica has few series yet, and an overloaded one must not blind the detection.
+    return pause_after(statistics.median(costs), _GATEWAY_SHARE)
 
 
 def cost_of_round(canary: Sequence[float], stable: Sequence[float]) -> float:

@@ -164,6 +164,17 @@ groups:
           description: "Pullback has had no evidence for ten minutes that it would roll back a failing release of {{ $labels.canary }}. `pullback status` names the missing link."
           runbook: "docs/runbook.md#pullbackcanaryunprotected"
 
+      # Under overload, the releases are behind in turns. So the alert is about all of them.
+      - alert: PullbackDetectionBehind
+        expr: sum by (job) (pullback_detection_behind) > 0
+        for: 1m
+        labels:
+          severity: ticket
+        annotations:
+          summary: "The detection is behind with {{ $value }} of the releases"
+          description: "Pullback cannot read all canaries in time. Their gates wait for two minutes, and then the releases continue without a verdict. `pullback status -A` names them."
+          runbook: "docs/runbook.md#pullbackdetectionbehind"
+
       # Soak times do not count. gates.closed_notice_after has the same default.
       - alert: PullbackGateClosed
         expr: max by (job, namespace, canary, hook) (pullback_gate_closed_seconds) > 14400

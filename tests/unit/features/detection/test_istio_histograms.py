@@ -7,9 +7,14 @@ import pytest
 from aiohttp import web
 from aiohttp.test_utils import TestServer
 
+from daemon import errors
 from daemon.features.detection.clients import pod_client
+from daemon.features.detection.clients.gateway_counters import read_services
+from daemon.features.detection.clients.istio_histograms import IstioHistograms
 from daemon.features.detection.clients.pod_metrics import PodMetricsClient
 from daemon.model.measurements import RequestCounters
+from tests.bench.fleet import proxies, traffic
+from tests.support.simulation.network import in_virtual_time
 
 NEW, OLD = "istiocustom.{name}.reporter.{reporter}.destination_app.web", "reporter=.={reporter};.;_{name}"
 
@@ -48,3 +53,22 @@ async def test_counters_stay_readable_and_histograms_are_read_rarely(monkeypatch
 def test_a_histogram_that_was_not_read_before_does_not_bring_its_history():
     new = RequestCounters(1010, buckets=((1.0, 1010),), duration=500).since(RequestCounters(1000))
     assert (new.requests, new.buckets, new.duration) == (10, ((1.0, 0),), 0)
+
+
+@in_virtual_time
+async def test_a_gateway_with_too_many_histograms_is_asked_for_those_of_the_releases():
+    gateway = proxies.Istio.Gateway(
+        "edge", [traffic.Service("shop", f"app{number}", 1, 1, 1) for number in range(12)], 1
+    )
+
+    async def read(url):
+        if len(page := gateway.answer(url)) > 50_000:
+            raise errors.Unavailable("too large")
+        return read_services(page.decode()), 0.001
+
+    histograms, timed = IstioHistograms(), []
+    for _ in range(3):
+        found = await histograms.read("edge", "/stats/prometheus?filter=istio_requests_total", read, {"app1-primary"})
+        assert len(found) == 12
+        timed.append([name for (_, name), counters in found.items() if counters.buckets])
+    assert timed == [[], ["app1-primary"], ["app1-primary"]]
