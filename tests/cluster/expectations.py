@@ -17,8 +17,8 @@ INCREASE_SECONDS = 3
 AT_ONCE_SECONDS = 5
 HOLD_SECONDS = 120
 OUTAGE_SECONDS = 120
-# Flagger removes the pods at its next step, and they need five seconds to end.
-REMOVAL_SECONDS = STEP_SECONDS + 10
+# Flagger reads a changed Canary within ten seconds, and the pods need five seconds to end.
+REMOVAL_SECONDS = 30
 
 
 def rolled_back(outcome):
@@ -151,7 +151,8 @@ def ends_with_its_pods(outcome):
     elif outcome.rolled_back_at:
         if outcome.rolled_back_at > outcome.failures[0].sent + OUTAGE_SECONDS:
             yield f"the rollback within {OUTAGE_SECONDS} s after the first failure"
-        if not outcome.pods_gone_at or outcome.pods_gone_at > outcome.rolled_back_at + REMOVAL_SECONDS:
+        are_pods_gone = outcome.pods_gone_at and outcome.pods_gone_at <= outcome.rolled_back_at + REMOVAL_SECONDS
+        if outcome.scenario.loses_its_pods and not are_pods_gone:
             yield f"no pod of the canary {REMOVAL_SECONDS} s after the rollback"
     if not outcome.pages:
         yield "a page"

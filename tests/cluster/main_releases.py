@@ -39,7 +39,7 @@ MAIN_RELEASES = {
     "envoy-gateway": (
         "errors-none-1pod",
         "wrong-port-argo-1pod",
-        "deadlock-flagger-1pod",
+        "deadlock-flagger-1pod-slowprobes",
         "undisturbed-flagger-1pod",
         "undisturbed-argo-1pod",
     ),
@@ -47,7 +47,7 @@ MAIN_RELEASES = {
         "forbidden-argo-1pod-partly",
         "broken-off-flagger-1pod-partly",
         "wrong-port-argo-1pod",
-        "deadlock-flagger-1pod",
+        "deadlock-flagger-1pod-slowprobes",
         "validation-argo-1pod-no-metrics",
     ),
 }

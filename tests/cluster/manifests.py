@@ -63,6 +63,8 @@ def pod_template(release, app, scenario, image, version):
         "resources": {"requests": {"cpu": cpu, "memory": "16Mi"}, "limits": {"memory": memory}},
         "volumeMounts": [{"name": "programs", "mountPath": "/programs"}],
     }
+    if scenario.has_slow_probes:
+        del container["readinessProbe"]["periodSeconds"]
     if scenario.runtime == "jvm":
         container["resources"]["limits"]["cpu"] = "300m"
     if scenario.runtime in {"jvm", "limited"}:

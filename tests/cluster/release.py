@@ -69,7 +69,7 @@ class Release:
         outcome.rolled_back_at = outcome.rolled_back_at or now
         if not self.api.pods(self.controller.name, NEW):
             outcome.pods_gone_at = outcome.pods_gone_at or now
-        ended_at = outcome.pods_gone_at if self.scenario.harms_stable else outcome.rolled_back_at
+        ended_at = outcome.pods_gone_at if self.scenario.loses_its_pods else outcome.rolled_back_at
         # The last requests to the canary can still wait for their answers.
         return ended_at and now - ended_at > PATIENCE_SECONDS and self.users.get_only(STABLE, QUIET_SECONDS + 2)
 

@@ -131,7 +131,8 @@ class Runner:
         async with contextlib.AsyncExitStack() as stack:
             await stack.enter_async_context(self.releasing)
             users = await stack.enter_async_context(self.users(controller.name, scenario.rate, paths=paths))
-            if scenario.harms_stable or not self.api.router.counts_each_version:
+            needs_past = scenario.harms_stable or not self.api.router.counts_each_version
+            if needs_past and not scenario.is_sudden:
                 await asyncio.sleep(PAST_SECONDS * scenario.stretch)
             await self.take_turn()
             if self.target.records:

@@ -44,6 +44,10 @@ class Scenario:
     """Only another service in the mesh calls this one."""
     pullback_has_sidecar: bool = False
     rate: int = REQUESTS_PER_SECOND
+    has_slow_probes: bool = False
+    """The readiness probe has the default period of Kubernetes, so a pod that hangs stays ready for half a minute."""
+    is_sudden: bool = False
+    """The release begins right after `protect`, so Pullback knows almost no past."""
     backend: str = ""
     """NAME@GATEWAY of another service, which this one calls for each request."""
 
@@ -54,6 +58,8 @@ class Scenario:
             "internal": self.is_internal,
             "sidecar": self.pullback_has_sidecar,
             "quiet": self.is_quiet,
+            "slowprobes": self.has_slow_probes,
+            "sudden": self.is_sudden,
         }
         return "-".join([self.behavior, self.controller, f"{self.pods}pod", *filter(marks.get, marks)])
 
@@ -75,6 +81,11 @@ class Scenario:
     @property
     def has_outage(self):
         return self.harms_stable or self.behavior in {*LATE_FAULTS, "outage"}
+
+    @property
+    def loses_its_pods(self):
+        """A rollback in an outage removes them. Without a controller they stay, because Traefik's route needs them."""
+        return self.harms_stable and self.controller != "none"
 
     @property
     def is_quiet(self):

@@ -35,7 +35,10 @@ def test_a_fault_stops_the_release(outcome):
         Scenario("errors", "none", runtime="no-metrics"),
         Scenario("hang", "argo"),
         Scenario("wrong-port", "argo"),
+        Scenario("wrong-port", "argo", is_sudden=True),
         Scenario("wrong-port", "flagger"),
+        Scenario("deadlock", "flagger", has_slow_probes=True),
+        Scenario("deadlock", "flagger", has_slow_probes=True, is_sudden=True),
         Scenario("reset", "replicas", 4),
     ]
 )
