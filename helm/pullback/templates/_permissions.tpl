@@ -41,7 +41,7 @@ There are no wildcards. A new kind of route, check or cleanup that sends a new r
   verbs: [list, watch]
 # Cleanup: only the number of replicas, not the pod template.
 - apiGroups: [apps]
-  resources: [deployments/scale]
+  resources: [deployments/scale, replicasets/scale]
   verbs: [patch]
 # The objects of Pullback.
 - apiGroups: [pullback.dev]
