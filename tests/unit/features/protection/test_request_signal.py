@@ -111,3 +111,14 @@ async def test_a_survey_of_workers_that_times_out_is_repeated():
     assert (await cluster.examine()).holds is None
     cluster.answers = itertools.repeat(FLASK)
     assert (await cluster.examine()).holds
+
+
+async def test_a_canary_that_no_request_reaches_is_told_about_connections():
+    class Unreached(Cluster):
+        async def read(self, pod):
+            is_stable = pod.name == "True"
+            return FLASK if is_stable else FLASK.since(FLASK)
+
+    link = await Unreached().examine(has_traffic=True)
+    assert link.holds is None
+    assert "keep their connections" in link.fix
