@@ -13,6 +13,7 @@ from daemon.features.status.policy.canary_health import (
     without_statistics,
 )
 from daemon.model.canary import Canary
+from daemon.model.release_memory import OutagePhase
 from daemon.model.revision import CanaryRevision, CheckRecord, EntryKind
 from daemon.model.verdict import VerdictState
 
@@ -43,6 +44,8 @@ def list_holds(record: CanaryRevision | None) -> list[Interruption]:
 
 
 def add_story(health: CanaryHealth, canary: Canary, record: CanaryRevision | None) -> CanaryHealth:
+    if health.state is HealthState.ROLLED_BACK:
+        return _add_recovery(health, record)
     if not canary.is_under_analysis or health.state not in {*_RUNNING, HealthState.BLOCKED}:
         return health
     problems, analysis = [], canary.analysis
@@ -62,6 +65,19 @@ def add_story(health: CanaryHealth, canary: Canary, record: CanaryRevision | Non
         step = f"Find out why the checks of {canary.controller} fail. See the events of the {canary.object_kind.kind}."
         return dataclasses.replace(health, why=why, next_step=step)
     return dataclasses.replace(health, why=why)
+
+
+def _add_recovery(health: CanaryHealth, record: CanaryRevision | None) -> CanaryHealth:
+    """Says whether a rollback for an outage has helped."""
+    outage = record.detection.verdict.memory.outage if record is not None and record.detection is not None else None
+    if outage is None or outage.phase not in {OutagePhase.RECOVERED, OutagePhase.UNRECOVERED}:
+        return health
+    at = f"{outage.changed_at:%H:%M:%SZ}"
+    if outage.phase is OutagePhase.RECOVERED:
+        return dataclasses.replace(health, why=f"{health.why} The service had recovered by {at}.")
+    why = f"{health.why} The service still failed at {at}, after the rollback."
+    step = "Check its dependencies, and what the release has left behind, such as a migration."
+    return dataclasses.replace(health, why=why, next_step=step)
 
 
 def _describe_detection(record: CanaryRevision | None, said: str) -> list[str]:

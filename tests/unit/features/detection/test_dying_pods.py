@@ -2,7 +2,7 @@
 
 import pytest
 
-from daemon.features.detection.policy.baseline import find_dying_pods
+from daemon.features.detection.policy.baseline import add_lack_of_memory, find_dying_pods
 from daemon.features.detection.policy.pods import PodHistory, observe_alone
 from daemon.model.measurements import MeasuredPod
 
@@ -16,5 +16,7 @@ def test_no_dependency_is_blamed_for_a_lack_of_memory(reason, is_own_fault):
             for name, crashed_at in {"cart-1": 30, "cart-2": 100}.items()
         ]
         history = history.add(observe_alone(pods), now, has_traffic=True)
-    (sign,) = find_dying_pods(history, 120)
-    assert ("OOMKilled" in sign.text, "dependency" in sign.text) == (is_own_fault, not is_own_fault)
+    (of_pods,) = find_dying_pods(history, 120)
+    of_requests = of_pods._replace(text="9 of 30 requests failed; a dependency can be the cause")
+    for sign in (of_pods, add_lack_of_memory(of_requests, history)):
+        assert ("OOMKilled" in sign.text, "dependency" in sign.text) == (is_own_fault, not is_own_fault)

@@ -49,6 +49,8 @@ class Release:
             record = dataclasses.replace(record, checks=(check,))
         if phase is CanaryPhase.SUCCEEDED:
             record = dataclasses.replace(record, phase=RevisionPhase.PROMOTED, promoted_at=_ago(120))
+        elif phase is CanaryPhase.FAILED:
+            record = dataclasses.replace(record, phase=RevisionPhase.FAILED)
         route = objects.virtual_service("shop", canary_weight=10 if self.canary.is_under_analysis else 0)
         store.put_canary(self.canary)
         store.put_route(routes.parse("VirtualService", route, "cluster.local"))
@@ -149,6 +151,14 @@ def test_status_has_the_facts_of_every_kind_of_page(kind):
 
 def test_without_a_page_no_problem_is_known():
     assert "No problem is known" in Release(**_ROLLOUT).status()
+
+
+@pytest.mark.parametrize(
+    ("phase", "text"), [(OutagePhase.RECOVERED, "had recovered"), (OutagePhase.UNRECOVERED, "still failed")]
+)
+def test_status_says_whether_a_rollback_has_ended_the_outage(phase, text):
+    rollback = _detected(RollbackPhase.COMPLETED, zeroed_at=_ago(59))
+    assert text in Release(CanaryPhase.FAILED, verdict=_outage(phase), rollback=rollback).status()
 
 
 def test_a_page_changes_no_result_of_a_pipeline():
