@@ -36,6 +36,8 @@ class Followed:
     reported: CanaryVerdict | None = None
     reported_at: float = -math.inf
     sampled_at: float = -math.inf
+    surroundings: tuple[object, ...] = ()
+    """What a visit depends on, as of the last change."""
 
     @property
     def weight(self) -> float | None:

@@ -18,7 +18,7 @@ from daemon.features.detection._sampler import Order
 from daemon.features.detection.gateway_reader import GatewayReader
 from daemon.features.detection.policy import _pace
 from daemon.features.detection.policy._budget import Budget, Pause, Request
-from daemon.features.detection.policy._pace import Crowd, Demand, Pace
+from daemon.features.detection.policy._pace import Crowd, Demand, Pace, Role
 from daemon.features.detection.policy.read_cost import ReadCost
 from daemon.model.canary import CanaryRef
 
@@ -32,10 +32,13 @@ _SERVICES_PER_SECOND = 1_500
 _LONGEST_TICK_SECONDS = 1.0
 _SAMPLE_CPU_SECONDS = 0.002
 """A guess for one comparison, and for one pod. It limits what starts at once, and the meter corrects it afterwards."""
+_FIRST_READ_SECONDS = 10.0
+"""The longest pause for a first read. The requests before it are lost, while a later read only delays them."""
 _AFTER_ERROR_SECONDS = 5.0
 _FIND_GATEWAYS_SECONDS = 1.0
 _PAST_LIST_SECONDS = 60.0
 """Between two lists of the gateways, while no release runs."""
+_BETWEEN_RELEASES = Role.NEIGHBOUR, Role.RESTING
 _GUEST_PART = 0.3
 """Of the CPU share, for the protection check while releases need the rest."""
 
@@ -59,10 +62,13 @@ class _Turns:
         """Negative within the shortest pause. A first read is due at once, but does not pass those that are overdue."""
         if now - last_at < pause.shortest:
             return -1.0
-        waited = now - last_at if math.isfinite(last_at) else pause.longest + now - self.waiting_since
-        lateness = waited / pause.longest
+        if math.isfinite(last_at):
+            lateness = (now - last_at) / pause.longest
+        else:
+            longest = min(pause.longest, _FIRST_READ_SECONDS) if self.demand.decides else pause.longest
+            lateness = 1 + (now - self.waiting_since) / longest
         # A service between its releases stays behind each release that is twice overdue.
-        return 2 - 1 / lateness if lateness > 1 and self.followed.is_between_releases else lateness
+        return 2 - 1 / lateness if lateness > 1 and self.demand.role in _BETWEEN_RELEASES else lateness
 
 
 class _Read(NamedTuple):
@@ -196,7 +202,7 @@ class Scheduler:
             has_news = sampler.has_news
             pause = pace.with_news if has_news or turns.has_changed else pace.without_news
             if (lateness := turns.find_lateness(turns.sampled_at, pause, now)) >= least:
-                has_credit = has_news and turns.demand.decides
+                has_credit = has_news and (turns.demand.decides or turns.demand.role is Role.NEIGHBOUR)
                 yield Request(_Read(ref, with_pods=False), lateness, _SAMPLE_CPU_SECONDS, has_credit)
             if (lateness := turns.find_lateness(turns.pods_read_at, pace.pods, now)) >= least and sampler.can_read_pods:
                 pods = sampler.count_pods(pace.canary_pods, pace.stable_pods)

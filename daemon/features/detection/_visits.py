@@ -17,7 +17,7 @@ class Visits:
         """The one that has waited longest comes first."""
 
     def note_change(self, ref: CanaryRef) -> None:
-        """For its routes, workloads and records, too."""
+        """For its weight and its workloads, too."""
         self._seen.pop(ref, None)
 
     def choose(self, canaries: Mapping[CanaryRef, Canary]) -> list[Canary]:

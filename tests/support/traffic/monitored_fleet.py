@@ -56,7 +56,7 @@ class MonitoredFleet(protocols.Observer):
             gateways=self.gateways,
             cpu_time=lambda: self.cpu_seconds,
             limits=DetectionLimits(),
-            timing=MonitorTiming(interval=1.0),
+            timing=MonitorTiming(interval=1.0, cpu_share=0.5),
             holds_weight=True,
             clock=types.SimpleNamespace(now=lambda: samples.after(_now())),
         )

@@ -36,7 +36,7 @@ _BAKE_LIST_SECONDS = 10.0
 _PROMPTLY_LISTED = 3
 
 _REPORTING_GATEWAYS_SECONDS = 2.0
-_GATEWAYS_PART = 0.6
+_GATEWAYS_PART = 0.75
 _REPORTING_GATEWAYS_PART = 0.2
 _IDLE_GATEWAYS_PART = 0.05
 """The parts of the CPU share that the pages of the gateways can use."""
@@ -156,7 +156,8 @@ def find_share(crowd: Crowd, cpu_share: float) -> float:
 def find_gateway_pause(crowd: Crowd, interval: float, round_cpu_seconds: float, cpu_share: float) -> float:
     """From one round of all replicas to the next, as far as the daemon is concerned."""
     if crowd.deciding:
-        shortest, part = interval, _GATEWAYS_PART
+        # Like other reads, rounds before they are due use only the spare share. Half of it is left to the pods.
+        shortest, part = min(2 * round_cpu_seconds / SPARE_SHARE, _DECIDING_SECONDS), _GATEWAYS_PART
     elif crowd.analysed or crowd.ended:
         shortest, part = _REPORTING_GATEWAYS_SECONDS, _REPORTING_GATEWAYS_PART
     else:

@@ -1,12 +1,15 @@
 """Where the metrics of a pod are."""
 
+import json
 from typing import Any
 
 import pytest
 
 from daemon import errors
-from daemon.features.detection.clients.pod_client import find_gateways, read_pod
+from daemon.features.detection.clients.pod_client import KubernetesPodClient, find_gateways, read_pod
+from daemon.kubernetes.transport.responses import decode_page
 from daemon.model.measurements import GatewayPods
+from tests.support.builders import samples
 
 _PORT, _PATH = "prometheus.io/port", "prometheus.io/path"
 
@@ -117,3 +120,22 @@ async def test_a_gateway_is_found_once_and_despite_a_forbidden_namespace() -> No
     assert [(pod.name, pod.serves) for pod in await find_gateways(Client(), entries)] == [("edge/proxy", ("b", "c"))]
     with pytest.raises(errors.Rejected):
         await find_gateways(Client(), entries[:1])
+
+
+async def test_a_list_decodes_only_the_pods_that_have_changed():
+    addresses = {"a": "127.0.0.1", "b": "127.0.0.2"}
+
+    class Client:
+        async def pages(self, *_, **__):
+            pods = [
+                {"metadata": {"name": name}, "status": {"phase": "Running", "podIP": address}}
+                for name, address in addresses.items()
+            ]
+            yield decode_page(json.dumps({"items": [*pods, {"metadata": 7}]}).encode())
+
+    client, workload = KubernetesPodClient(Client(), port=80, path="/metrics"), samples.workload(labels={"app": "web"})
+    unchanged, _ = await client.find_pods(samples.canary(), workload, stable=False)
+    addresses["b"] = "127.0.0.3"
+    first, second = await client.find_pods(samples.canary(), workload, stable=False)
+    assert first is unchanged
+    assert "127.0.0.3" in second.endpoints[0]
