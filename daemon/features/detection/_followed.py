@@ -86,7 +86,7 @@ class Followed:
 
     def _find_role(self, *, is_beside_release: bool) -> Role:
         if self.is_between_releases:
-            return Role.NEIGHBOUR if is_beside_release else Role.RESTING
+            return Role.NEIGHBOR if is_beside_release else Role.RESTING
         if not self.is_analysed:
             return Role.ENDED
         has_source = self.sampler.may_have_source

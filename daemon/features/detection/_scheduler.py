@@ -38,7 +38,7 @@ _AFTER_ERROR_SECONDS = 5.0
 _FIND_GATEWAYS_SECONDS = 1.0
 _PAST_LIST_SECONDS = 60.0
 """Between two lists of the gateways, while no release runs."""
-_BETWEEN_RELEASES = Role.NEIGHBOUR, Role.RESTING
+_BETWEEN_RELEASES = Role.NEIGHBOR, Role.RESTING
 _GUEST_PART = 0.3
 """Of the CPU share, for the protection check while releases need the rest."""
 
@@ -202,7 +202,7 @@ class Scheduler:
             has_news = sampler.has_news
             pause = pace.with_news if has_news or turns.has_changed else pace.without_news
             if (lateness := turns.find_lateness(turns.sampled_at, pause, now)) >= least:
-                has_credit = has_news and (turns.demand.decides or turns.demand.role is Role.NEIGHBOUR)
+                has_credit = has_news and (turns.demand.decides or turns.demand.role is Role.NEIGHBOR)
                 yield Request(_Read(ref, with_pods=False), lateness, _SAMPLE_CPU_SECONDS, has_credit)
             if (lateness := turns.find_lateness(turns.pods_read_at, pace.pods, now)) >= least and sampler.can_read_pods:
                 pods = sampler.count_pods(pace.canary_pods, pace.stable_pods)

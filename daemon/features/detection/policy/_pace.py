@@ -55,7 +55,7 @@ class Role(enum.Enum):
     """Its canary has no traffic, or nothing counts its requests."""
     ENDED = enum.auto()
     """Its release is promoted or rolled back, and the service is still compared with its past."""
-    NEIGHBOUR = enum.auto()
+    NEIGHBOR = enum.auto()
     """A release in its namespace can break it."""
     RESTING = enum.auto()
 
@@ -134,7 +134,7 @@ def _find_pause(demand: Demand, crowd: Crowd, interval: float) -> Pause:
             return Pause.between(_IDLE_INTERVAL_SECONDS, _PAST_SECONDS if demand.decides else _UNHURRIED_SECONDS)
         case Role.ENDED:
             return Pause.between(_BAKE_SECONDS, _PAST_SECONDS if demand.is_promoted else _BAKE_SECONDS)
-        case Role.NEIGHBOUR:
+        case Role.NEIGHBOR:
             return Pause(_PAST_SECONDS, _PAST_SECONDS)
         case Role.RESTING:
             shortest = max(_PAST_SECONDS, crowd.between_releases / _PAST_SERVICES_PER_SECOND)

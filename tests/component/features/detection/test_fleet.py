@@ -4,7 +4,7 @@ import pathlib
 import subprocess
 import sys
 
-SIZES = "--services 3 --releases 3 --neighbours 297 --gateways 8 --pods 2 --pod-kb 20 --alerts 0"
+SIZES = "--services 3 --releases 3 --neighbors 297 --gateways 8 --pods 2 --pod-kb 20 --alerts 0"
 TIMES = "--quiet-seconds 12 --seconds 42 --step-seconds 15"
 
 
