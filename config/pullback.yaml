@@ -82,7 +82,7 @@ detection:
   latency_warm_up: 60s              # slowness holds a release for twice this time
   strike_duration: 60s              # without traffic, at the first clear evidence of harm
   interval: 330ms                   # shortest time between two measurements of a canary
-  cpu_share: 0.4                    # of a CPU core, for all measurements together
+  cpu_share: 0.65                   # of a CPU core, for all measurements together
   timeout: 1s                       # for the metrics of one pod
   port: 0                           # 0: that of an Istio or Linkerd sidecar, or the annotation prometheus.io/port
   path: /metrics                    # unless a pod has the annotation prometheus.io/path

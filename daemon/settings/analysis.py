@@ -384,9 +384,9 @@ class DetectionSettings(Group):
     harm has lasted, and is then rolled back."""
     interval: Annotated[Seconds, pydantic.Field(ge=0.2, le=60)] = 0.33
     """The shortest time between two measurements of a canary."""
-    cpu_share: Annotated[float, pydantic.Field(gt=0, le=1)] = 0.4
-    """The part of a CPU core that measurements can use. A few releases use at most 0.15. If many need more than
-    this share, Pullback measures less often, and their gates wait."""
+    cpu_share: Annotated[float, pydantic.Field(gt=0, le=1)] = 0.65
+    """The part of a CPU core that measurements can use. If many releases need more,
+    Pullback measures less often, and their gates wait."""
     timeout: Annotated[Seconds, pydantic.Field(gt=0, le=10)] = 1.0
     """How long Pullback waits for the metrics of a pod."""
     port: Annotated[int, pydantic.Field(ge=0, le=65535)] = 0

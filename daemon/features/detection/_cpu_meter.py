@@ -4,6 +4,7 @@ The time of the thread would also contain webhooks, watches and records, so a bu
 counts only the steps of the coroutines that work for it. It misses the callbacks that receive from sockets.
 """
 
+import asyncio
 import contextvars
 import types
 from collections.abc import Callable, Coroutine, Generator
@@ -11,6 +12,9 @@ from typing import Any, ParamSpec, TypeVar
 
 Result = TypeVar("Result")
 Arguments = ParamSpec("Arguments")
+
+_MEMORY_SECONDS = 1.0
+"""Of CPU time, for the mean in ``CpuMeter.stretch``."""
 
 _current = contextvars.ContextVar["CpuMeter | None"]("cpu_meter", default=None)
 
@@ -21,6 +25,12 @@ class CpuMeter:
     def __init__(self, cpu_time: Callable[[], float]) -> None:
         self.cpu_time = cpu_time
         self.seconds = 0.0
+        self.stretch = 1.0
+        """How many seconds a second of CPU time has recently taken. More than 1 if the process waits for a core."""
+
+    def add_step(self, cpu_seconds: float, elapsed: float) -> None:
+        self.seconds += cpu_seconds
+        self.stretch = (self.stretch * _MEMORY_SECONDS + elapsed) / (_MEMORY_SECONDS + cpu_seconds)
 
     def take(self) -> float:
         """The seconds since the last call."""
@@ -54,8 +64,9 @@ def charge(seconds: float) -> None:
 def _time_steps(coroutine: Coroutine[Any, Any, Result], meter: CpuMeter) -> Generator[Any, None, Result]:
     """Does what ``await`` does, and reads the clock around each step."""
     thrown: BaseException | None = None
+    now = asyncio.get_running_loop().time
     while True:
-        began = meter.cpu_time()
+        cpu_before, began = meter.cpu_time(), now()
         try:
             awaited = coroutine.send(None) if thrown is None else coroutine.throw(thrown)
         except StopIteration as end:
@@ -63,8 +74,7 @@ def _time_steps(coroutine: Coroutine[Any, Any, Result], meter: CpuMeter) -> Gene
             return result
         finally:
             thrown = None
-            spent = meter.cpu_time() - began
-            meter.seconds += spent
+            meter.add_step(meter.cpu_time() - cpu_before, now() - began)
         try:
             yield awaited
         except BaseException as error:  # noqa: BLE001 - the coroutine gets it, also a cancellation

@@ -71,7 +71,10 @@ class Followed:
 
     def judge_freshness(self, interval: float, now: float, *, acts: bool) -> None:
         """Adds to the verdict whether its samples are recent."""
-        self.freshness = self.freshness.follow(self.sampler.steps.present, self.list_progress(interval), now, acts=acts)
+        step, sources = self.sampler.steps.present, self.list_progress(interval)
+        self.freshness = self.freshness.follow(
+            step, sources, now, acts=acts, has_signs=self.state.requests.is_suspicious
+        )
         self.state = dataclasses.replace(self.state, verdict=self.freshness.apply(self.state.verdict, acts=acts))
 
     def describe_demand(self, *, is_beside_release: bool) -> Demand:

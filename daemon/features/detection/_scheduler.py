@@ -108,7 +108,7 @@ class Scheduler:
 
     @property
     def _share(self) -> float:
-        return _pace.find_share(self._crowd, self._cpu_share)
+        return _pace.reduce_share(_pace.find_share(self._crowd, self._cpu_share), self._meter.stretch)
 
     @property
     def is_busy(self) -> bool:
@@ -153,6 +153,7 @@ class Scheduler:
             watched=sum(followed.is_watched for followed in analysed.values()),
             ended=len(self._turns) - len(analysed) - resting,
             between_releases=resting,
+            by_pods=sum(followed.is_watched and not followed.is_by_gateway for followed in analysed.values()),
         )
         if changed := before ^ self._releasing:
             for ref, turns in self._turns.items():
@@ -168,7 +169,7 @@ class Scheduler:
             return await meter.run(read)
         finally:
             self._meter.seconds += meter.seconds
-            share = self._cpu_share * (_GUEST_PART if self._crowd.deciding else 1.0)
+            share = self._share * (_GUEST_PART if self._crowd.deciding else 1.0)
             earliest = min(max(self._next_guest_at, _now()), _now() + _AFTER_ERROR_SECONDS)
             self._next_guest_at = earliest + meter.seconds / share
 

@@ -35,6 +35,11 @@ _BAKE_LIST_SECONDS = 10.0
 """Between two lists of the pods without a sign of a change. Many releases share about one list per second."""
 _PROMPTLY_LISTED = 3
 
+_USUAL_STRETCH = 1.3
+"""The event loop also waits for the thread that parses."""
+_MOST_REDUCTION = 6.0
+_USUAL_PART = 0.6
+"""Of the CPU share, while gateways count the requests of all releases."""
 _REPORTING_GATEWAYS_SECONDS = 2.0
 _GATEWAYS_PART = 0.75
 _REPORTING_GATEWAYS_PART = 0.2
@@ -83,6 +88,8 @@ class Crowd(NamedTuple):
     watched: int = 0
     ended: int = 0
     between_releases: int = 0
+    by_pods: int = 0
+    """The watched releases whose requests no gateway counts."""
 
 
 class Pace(NamedTuple):
@@ -148,9 +155,16 @@ def _find_list_seconds(demand: Demand, crowd: Crowd) -> float:
 
 
 def find_share(crowd: Crowd, cpu_share: float) -> float:
-    """A detection that only reports is not worth the whole share."""
-    is_needed = crowd.deciding or crowd.ended or crowd.between_releases
-    return cpu_share if is_needed else min(cpu_share, SPARE_SHARE)
+    """The whole share is for releases that only their pods can judge. A detection that only reports gets little."""
+    least = min(cpu_share, SPARE_SHARE)
+    if not (crowd.deciding or crowd.ended or crowd.between_releases):
+        return least
+    return cpu_share if crowd.by_pods else max(least, _USUAL_PART * cpu_share)
+
+
+def reduce_share(share: float, stretch: float) -> float:
+    """A daemon that gets only a part of a core must keep time for alerts. ``stretch``: seconds per CPU second."""
+    return share / min(max(1.0, stretch / _USUAL_STRETCH), _MOST_REDUCTION)
 
 
 def find_gateway_pause(crowd: Crowd, interval: float, round_cpu_seconds: float, cpu_share: float) -> float:

@@ -96,6 +96,12 @@ class SourceProgress(NamedTuple):
         patience = _PATIENCE_SECONDS if acts and self.decides else _LONG_PATIENCE_SECONDS
         return self.age(now) > max(patience, _MISSED_READS * self.pause)
 
+    @property
+    def is_coarse(self) -> bool:
+        """Whether overload has put the requests of several samples into the last one."""
+        seconds = self.last.ended - self.last.began
+        return self.decides and max(_PATIENCE_SECONDS / 2, _MISSED_READS * self.pause) < seconds < math.inf
+
 
 class Freshness(NamedTuple):
     """How the samples keep up with one release. A new leader begins anew, so a step can wait once more."""
@@ -108,9 +114,12 @@ class Freshness(NamedTuple):
     """The seconds for which the detection has been behind in this step, or without a break."""
     at: float = 0.0
 
-    def follow(self, step: Step, sources: tuple[SourceProgress, ...], now: float, *, acts: bool) -> "Freshness":
-        """``sources`` is empty while the canary has no traffic."""
-        is_behind = any(source.is_late(now, acts=acts) for source in sources)
+    def follow(
+        self, step: Step, sources: tuple[SourceProgress, ...], now: float, *, acts: bool, has_signs: bool = False
+    ) -> "Freshness":
+        """``sources`` is empty while the canary has no traffic. ``has_signs``: evidence of a fault is rising."""
+        # One sample never proves harm, however long it is. The release must not advance before the next one.
+        is_behind = any(source.is_late(now, acts=acts) or (has_signs and source.is_coarse) for source in sources)
         is_sampled = all(source.last.middle >= step.since for source in sources if source.decides)
         waited = self.waited + (now - self.at if self.is_behind else 0.0)
         if step != self.step and not is_behind:

@@ -19,9 +19,11 @@ from tests.support.builders import revision_samples, samples
 HEALTHY = CanaryVerdict(VerdictState.HEALTHY, "0 of 90 requests failed")
 
 
-def judge(last, now, verdict=HEALTHY, *, pause=1, acts=True):
+def judge(last, now, verdict=HEALTHY, *, pause=1, acts=True, has_signs=False):
     """The canary has had 30% since the second 100."""
-    freshness = Freshness().follow(Step(100, 30), (SourceProgress(0, last, pause),), now, acts=acts)
+    freshness = Freshness().follow(
+        Step(100, 30), (SourceProgress(0, last, pause),), now, acts=acts, has_signs=has_signs
+    )
     return freshness.apply(verdict, acts=acts)
 
 
@@ -40,6 +42,8 @@ def test_a_sample_has_the_lowest_weight_of_its_time(began, weight):
         pytest.param(judge(Span(101, 103), 125), 0, False, id="long ago in this step"),
         pytest.param(judge(Span(101, 111), 130, pause=10), 0, True, id="expensive pods"),
         pytest.param(judge(Span(95, 99), 104), 181, True, id="the leader is gone"),
+        pytest.param(judge(Span(101, 113), 114, has_signs=True), 0, False, id="one long sample with failures"),
+        pytest.param(judge(Span(110, 113), 114, has_signs=True), 0, True, id="a usual sample with failures"),
         pytest.param(judge(Span(), 200, acts=False), 0, True, id="the detection only reports"),
     ],
 )
