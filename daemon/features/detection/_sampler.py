@@ -127,7 +127,8 @@ class Sampler:
 
     @property
     def may_have_source(self) -> bool:
-        return self._gateways is not None or self.knows_pods or _now() - self._raised_at < _NEW_PODS_SECONDS
+        is_unknown = not self.reader.has_listed or _now() - self._raised_at < _NEW_PODS_SECONDS
+        return self._gateways is not None or self.knows_pods or is_unknown
 
     @property
     def problem(self) -> str:

@@ -17,7 +17,7 @@ from daemon.features.detection._followed import Followed
 from daemon.features.detection._sampler import Order
 from daemon.features.detection.gateway_reader import GatewayReader
 from daemon.features.detection.policy import _pace
-from daemon.features.detection.policy._budget import Budget, Pause, Request
+from daemon.features.detection.policy._budget import Budget, Pause, Request, UnitCost
 from daemon.features.detection.policy._pace import Crowd, Demand, Pace, Role
 from daemon.features.detection.policy.read_cost import ReadCost
 from daemon.model.canary import CanaryRef
@@ -30,8 +30,6 @@ _TICKS_PER_INTERVAL = 4
 _SERVICES_PER_SECOND = 1_500
 """With many services, ticks are rarer. Looking at each would need more CPU time than reading."""
 _LONGEST_TICK_SECONDS = 1.0
-_SAMPLE_CPU_SECONDS = 0.002
-"""A guess for one comparison, and for one pod. It limits what starts at once, and the meter corrects it afterwards."""
 _FIRST_READ_SECONDS = 10.0
 """The longest pause for a first read. The requests before it are lost, while a later read only delays them."""
 _AFTER_ERROR_SECONDS = 5.0
@@ -98,6 +96,7 @@ class Scheduler:
         self._cpu_share = cpu_share
         self._meter = CpuMeter(cpu_time)
         self._budget = Budget()
+        self._unit = UnitCost()
         self._gateway_share = 0.0
         """Of a core, at the present pace of the gateways. Samples get the rest."""
         self._next_guest_at = -math.inf
@@ -187,6 +186,7 @@ class Scheduler:
             before, by_size = _now(), min(len(self._turns) / _SERVICES_PER_SECOND, _LONGEST_TICK_SECONDS)
             await asyncio.sleep(max(self._interval / _TICKS_PER_INTERVAL, by_size))
             now, share = _now(), max(0.0, self._share - self._gateway_share)
+            self._unit = self._unit.add(self._meter.seconds, 0)
             self._budget = self._budget.after(min(now - before, _LONGEST_TICK_SECONDS), share, self._meter.take())
             if not self._burst.is_active:
                 chosen = self._budget.choose(self._list_requests(now))
@@ -204,10 +204,10 @@ class Scheduler:
             pause = pace.with_news if has_news or turns.has_changed else pace.without_news
             if (lateness := turns.find_lateness(turns.sampled_at, pause, now)) >= least:
                 has_credit = has_news and (turns.demand.decides or turns.demand.role is Role.NEIGHBOR)
-                yield Request(_Read(ref, with_pods=False), lateness, _SAMPLE_CPU_SECONDS, has_credit)
+                yield Request(_Read(ref, with_pods=False), lateness, self._unit.seconds, has_credit)
             if (lateness := turns.find_lateness(turns.pods_read_at, pace.pods, now)) >= least and sampler.can_read_pods:
                 pods = sampler.count_pods(pace.canary_pods, pace.stable_pods)
-                yield Request(_Read(ref, with_pods=True), lateness, pods * _SAMPLE_CPU_SECONDS)
+                yield Request(_Read(ref, with_pods=True), lateness, pods * self._unit.seconds)
 
     def _start(self, ref: CanaryRef, now: float, *, with_pods: bool) -> None:
         turns = self._turns[ref]
@@ -216,6 +216,7 @@ class Scheduler:
         if with_pods:
             turns.pods_read_at = now
             order = order._replace(canary_pods=turns.pace.canary_pods, stable_pods=turns.pace.stable_pods)
+        self._unit = self._unit.add(0.0, 1 + turns.followed.sampler.count_pods(order.canary_pods, order.stable_pods))
         sample = functools.partial(self._sample, ref, turns, order)
         turns.task = asyncio.create_task(self._meter.run(sample), name=f"requests of {ref}")
 

@@ -50,7 +50,7 @@ class GatewaySearch:
         self._namespace = namespace
         self._accounts = defaultdict[str, set[str]](set)
         self._reviews: dict[tuple[str, str], bool] = {}
-        self._proxies: dict[frozenset[Program], list[ProxyPod]] = {}
+        self._proxies: dict[frozenset[Program], list[ProxyPod] | errors.ExternalError] = {}
         self.problems: list[str] = []
 
     def for_namespace(self, namespace: str) -> "GatewaySearch":
@@ -66,9 +66,7 @@ class GatewaySearch:
             self.problems.append(f"its routes name no gateway of a known kind ({', '.join(Program)})")
             return []
         found: dict[str, Gateway] = {}
-        if (wanted := frozenset(one.program for one in parents)) not in self._proxies:
-            self._proxies[wanted] = await self._list_proxies(wanted)
-        for pod in self._proxies[wanted]:
+        for pod in await self._find_proxies(frozenset(parent.program for parent in parents)):
             parent = next((one for one in parents if one.program is pod.program and one.selects(pod)), None)
             if parent is None:
                 continue
@@ -84,6 +82,17 @@ class GatewaySearch:
     def _covers(self, entry: GatewaySettings, pod: ProxyPod) -> bool:
         is_served = not entry.serves or self._namespace in entry.serves
         return is_served and entry.namespace == pod.namespace and pod.has_labels(entry.labels)
+
+    async def _find_proxies(self, wanted: frozenset[Program]) -> list[ProxyPod]:
+        """A list of all pods can take long until it fails, so the failure stands for all canaries too."""
+        if wanted not in self._proxies:
+            try:
+                self._proxies[wanted] = await self._list_proxies(wanted)
+            except errors.ExternalError as error:
+                self._proxies[wanted] = error
+        if isinstance(known := self._proxies[wanted], errors.ExternalError):
+            raise known
+        return known
 
     async def _list_proxies(self, wanted: frozenset[Program]) -> list[ProxyPod]:
         found = []

@@ -182,3 +182,18 @@ def test_discovered_gateways_follow_those_of_the_chart():
     chart = "detection: {gateways: [{namespace: a, labels: {k: v}, port: 1}]}"
     found = "detection: {gateways: [{namespace: a, labels: {k: v}, port: 2}, {namespace: b, labels: {k: v}, port: 3}]}"
     assert [one.port for one in parse(chart, "chart", {}, found).detection.gateways] == [1, 3]
+
+
+async def test_a_failed_list_of_all_pods_is_not_repeated_for_each_canary():
+    lists = []
+
+    class Overloaded(Cluster):
+        async def list(self, resource, *_, **__):
+            lists.append(resource.kind)
+            raise errors.Unavailable("no answer in time")
+
+    searching = GatewaySearch(Overloaded((), ()), Settings(), "")
+    for namespace in ("shop", "blog"):
+        with pytest.raises(errors.Unavailable):
+            await searching.for_namespace(namespace).find([route("TraefikService")], ())
+    assert lists == ["Pod"]

@@ -13,6 +13,7 @@ Key = TypeVar("Key")
 SPARE_SHARE = 0.15
 _SAVED_SECONDS = 0.15
 """The most CPU time that reads can use at once. Alerts share the event loop with them."""
+_REMEMBERED_UNITS = 200.0
 _CREDIT_SECONDS = 0.5
 """Counters that are in memory already must not wait until a large list of pods is paid for."""
 
@@ -35,6 +36,21 @@ class Request(NamedTuple, Generic[Key]):
     lateness: float
     cpu_seconds: float
     has_credit: bool = False
+
+
+class UnitCost(NamedTuple):
+    """What one comparison, or the read of one pod, has recently cost. It limits how many start at once."""
+
+    spent: float = 0.02
+    units: float = 10.0
+
+    @property
+    def seconds(self) -> float:
+        return self.spent / self.units
+
+    def add(self, spent: float, units: float) -> "UnitCost":
+        kept = _REMEMBERED_UNITS / (_REMEMBERED_UNITS + units)
+        return UnitCost(self.spent * kept + spent, self.units * kept + units)
 
 
 class Budget(NamedTuple):
