@@ -145,9 +145,9 @@ image:
   pullSecrets: []
 
 # There is no CPU limit, because throttling would delay rollbacks. The memory depends on the number of canaries, Deployments
-# and routes.
+# and routes. The requests suit a few releases at once. For more, see "Many services" in docs/explanation/performance.md.
 resources:
-  requests: {cpu: 100m, memory: 128Mi}
+  requests: {cpu: 300m, memory: 256Mi}
   limits: {memory: 512Mi}
 
 # For example system-cluster-critical, so that Kubernetes does not evict Pullback first during an outage.

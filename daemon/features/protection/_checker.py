@@ -77,8 +77,9 @@ class ProtectionChecker:
 
     async def run(self) -> None:
         """Runs until cancelled."""
+        due: list[Canary] = []
         while True:
-            await asyncio.sleep(_TICK_SECONDS)
+            await asyncio.sleep(0 if due else _TICK_SECONDS)
             due = await self._find_due() if self._leader.is_leading else []
             if any(one.protection == _protection.REQUEST for one in due):
                 self._examiners.forget_answers()
