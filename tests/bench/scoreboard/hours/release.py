@@ -1,0 +1,159 @@
+"""Runs a scenario under the daemon's own monitor, with a controller that obeys only the stored verdict."""
+
+import asyncio
+import dataclasses
+import types
+
+from daemon import errors
+from daemon.core.rollback.reconcile_state import ReconcileStates
+from daemon.features.detection.gateway_reader import GatewayReader
+from daemon.features.detection.request_monitor import MonitorTiming, RequestMonitor
+from daemon.model.canary import CanaryPhase, Controller
+from daemon.model.measurements import DetectionLimits
+from daemon.model.release_memory import OutagePhase
+from daemon.model.verdict import VerdictState
+from tests.bench.scoreboard.hours import contract, scenarios
+from tests.bench.scoreboard.hours.contract import Outcome
+from tests.bench.scoreboard.hours.scenarios import Scenario
+from tests.bench.scoreboard.hours.service import Service
+from tests.support.simulation.virtual_time import VirtualTime
+from tests.support.traffic.monitored_release import BAKE_SECONDS, MonitoredRelease
+
+INTERVAL = 2.0
+"""``detection.interval``. The daemon's default of 0.33 reacts sooner, and needs several times the CPU time."""
+_CONTROLLERS = {
+    scenarios.FLAGGER: Controller.FLAGGER,
+    scenarios.ARGO: Controller.ARGO,
+    scenarios.STAGE_DRIVER: Controller.NONE,
+}
+_PAST_SECONDS, _EVIDENCE_SECONDS, _REPEATED_STEP_SECONDS = 600, 300, 60
+_STABLE_PAGE_SECONDS = 20
+"""As in the notices of the daemon."""
+_LONGEST_DELAY_SECONDS, _OVERDUE_SECONDS = 3600, 300
+"""A simulation ends so long after the planned promotion, or after a missed bound."""
+
+
+class LongRelease(MonitoredRelease):
+    """The base class stands in for the cluster. The canary has pods exactly while its phase is ``Progressing``."""
+
+    def __init__(self, scenario: Scenario, interval: float) -> None:
+        counters = scenario.counters
+        super().__init__(None, gateway=counters.gateway, has_pod_metrics=counters.has_pod_metrics)
+        self.outcome, self._scenario, self._interval = Outcome(), scenario, interval
+        self._began, self._errors = _PAST_SECONDS + scenario.pod_lead, []
+        self._service = Service(scenario, self.outcome, since=-self._began)
+        controller = _CONTROLLERS[scenario.controller]
+        steps = scenario.weights if controller is Controller.NONE else ()
+        self._canary = dataclasses.replace(self._canary, controller=controller, weight_steps=steps)
+        self._place, self._soak_left = 0, [scenario.step_seconds] * len(scenario.weights)
+        self._stable_fails_for = 0
+
+    async def _run(self):
+        """The constructor of the base class would run a release of at most one hour. ``play`` replaces that."""
+
+    def play(self) -> Outcome:
+        time = VirtualTime()
+        time.now = 0.0
+        loop = time.loop()
+        task = loop.start(self._follow_release())
+        time.run(self._began + self._scenario.planned_seconds + _LONGEST_DELAY_SECONDS + 2 * BAKE_SECONDS)
+        task.result()
+        assert not loop.unhandled, loop.unhandled
+        return self.outcome
+
+    # -- the counters, as the monitor reads them
+
+    async def read(self, pod):
+        if not self._scenario.counters.has_pod_metrics:
+            raise errors.Rejected("no request metrics")
+        return dataclasses.replace(self._service.read_pod(pod.name, self.now), source="http_requests_total")
+
+    async def _read_gateway(self, _):
+        return self._service.read_gateway(self.now)
+
+    def _start_monitor(self):
+        self._monitor = RequestMonitor(
+            **dict.fromkeys(("store", "snapshots", "leader", "pods", "metrics", "observer"), self),
+            states=ReconcileStates(),
+            gateways=GatewayReader(self._find_gateways, self._read_gateway) if self._gateway else None,
+            cpu_time=lambda: 0.0,
+            limits=DetectionLimits(),
+            timing=MonitorTiming(interval=self._interval),
+            holds_weight=True,
+            clock=types.SimpleNamespace(now=self._at),
+        )
+        return asyncio.create_task(self._monitor.run())
+
+    # -- the controller, which acts once per second
+
+    async def _follow_release(self) -> None:
+        monitor, outcome = self._start_monitor(), self.outcome
+        await asyncio.sleep(_PAST_SECONDS)
+        self._canary = dataclasses.replace(self._canary, phase=CanaryPhase.PROGRESSING)
+        self._monitor.enqueue(self._canary.ref)
+        while outcome.end == contract.RUNNING and not (self._errors or self._is_hopeless()):
+            await asyncio.sleep(1)
+            self._advance()
+            self._page_for_stable()
+        self._service.serve(self.now)
+        outcome.ended_at, outcome.evidence = self.now, self.verdict.evidence if self.verdict else ""
+        if outcome.end == contract.PROMOTED:
+            await self._bake()
+        monitor.cancel()
+        await asyncio.gather(monitor, return_exceptions=True)
+        if self._errors:
+            raise self._errors[0]
+
+    def _is_hopeless(self) -> bool:
+        if self.now % 60:
+            return False
+        bound = contract.find_bound(self.outcome)
+        is_overdue = bound is not None and self.now >= bound.deadline + _OVERDUE_SECONDS
+        return is_overdue or self.now >= self._scenario.planned_seconds + _LONGEST_DELAY_SECONDS
+
+    def _advance(self) -> None:
+        verdict, weights = self.verdict, self._scenario.weights
+        if verdict and verdict.state is VerdictState.FAILING:
+            self.outcome.end = contract.ROLLED_BACK
+        elif self.now < 0:
+            return
+        elif verdict and verdict.is_struck:
+            self._place, self._soak_left = 0, [max(left, _REPEATED_STEP_SECONDS) for left in self._soak_left]
+            self._route(min(self.percent, weights[0]) if self._scenario.controller == scenarios.ARGO else 0)
+        else:
+            self._soak_left[self._place] -= self.percent > 0
+            if not verdict or verdict.state is not VerdictState.SUSPECT:
+                self._rise(awaits_evidence=bool(verdict and verdict.awaits_evidence))
+
+    def _rise(self, *, awaits_evidence: bool) -> None:
+        weights, overdue = self._scenario.weights, -self._soak_left[self._place]
+        if overdue >= 0 and self._place + 1 < len(weights):
+            self._place += 1
+        elif overdue >= (_EVIDENCE_SECONDS if awaits_evidence else 0):
+            self.outcome.end = contract.PROMOTED
+        self._route(weights[self._place])
+
+    def _route(self, weight: int) -> None:
+        if weight != self.percent:
+            self._service.route(weight, self.now)
+            self._set_weight(weight)
+
+    def _page_for_stable(self) -> None:
+        outage = self.verdict and self.verdict.memory.outage
+        self._stable_fails_for = self._stable_fails_for + 1 if outage and outage.phase is OutagePhase.ONLY_STABLE else 0
+        if self._stable_fails_for == _STABLE_PAGE_SECONDS:
+            self.outcome.pages.append((self.now, f"stable fails: {outage.evidence}"))
+
+    async def _bake(self) -> None:
+        self._promoted_at = self.now
+        self._canary = dataclasses.replace(self._canary, phase=CanaryPhase.SUCCEEDED)
+        self._route(0)
+        for _ in range(BAKE_SECONDS):
+            await asyncio.sleep(1)
+            if finding := self._monitor.bake.finding(self._canary):
+                self.outcome.pages.append((self.now, f"in the bake: {finding.text}"))
+                return
+
+
+def run(scenario: Scenario, interval: float = INTERVAL) -> Outcome:
+    return LongRelease(scenario, interval).play()
