@@ -10,6 +10,8 @@ import enum
 
 from daemon.model.measurements import Harm
 
+OUTAGE_REQUESTS = 50
+"""An outage harms at least so many more requests than usual."""
 _LONG_AGO = datetime.datetime.fromtimestamp(0, datetime.UTC)
 
 
@@ -76,6 +78,8 @@ class StoredBaseline:
     """The last minutes: all requests, and then the endpoints."""
     lifetime: tuple[Served, ...] = ()
     """The same since the start of the pods, for endpoints that had few requests in the last minutes."""
+    is_broken: bool = False
+    """The service had begun to fail many of its requests, so the release is a fix."""
 
 
 class OutagePhase(enum.StrEnum):
@@ -83,10 +87,12 @@ class OutagePhase(enum.StrEnum):
     """The weight does not rise."""
     ONLY_STABLE = "only-stable"
     """The canary answers well, so it is the way out."""
+    TOLERATED = "tolerated"
+    """Its hold has run out, and it has harmed too few requests for a rollback."""
     CUT = "cut"
     """The canary has a strike, which shows whether it is the cause."""
     SHARED = "shared"
-    """The harm has gone on at 0%."""
+    """The same as ``cut``. Only records before schema version 8 have it."""
     ROLLED_BACK = "rolled-back"
     RECOVERED = "recovered"
     """After the rollback, as is the next one."""
@@ -109,6 +115,8 @@ class Symptom:
     """The lowest harmed share that the outage is expected to have."""
     is_undivided: bool = False
     """The source counts both versions together."""
+    usual_rate: float = 0.0
+    """The harmed requests per second before the release."""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
@@ -135,6 +143,15 @@ class Outage:
     """The log odds that stable, or the undivided service, is still harmed."""
     canary_odds: float = 0.0
     """The log odds that the canary is harmed too."""
+    excess: float = 0.0
+    """How many more requests than usual it has harmed."""
+    has_pods: bool = False
+    """After the rollback: pods of the canary still run."""
+
+    @property
+    def is_real(self) -> bool:
+        """Weaker evidence can hold a release, but time alone does not turn it into a rollback."""
+        return self.excess >= OUTAGE_REQUESTS
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
@@ -142,7 +159,7 @@ class Recovery:
     """An outage that ended while a strike kept the canary at 0%."""
 
     cut_at: datetime.datetime = _LONG_AGO
-    """When the canary lost its traffic, or the harm was found to go on."""
+    """When the canary lost its traffic."""
     weight: float = 0.0
     """The weight at which the harm began, in percent."""
     follows_weight: bool = False
@@ -174,7 +191,7 @@ class ReleaseMemory:
     release: str = ""
     """The revision, with the hash of its ConfigMaps and Secrets."""
     is_fix: bool = False
-    """The release is an undo, or the stable version is known to be broken."""
+    """The release is an undo, or stable was in trouble before the canary's first pod, and still is."""
     weight: float = 0.0
     """The last weight of the canary, in percent."""
     has_traffic: bool = False
@@ -197,10 +214,12 @@ class ReleaseMemory:
     """Earlier outages that ended at 0%, oldest first."""
     bake_ends_at: datetime.datetime | None = None
     """Set while the promoted version is compared with its baseline."""
+    pods_since: datetime.datetime | None = None
+    """When the first pod of the canary started."""
 
     @property
     def milestones(self) -> tuple[object, ...]:
         """The parts that must be stored as soon as they change. The others only count requests and seconds."""
-        outage = self.outage and (self.outage.since, self.outage.phase)
+        outage = self.outage and (self.outage.since, self.outage.phase, self.outage.is_real)
         traffic = self.weight, self.has_traffic, self.has_answered, self.untested, self.has_hung
-        return self.is_fix, traffic, self.baselines, outage, self.recoveries, self.bake_ends_at
+        return self.is_fix, traffic, self.baselines, outage, self.recoveries, self.bake_ends_at, self.pods_since

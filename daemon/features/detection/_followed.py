@@ -11,7 +11,7 @@ from daemon.features.detection.policy._release import Interval, ReleaseState, Sa
 from daemon.features.detection.policy._sample_time import Freshness, SourceProgress
 from daemon.features.detection.policy.requests_check import NoDifference
 from daemon.model.measurements import NO_COUNTERS, PodInterval, RequestCounters, add_up, limit_endpoints
-from daemon.model.release_memory import Source
+from daemon.model.release_memory import OutagePhase, Source
 from daemon.model.verdict import CanaryVerdict
 
 _MAX_MARGINS = 20
@@ -54,7 +54,9 @@ class Followed:
     @property
     def is_between_releases(self) -> bool:
         """Only its past is measured. The service after a rollback is still a part of that release."""
-        return self.state.stage is Stage.IDLE and not self.state.memory.baselines
+        memory = self.state.memory
+        awaits_recovery = memory.outage is not None and memory.outage.phase is OutagePhase.ROLLED_BACK
+        return self.state.stage is Stage.IDLE and not (memory.baselines or awaits_recovery)
 
     @property
     def is_by_gateway(self) -> bool:

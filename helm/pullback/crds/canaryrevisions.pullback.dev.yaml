@@ -260,7 +260,7 @@ spec:
                                 description: The revision, with the hash of its ConfigMaps and Secrets.
                                 type: string
                               fix:
-                                description: The release is an undo, or the stable version is known to be broken.
+                                description: The release is an undo, or stable was in trouble before the canary's first pod, and still is.
                                 type: boolean
                               weight:
                                 description: The last weight of the canary, in percent.
@@ -446,6 +446,9 @@ spec:
                                                 requests:
                                                   description: The requests that took no longer.
                                                   type: number
+                                    broken:
+                                      description: The service had begun to fail many of its requests, so the release is a fix.
+                                      type: boolean
                               outage:
                                 description: Set while the service is clearly worse than its baseline.
                                 type: object
@@ -456,6 +459,7 @@ spec:
                                     enum:
                                     - held
                                     - only-stable
+                                    - tolerated
                                     - cut
                                     - shared
                                     - rolled-back
@@ -489,6 +493,9 @@ spec:
                                       undivided:
                                         description: The source counts both versions together.
                                         type: boolean
+                                      usualRate:
+                                        description: The harmed requests per second before the release.
+                                        type: number
                                   since:
                                     description: When the harm began.
                                     type: string
@@ -513,6 +520,12 @@ spec:
                                   canaryOdds:
                                     description: The log odds that the canary is harmed too.
                                     type: number
+                                  excess:
+                                    description: How many more requests than usual it has harmed.
+                                    type: number
+                                  pods:
+                                    description: 'After the rollback: pods of the canary still run.'
+                                    type: boolean
                               recoveries:
                                 description: Earlier outages that ended at 0%, oldest first.
                                 type: array
@@ -521,7 +534,7 @@ spec:
                                   type: object
                                   properties:
                                     cutAt:
-                                      description: When the canary lost its traffic, or the harm was found to go on.
+                                      description: When the canary lost its traffic.
                                       type: string
                                       format: date-time
                                     weight:
@@ -535,6 +548,10 @@ spec:
                                       type: boolean
                               bakeEndsAt:
                                 description: Set while the promoted version is compared with its baseline.
+                                type: string
+                                format: date-time
+                              podsSince:
+                                description: When the first pod of the canary started.
                                 type: string
                                 format: date-time
                           sampledWeight:

@@ -28,6 +28,8 @@ from tests.support.traffic.small_service import GATEWAY_BUCKETS, POD_BUCKETS, Re
 
 WEIGHTS, STEP_SECONDS, BAKE_SECONDS = (20, 30, 50), 30, 600
 _TICK, _ROUTE_SECONDS, _START_SECONDS, _ELECTION_SECONDS, _TIMEOUT = 0.5, 1.0, 5, 3, 5
+REMOVAL_SECONDS = 15
+"""From a rollback until the pods of the canary are gone."""
 _EVIDENCE_SECONDS = 300
 _PATHS = {"/cart": 0.1, "/": 0.9}
 _PODS = "canary", "stable-0", "stable-1"
@@ -48,11 +50,14 @@ class MonitoredRelease(protocols.Observer):
 
     ``event`` gets the release and a request, and returns the changed fields. ``gateway`` is ``divided``, ``undivided``
     as Envoy Gateway with its default settings, or None. ``quiet_before``: how long Pullback runs before the release.
-    ``rate_before``: the requests per second until the first weight.
+    ``rate_before``: the requests per second until the first weight. ``start_seconds``: from the canary's first pod to
+    that weight.
     ``leader_changes`` are times. ``after``: how long the simulation goes on after the end of the release.
     """
 
     is_leading = True
+    steps, step_seconds = None, None
+    """In place of ``WEIGHTS`` and ``STEP_SECONDS``."""
 
     def __init__(
         self,
@@ -65,6 +70,7 @@ class MonitoredRelease(protocols.Observer):
         rate_before=None,
         seed=0,
         quiet_before=30,
+        start_seconds=_START_SECONDS,
         leader_changes=(),
         after=0,
         longest=900,
@@ -73,7 +79,8 @@ class MonitoredRelease(protocols.Observer):
         self._event, self._can_cut, self._gateway, self._has_pod_metrics = event, can_cut, gateway, has_pod_metrics
         self._rate, self._source, self._after, self._longest = rate, random.Random(seed), after, longest
         self._rate_before = rate_before or rate
-        self._began, self._leader_changes = quiet_before + _START_SECONDS, collections.deque(leader_changes)
+        self._began, self._leader_changes = quiet_before + start_seconds, collections.deque(leader_changes)
+        self._start_seconds = start_seconds
         new, old = (frozenset({Backend("shop", name)}) for name in _SERVICES)
         self._canary = samples.canary(
             controller=Controller.FLAGGER if can_cut else Controller.ARGO,
@@ -92,6 +99,12 @@ class MonitoredRelease(protocols.Observer):
     @property
     def now(self):
         return asyncio.get_running_loop().time() - self._began
+
+    @property
+    def has_pods(self):
+        """Of the canary."""
+        is_removed = self.end == "rolled back" and self.now >= self.ended_at + REMOVAL_SECONDS
+        return self.now >= -self._start_seconds and self.end != "promoted" and not is_removed
 
     @property
     def percent(self):
@@ -145,7 +158,7 @@ class MonitoredRelease(protocols.Observer):
     stable_workload = is_finishing = notify = workload
 
     async def find_pods(self, canary, workload, *, stable):
-        names = _PODS[1:] if stable else _PODS[:1] * (canary.phase is CanaryPhase.PROGRESSING)
+        names = _PODS[1:] if stable else _PODS[:1] * self.has_pods
         return tuple(MeasuredPod(name, ()) for name in names)
 
     async def read(self, pod):
@@ -203,27 +216,27 @@ class MonitoredRelease(protocols.Observer):
             raise self._errors[0]
 
     def _control(self):
-        verdict, now = self.verdict, self.now
+        verdict, now, steps = self.verdict, self.now, self.steps or WEIGHTS
         if self.end != "stuck":
             finding = self._monitor.bake.finding(self._canary)
             self.page = self.page or (finding.text if finding else "")
-        elif now < 0:
-            phase = CanaryPhase.PROGRESSING if now >= -_START_SECONDS else CanaryPhase.INITIALIZED
-            self._canary = dataclasses.replace(self._canary, phase=phase)
         elif verdict and verdict.state == "failing":
             self._end("rolled back", CanaryPhase.FAILED)
+        elif now < 0:
+            phase = CanaryPhase.PROGRESSING if now >= -self._start_seconds else CanaryPhase.INITIALIZED
+            self._canary = dataclasses.replace(self._canary, phase=phase)
         elif verdict and verdict.is_struck:
             self._step, self._step_at = 0, now
-            self._set_weight(0 if self._can_cut else WEIGHTS[0])
+            self._set_weight(0 if self._can_cut else steps[0])
         elif not verdict or verdict.state != "suspect":
-            overdue = now - self._step_at - STEP_SECONDS
-            if overdue >= 0 and self._step + 1 < len(WEIGHTS):
+            overdue = now - self._step_at - (self.step_seconds or STEP_SECONDS)
+            if overdue >= 0 and self._step + 1 < len(steps):
                 self._step, self._step_at = self._step + 1, now
             elif overdue >= (_EVIDENCE_SECONDS if verdict and verdict.awaits_evidence else 0):
                 self._promoted_at = now
                 self._end("promoted", CanaryPhase.SUCCEEDED)
                 return
-            self._set_weight(WEIGHTS[self._step])
+            self._set_weight(steps[self._step])
 
     def _end(self, end, phase):
         self.end, self.ended_at, self._canary = end, self.now, dataclasses.replace(self._canary, phase=phase)

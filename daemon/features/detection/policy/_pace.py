@@ -151,7 +151,7 @@ def _find_pause(demand: Demand, crowd: Crowd, interval: float) -> Pause:
 def _find_list_seconds(demand: Demand, crowd: Crowd) -> float:
     if demand.is_watched:
         return _LIST_SECONDS + max(0, crowd.watched - _PROMPTLY_LISTED)
-    return max(_BAKE_LIST_SECONDS, crowd.ended) if demand.is_promoted else math.inf
+    return max(_BAKE_LIST_SECONDS, crowd.ended) if demand.role is Role.ENDED else math.inf
 
 
 def find_share(crowd: Crowd, cpu_share: float) -> float:

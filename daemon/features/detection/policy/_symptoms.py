@@ -67,6 +67,11 @@ def bound_shares(usual: float, seen: float) -> tuple[float, float]:
     return usual, usual + max(_LEAST_EXCESS, (min(1.0, seen) - usual) / 2)
 
 
+def find_seen_excess(symptom: Symptom) -> float:
+    """The share above the usual one from which ``bound_shares`` has made this symptom."""
+    return 2 * (symptom.harmed_share - symptom.usual_share)
+
+
 def weigh(counters: RequestCounters, symptom: Symptom) -> float:
     """The log-likelihood ratio of "the outage goes on" to "these requests are as before the release"."""
     requests, harmed = count_symptom(counters, symptom.endpoint, symptom.slower_than)

@@ -3,7 +3,7 @@
 import dataclasses
 import math
 import re
-from collections.abc import Callable, Iterable, Iterator, Mapping
+from collections.abc import Callable, Container, Iterable, Iterator, Mapping
 from typing import NamedTuple
 
 from daemon.features.detection.policy._denials import Denial, Denials
@@ -244,11 +244,12 @@ class Harms:
         limits: DetectionLimits,
         application: "Harms",
         describe: Callable[[Counts, str], str] = describe_counts,
+        kinds: Container[Harm] = frozenset(Harm),
     ) -> Iterator[Sign]:
-        """``application`` is the source that knows the endpoints."""
+        """``application`` is the source that knows the endpoints. ``kinds`` selects the harms."""
         for name, scope in ((_ALL, self.total), *self.endpoints.items()):
             for harm, watch in scope.watches.items():
-                if watch.run is None or watch.level is None or not watch.is_current(now):
+                if harm not in kinds or watch.run is None or watch.level is None or not watch.is_current(now):
                     continue
                 run = watch.run
                 if _is_harmless(name, scope, harm, run, limits, has_new_assets=self.denials.can_be_renamed_assets):
@@ -262,7 +263,7 @@ class Harms:
                 text += "" if name else application.describe_endpoint(harm, counts)
                 yield Sign(text, watch.level, harm is Harm.SLOW, run.is_from_start, seconds=now - run.began_at)
         # A gateway cannot tell which denials were declared. The comparison of each endpoint still finds the others.
-        if not limits.intended_changes:
+        if Harm.REFUSED in kinds and not limits.intended_changes:
             yield from self._find_denials(now, application)
 
     def _find_denials(self, now: float, application: "Harms") -> Iterator[Sign]:
@@ -276,6 +277,17 @@ class Harms:
             text = f"{describe_counts(counts, Harm.REFUSED)} (status {kind.name_status(self.total.canary.statuses)})"
             text += application.describe_endpoint(Harm.REFUSED, counts)
             yield Sign(text, watch.level, is_from_start=run.is_from_start, seconds=now - run.began_at)
+
+    def end_run(self, endpoint: str, harm: Harm) -> "Harms":
+        """Later harm begins a new run. An empty ``endpoint`` means all requests."""
+        scope = self.endpoints[endpoint] if endpoint else self.total
+        if (watch := scope.watches.get(harm)) is None:
+            return self
+        ended = dataclasses.replace(watch, run=None, level=None)
+        scope = dataclasses.replace(scope, watches={**scope.watches, harm: ended})
+        if endpoint:
+            return dataclasses.replace(self, endpoints={**self.endpoints, endpoint: scope})
+        return dataclasses.replace(self, total=scope)
 
     def lacks_assets(self, run: Run) -> bool:
         """Whether static files explain most of the missing pages that the canary has beyond stable's in this run."""

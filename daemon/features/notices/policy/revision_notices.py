@@ -52,19 +52,17 @@ _FAILED_CHECK_DELAY = datetime.timedelta(seconds=30)
 _UNDECIDED_SECONDS = 900.0
 """A check that cannot run, or a suspicion that lasts, usually needs a person."""
 _MAX_STAGES = 12
+_OUTAGE_STRIKE = (
+    "has a strike, because the whole service is worse than before the release",
+    "If the outage lasts 90 seconds in all, or comes back with the canary, Pullback rolls it back.",
+)
 _OUTAGES = {
     OutagePhase.HELD: (
         "is held, because the whole service is worse than before the release",
-        "The canary or a dependency can be the cause. If the harm lasts, the canary gets a strike or a rollback.",
+        "The canary or a dependency can be the cause. If the outage lasts 90 seconds, Pullback rolls the canary back.",
     ),
-    OutagePhase.CUT: (
-        "has a strike, because the whole service is worse than before the release",
-        "If the service recovers at 0%, and the harm comes back with the canary, Pullback rolls it back.",
-    ),
-    OutagePhase.SHARED: (
-        "fails without its canary too",
-        "Check its dependencies. The release continues when the service is well again, or after half an hour.",
-    ),
+    OutagePhase.CUT: _OUTAGE_STRIKE,
+    OutagePhase.SHARED: _OUTAGE_STRIKE,
 }
 """The title of the notice, and what happens next."""
 

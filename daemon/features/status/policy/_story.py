@@ -4,6 +4,7 @@ import dataclasses
 import datetime
 from typing import NamedTuple
 
+from daemon.features.notices.policy import aftermaths
 from daemon.features.status.policy.canary_health import (
     NO_ANALYSIS,
     NO_PROBLEM,
@@ -45,7 +46,7 @@ def list_holds(record: CanaryRevision | None) -> list[Interruption]:
 
 def add_story(health: CanaryHealth, canary: Canary, record: CanaryRevision | None) -> CanaryHealth:
     if health.state is HealthState.ROLLED_BACK:
-        return _add_recovery(health, record)
+        return _add_recovery(health, canary, record)
     if not canary.is_under_analysis or health.state not in {*_RUNNING, HealthState.BLOCKED}:
         return health
     problems, analysis = [], canary.analysis
@@ -67,17 +68,16 @@ def add_story(health: CanaryHealth, canary: Canary, record: CanaryRevision | Non
     return dataclasses.replace(health, why=why)
 
 
-def _add_recovery(health: CanaryHealth, record: CanaryRevision | None) -> CanaryHealth:
+def _add_recovery(health: CanaryHealth, canary: Canary, record: CanaryRevision | None) -> CanaryHealth:
     """Says whether a rollback for an outage has helped."""
     outage = record.detection.verdict.memory.outage if record is not None and record.detection is not None else None
-    if outage is None or outage.phase not in {OutagePhase.RECOVERED, OutagePhase.UNRECOVERED}:
+    if outage is None or (aftermath := aftermaths.describe(outage, canary)) is None:
         return health
     at = f"{outage.changed_at:%H:%M:%SZ}"
     if outage.phase is OutagePhase.RECOVERED:
         return dataclasses.replace(health, why=f"{health.why} The service had recovered by {at}.")
-    why = f"{health.why} The service still failed at {at}, after the rollback."
-    step = "Check its dependencies, and what the release has left behind, such as a migration."
-    return dataclasses.replace(health, why=why, next_step=step)
+    why = f"{health.why} The service still failed at {at}, after the rollback. {aftermath.cause}"
+    return dataclasses.replace(health, why=why, next_step=aftermath.advice, command=next(iter(aftermath.commands), ""))
 
 
 def _describe_detection(record: CanaryRevision | None, said: str) -> list[str]:

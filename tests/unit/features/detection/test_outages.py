@@ -1,19 +1,29 @@
-"""The whole service is compared with its past (invariant 21). The real monitor runs in virtual time."""
+"""The whole service is compared with its past (invariants 21 and 22). The real monitor runs in virtual time."""
 
+import dataclasses
 import itertools
 import math
 
 import pytest
 
-from daemon.features.detection.policy import _outage, _release
-from daemon.features.detection.policy._service import Trouble
+from daemon.features.detection.policy import _release
+from daemon.features.detection.policy._whole_service.analysis import Circumstances, advance
+from daemon.features.detection.policy._whole_service.outage import begin
+from daemon.features.detection.policy._whole_service.trouble import Trouble
 from daemon.model.canary import NO_REVISION, AlertPause
-from daemon.model.release_memory import Symptom
+from daemon.model.hold import Hold
+from daemon.model.limit import Cause
+from daemon.model.measurements import Harm
+from daemon.model.release_memory import Outage, Recovery, ReleaseMemory, Symptom
 from tests.support.builders import samples
-from tests.support.traffic.monitored_release import MonitoredRelease
+from tests.support.traffic.monitored_release import REMOVAL_SECONDS, MonitoredRelease
 
 FAILS, CLOSES, HANGS = {"status": 500}, {"status": 503}, {"seconds": math.inf}
 CONTROLLERS = pytest.mark.parametrize("can_cut", [True, False], ids=["flagger", "argo"])
+
+
+class SlowRelease(MonitoredRelease):
+    step_seconds = 300
 
 
 def harms_both(changes, share=1.0, *, after=8, weight=0, path=None):
@@ -138,30 +148,160 @@ def test_other_passing_trouble_ships(event, options, can_cut):
     assert MonitoredRelease(event, can_cut=can_cut, **options).end == "promoted"
 
 
-def test_harm_that_goes_on_at_zero_does_not_count_against_the_canary():
-    release = MonitoredRelease(outage(15, 120), rate=10)
-    assert (release.end, release.phases) == ("promoted", ["held", "cut", "shared"])
-    assert not [at for at in rises(release) if 15 < at < 120]
+def by_pods(start, changes=FAILS, share=0.3):
+    """Both versions suffer for as long as the canary's pods run, whatever their weight."""
+    return lambda release, request: release.has_pods and outage(start, math.inf, changes, share)(release, request)
 
 
-@pytest.mark.slow
-def test_after_half_an_hour_the_release_continues_with_a_new_baseline():
-    release = MonitoredRelease(outage(15, math.inf), rate=5, longest=2400, after=60)
-    assert (release.end, release.page) == ("promoted", "")
-    assert 1800 < rises(release)[1] < 2000
-
-
-@pytest.mark.slow
-def test_no_hold_keeps_harmful_traffic_for_five_minutes():
-    """The outage begins long after the last weight, because a slow canary holds the release."""
-
-    def event(release, request):
-        return outage(50, math.inf)(release, request) or on_canary({"seconds": 0.3})(release, request)
-
-    release = MonitoredRelease(event, can_cut=False, after=70)
+@CONTROLLERS
+@pytest.mark.parametrize(
+    ("event", "options"),
+    [
+        pytest.param(by_pods(8), {}, id="from their 40th request"),
+        pytest.param(by_pods(-20), {"start_seconds": 20}, id="from their start"),
+        pytest.param(by_pods(-200), {"start_seconds": 200}, id="before any weight", marks=pytest.mark.slow),
+        pytest.param(by_pods(8, HANGS), {}, id="hangs", marks=pytest.mark.slow),
+        pytest.param(by_pods(8, {"seconds": 4.0}, 1), {}, id="slowness", marks=pytest.mark.slow),
+        pytest.param(by_pods(8), {"gateway": None}, id="no gateway", marks=pytest.mark.slow),
+        pytest.param(by_pods(8), {"leader_changes": [25, 60, 90]}, id="new leaders", marks=pytest.mark.slow),
+        pytest.param(
+            by_pods(8), {"gateway": "undivided", "has_pod_metrics": False}, id="one counter", marks=pytest.mark.slow
+        ),
+    ],
+)
+def test_an_outage_by_the_pods_of_the_canary_ends_within_two_minutes(event, options, can_cut):
+    release = MonitoredRelease(event, can_cut=can_cut, rate=10, after=90, **options)
     assert release.end == "rolled back"
-    assert 50 + 240 < release.ended_at < 50 + 300
-    assert release.phases[-1] == "unrecovered"
+    assert 85 < release.ended_at - release.harmed[0] < 110
+    assert max(weight for _, weight in release.weights) <= 20
+    assert release.phases[-1] == "recovered"
+
+
+@CONTROLLERS
+def test_a_long_outage_of_a_dependency_ends_the_release_too_and_is_reported_once_the_pods_are_gone(can_cut):
+    release = MonitoredRelease(outage(15, math.inf), can_cut=can_cut, rate=10, after=100)
+    assert (release.end, release.phases[-1]) == ("rolled back", "unrecovered")
+    assert release.ended_at < 15 + 100
+    report = release.verdict.memory.outage
+    assert not report.has_pods
+    assert report.changed_at >= samples.after(release.ended_at + REMOVAL_SECONDS + 60)
+
+
+@pytest.mark.slow
+@CONTROLLERS
+@pytest.mark.parametrize("seed", range(3))
+def test_an_outage_of_a_minute_ships(seed, can_cut):
+    start = 5 + 20 * seed
+    assert MonitoredRelease(outage(start, start + 60), can_cut=can_cut, rate=10, seed=seed).end == "promoted"
+
+
+@CONTROLLERS
+def test_an_outage_in_waves_is_one_outage(can_cut):
+    def event(release, request):
+        return request.at % 30 < 20 and by_pods(0)(release, request)
+
+    release = MonitoredRelease(event, can_cut=can_cut)
+    assert release.end == "rolled back"
+    assert release.ended_at < 120
+
+
+@pytest.mark.slow
+@CONTROLLERS
+def test_an_outage_that_changes_its_kind_keeps_its_start(can_cut):
+    def event(release, request):
+        return by_pods(8, FAILS if request.at < 50 else {"status": 502})(release, request)
+
+    release = MonitoredRelease(event, can_cut=can_cut, rate=10)
+    assert release.end == "rolled back"
+    assert release.ended_at < 8 + 115
+
+
+@pytest.mark.slow
+@CONTROLLERS
+def test_a_few_errors_hold_a_release_for_a_bounded_time_and_never_fail_it(can_cut):
+    release = MonitoredRelease(outage(0, math.inf, share=0.25), can_cut=can_cut, rate=0.2, quiet_before=1000)
+    assert release.end == "promoted"
+    assert release.phases[-1] == "tolerated"
+
+
+@pytest.mark.slow
+@CONTROLLERS
+def test_harm_to_both_versions_is_stopped_at_one_request_per_second(can_cut):
+    def event(release, request):
+        return request.at - release.canary_served_at < 10 and request.chance < 0.3 and FAILS
+
+    assert SlowRelease(event, can_cut=can_cut, rate=1, quiet_before=300).end == "rolled back"
+
+
+@pytest.mark.parametrize("event", [by_pods(8), harms_both(FAILS, 0.3)], ids=["pods", "requests"])
+def test_an_outage_takes_no_traffic_while_stable_cannot_serve(event):
+    class WithoutStable(MonitoredRelease):
+        def stable_workload(self, _):
+            return samples.workload(name="podinfo-primary", ready_replicas=0, has_status=True)
+
+    release = WithoutStable(event, rate=10, longest=150)
+    assert (release.end, release.phases, release.percent) == ("stuck", ["held"], 20)
+
+
+def test_resume_ends_the_strike_of_an_outage():
+    class Resumed(MonitoredRelease):
+        def _control(self):
+            if self.now >= 40:
+                hold = Hold(self._canary.release, samples.after(20), "", ended_by="ada", cause=Cause.STRIKE)
+                self._canary = dataclasses.replace(self._canary, hold=hold)
+            super()._control()
+
+    release = Resumed(outage(8, math.inf), rate=10)
+    assert (release.end, release.phases) == ("promoted", ["held", "cut"])
+    assert 40 <= rises(release)[1] < 45
+
+
+@CONTROLLERS
+def test_a_canary_that_answers_nothing_needs_no_second_opinion(can_cut):
+    """The service is new, so it has no baseline."""
+    release = MonitoredRelease(on_canary(CLOSES), can_cut=can_cut, gateway="undivided", quiet_before=0, start_seconds=1)
+    assert release.end == "rolled back"
+    assert len(release.harmed) <= 80
+
+
+@pytest.mark.parametrize("changes", [{"status": 403}, FAILS])
+def test_harm_that_begins_with_the_last_weight_is_that_of_the_canary(changes):
+    class ToFull(MonitoredRelease):
+        steps = 50, 100
+
+    release = ToFull(lambda release, _: release.percent == 100 and changes, can_cut=False, rate=10)
+    assert release.end == "rolled back"
+    assert release.ended_at < 30 + 25
+
+
+@pytest.mark.slow
+def test_harm_that_grows_slowly_does_not_become_the_baseline():
+    release = SlowRelease(lambda _, request: request.chance < request.at / 6000 and FAILS, rate=10, quiet_before=200)
+    assert release.end == "rolled back"
+
+
+@CONTROLLERS
+def test_trouble_from_before_the_release_excuses_harm_only_while_it_lasts(can_cut):
+    def event(release, request):
+        return outage(-60, -2)(release, request) or by_pods(45)(release, request)
+
+    release = MonitoredRelease(event, can_cut=can_cut, rate=10, quiet_before=120)
+    assert release.verdicts[0].memory.is_fix
+    assert release.end == "rolled back"
+
+
+def test_an_alert_that_begins_after_the_first_pod_makes_no_release_a_fix():
+    alert = AlertPause("a", samples.after(-10), NO_REVISION, "Errors")
+    release = MonitoredRelease(by_pods(-20), rate=10, start_seconds=20, alert_pauses=(alert,))
+    assert release.end == "rolled back"
+
+
+def test_a_hotfix_is_not_held_for_an_older_outage_that_grows():
+    def event(release, request):
+        return outage(-40, math.inf, share=0.3 if request.at < 10 else 0.9)(release, request)
+
+    release = MonitoredRelease(event, quiet_before=90)
+    assert (release.end, release.phases) == ("promoted", [])
 
 
 @CONTROLLERS
@@ -250,8 +390,8 @@ def test_harm_that_is_found_several_weights_later_still_follows_the_first_one():
     state = _release.ReleaseState()
     for seconds, weight in ((0, 20), (40, 25), (45, 33), (50, 40), (64, 50)):
         state = _release.follow_traffic(state, weight, samples.after(seconds), seconds, has_traffic=True)
-    circumstances = _outage.Circumstances(samples.after(70), Trouble("", Symptom(), 68, 0.03), strike_seconds=0)
-    assert _outage.advance(state.memory, circumstances).memory.outage.follows_weight
+    trouble = Trouble("", Harm.FAILED, Symptom(), samples.after(2), samples.after(70), share=0.03, excess=40)
+    assert begin(trouble, state.memory, samples.after(70)).follows_weight
 
 
 RELEASES = {
@@ -281,3 +421,20 @@ def test_a_release_ends_the_same_under_a_new_leader_every_twenty_seconds(name):
     event, options = RELEASES[name]
     disturbed = MonitoredRelease(event, leader_changes=range(15, 400, 20), **options)
     assert disturbed.end == ("rolled back" if name == "both fail" else "promoted")
+
+
+@pytest.mark.parametrize(
+    ("prompt", "harm_after", "phase"),
+    [
+        pytest.param([True], 0, "rolled-back", id="one prompt recovery"),
+        pytest.param([False], 0, "cut", id="one late recovery"),
+        pytest.param([False, False], 0, "rolled-back", id="two late recoveries"),
+        pytest.param([True], 1200, "cut", id="the harm returns much later"),
+    ],
+)
+def test_which_recoveries_prove_that_the_canary_is_the_cause(prompt, harm_after, phase):
+    recoveries = tuple(Recovery(samples.after(-100), 20, is_prompt=is_prompt) for is_prompt in prompt)
+    memory = ReleaseMemory(weight=20, has_traffic=True, raised_at=(samples.after(0),), recoveries=recoveries)
+    since, now = samples.after(harm_after), samples.after(harm_after + 61)
+    found = Outage(since=since, harmed_at=now, weight=20, stable_odds=7, canary_odds=7, excess=400)
+    assert advance(memory, found, None, Circumstances(now, strike_seconds=60)).memory.outage.phase == phase

@@ -11,9 +11,10 @@ from daemon.model.verdict import CanaryVerdict, VerdictState
 from tests.support.builders import revision_samples, samples
 
 
-def find(phase, style, *, delivered=(), **fields):
+def find(phase, style, *, delivered=(), has_pods=False, **fields):
     now, canary = samples.after(1000), samples.canary()
-    memory = ReleaseMemory(outage=phase and Outage(phase, "9 of 30 requests failed on stable", changed_at=now))
+    outage = phase and Outage(phase, "9 of 30 requests failed on stable", changed_at=now, has_pods=has_pods)
+    memory = ReleaseMemory(outage=outage)
     verdict = CanaryVerdict(VerdictState.SUSPECT, "worse", memory=memory, **fields)
     check = CheckRecord(DETECTION_GATE, "requests", CheckState.UNDECIDED, "", now, verdict)
     record = revision_samples.record(revision=canary.revision, checks=(check,))
@@ -29,7 +30,7 @@ def find(phase, style, *, delivered=(), **fields):
     [
         (OutagePhase.HELD, {"is_lasting": True}, "is held, because the whole service is worse"),
         (OutagePhase.CUT, {"is_struck": True}, "has a strike, because the whole service is worse"),
-        (OutagePhase.SHARED, {"is_struck": True}, "fails without its canary too"),
+        (OutagePhase.SHARED, {"is_struck": True}, "has a strike, because the whole service is worse"),
         (OutagePhase.RECOVERED, {}, "has recovered after its rollback"),
         (OutagePhase.UNRECOVERED, {}, "still fails after its rollback"),
     ],
@@ -38,6 +39,15 @@ def test_the_chat_hears_of_each_phase_and_nobody_is_paged(phase, fields, title):
     (notice,) = find(phase, ChannelStyle.CHAT, **fields)
     assert title in notice.summary.title
     assert find(phase, ChannelStyle.INCIDENT, **fields) == []
+
+
+@pytest.mark.parametrize(
+    ("has_pods", "cause"), [(False, "something that the release has left behind"), (True, "pods still ran")]
+)
+def test_the_retry_is_advised_only_once_the_pods_are_gone(has_pods, cause):
+    (notice,) = find(OutagePhase.UNRECOVERED, ChannelStyle.CHAT, has_pods=has_pods)
+    assert cause in notice.text
+    assert any("rollout restart" in command for command in notice.summary.commands) is not has_pods
 
 
 def test_a_person_is_paged_while_only_stable_fails():

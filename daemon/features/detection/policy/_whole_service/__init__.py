@@ -1,0 +1,39 @@
+"""Compares a whole service with its own past, and decides whether its release is to blame. Pure.
+
+A canary that locks a table looks like a failed database. Before the release, 0.3% of the requests failed. Now 30% fail
+on the canary, and 30% on stable, so the comparison of the versions finds nothing. Against the past, this is an outage.
+
+``add`` takes the readings of the sources, and one ``judge`` function for each stage of a release says what follows.
+``baselines`` chooses what is usual, ``trouble`` describes what is worse, and the table in ``blame`` decides.
+"""
+
+from daemon.features.detection.policy._whole_service.analysis import Circumstances, apply
+from daemon.features.detection.policy._whole_service.blame import BOUND_SECONDS
+from daemon.features.detection.policy._whole_service.stages import (
+    Judgement,
+    Service,
+    add,
+    follow_pods,
+    hand_over,
+    judge_analysis,
+    judge_ended,
+    judge_promoted,
+    resume,
+)
+from daemon.features.detection.policy._whole_service.stored_baseline import store_counters
+
+__all__ = [
+    "BOUND_SECONDS",
+    "Circumstances",
+    "Judgement",
+    "Service",
+    "add",
+    "apply",
+    "follow_pods",
+    "hand_over",
+    "judge_analysis",
+    "judge_ended",
+    "judge_promoted",
+    "resume",
+    "store_counters",
+]

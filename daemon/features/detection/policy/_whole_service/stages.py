@@ -1,0 +1,191 @@
+"""The steps of the comparison with the past in each stage of a release.
+
+Each step gets the ``Service``, which only the leader has, and the stored ``ReleaseMemory``. It returns both.
+"""
+
+import dataclasses
+import datetime
+import itertools
+from typing import NamedTuple
+
+from daemon.features.detection.policy._service import Reading
+from daemon.features.detection.policy._whole_service import analysis, baselines, blame, mix, past, sources, trouble
+from daemon.features.detection.policy._whole_service import outage as outages
+from daemon.features.detection.policy._whole_service.analysis import Circumstances
+from daemon.features.detection.policy._whole_service.baselines import Baselines, FirstPod
+from daemon.features.detection.policy._whole_service.blame import Case, Effect
+from daemon.features.detection.policy._whole_service.sources import Sources, SourceState
+from daemon.features.detection.policy._whole_service.trouble import Trouble, Troubles
+from daemon.features.detection.policy.harm import Sign
+from daemon.features.detection.policy.harm_run import Level
+from daemon.model.measurements import DetectionLimits
+from daemon.model.release_memory import Outage, OutagePhase, ReleaseMemory
+from daemon.model.weights import FULL_PERCENT
+
+
+@dataclasses.dataclass(frozen=True, slots=True)
+class Service:
+    """A new leader collects all of this again."""
+
+    sources: Sources = dataclasses.field(default_factory=dict)
+    troubles: Troubles = dataclasses.field(default_factory=dict)
+    """As of the last reading of each source."""
+    first_pod: FirstPod | None = None
+    """Set while the canary has pods."""
+    ended: Outage | None = None
+    """The last outage, if it has ended by itself."""
+
+    def restart(self) -> "Service":
+        """Earlier requests no longer count."""
+        return dataclasses.replace(self, sources=sources.restart(self.sources), troubles={})
+
+    def find_trouble(self, share: float) -> Trouble | None:
+        return trouble.choose(self.sources, itertools.chain.from_iterable(self.troubles.values()), share)
+
+
+class Judgement(NamedTuple):
+    """``signs`` are about a new version that has all requests."""
+
+    service: Service
+    memory: ReleaseMemory
+    signs: tuple[Sign, ...] = ()
+
+
+def resume(earlier: Service, memory: ReleaseMemory, *, is_same_release: bool) -> Service:
+    """Keeps the past that this replica has seen, and takes the stored baselines."""
+    known = {source: SourceState(state.past) for source, state in earlier.sources.items()}
+    first_pod = earlier.first_pod if is_same_release else None
+    return Service(baselines.use(known, memory.baselines), first_pod=first_pod)
+
+
+def follow_pods(service: Service, at: datetime.datetime, *, has_pods: bool) -> Service:
+    if has_pods == (service.first_pod is not None):
+        return service
+    pasts = {source: state.past for source, state in service.sources.items()}
+    return dataclasses.replace(service, first_pod=FirstPod(at, pasts) if has_pods else None)
+
+
+def add(
+    known: Judgement,
+    new: Reading,
+    limits: DetectionLimits,
+    at: datetime.datetime,
+    *,
+    share: float,
+    start_seconds: float | None,
+) -> tuple[Judgement, Reading | None]:
+    """Also returns the joined reading once it is long enough. Without ``start_seconds``, nothing is compared."""
+    service, memory, _ = known
+    state, reading = service.sources.get(new.source, SourceState()).batch(new, share)
+    troubles = service.troubles
+    if reading is not None and start_seconds is not None:
+        state = state.compare(reading, limits, share, start_seconds, at)
+        compared = {**service.sources, new.source: state}
+        course, found = trouble.describe(compared, new.source, limits, share, is_new_version=share == 1)
+        state, troubles = dataclasses.replace(state, course=course), {**troubles, new.source: found}
+    if reading is not None and memory.outage is not None:
+        memory = dataclasses.replace(memory, outage=outages.observe(memory.outage, reading, at, is_alone=share == 1))
+    service = dataclasses.replace(service, sources={**service.sources, new.source: state}, troubles=troubles)
+    return Judgement(service, memory), reading
+
+
+def _set_baselines(service: Service, memory: ReleaseMemory, new: Baselines) -> Judgement:
+    if new is memory.baselines:
+        return Judgement(service, memory)
+    service = dataclasses.replace(service, sources=baselines.use(service.sources, new))
+    return Judgement(service, dataclasses.replace(memory, baselines=new))
+
+
+def _complete_baselines(service: Service, memory: ReleaseMemory, at: datetime.datetime, needed: float) -> Judgement:
+    first = service.first_pod if service.first_pod is not None and service.first_pod.is_recent(at) else None
+    if memory.pods_since is None and service.sources:
+        memory = dataclasses.replace(memory, pods_since=first.at if first else at)
+    completed = baselines.complete(memory.baselines, service.sources, first.pasts if first else {}, needed)
+    return _set_baselines(service, memory, completed)
+
+
+def hand_over(service: Service, memory: ReleaseMemory, at: datetime.datetime) -> Judgement:
+    """The canary is about to get all requests, or its analysis ends without that."""
+    # Without traffic, as in a blue-green release, the baseline of a quiet service is still open.
+    service, memory, _ = _complete_baselines(service, memory, at, needed=0)
+    is_long = outages.seconds_between(memory.pods_since or at, at) >= past.MEMORY_SECONDS
+    if is_long and memory.outage is None:
+        service, memory, _ = _set_baselines(service, memory, baselines.renew_if_calm(memory.baselines, service.sources))
+    return Judgement(service.restart(), memory)
+
+
+def judge_analysis(
+    service: Service,
+    memory: ReleaseMemory,
+    limits: DetectionLimits,
+    circumstances: Circumstances,
+    *,
+    is_undo: bool,
+    alert_since: datetime.datetime | None,
+) -> Judgement:
+    """``alert_since``: the start of the oldest critical alert about stable that still fires."""
+    at = circumstances.at
+    has_begun = service.first_pod is not None or memory.has_traffic
+    if has_begun:
+        needed = baselines.FEWEST_REQUESTS if memory.has_traffic else baselines.AMPLE_REQUESTS
+        service, memory, _ = _complete_baselines(service, memory, at, needed)
+    if memory.outage is None:
+        recovered = baselines.follow_recovery(memory.baselines, service.sources)
+        service, memory, _ = _set_baselines(service, memory, recovered)
+
+    has_older_alert = alert_since is not None and alert_since < (memory.pods_since or at)
+    is_fix = is_undo or has_older_alert or any(stored.is_broken for stored in memory.baselines)
+    if is_fix != memory.is_fix:
+        service, memory = service.restart(), dataclasses.replace(memory, is_fix=is_fix)
+    if not (has_begun or memory.outage):
+        return Judgement(service, memory)
+
+    service, memory, _ = _follow_outage(service, memory, circumstances)
+    if memory.weight != FULL_PERCENT:
+        return Judgement(service, memory)
+    refusals = trouble.find_signs(service.sources, {}, limits)
+    lasting = tuple(sign for sign in refusals if sign.level is Level.LASTING)
+    case = Case(0.0, can_stable_serve=circumstances.has_stable(memory), refuses=bool(lasting))
+    return Judgement(service, memory, lasting if blame.decide(case).effect is Effect.ROLLBACK else ())
+
+
+def _follow_outage(service: Service, before: ReleaseMemory, circumstances: Circumstances) -> Judgement:
+    share, outage = before.weight / FULL_PERCENT, before.outage
+    found = service.find_trouble(share)
+    if outage is not None:
+        outage = outages.sharpen(outage, found, service.sources.get(outage.symptom.source, SourceState()))
+        # The pods can be read later than the gateway that has shown the harm.
+        age = outages.seconds_between(outage.since, circumstances.at)
+        if mix.is_another_mix(service.sources, outage.symptom, age, is_new_version=share == 1):
+            return Judgement(service.restart(), dataclasses.replace(before, outage=None))
+    elif found is not None:
+        outage = outages.begin(found, before, circumstances.at, service.ended)
+    else:
+        return Judgement(service, before)
+
+    memory, is_accepted = analysis.advance(before, outage, found, circumstances)
+    if is_accepted:
+        service, memory, _ = _set_baselines(
+            service, memory, baselines.accept_present(memory.baselines, service.sources)
+        )
+    if memory.outage is not None or (before.outage is None and not is_accepted):
+        return Judgement(service, memory)
+    ended = None if is_accepted or outage.phase is OutagePhase.ONLY_STABLE else outage
+    return Judgement(dataclasses.replace(service.restart(), ended=ended), memory)
+
+
+def judge_promoted(service: Service, memory: ReleaseMemory, limits: DetectionLimits) -> Judgement:
+    """Signs that last cause a page. A fix answers for its failures here, but broken stable is no standard for speed."""
+    signs = (
+        sign
+        for sign in trouble.find_signs(service.sources, service.troubles, limits)
+        if blame.decide(Case(0.0, is_fix=memory.is_fix and sign.is_latency, is_promoted=True)).effect is Effect.PAGE
+    )
+    return Judgement(service, dataclasses.replace(memory, outage=None), tuple(signs))
+
+
+def judge_ended(service: Service, outage: Outage, at: datetime.datetime, *, is_rolled_back: bool) -> Outage | None:
+    """After a release without a promotion. Its outage is followed also if other evidence has caused the rollback."""
+    if is_rolled_back and outage.is_real and outage.phase in {OutagePhase.HELD, OutagePhase.CUT}:
+        outage = analysis.roll_back(outage, at)
+    return outages.follow_rollback(outage, at, has_pods=service.first_pod is not None)
