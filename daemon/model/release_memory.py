@@ -155,6 +155,20 @@ class Outage:
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
+class NeighborOutage:
+    """Another service of the namespace began to fail right after the weight of the canary had risen."""
+
+    name: str = ""
+    """That of its canary object."""
+    outage: Outage = Outage()
+    """What is known of it."""
+    releases: tuple[str, ...] = ()
+    """Set once it needs a person: the names of all canaries that it holds."""
+    is_over: bool = False
+    """It no longer holds the release."""
+
+
+@dataclasses.dataclass(frozen=True, slots=True)
 class Recovery:
     """An outage that ended while a strike kept the canary at 0%."""
 
@@ -216,10 +230,14 @@ class ReleaseMemory:
     """Set while the promoted version is compared with its baseline."""
     pods_since: datetime.datetime | None = None
     """When the first pod of the canary started."""
+    neighbor: NeighborOutage | None = None
+    """The last outage of another service that has held the release."""
 
     @property
     def milestones(self) -> tuple[object, ...]:
         """The parts that must be stored as soon as they change. The others only count requests and seconds."""
         outage = self.outage and (self.outage.since, self.outage.phase, self.outage.is_real)
         traffic = self.weight, self.has_traffic, self.has_answered, self.untested, self.has_hung
-        return self.is_fix, traffic, self.baselines, outage, self.recoveries, self.bake_ends_at, self.pods_since
+        neighbor = self.neighbor and (self.neighbor.outage.since, self.neighbor.releases, self.neighbor.is_over)
+        times = self.bake_ends_at, self.pods_since
+        return self.is_fix, traffic, self.baselines, outage, self.recoveries, times, neighbor

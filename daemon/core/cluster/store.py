@@ -360,6 +360,9 @@ class Store(ClusterCache):
             self.drop_revision(ref.namespace, record.name)  # another canary may have used this name
         self._revisions[ref][record.name] = record
         self._revision_canaries[ref.namespace, record.name] = ref
+        self._held_for_neighbors.pop((ref.namespace, record.name), None)
+        if not record.is_ended and record.detection is not None and record.detection.verdict.memory.neighbor:
+            self._held_for_neighbors[ref.namespace, record.name] = record
         self._update_history(ref)
         with self.updates.change(ref.namespace):
             self._index_closed_rules(ref, known, record)
@@ -368,6 +371,7 @@ class Store(ClusterCache):
             self.notify(ref)
 
     def drop_revision(self, namespace: str, name: str) -> None:
+        self._held_for_neighbors.pop((namespace, name), None)
         ref = self._revision_canaries.pop((namespace, name), None)
         if ref is not None:
             self._note_deletion(self._revisions[ref][name])

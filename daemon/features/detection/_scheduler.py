@@ -114,11 +114,15 @@ class Scheduler:
         """Whether many services leave no time for reads that can wait."""
         return len(self._turns) > _pace.FEW_SERVICES and self._budget.spare <= self._meter.seconds
 
+    def has_release(self, namespace: str) -> bool:
+        """One on which the detection acts."""
+        return namespace in self._releasing
+
     # -- who is read
 
     def plan(self, ref: CanaryRef, followed: Followed) -> None:
         """Adds a service, or adapts its pace to its state."""
-        demand = followed.describe_demand(is_beside_release=ref.namespace in self._releasing)
+        demand = followed.describe_demand(is_beside_release=self.has_release(ref.namespace))
         pace = _pace.find_pace(demand, self._crowd, self._interval)
         followed.sampler.list_every(pace.list_seconds)
         if (turns := self._turns.get(ref)) is None:

@@ -554,6 +554,98 @@ spec:
                                 description: When the first pod of the canary started.
                                 type: string
                                 format: date-time
+                              neighbor:
+                                description: The last outage of another service that has held the release.
+                                type: object
+                                properties:
+                                  name:
+                                    description: That of its canary object.
+                                    type: string
+                                  outage:
+                                    description: What is known of it.
+                                    type: object
+                                    properties:
+                                      phase:
+                                        description: What Pullback does about it, or has found.
+                                        type: string
+                                        enum:
+                                        - held
+                                        - only-stable
+                                        - tolerated
+                                        - cut
+                                        - shared
+                                        - rolled-back
+                                        - recovered
+                                        - unrecovered
+                                      evidence:
+                                        description: What was seen.
+                                        type: string
+                                      symptom:
+                                        description: Which requests show it.
+                                        type: object
+                                        properties:
+                                          source:
+                                            description: Who counts them.
+                                            type: string
+                                            enum:
+                                            - pods
+                                            - gateways
+                                          endpoint:
+                                            description: Empty for all requests.
+                                            type: string
+                                          slowerThan:
+                                            description: The seconds from which a request counts as harmed. With 0, failures count.
+                                            type: number
+                                          usualShare:
+                                            description: The harmed share before the release.
+                                            type: number
+                                          harmedShare:
+                                            description: The lowest harmed share that the outage is expected to have.
+                                            type: number
+                                          undivided:
+                                            description: The source counts both versions together.
+                                            type: boolean
+                                          usualRate:
+                                            description: The harmed requests per second before the release.
+                                            type: number
+                                      since:
+                                        description: When the harm began.
+                                        type: string
+                                        format: date-time
+                                      harmedAt:
+                                        description: When it was last seen.
+                                        type: string
+                                        format: date-time
+                                      changedAt:
+                                        description: When this phase began.
+                                        type: string
+                                        format: date-time
+                                      weight:
+                                        description: The weight of the canary when the harm began, in percent.
+                                        type: number
+                                      followsWeight:
+                                        description: The harm began shortly after the weight had risen.
+                                        type: boolean
+                                      stableOdds:
+                                        description: The log odds that stable, or the undivided service, is still harmed.
+                                        type: number
+                                      canaryOdds:
+                                        description: The log odds that the canary is harmed too.
+                                        type: number
+                                      excess:
+                                        description: How many more requests than usual it has harmed.
+                                        type: number
+                                      pods:
+                                        description: 'After the rollback: pods of the canary still run.'
+                                        type: boolean
+                                  releases:
+                                    description: 'Set once it needs a person: the names of all canaries that it holds.'
+                                    type: array
+                                    items:
+                                      type: string
+                                  over:
+                                    description: It no longer holds the release.
+                                    type: boolean
                           sampledWeight:
                             description: 'The weight of the step from which the verdict has requests. At a higher one, the gates wait. Without this field,
 

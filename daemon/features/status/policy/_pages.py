@@ -5,19 +5,21 @@ It asks the functions that send the pages, so a person who is paged finds the sa
 
 import dataclasses
 import datetime
-from collections.abc import Sequence
+from collections.abc import Iterable, Sequence
 from typing import NamedTuple
 
 from daemon.core.cluster.policy.empty_routes import Destinations
 from daemon.core.rollback.policy.messages import pullback_command
+from daemon.features.notices.policy import neighbor_page
 from daemon.features.notices.policy.release_warnings import ReleaseFacts, select_finders
 from daemon.features.status.policy.canary_health import NO_PROBLEM, CanaryHealth, HealthState, _sentence
+from daemon.model.canary import Canary
 from daemon.model.notice import ChannelStyle, DeliveryState, NoticeAction, Severity
 from daemon.model.revision import CanaryRevision, newest
 from daemon.model.rollback import Rollback
 
 _NOTHING_SENT = DeliveryState("status", "")
-_AFFECTING_USERS = frozenset({"broken-stable", "outages"})
+_AFFECTING_USERS = frozenset({"broken-stable", "broken-neighbors", "outages"})
 """The pages for which requests are known to fail now."""
 _WITH_OWN_STEP = frozenset({HealthState.ACTION_REQUIRED, HealthState.ROLLING_BACK, HealthState.ROLLED_BACK})
 
@@ -59,6 +61,16 @@ def find_pages(
             actions = (command for command in summary.commands if command != pullback_command("status", canary.ref))
             pages.append(Page(why, advice, next(actions, ""), kind in _AFFECTING_USERS))
     return pages
+
+
+def find_pages_of_neighbors(canary: Canary, releases: Iterable[tuple[Canary, CanaryRevision]]) -> list[Page]:
+    """The page that names this service as the one that fails. The record of a held release has its facts."""
+    for release, record in releases:
+        neighbor = neighbor_page.find_paged(record, release)
+        if neighbor and (release.ref.namespace, neighbor.name) == (canary.ref.namespace, canary.ref.name):
+            page = neighbor_page.describe(neighbor, release.ref)
+            return [Page(f"{page.title}. {_sentence(page.facts)}", page.advice, page.commands[0], affects_users=True)]
+    return []
 
 
 def mention_pages(health: CanaryHealth, pages: Sequence[Page]) -> CanaryHealth:

@@ -12,11 +12,11 @@ from daemon.cli import status_summary, wait
 from daemon.cli.status_reader import Selection, StatusReader
 from daemon.features.notices.policy import notice_plan, rollback_summary
 from daemon.features.notices.policy.release_warnings import ReleaseFacts, select_finders
-from daemon.model.canary import NO_REVISION, AlertPause, CanaryPhase, Controller
+from daemon.model.canary import NO_REVISION, AlertPause, CanaryPhase, CanaryRef, Controller
 from daemon.model.hold import Hold
 from daemon.model.limit import PROMOTED_WHILE_HELD
 from daemon.model.notice import ChannelStyle, DeliveryState, NoticeAction, Severity
-from daemon.model.release_memory import Outage, OutagePhase, ReleaseMemory, Sums
+from daemon.model.release_memory import NeighborOutage, Outage, OutagePhase, ReleaseMemory, Sums
 from daemon.model.resources import ObjectKind
 from daemon.model.revision import DETECTION_GATE, CheckRecord, EntryKind, RevisionPhase, TimelineEntry
 from daemon.model.rollback import Condition, ConditionType, RollbackPhase, Timeline, Trigger
@@ -85,8 +85,8 @@ class Release:
             f"{notice.summary.description} {notice.text}" for notice in notices if notice.action is NoticeAction.OPEN
         ]
 
-    def status(self, *, is_running=True):
-        reader = StatusReader(Settings(), self.view, Selection("podinfo", "shop"), is_running=is_running)
+    def status(self, name="podinfo", *, is_running=True):
+        reader = StatusReader(Settings(), self.view, Selection(name, "shop"), is_running=is_running)
         return " ".join(status_summary.format_summaries(reader.read_document(), 100).split())
 
     def wait(self):
@@ -115,6 +115,11 @@ def _outage(phase):
     return CanaryVerdict(VerdictState.HEALTHY, memory=ReleaseMemory(outage=outage))
 
 
+def _held_for_neighbor(*releases):
+    neighbor = NeighborOutage("front", Outage(evidence=_NUMBERS, since=_ago(60)), releases or ("podinfo",))
+    return Release(verdict=CanaryVerdict(VerdictState.SUSPECT, "front fails", memory=ReleaseMemory(neighbor=neighbor)))
+
+
 def _alerts():
     return (AlertPause("a1", _ago(30), NO_REVISION, "CheckoutFails"),)
 
@@ -132,6 +137,7 @@ _PAGES = {
     "further-alerts": ("CheckoutFails", lambda: _bake(alert_pauses=_alerts())),
     "held-promotions": (_NUMBERS, _held_promotion),
     "broken-stable": (_NUMBERS, lambda: Release(verdict=_outage(OutagePhase.ONLY_STABLE), **_ROLLOUT)),
+    "broken-neighbors": (_NUMBERS, _held_for_neighbor),
     "outages": ("has no ready pod", lambda: Release(stable_pods=0)),
 }
 """By the kind of page: its main fact, and a release that causes it."""
@@ -147,6 +153,26 @@ def test_status_has_the_facts_of_every_kind_of_page(kind):
     assert ": action required" in status or ": rolled back" in status
     assert "No problem is known" not in status
     assert "next Nothing" not in status
+
+
+def test_the_status_of_the_service_that_fails_names_the_release():
+    release = _held_for_neighbor()
+    release.view.store.put_canary(
+        dataclasses.replace(samples.canary(CanaryPhase.INITIALIZED), ref=CanaryRef("shop", "front"))
+    )
+    status = release.status("front")
+    assert _NUMBERS in status
+    assert "pullback rollback podinfo -n shop --reason 'it breaks front'" in status
+
+
+@pytest.mark.parametrize(("releases", "pages"), [(("podinfo", "search"), 1), (("cart", "podinfo"), 0)])
+def test_the_first_of_several_held_releases_pages_for_all(releases, pages):
+    release = _held_for_neighbor(*releases)
+    (other,) = set(releases) - {"podinfo"}
+    release.view.store.put_revision(revision_samples.record(name=other, canary=CanaryRef("shop", other)))
+    texts = release.find_pages("broken-neighbors")
+    assert len(texts) == pages
+    assert all(f"the canaries of podinfo, {other}" in text for text in (*texts, release.status()))
 
 
 def test_without_a_page_no_problem_is_known():

@@ -34,6 +34,8 @@ class Service:
     """Set while the canary has pods."""
     ended: Outage | None = None
     """The last outage, if it has ended by itself."""
+    watched_since: datetime.datetime | None = None
+    """Between its releases: since when it has a baseline, because another service of the namespace is released."""
 
     def restart(self) -> "Service":
         """Earlier requests no longer count."""
@@ -74,14 +76,15 @@ def add(
     share: float,
     start_seconds: float | None,
 ) -> tuple[Judgement, Reading | None]:
-    """Also returns the joined reading once it is long enough. Without ``start_seconds``, nothing is compared."""
+    """Also returns the joined reading once it is long enough. ``start_seconds`` is None between releases."""
     service, memory, _ = known
     state, reading = service.sources.get(new.source, SourceState()).batch(new, share)
     troubles = service.troubles
-    if reading is not None and start_seconds is not None:
-        state = state.compare(reading, limits, share, start_seconds, at)
+    if reading is not None and (start_seconds is not None or service.watched_since):
+        state = state.compare(reading, limits, share, start_seconds or 0.0, at)
+        is_new_version = share == 1 and start_seconds is not None
         compared = {**service.sources, new.source: state}
-        course, found = trouble.describe(compared, new.source, limits, share, is_new_version=share == 1)
+        course, found = trouble.describe(compared, new.source, limits, share, is_new_version=is_new_version)
         state, troubles = dataclasses.replace(state, course=course), {**troubles, new.source: found}
     if reading is not None and memory.outage is not None:
         memory = dataclasses.replace(memory, outage=outages.observe(memory.outage, reading, at, is_alone=share == 1))
