@@ -290,6 +290,15 @@ def test_trouble_from_before_the_release_excuses_harm_only_while_it_lasts(can_cu
     assert release.end == "rolled back"
 
 
+@pytest.mark.slow
+@pytest.mark.parametrize("seed", range(2))
+def test_the_best_minutes_of_a_flaky_service_do_not_become_its_baseline(seed):
+    def event(_, request):
+        return request.chance < 0.08 + 0.05 * math.sin(max(0, request.at) / 60) and FAILS
+
+    assert SlowRelease(event, can_cut=False, rate=20, seed=seed, quiet_before=200, longest=1500).end == "promoted"
+
+
 def test_an_alert_that_begins_after_the_first_pod_makes_no_release_a_fix():
     alert = AlertPause("a", samples.after(-10), NO_REVISION, "Errors")
     release = MonitoredRelease(by_pods(-20), rate=10, start_seconds=20, alert_pauses=(alert,))

@@ -22,6 +22,8 @@ and then for the second."""
 _FIRST_POD_SECONDS = 600.0
 """Without a controller, the pods of a canary can run for days before its first weight. Its release begins later."""
 _MOST_GROWTH = 1.5
+_TIMES_BETTER = 4.0
+"""A service has recovered if its harm has fallen by this factor, and its requests have not grown by the other one."""
 
 Baselines = tuple[StoredBaseline, ...]
 
@@ -66,7 +68,9 @@ def _has_recovered(state: SourceState) -> bool:
     """Many further requests, such as those of a scanner, only dilute the usual harm."""
     if state.baseline is None or state.past.pace.rate > _MOST_GROWTH * (state.baseline.rate or math.inf):
         return False
-    return is_worse(state.baseline.stable, than=state.past.earlier)
+    # Otherwise, a service whose errors vary would end up with its best seconds as the baseline.
+    present = state.past.earlier
+    return present.requests >= AMPLE_REQUESTS and is_worse(state.baseline.stable, than=present, times=_TIMES_BETTER)
 
 
 def renew_if_calm(baselines: Baselines, sources: Sources) -> Baselines:
