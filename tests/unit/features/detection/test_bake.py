@@ -48,6 +48,17 @@ def test_a_version_that_stays_far_slower_is_found_after_two_minutes(seconds, rat
     assert text.endswith("ms with the previous version; a dependency can be the cause")
 
 
+@pytest.mark.parametrize("rate", [0.1, 0.3])
+@pytest.mark.parametrize("seed", range(3))
+def test_a_quiet_service_that_refuses_every_request_is_found_within_30_of_them(rate, seed):
+    source, course, limits = random.Random(seed), Course(), DetectionLimits()
+    baseline = find_baseline(count_at_pod(source, 1000, 0, unchanged), None)._replace(rate=rate)
+    while course.harms.total.canary.requests < 30:
+        served = count_at_pod(source, poisson(source, 2 * rate), course.seconds, lambda _: {"status": 403})
+        course = course.add(served, 2, baseline, limits)
+    assert Level.LASTING in {sign.level for sign in course.find(limits, course)}
+
+
 def test_one_far_slower_endpoint_is_named_unless_it_is_declared():
     assert "requests to /cart take about 2,000 ms now" in bake(slow_cart)[1]
     assert bake(slow_cart, intended=("/cart",), seconds=150)[1] == ""
