@@ -113,13 +113,16 @@ class ReleaseWithSmallStable(MonitoredRelease):
         super()._set_weight(max(weight, self.percent) if self.end == "stuck" else weight)
 
 
-@pytest.mark.parametrize(("bad_seconds", "end", "longest_harm"), [(6, "promoted", 6), (600, "rolled back", 15)])
-def test_a_strike_that_only_holds_ends_the_release_as_soon_as_the_harm_lasts(bad_seconds, end, longest_harm):
+@pytest.mark.parametrize("rate", [25, 80])
+@pytest.mark.parametrize(
+    ("bad_seconds", "end", "longest_harm"), [(6, "promoted", 6), (9, "promoted", 9), (600, "rolled back", 15)]
+)
+def test_a_strike_that_only_holds_ends_the_release_as_soon_as_the_harm_lasts(bad_seconds, end, longest_harm, rate):
     def fail(_, request):
         return (
             request.pod == "canary" and 0 < request.at - 70 < bad_seconds and request.chance < 0.3 and {"status": 500}
         )
 
-    release = ReleaseWithSmallStable(fail)
+    release = ReleaseWithSmallStable(fail, rate=rate)
     assert (release.end, len(release.verdict.strikes)) == (end, 1)
     assert release.harmed[-1] - release.harmed[0] < longest_harm

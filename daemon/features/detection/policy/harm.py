@@ -49,6 +49,8 @@ class Sign(NamedTuple):
     """If it is harm, all requests fail. But they may never go to the canary."""
     seconds: float = math.inf
     """Since it began. Infinite if it has no known beginning."""
+    can_be_burst: bool = False
+    """It lasts by the number of its failures, which a few bad seconds of all pods can reach too."""
 
 
 def build_rules(limits: DetectionLimits, burst_seconds: float = 0.0) -> Rules:
