@@ -7,8 +7,10 @@ import types
 from collections import Counter
 
 import pytest
+import yarl
 
 from daemon import errors
+from daemon.clients.http_client import HttpResponse
 from daemon.features.detection import application_reader
 from daemon.features.detection.clients.pod_client import read_pod
 from daemon.features.detection.clients.pod_metrics import PodMetricsClient, read_counters, read_services
@@ -153,8 +155,10 @@ class Mesh(PodMetricsClient):
 
     async def _request(self, pod, endpoint, *_, **__):
         if ":15090" in endpoint:
-            return (render(self.proxies[pod.name]) if self.own is None else self.own).encode()
-        return render(self.proxies[pod.name] | self.applications[pod.name]).encode()
+            page = render(self.proxies[pod.name]) if self.own is None else self.own
+        else:
+            page = render(self.proxies[pod.name] | self.applications[pod.name])
+        return HttpResponse(yarl.URL(endpoint), 200, {}, page.encode(), is_complete=True)
 
     async def find_pods(self, *_, stable):
         return (injected("old" if stable else "new"),)
