@@ -136,7 +136,7 @@ def judge_analysis(
         recovered = baselines.follow_recovery(memory.baselines, service.sources)
         service, memory, _ = _set_baselines(service, memory, recovered)
 
-    has_older_alert = alert_since is not None and alert_since < (memory.pods_since or at)
+    has_older_alert = alert_since is not None and (memory.pods_since is None or alert_since < memory.pods_since)
     is_fix = is_undo or has_older_alert or any(stored.is_broken for stored in memory.baselines)
     if is_fix != memory.is_fix:
         service, memory = service.restart(), dataclasses.replace(memory, is_fix=is_fix)
