@@ -1,5 +1,6 @@
 """Judges a release only by what its clients got, by its end and by its pages. It knows nothing of the detection."""
 
+import bisect
 import dataclasses
 import math
 from typing import NamedTuple
@@ -50,13 +51,23 @@ def find_bound(outcome: Outcome) -> Bound | None:
         if len(times) < _OUTAGE_REQUESTS:
             continue
         began_at = times[0]
-        due_at = next((at for at in times[_OUTAGE_REQUESTS - 1 :] if at >= began_at + _OUTAGE_SECONDS), None)
-        if due_at is None:
+        usual_rate = sum(0 < began_at - at <= _USUAL_SECONDS for at in outcome.usual_harm) / _USUAL_SECONDS
+        if (due_at := _find_due(times, outcome.usual_harm, usual_rate)) is None:
             continue
         rate = sum(at <= due_at for at in times) / (due_at - began_at)
-        usual_rate = sum(0 < began_at - at <= _USUAL_SECONDS for at in outcome.usual_harm) / _USUAL_SECONDS
         if rate >= _CLEAR_FACTOR * usual_rate:
             return Bound(began_at, max(began_at + _BOUND_SECONDS, due_at + _REACTION_SECONDS))
+    return None
+
+
+def _find_due(times: list[float], usual_harm: list[float], usual_rate: float) -> float | None:
+    """When the spell has lasted long enough, and clients have got enough more bad answers than at the usual rate."""
+    began_at, others = times[0], sorted(at for at in usual_harm if at >= times[0])
+    for harmed, at in enumerate(times, 1):
+        # A quiet night has fewer of the usual errors, and a part of the harm only takes their place.
+        missing = max(0.0, usual_rate * (at - began_at) - bisect.bisect(others, at))
+        if harmed - missing >= _OUTAGE_REQUESTS and at >= began_at + _OUTAGE_SECONDS:
+            return at
     return None
 
 
