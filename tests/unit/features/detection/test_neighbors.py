@@ -12,11 +12,13 @@ import pytest
 
 from daemon import protocols
 from daemon.core.rollback.reconcile_state import ReconcileStates
+from daemon.features.detection.policy._whole_service import neighbors
 from daemon.features.detection.request_monitor import MonitorTiming, RequestMonitor
 from daemon.kubernetes import verdict_fields
 from daemon.model.canary import CanaryPhase, CanaryRef
 from daemon.model.hold import Hold
 from daemon.model.measurements import DetectionLimits, MeasuredPod, RequestCounters
+from daemon.model.release_memory import Outage, ReleaseMemory, Symptom
 from daemon.model.revision import DETECTION_GATE, CheckRecord
 from tests.support.builders import revision_samples, samples
 from tests.support.simulation.virtual_time import run_in_virtual_time
@@ -235,3 +237,10 @@ def test_the_release_of_the_caller_ships_once_the_bad_backend_is_rolled_back():
     services = Services(renamed_field, released=("front", "prices"), at=roll_back, seconds=300)
     assert list(services.paged) == ["prices"]
     assert services.ends["front"][0] == "promoted"
+
+
+@pytest.mark.parametrize(("seconds", "is_own"), [(20, True), (50, False)])
+def test_one_counter_shows_the_hung_requests_of_a_canary_also_after_its_strike(seconds, is_own):
+    symptom = Symptom(usual_share=0.005, harmed_share=0.1, is_undivided=True)
+    outage = Outage(symptom=symptom, since=samples.after(0), harmed_at=samples.after(seconds))
+    assert neighbors.report_analysed(ReleaseMemory(weight=0, outage=outage)).is_own is is_own
