@@ -22,7 +22,7 @@ CASES = {
     "back at once": ({**PROMPTED, "has_come_back": True, "can_strike": True}, 10, Effect.ROLLBACK, Effect.HOLD),
     "back later": ({**REAL, "has_come_back": True, "can_strike": True}, 60, Effect.ROLLBACK, Effect.HOLD),
     "follows a weight": ({**PROMPTED, "can_strike": True}, 10, Effect.STRIKE, Effect.HOLD),
-    "canary alone": ({**ALONE, "can_be_warm_up": True, "can_strike": True}, 0, Effect.STRIKE, None),
+    "canary alone": ({**ALONE, "can_be_warm_up": True, "can_strike": True}, 2, Effect.STRIKE, Effect.HOLD),
     "canary alone, without 0%": (ALONE, 0, Effect.ROLLBACK, None),
     "follows no weight": ({**REAL, "can_strike": True}, 60, Effect.STRIKE, Effect.HOLD),
     "any other": (PROMPTED, 0, Effect.HOLD, None),
