@@ -145,6 +145,8 @@ class Outage:
     """The log odds that the canary is harmed too."""
     excess: float = 0.0
     """How many more requests than usual it has harmed."""
+    has_waves: bool = False
+    """It has seemed to end, and has returned at once."""
     has_pods: bool = False
     """After the rollback: pods of the canary still run."""
 

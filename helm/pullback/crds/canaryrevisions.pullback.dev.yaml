@@ -523,6 +523,9 @@ spec:
                                   excess:
                                     description: How many more requests than usual it has harmed.
                                     type: number
+                                  waves:
+                                    description: It has seemed to end, and has returned at once.
+                                    type: boolean
                                   pods:
                                     description: 'After the rollback: pods of the canary still run.'
                                     type: boolean
@@ -635,6 +638,9 @@ spec:
                                       excess:
                                         description: How many more requests than usual it has harmed.
                                         type: number
+                                      waves:
+                                        description: It has seemed to end, and has returned at once.
+                                        type: boolean
                                       pods:
                                         description: 'After the rollback: pods of the canary still run.'
                                         type: boolean

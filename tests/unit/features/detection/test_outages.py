@@ -196,9 +196,10 @@ def test_an_outage_of_a_minute_ships(seed, can_cut):
 
 
 @CONTROLLERS
-def test_an_outage_in_waves_is_one_outage(can_cut):
+@pytest.mark.parametrize(("period", "wave"), [(30, 20), (25, 10)])
+def test_an_outage_in_waves_is_one_outage(period, wave, can_cut):
     def event(release, request):
-        return request.at % 30 < 20 and by_pods(0)(release, request)
+        return request.at % period < wave and by_pods(0)(release, request)
 
     release = MonitoredRelease(event, can_cut=can_cut)
     assert release.end == "rolled back"

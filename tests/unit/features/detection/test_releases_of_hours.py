@@ -6,7 +6,7 @@ from tests.bench.scoreboard.hours import contract, release, scenarios, traffic
 from tests.bench.scoreboard.hours.contract import PROMOTED, ROLLED_BACK, RUNNING, Outcome
 
 # These need little CPU time, and have each cause, mix, source of counters and controller.
-SCENARIOS = [scenarios.generate(seed) for seed in (2, 7, 12, 24, 29, 51, 73, 74, 76, 78, 85, 90)]
+SCENARIOS = [scenarios.generate(seed) for seed in (2, 7, 12, 24, 25, 29, 51, 67, 73, 74, 76, 78, 85, 90)]
 
 
 @pytest.mark.slow
