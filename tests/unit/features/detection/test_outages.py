@@ -257,6 +257,14 @@ def test_resume_ends_the_strike_of_an_outage():
     assert 40 <= rises(release)[1] < 45
 
 
+@pytest.mark.parametrize("quiet_before", [0, 3, 6])
+def test_requests_that_hang_behind_one_counter_do_not_pass_for_a_warm_up(quiet_before):
+    options = {"gateway": "undivided", "has_pod_metrics": False, "start_seconds": 15, "longest": 40}
+    release = MonitoredRelease(on_canary(HANGS, start=8), quiet_before=quiet_before, **options)
+    assert release.percent == 0
+    assert len(release.harmed) < 100
+
+
 @CONTROLLERS
 def test_a_canary_that_answers_nothing_needs_no_second_opinion(can_cut):
     """The service is new, so it has no baseline."""
