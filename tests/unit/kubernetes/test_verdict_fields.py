@@ -15,7 +15,8 @@ AT = samples.after(0)
 SERVED = stored.Served(
     "/cart", 9, 8, 7, 6, 5, 4, (stored.StatusCount("503", Harm.FAILED, 3),), (stored.Bucket(None, 9),)
 )
-SYMPTOM = stored.Symptom(stored.Source.GATEWAYS, "/cart", 0.5, 0.01, 0.2, is_undivided=True)
+SYMPTOM = stored.Symptom(stored.Source.GATEWAYS, "/cart", 0.5, 0.01, 0.2, is_undivided=True, usual_rate=0.25)
+OUTAGE = stored.Outage(stored.OutagePhase.CUT, "500", SYMPTOM, AT, AT, AT, 20, True, 7, -7, 60, True, True)
 MEMORY = stored.ReleaseMemory(
     release="rev2",
     is_fix=True,
@@ -26,10 +27,12 @@ MEMORY = stored.ReleaseMemory(
     sums=stored.Sums(4, 3, 2, 1),
     untested=("/cart",),
     has_hung=True,
-    baselines=(stored.StoredBaseline(stored.Source.GATEWAYS, 25, (SERVED,), (SERVED,)),),
-    outage=stored.Outage(stored.OutagePhase.CUT, "500", SYMPTOM, AT, AT, AT, 20, True, 7, -7),
+    baselines=(stored.StoredBaseline(stored.Source.GATEWAYS, 25, (SERVED,), (SERVED,), is_broken=True),),
+    outage=OUTAGE,
     recoveries=(stored.Recovery(AT, 20, True, True),),
     bake_ends_at=AT,
+    pods_since=AT,
+    neighbor=stored.NeighborOutage("front", OUTAGE, ("podinfo",), is_over=True),
 )
 VERDICT = CanaryVerdict(VerdictState.SUSPECT, "500", is_struck=True, strikes=(Strike(AT, "500", 20),), memory=MEMORY)
 

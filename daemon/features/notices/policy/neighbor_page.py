@@ -30,7 +30,7 @@ def describe(neighbor: NeighborOutage, release: CanaryRef) -> NeighborPage:
     names = sorted({release.name, *neighbor.releases}, key=lambda name: (name != release.name, name))
     held = [CanaryRef(release.namespace, name) for name in names]
     subject = f"the canary of {names[0]}" if len(names) == 1 else f"the canaries of {', '.join(names)}"
-    reason = f"--reason {shlex.quote(f'it breaks {neighbor.name}')}"
+    reason = shlex.quote(f"it breaks {neighbor.name}")
     return NeighborPage(
         title=f"{release.namespace}/{neighbor.name} fails since {subject} got more traffic",
         facts=(
@@ -39,7 +39,7 @@ def describe(neighbor: NeighborOutage, release: CanaryRef) -> NeighborPage:
         ),
         advice=f"If a canary breaks {neighbor.name}, roll it back; otherwise, resume its release.",
         commands=(
-            *(pullback_command("rollback", ref, reason) for ref in held),
+            *(pullback_command("rollback", ref, f"--reason {reason}") for ref in held),
             *(pullback_command("resume", ref) for ref in held),
         ),
     )

@@ -4,7 +4,7 @@ import dataclasses
 import datetime
 from typing import NamedTuple
 
-from daemon.features.notices.policy import aftermaths
+from daemon.features.notices.policy import outage_reports
 from daemon.features.status.policy.canary_health import (
     NO_ANALYSIS,
     NO_PROBLEM,
@@ -71,13 +71,13 @@ def add_story(health: CanaryHealth, canary: Canary, record: CanaryRevision | Non
 def _add_recovery(health: CanaryHealth, canary: Canary, record: CanaryRevision | None) -> CanaryHealth:
     """Says whether a rollback for an outage has helped."""
     outage = record.detection.verdict.memory.outage if record is not None and record.detection is not None else None
-    if outage is None or (aftermath := aftermaths.describe(outage, canary)) is None:
+    if outage is None or (report := outage_reports.describe(outage, canary)) is None:
         return health
     at = f"{outage.changed_at:%H:%M:%SZ}"
     if outage.phase is OutagePhase.RECOVERED:
         return dataclasses.replace(health, why=f"{health.why} The service had recovered by {at}.")
-    why = f"{health.why} The service still failed at {at}, after the rollback. {aftermath.cause}"
-    return dataclasses.replace(health, why=why, next_step=aftermath.advice, command=next(iter(aftermath.commands), ""))
+    why = f"{health.why} The service still failed at {at}, after the rollback. {report.cause}"
+    return dataclasses.replace(health, why=why, next_step=report.advice, command=next(iter(report.commands), ""))
 
 
 def _describe_detection(record: CanaryRevision | None, said: str) -> list[str]:

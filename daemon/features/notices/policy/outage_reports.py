@@ -10,7 +10,7 @@ from daemon.rollouts.controllers import controller_of
 _STILL_FAILS = "still fails after its rollback"
 
 
-class Aftermath(NamedTuple):
+class OutageReport(NamedTuple):
     """``title`` follows the name of the canary."""
 
     title: str
@@ -19,16 +19,16 @@ class Aftermath(NamedTuple):
     commands: tuple[str, ...] = ()
 
 
-def describe(outage: Outage, canary: Canary) -> Aftermath | None:
+def describe(outage: Outage, canary: Canary) -> OutageReport | None:
     """None while it is unknown."""
     if outage.phase is OutagePhase.RECOVERED:
-        return Aftermath("has recovered after its rollback", "The service is as well as before the release.")
+        return OutageReport("has recovered after its rollback", "The service is as well as before the release.")
     if outage.phase is not OutagePhase.UNRECOVERED:
         return None
     if outage.has_pods:
         advice = "Remove these pods, and check the dependencies of the service."
-        return Aftermath(_STILL_FAILS, "The canary's pods still ran, and can be the cause.", advice)
-    return Aftermath(
+        return OutageReport(_STILL_FAILS, "The canary's pods still ran, and can be the cause.", advice)
+    return OutageReport(
         _STILL_FAILS,
         "The canary's pods are gone, so the cause may be a dependency, or something that the release has left behind.",
         "Check both. If the release was not the cause, retry it when the service is well.",
