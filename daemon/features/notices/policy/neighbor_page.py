@@ -1,6 +1,5 @@
 """The words of the page about a release that is held, because another service of its namespace fails. Pure."""
 
-import shlex
 from typing import NamedTuple
 
 from daemon.core.rollback.policy.messages import pullback_command
@@ -30,7 +29,6 @@ def describe(neighbor: NeighborOutage, release: CanaryRef) -> NeighborPage:
     names = sorted({release.name, *neighbor.releases}, key=lambda name: (name != release.name, name))
     held = [CanaryRef(release.namespace, name) for name in names]
     subject = f"the canary of {names[0]}" if len(names) == 1 else f"the canaries of {', '.join(names)}"
-    reason = shlex.quote(f"it breaks {neighbor.name}")
     return NeighborPage(
         title=f"{release.namespace}/{neighbor.name} fails since {subject} got more traffic",
         facts=(
@@ -39,7 +37,7 @@ def describe(neighbor: NeighborOutage, release: CanaryRef) -> NeighborPage:
         ),
         advice=f"If a canary breaks {neighbor.name}, roll it back; otherwise, resume its release.",
         commands=(
-            *(pullback_command("rollback", ref, f"--reason {reason}") for ref in held),
+            *(pullback_command("rollback", ref, "--reason breaks-its-caller") for ref in held),
             *(pullback_command("resume", ref) for ref in held),
         ),
     )

@@ -162,7 +162,7 @@ def test_the_status_of_the_service_that_fails_names_the_release():
     )
     status = release.status("front")
     assert _NUMBERS in status
-    assert "pullback rollback podinfo -n shop --reason 'it breaks front'" in status
+    assert "pullback rollback podinfo -n shop --reason breaks-its-caller" in status
 
 
 @pytest.mark.parametrize(("releases", "pages"), [(("podinfo", "search"), 1), (("cart", "podinfo"), 0)])
