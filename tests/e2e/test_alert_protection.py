@@ -1,5 +1,6 @@
 """What `protect` plans for the series of a real Prometheus, and which rules then count as a protection."""
 
+import json
 import time
 import types
 
@@ -13,6 +14,7 @@ from daemon.clients.access import ANONYMOUS
 from daemon.clients.prometheus_api import PrometheusApi
 from daemon.features.detection.clients.pod_client import KubernetesPodClient
 from daemon.features.protection.policy import _rules
+from daemon.kubernetes.transport.responses import decode_page
 from daemon.model.canary import CanaryPhase, CanaryRef
 from daemon.protect._alert_rules import RulePlanner
 from daemon.protect.canary_plan import CanaryPlan
@@ -110,6 +112,9 @@ async def plan(prometheus, name, *gateways, counts=()):
     async def list_objects(resource, *_, **__):
         return [pod] * (resource.kind == "Pod"), ""
 
+    async def pages(*_, **__):
+        yield decode_page(json.dumps({"items": [pod]}).encode())
+
     async def get(resource, *_):
         if resource.kind == "PodMonitor":
             raise errors.NotFound(name)
@@ -119,7 +124,7 @@ async def plan(prometheus, name, *gateways, counts=()):
         return next(answers, "")
 
     prometheus.of_pod = lambda *_: types.SimpleNamespace(read_text=read_text)
-    client = types.SimpleNamespace(list=list_objects, get=get)
+    client = types.SimpleNamespace(list=list_objects, pages=pages, get=get)
     installation = types.SimpleNamespace(client=client, settings=SETTINGS, name="pullback", namespace="pullback")
     store = types.SimpleNamespace(routes_to=lambda _: [])
     pods = await KubernetesPodClient(client, port=0, path="/metrics").find_pods(
