@@ -9,7 +9,16 @@ import itertools
 from typing import NamedTuple
 
 from daemon.features.detection.policy._service import Reading
-from daemon.features.detection.policy._whole_service import analysis, baselines, blame, mix, past, sources, trouble
+from daemon.features.detection.policy._whole_service import (
+    analysis,
+    attribution,
+    baselines,
+    blame,
+    mix,
+    past,
+    sources,
+    trouble,
+)
 from daemon.features.detection.policy._whole_service import outage as outages
 from daemon.features.detection.policy._whole_service.analysis import Circumstances
 from daemon.features.detection.policy._whole_service.baselines import Baselines, FirstPod
@@ -42,7 +51,7 @@ class Service:
         return dataclasses.replace(self, sources=sources.restart(self.sources), troubles={})
 
     def find_trouble(self, share: float) -> Trouble | None:
-        return trouble.choose(self.sources, itertools.chain.from_iterable(self.troubles.values()), share)
+        return attribution.choose(self.sources, itertools.chain.from_iterable(self.troubles.values()), share)
 
 
 class Judgement(NamedTuple):
