@@ -82,6 +82,10 @@ async def test_protect_roll_back_upgrade_and_remove(control_plane, http, shell, 
 
         await eventually(tick, every=0.3)
 
+    async def is_calm():
+        """Right after a new weight, the gate waits for a sample of it."""
+        return "No problem is known" in await run("status")
+
     async def deploy(version):
         await app.merge(DEPLOYMENTS, "podinfo", {"spec": {"template": shop.template(version)}})
         await reach("Progressing", 10)
@@ -120,7 +124,7 @@ async def test_protect_roll_back_upgrade_and_remove(control_plane, http, shell, 
         assert monitoring.pages == []
 
         await deploy("v2")
-        assert "No problem is known" in await run("status")
+        await eventually(is_calm, within=30, every=0.5)
         alert = {"alertname": "CanaryHighErrorRate", "severity": "critical", "namespace": "shop", "workload": "podinfo"}
         await monitoring.fire(**alert)
         await app.wait_for_zero()
