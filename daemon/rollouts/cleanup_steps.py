@@ -61,6 +61,8 @@ class CleanupInput:
     stable: Workload | None = None
     awaits_controller: bool = False
     """The routes that Pullback can read are at 0, and only the controller knows about the other paths."""
+    analysed_template: str = ""
+    """The hash of the pod template whose revision the controller names. Empty without a record of that revision."""
 
     @property
     def is_urgent(self) -> bool:
@@ -72,6 +74,16 @@ class CleanupInput:
     def has_unready_pods(self) -> bool:
         """In either version."""
         return any(pods.ready_replicas < pods.replicas for pods in (self.workload, self.stable) if pods is not None)
+
+    @property
+    def has_unnoticed_template(self) -> bool:
+        """Whether the workload has a newer pod template than the controller knows, such as a fix."""
+        if self.workload is None or self.canary is None:
+            return False
+        if self.analysed_template:
+            return self.workload.template_hash != self.analysed_template
+        changed_at, started_at = self.workload.template_changed_at, self.canary.analysis_started_at
+        return changed_at is not None and started_at is not None and changed_at > started_at
 
 
 @dataclasses.dataclass(frozen=True, slots=True)

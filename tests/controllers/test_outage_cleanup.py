@@ -65,3 +65,25 @@ async def test_flagger_removes_the_pods_before_its_next_interval(start, verdicts
     await roll_back(release)
 
     await release.until(lambda: release.objects[CANARY_OBJECT]["spec"] == spec)
+
+
+async def test_flagger_releases_a_fix_that_was_deployed_before_the_rollback(start):
+    """While a stable pod is not ready, Flagger does not notice the fix."""
+    release = await start(Flagger())
+    await release.deploy("v2")
+    release.broken.add(release.pods("v1")[0]["metadata"]["name"])
+    await release.until(lambda: release.ready("v1") == 1)
+    await store_outage(release.setup)
+    release.starts_pods = False
+    await release.patch(release.driver.scaled, spec={"template": template("v3")})
+    await release.until(lambda: release.pods("v3"))
+
+    await release.alert()
+    await asyncio.sleep(40)  # a short deadline would have failed the release by now
+
+    assert release.status(CANARY_OBJECT)["phase"] == "Progressing"
+    await release.alert(status="resolved")
+    release.broken.clear()
+    release.starts_pods = True
+    await release.driver.promote(release)  # ends the pause that has kept v2 at its first step
+    await release.until(lambda: release.percent("v3"))

@@ -54,7 +54,8 @@ def plan_cleanup(state: CleanupInput) -> CleanupStep:
     if cleanup.deadline_override is not None and has_shortened_deadline(cleanup):
         step = plan_deadline(
             canary, cleanup.deadline_override, state.now,
-            finished=record.is_finished, patience=state.options.shorten_progress_deadline_after,
+            finished=record.is_finished or state.has_unnoticed_template,
+            patience=state.options.shorten_progress_deadline_after,
         )  # fmt: skip
         return _convert_deadline_step(state, cleanup, step)
     planned = controller_of(canary).plan_cleanup(state, cleanup, canary)

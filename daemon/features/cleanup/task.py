@@ -231,6 +231,7 @@ class CleanupTask:
             options=self._options,
             has_outage=cleanup_policy.has_outage(revision),
             stable=self._store.stable_workload(canary) if canary else None,
+            analysed_template=revision.template_hash if revision is not None else "",
         )
 
     def _seconds_without_evidence(self, record: Rollback) -> float:

@@ -483,3 +483,24 @@ def test_the_interval_of_flagger_changes_by_a_millisecond_and_returns(interval):
     assert parse_duration(changed) == pytest.approx(parse_duration(interval or "1m") + 0.001)
     assert plan_interval(samples.canary(analysis_interval=changed), is_due=True) is None
     assert plan_interval(samples.canary(analysis_interval=changed), is_due=False).interval == (interval or None)
+
+
+@pytest.mark.parametrize(
+    ("analysed", "written_at", "is_shortened"),
+    [
+        pytest.param("t0", -5, False, id="a fix"),
+        pytest.param("t1", 55, True, id="a later write of the same template"),
+        pytest.param("", 55, False, id="a later write, without a record"),
+        pytest.param("", -5, True, id="no later write, without a record"),
+    ],
+)
+def test_the_deadline_is_short_only_for_the_template_that_flagger_analyses(analysed, written_at, is_shortened):
+    outage = state(
+        workload=samples.workload(template_hash="t1", template_changed_at=samples.after(written_at)),
+        stable=samples.workload(ready_replicas=1),
+        has_outage=True,
+        analysed_template=analysed,
+    )
+    assert isinstance(plan_cleanup(outage), RecordCleanup) is is_shortened
+    planned = record(dataclasses.replace(WAITING, deadline_override=DeadlineOverride(None, samples.after(79))))
+    assert isinstance(plan_cleanup(dataclasses.replace(outage, record=planned)), ShortenDeadline) is is_shortened
