@@ -10,6 +10,7 @@ from daemon.app.dependencies import Dependencies
 from daemon.cli import _gitops, arguments, cluster, rollback_commands, terminal
 from daemon.cli.route_check import _prepare_subsets, find_route_problems
 from daemon.cli.terminal import ProgressLine
+from daemon.core.cluster.policy import discovery
 from daemon.core.cluster.route_writer import RouteWriter
 from daemon.features.actions.user_actions import PlannedRevert, plan_revert
 from daemon.features.revert.clients import KubernetesRevertClient
@@ -18,7 +19,7 @@ from daemon.features.revert.task import Reverter, run_until_ended
 from daemon.kubernetes.client import KubernetesClient
 from daemon.model import steps
 from daemon.model.canary import Canary, CanaryRef
-from daemon.model.revision import RevertState
+from daemon.model.revision import RevertState, newest
 from daemon.ownership import USER
 from daemon.parsing import text
 from daemon.rollouts import revert_steps
@@ -85,9 +86,18 @@ async def _plan(settings: Settings, ref: CanaryRef, number: int | None) -> Plann
                 "with `helm rollback` or `kubectl rollout undo`"
             )
         weight, revisions = view.snapshots.weight(canary), view.store.revisions(ref)
-        if view.snapshots.is_finishing(canary):
-            weight = 0.0
-        return await plan_revert(canary, weight, revisions, _build_client(client), number)
+        workload, stable = view.store.workload(canary), view.store.stable_workload(canary)
+        is_stable = not canary.has_controller and discovery.has_reached_stable(workload, stable, newest(revisions))
+        if is_stable or view.snapshots.is_finishing(canary):
+            weight = 0.0  # a rollback would only move the requests to other pods of the same version
+        plan = await plan_revert(canary, weight, revisions, _build_client(client), number)
+    if plan is None:
+        version = _format_images(stable.all_images) if stable is not None else ""
+        terminal.print_warning(
+            f"{ref} has a canary that is not promoted, so this command only rolls it back, and stable keeps "
+            f"{version or 'its version'}; to replace that version too, use --to-revision"
+        )
+    return plan
 
 
 async def _roll_back_canary(settings: Settings, ref: CanaryRef) -> None:

@@ -6,10 +6,13 @@ from ``managedFields`` can be too late: it changes with every write, also one of
 
 import dataclasses
 import datetime
-from collections.abc import Iterable
+from collections.abc import Iterable, Sequence
 
-from daemon.model.canary import Canary
-from daemon.model.revision import CanaryRevision, RevisionPhase
+from daemon.model.canary import Canary, Workload
+from daemon.model.revision import CanaryRevision, RevisionPhase, newest
+
+_MOMENT = datetime.timedelta(milliseconds=1)
+"""Kubernetes states its times in whole seconds. This puts two deployments of one second in order."""
 
 
 def correct_analysis_start(canary: Canary, known: Canary, now: datetime.datetime) -> Canary:
@@ -42,6 +45,22 @@ def use_recorded_start(canary: Canary, revisions: Iterable[CanaryRevision]) -> C
     if not canary.is_under_analysis:
         return canary
     return with_start(canary, max([started_at, *(one.started_at for one in records if one.started_at)]))
+
+
+def restart_after_return(canary: Canary, workload: Workload | None, revisions: Sequence[CanaryRevision]) -> Canary:
+    """Without a controller, a pod template that returns after another one starts a new analysis.
+
+    ``helm upgrade --rollback-on-failure`` can restore it before its record has ended. With the start of that record,
+    the failed revision would stay the newest one for ever.
+    """
+    if canary.has_controller or workload is None or workload.template_hash != canary.revision:
+        return canary
+    other = newest(record for record in revisions if record.revision != canary.revision and record.started_at)
+    replaced_at = other.started_at if other is not None else None
+    started_at, returned_at = canary.analysis_started_at, workload.template_changed_at
+    if started_at and replaced_at and returned_at and started_at < replaced_at <= returned_at:
+        return with_start(canary, max(returned_at, replaced_at + _MOMENT))
+    return canary
 
 
 def with_start(canary: Canary, started_at: datetime.datetime | None) -> Canary:

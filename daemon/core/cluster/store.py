@@ -46,7 +46,7 @@ from daemon.model.route import (
 from daemon.model.service import ServiceSpec
 from daemon.ownership import Grants
 from daemon.rollouts.controllers import controller_of
-from daemon.rollouts.start_times import use_recorded_start
+from daemon.rollouts.start_times import restart_after_return, use_recorded_start
 from daemon.routing.kinds import ROUTE_KINDS
 from daemon.routing.kinds.istio import is_trusted_rule
 
@@ -187,7 +187,8 @@ class Store(ClusterCache):
     def _add_history(self, canary: Canary) -> Canary:
         revisions, stable = self.revisions(canary.ref), self.stable_workload(canary)
         images = stable.all_images if stable is not None else ()
-        return _way_back.mark(use_recorded_start(canary, revisions), revisions, self.records(canary.ref), images)
+        canary = restart_after_return(use_recorded_start(canary, revisions), self.workload(canary), revisions)
+        return _way_back.mark(canary, revisions, self.records(canary.ref), images)
 
     def _update_history(self, ref: CanaryRef) -> None:
         if ref in self._canaries:

@@ -213,8 +213,21 @@ def is_new_version(workload: Workload, stable: Workload) -> bool:
     """With the same images, the canary alone must have got other settings. A chart can always give it other ones."""
     if workload.all_images != stable.all_images:
         return True
+    return workload.content_hash != stable.content_hash and _is_deployed_later(workload, stable)
+
+
+def has_reached_stable(workload: Workload | None, stable: Workload | None, record: CanaryRevision | None) -> bool:
+    """Whether a deployment has given stable the new version, whatever the routes and the phase of the record say."""
+    if stable is None:
+        return False
+    if workload is None:
+        return record is not None and record.stable_template not in {"", stable.template_hash}
+    return workload.all_images == stable.all_images and not _is_deployed_later(workload, stable)
+
+
+def _is_deployed_later(workload: Workload, stable: Workload) -> bool:
     changed_at, stable_changed_at = workload.template_changed_at, stable.template_changed_at
-    if changed_at is None or stable_changed_at is None or workload.content_hash == stable.content_hash:
+    if changed_at is None or stable_changed_at is None:
         return False
     return (changed_at - stable_changed_at).total_seconds() > _ONE_DEPLOYMENT_SECONDS
 
