@@ -17,7 +17,7 @@ from daemon.kubernetes import workload_client
 from daemon.kubernetes.services import read_service
 from daemon.model.canary import Canary, CanaryRef
 from daemon.model.resources import ObjectKind
-from daemon.model.route import CanaryBackends, Route, RouteRef, ServiceSubsets
+from daemon.model.route import CanaryBackends, Route, RouteRef, ServiceSubsets, used_backends
 from daemon.parsing.formats import duration_or_default
 from daemon.routing import routes
 from daemon.routing.backends import CANARY_ANNOTATION, STABLE_ANNOTATION, has_canary_annotation
@@ -266,9 +266,20 @@ def _examine_canary(
         yield ok("canary/found", document.locate(), f"canary {_describe(canary.backends)}{workload}, {control}")
 
 
+def _is_between_releases(canary: Canary, store: DocumentStore) -> bool:
+    """Whether the route names only stable, as it does after a chart has removed the canary."""
+    route = store.store.route(RouteRef(canary.object_kind.kind, canary.ref.namespace, canary.ref.name))
+    if route is None:
+        return False
+    rules = (set(used_backends([rule])) for rule in route.rules)
+    with_stable = [backends for backends in rules if backends & canary.backends.stable]
+    return bool(with_stable) and all(backends <= canary.backends.stable for backends in with_stable)
+
+
 def _examine_paths(canary: Canary, document: Document, store: DocumentStore) -> Iterator[Finding]:
     """An annotation can name a backend that no rule uses, for example after a typing error."""
-    if not any(routes.inspect(route, canary.backends).paths for route in store.store.routes(canary)):
+    has_path = any(routes.inspect(route, canary.backends).paths for route in store.store.routes(canary))
+    if not has_path and not _is_between_releases(canary, store):
         yield fail(
             "canary/no-route", document.locate("metadata", "annotations", CANARY_ANNOTATION),
             f"no rule sends requests to this canary: {_describe(canary.backends)}",
@@ -280,7 +291,18 @@ def _examine_paths(canary: Canary, document: Document, store: DocumentStore) -> 
 def _examine_workloads(canary: Canary, document: Document, store: DocumentStore) -> Iterator[Finding]:
     if not store.has_all_deployments(canary.workload_namespace):
         return
-    if not canary.workload:
+    has_weight = any(
+        path.weighted and path.fraction for status in store.store.statuses(canary.backends) for path in status.paths
+    )
+    if not canary.workload and canary.stable_workload and not has_weight:
+        yield warn(
+            "canary/no-workload",
+            document.locate(),
+            f"no Deployment found for the canary {_describe(canary.backends)}, which is usual between releases",
+            "during a release, a Deployment with the name of the destination, or with the labels of its subset",
+            f"if it has another name: {discovery.WORKLOAD_ANNOTATION}: DEPLOYMENT on this object",
+        )
+    elif not canary.workload:
         yield fail(
             "canary/no-workload",
             document.locate(),
