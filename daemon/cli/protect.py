@@ -2,7 +2,6 @@
 
 import argparse
 import asyncio
-import dataclasses
 import sys
 import textwrap
 from collections.abc import Sequence
@@ -18,18 +17,15 @@ from daemon.clients.access import Access
 from daemon.core.cluster.store import Store
 from daemon.doctor import mutual_tls
 from daemon.kubernetes.client import KubernetesClient
-from daemon.model import annotations
 from daemon.model.canary import Canary, CanaryRef
 from daemon.model.resources import CONFIG_MAPS, FLAGGER_CANARY, SERVICES, Resource
-from daemon.model.route import RouteRef
 from daemon.parsing import _yaml_writer
-from daemon.protect import changes, monitoring, removal, verification
+from daemon.protect import changes, first_release, monitoring, removal, verification
 from daemon.protect.additions import Additions
 from daemon.protect.changes import Change, MissingError
 from daemon.protect.fleet import Fleet
 from daemon.protect.installation import Installation
 from daemon.protect.monitoring import Endpoint
-from daemon.routing.kinds import ROUTE_KINDS
 from daemon.settings import Settings
 
 
@@ -64,20 +60,11 @@ async def _protect(settings: Settings, selection: Selection, options: argparse.N
         ) as connection:
             fleet = await _read_fleet(installation, connection, selection, options)
             if selection.name:
-                await _expect_first_canary(fleet.store, CanaryRef(selection.namespace or "", selection.name))
+                expected = [CanaryRef(selection.namespace or "", selection.name)]
+            else:
+                expected = list(filter(selection.includes, first_release.list_prepared(fleet.store)))
+            await first_release.expect_canaries(fleet.store, expected)
             return await _protect_fleet(fleet, _select_canaries(fleet, selection, options), options)
-
-
-async def _expect_first_canary(store: Store, ref: CanaryRef) -> None:
-    """Before the first release, only its protection makes a route a canary. Puts that canary into the local store."""
-    if (known := store.canary(ref)) is not None and (known.workload or known.detection_acts):
-        return
-    for route in filter(None, (store.route(RouteRef(kind, ref.namespace, ref.name)) for kind in ROUTE_KINDS)):
-        marked = {**route.annotations, annotations.DETECTION: annotations.DETECTION_ACTS}
-        store.put_route(dataclasses.replace(route, annotations=marked, resource_version=""))
-    await store.wait_for_updates(ref)
-    if (expected := store.canary(ref)) is not None:
-        store.put_canary(dataclasses.replace(expected, detection_acts=False))
 
 
 async def _protect_fleet(fleet: Fleet, canaries: Sequence[Canary], options: argparse.Namespace) -> int:
@@ -154,7 +141,10 @@ def _select_canaries(fleet: Fleet, selection: Selection, options: argparse.Names
         ref = CanaryRef(selection.namespace or "", selection.name)
         raise MissingError(f"{cluster.no_canary(ref)}; it has {others or 'none'}")
     if not selected and not fleet.deleted:
-        raise MissingError(f"there is no canary in {selection.namespace or 'the namespaces that Pullback watches'}")
+        raise MissingError(
+            f"there is no canary in {selection.namespace or 'the namespaces that Pullback watches'}; to protect a "
+            "service before its first release, give the name of its route object instead of --all"
+        )
     if options.gates and not any(one.object_kind.kind == FLAGGER_CANARY.kind for one in selected):
         raise MissingError("--gates adds webhooks of Flagger, which does not control this canary")
     return selected

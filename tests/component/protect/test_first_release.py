@@ -1,17 +1,50 @@
 """A service with subsets is protected before its first canary exists."""
 
+import pytest
 import yaml
 
 from tests.support.cluster.canary_setup import DEPLOYMENTS, ROUTES
 from tests.support.cluster.cli_runner import pullback
 from tests.support.cluster.daemon_runner import eventually, running
-from tests.support.cluster.discovered_canary import NAME, RULES, destination_rule, routes, to, weights_by_rule, workload
+from tests.support.cluster.discovered_canary import (
+    NAME,
+    RULES,
+    destination_rule,
+    opt_in,
+    routes,
+    to,
+    weights_by_rule,
+    workload,
+)
 from tests.support.servers.request_pods import RequestPod, add_pod, served
 
 __all__ = ["pullback"]
 
 
-async def test_the_first_release_loses_its_traffic(cluster, setup, tmp_path, pullback):
+async def install(setup):
+    """Returns the argument that names the installation."""
+    config = {"pullback.yaml": yaml.dump({"kubernetes": {"namespaces": [setup.namespace]}})}
+    await setup.create("/api/v1/namespaces/{}/configmaps", {"metadata": {"name": "own"}, "data": config})
+    return f"--installation={setup.namespace}/own"
+
+
+@pytest.mark.parametrize(
+    ("selection", "destinations", "has_opt_in"),
+    [
+        pytest.param(NAME, [to("stable")], False, id="by name"),
+        pytest.param("--all", [to("stable")], False, id="only stable"),
+        pytest.param("--all", [to("stable", 100), to("canary", 0)], False, id="weight 0"),
+        pytest.param("--all", [to("stable")], True, id="opt-in route"),
+    ],
+)
+async def test_the_first_release_loses_its_traffic(
+    cluster, setup, tmp_path, pullback, selection, destinations, has_opt_in
+):
+    async def list_failures():
+        _, out, _ = await pullback("doctor", own)
+        assert "cluster/" in out
+        return [line for line in out.splitlines() if "fail  canary/" in line and setup.namespace in line]
+
     async def deploy(track, version, pod):
         await setup.create(DEPLOYMENTS, workload(setup.namespace, track, version))
         await add_pod(setup, track, {"app": NAME, "track": track, "version": version}, pod)
@@ -20,16 +53,26 @@ async def test_the_first_release_loses_its_traffic(cluster, setup, tmp_path, pul
         return (await weights_by_rule(setup))["ordinary"]["canary"] == 0
 
     new, old, route = RequestPod(50), RequestPod(200), routes(setup.namespace, 20)
-    config = {"pullback.yaml": yaml.dump({"kubernetes": {"namespaces": [setup.namespace]}})}
-    await setup.create("/api/v1/namespaces/{}/configmaps", {"metadata": {"name": "own"}, "data": config})
+    own = await install(setup)
+    if has_opt_in:
+        await setup.create(ROUTES, opt_in(setup.namespace))
     await setup.create(RULES, destination_rule(setup.namespace))
-    await setup.create(ROUTES, {**route, "spec": {**route["spec"], "http": [{"route": [to("stable")]}]}})
+    await setup.create(ROUTES, {**route, "spec": {**route["spec"], "http": [{"route": destinations}]}})
     async with served(new, old), running(cluster, tmp_path, detection={"warm_up": 0.1}):
         await deploy("stable", "v3", old)
-        own = f"--installation={setup.namespace}/own"
-        code, out, err = await pullback("protect", f"{setup.namespace}/{NAME}", own, "--yes", "--timeout=30s")
-        assert (code, "is protected" in out) == (0, True), out + err
+        assert await list_failures() == []
+        code, out, err = await pullback("protect", selection, "-n", setup.namespace, own, "--yes", "--timeout=30s")
+        assert (code, "protected" in out) == (0, True), out + err
+        assert await list_failures() == []
         new.set_errors(1.0)
         await deploy("canary", "v4", new)
         await setup.merge(ROUTES, NAME, {"spec": route["spec"]})
         await eventually(is_at_zero)
+
+
+async def test_an_ordinary_route_needs_its_name(setup, pullback):
+    route = routes(setup.namespace, 0)
+    route["spec"]["http"] = [{"route": [{"destination": {"host": "database-primary"}}]}]
+    await setup.create(ROUTES, route)
+    code, out, _ = await pullback("protect", "--all", await install(setup), "--yes")
+    assert (code, "give the name of its route object" in out) == (1, True), out
