@@ -124,12 +124,27 @@ def test_the_memory_of_an_earlier_detection_is_read():
     assert [recovery.weight for recovery in recovered.recoveries] == [20]
 
 
-async def test_no_release_advances_through_an_outage_that_an_earlier_release_has_found(cluster, http, tmp_path):
+def test_the_harm_of_earlier_outages_and_a_failing_caller_are_read():
+    objects = [entry["object"] for entry in released.read(f"state-{released.BOUNDED_OUTAGES}.yaml")["objects"]]
+    verdicts = [found["status"]["checks"][0]["verdict"] for found in objects if found["kind"] == "CanaryRevision"]
+    held, struck, called, tolerated = (verdict_fields.read(verdict).memory for verdict in verdicts)
+    outages = [(memory.outage.phase, memory.outage.is_real) for memory in (held, struck, tolerated)]
+    assert outages == [("held", True), ("cut", True), ("tolerated", False)]
+    assert (called.neighbor.name, called.neighbor.releases, called.neighbor.is_over) == ("front", ("podinfo",), False)
+
+
+@pytest.mark.parametrize(
+    ("state", "held"),
+    [(released.OUTAGES, ("held", "flagger")), (released.BOUNDED_OUTAGES, ("held", "flagger", "gateway"))],
+)
+async def test_no_release_advances_through_an_outage_that_an_earlier_release_has_found(
+    cluster, http, tmp_path, state, held
+):
     async def is_a_gate_open():
-        hooks = [builders.hook(namespace) for namespace in ("held", "flagger")]
+        hooks = [builders.hook(namespace) for namespace in held]
         return 200 in [(await daemon.hook("confirm-traffic-increase", hook))[0] for hook in hooks]
 
-    await released.load_state(http, released.OUTAGES)
+    await released.load_state(http, state)
     struck = CanarySetup(http, "flagger")
     async with running(cluster, tmp_path, detection={"mode": "act"}) as daemon:
         await stays_false(is_a_gate_open, within=2)

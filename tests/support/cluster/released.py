@@ -9,7 +9,7 @@ from tests.support.cluster.api import ROOT
 
 DATA = ROOT / "tests/data/upgrade"
 COMMITS = ("66a7de6", "cb98a9e", "1588a0e", "0790167")
-STATES = (*COMMITS, "d49e397f", "b2e2537", "29e4866c", "36f1a0b5", "d2c85ae3")
+STATES = (*COMMITS, "d49e397f", "b2e2537", "29e4866c", "36f1a0b5", "d2c85ae3", "dceaab74")
 """The state of b2e2537 includes what `protect` has left."""
 HOLDS = "29e4866c-holds"
 """A state with a held release in each of the namespaces `flagger`, `argo` and `plain`."""
@@ -17,6 +17,8 @@ LIMITS = "36f1a0b5-limits"
 """A state with a strike in each of these namespaces, and a paused release in `held`."""
 OUTAGES = "d2c85ae3-outages"
 """Releases of Flagger with an outage: it holds in `held`, goes on at 0% in `flagger`, and has ended in `running`."""
+BOUNDED_OUTAGES = "dceaab74-outages"
+"""An outage holds in `held`, has a strike in `flagger`, and is tolerated in `plain`. In `gateway`, a caller fails."""
 
 
 def read(name):
