@@ -125,3 +125,9 @@ CONTROLLER_RESOURCES = (CANARIES, ROLLOUTS)
 CONTROLLER_KINDS = frozenset(resource.kind for resource in CONTROLLER_RESOURCES)
 DEPLOYMENT = "Deployment"
 """The only workload kind of a Flagger ``Canary`` whose pod template is read, so that revisions are recorded."""
+
+LISTENER_SETS = {
+    "ListenerSet": Resource("gateway.networking.k8s.io", "v1", "listenersets", "ListenerSet"),
+    "XListenerSet": Resource("gateway.networking.x-k8s.io", "v1alpha1", "xlistenersets", "XListenerSet"),
+}
+"""Parents of a route that add listeners to a Gateway, by kind. Only commands read them."""

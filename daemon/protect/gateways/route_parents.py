@@ -7,7 +7,7 @@ from typing import NamedTuple
 from daemon.core.cluster.store import Store
 from daemon.kubernetes.client import KubernetesClient
 from daemon.model.canary import Canary
-from daemon.model.resources import SERVICES, Resource
+from daemon.model.resources import LISTENER_SETS, SERVICES, Resource
 from daemon.model.route import Route
 from daemon.ownership import has_consent
 from daemon.parsing.lenient import at, sequence, string_map, text
@@ -98,11 +98,23 @@ def _delegates_to(document: Json, route: Route) -> bool:
     return (route.ref.namespace, route.ref.name) in names
 
 
-async def _follow_parent_refs(client: KubernetesClient, route: Route) -> AsyncIterator[Parent]:
+async def _list_gateways(client: KubernetesClient, route: Route) -> AsyncIterator[tuple[str, str]]:
+    """The namespace and name of each Gateway that the route names, itself or through a ListenerSet."""
     for reference in sequence(route.spec.get("parentRefs")):
-        if at(reference, "kind") not in {None, "Gateway"}:
-            continue
-        namespace, name = text(at(reference, "namespace")) or route.ref.namespace, text(at(reference, "name"))
+        kind, namespace, name = _read_reference(reference, route.ref.namespace)
+        if kind in LISTENER_SETS and (listeners := await changes.find(client, LISTENER_SETS[kind], namespace, name)):
+            kind, namespace, name = _read_reference(at(listeners, "spec", "parentRef"), namespace)
+        if kind == "Gateway" and name:
+            yield namespace, name
+
+
+def _read_reference(reference: object, own_namespace: str) -> tuple[str, str, str]:
+    kind, namespace, name = (text(at(reference, field)) for field in ("kind", "namespace", "name"))
+    return kind or "Gateway", namespace or own_namespace, name
+
+
+async def _follow_parent_refs(client: KubernetesClient, route: Route) -> AsyncIterator[Parent]:
+    async for namespace, name in _list_gateways(client, route):
         gateway = await changes.find(client, _in_group_of(route, "gateways", "Gateway"), namespace, name)
         class_name = text(at(gateway, "spec", "gatewayClassName"))
         found = await _find_class(client, _in_group_of(route, "gatewayclasses", "GatewayClass"), class_name)

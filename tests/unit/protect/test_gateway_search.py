@@ -163,6 +163,25 @@ async def test_the_class_of_a_gateway_chooses_the_program(controller, port):
     assert found.port == port
 
 
+@pytest.mark.parametrize("kind", ["ListenerSet", "XListenerSet"])
+@pytest.mark.parametrize(
+    ("place", "reference", "parent", "gateways"),
+    [
+        ("shop/https", {}, {"namespace": "edge"}, 1),
+        ("edge/https", {"namespace": "edge"}, {}, 1),
+        ("shop/another", {}, {"namespace": "edge"}, 0),
+    ],
+)
+async def test_a_listener_set_leads_to_its_gateway(kind, place, reference, parent, gateways):
+    found, _ = await search(
+        route("HTTPRoute", parentRefs=[{"kind": kind, "name": "https", **reference}]),
+        document(kind, place, spec={"parentRef": {"name": "public", **parent}}),
+        document("Gateway", "edge/public", spec={"gatewayClassName": "istio"}),
+        pod("edge", "proxyv2", "proxy router", {"gateway.networking.k8s.io/gateway-name": "public"}),
+    )
+    assert len(found) == gateways
+
+
 async def test_a_pod_of_a_tenant_judges_no_other_namespace():
     pods = [pod(namespace, "traefik", METRICS) for namespace in ("edge", "partner", "shop", "tenant")]
     readers = [("edge", ""), ("partner", "shop"), ("tenant", "tenant")]
