@@ -6,7 +6,7 @@ from collections import defaultdict
 from collections.abc import Callable, Collection, Sequence
 from typing import NamedTuple
 
-from daemon.request_metrics import families
+from daemon.request_metrics import families, traefik_names
 from daemon.request_metrics.description import escape, join, match, match_exactly
 
 _GRPC_FAILURES = families.failure_pattern("grpc", (), is_grpc=True)
@@ -86,7 +86,8 @@ def _select_traefik(version: Version) -> list[Form]:
     route = f"((http|grpc)route-({owners})-.+-[0-9a-f]{{20}}-svc-)?"
     # The provider "kubernetes" serves plain Ingresses, which have no weights.
     name = f"{route}{_name_service(version)}(-http|-grpc)?-{_name_port(version)}@kubernetes.+"
-    return [Form(label, name) for label in ("service", "exported_service")]
+    safe_name = traefik_names.build_backend_pattern(f"({owners})", version.namespace, f"({_any_of(version.services)})")
+    return [Form(label, f"{name}|{safe_name}") for label in ("service", "exported_service")]
 
 
 def _select_nginx(version: Version) -> list[Form]:

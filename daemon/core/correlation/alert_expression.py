@@ -248,6 +248,8 @@ def _list_values(identity: CanaryIdentity, kind: Kind, *, stable: bool) -> Itera
             yield from identity.service_hosts(name)
         elif side in sides and own_kind is Kind.BACKEND and kind in {Kind.SERVICE, Kind.CANARY}:
             yield from (f"{name}-80{provider}" for provider in ("", "@kubernetes", "@kubernetescrd"))
+            service = name.replace(f"{identity.namespace}-", f"{identity.namespace}_", 1)
+            yield f"{service}_wrr_1_{service}_80@kubernetescrd"  # with safeNaming; the route's name is unknown
 
 
 def _check_version(identity: CanaryIdentity, stated: Mapping[str, str], *, is_exact: bool) -> CorrelationResult | None:

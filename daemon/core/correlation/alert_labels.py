@@ -13,6 +13,7 @@ from collections.abc import Iterator, Mapping, Sequence
 
 from daemon.core.correlation.versions import UNKNOWN_VALUES, is_reported_by_caller, without_prefix
 from daemon.model.alert import LabelNames
+from daemon.request_metrics import traefik_names
 
 _DESTINATION, _EXPORTED, _RESOURCE = ("destination_", "dst_"), "exported_", "k8s_"
 _FALSE = frozenset({"false", "no", "0"})
@@ -173,6 +174,8 @@ class LabelReader:
             return Kind.BACKEND
         if label in _ENVOY_CLUSTER_LABELS and value.startswith(("httproute/", "grpcroute/")):
             return Kind.ROUTE if _GATEWAY_CLUSTER.fullmatch(value) else Kind.OTHER
+        if kind is Kind.SERVICE and traefik_names.ONLY_BACKEND.fullmatch(value):
+            return Kind.ROUTE
         if label in {"instance", "target", "url"} and value.startswith(("http://", "https://")):
             return Kind.HOST  # the target of a blackbox probe
         is_flag = (kind is Kind.CANARY and value.lower() in _FLAGS) or (kind is Kind.SERVICE and value in _GENERIC_JOBS)
@@ -225,11 +228,19 @@ def _describes_other_namespace(namespace_label: str, named: Mapping[str, Kind]) 
     )
 
 
+def _name_backend(value: str) -> str:
+    """``NAMESPACE-SERVICE``. Empty if the value is no name of ingress-nginx or Traefik for a Service."""
+    if safe := traefik_names.BACKEND.fullmatch(value):
+        return f"{safe['namespace']}-{safe['service']}"
+    backend = _BACKEND.fullmatch(value)
+    return backend[1] if backend else ""
+
+
 def _parse(kind: Kind, label: str, value: str, scope: str, wide_scope: str) -> Iterator[Reference]:
     is_traefik = kind is Kind.SERVICE and "@kubernetes" in value
     is_nginx = label == "canary" and value.startswith(wide_scope) and value.count("-") > 1
-    if (is_traefik or is_nginx) and (backend := _BACKEND.fullmatch(value)):
-        yield Reference(Kind.BACKEND, label, value, backend[1], wide_scope)
+    if (is_traefik or is_nginx) and (backend := _name_backend(value)):
+        yield Reference(Kind.BACKEND, label, value, backend, wide_scope)
         if is_traefik:
             return
     name, pod_hash, position = value, "", None
@@ -241,6 +252,9 @@ def _parse(kind: Kind, label: str, value: str, scope: str, wide_scope: str) -> I
             name, scope = cluster[2], cluster[1]
             route_kind = "HTTPRoute" if value.startswith("http") else "GRPCRoute"
             position = (route_kind, int(cluster[3]), int(cluster[4])) if cluster[4] else None
+    elif kind is Kind.ROUTE and (rule := traefik_names.ONLY_BACKEND.fullmatch(value)):
+        if wide_scope in {"", rule["namespace"]}:
+            name, scope, position = rule["route"], rule["namespace"], ("IngressRoute", int(rule["rule"]), 0)
     elif kind is Kind.POD and (pod := _POD.fullmatch(pod_name) or _TRUNCATED_POD.fullmatch(value)):
         name, pod_hash = pod[1], pod[2] or ""
     elif kind is Kind.HOST:

@@ -68,6 +68,9 @@ def find(cluster, labels="", expression=""):
         (FLAGGER, "namespace=traefik service=traefik exported_service=shop-cart-canary-80@kubernetescrd", "cart"),
         (FLAGGER, "service=shop-cart-canary-http-80@kubernetesgateway", "cart"),
         (FLAGGER, "service=shop-cart-primary-80@kubernetescrd", STABLE),
+        (FLAGGER, "namespace=traefik exported_service=shop_cart_wrr_1_shop_cart-canary_80@kubernetescrd", "cart"),
+        (FLAGGER, "service=shop_cart_wrr_0_shop_cart-primary_80@kubernetescrd", STABLE),
+        (FLAGGER, "namespace=guest service=shop_cart_wrr_1_shop_cart-canary_80@kubernetescrd", NONE),
         (FLAGGER, "service=shop-cart-worker-80@kubernetes", NONE),
         (FLAGGER, "namespace=bank service=shop-cart-canary-80@kubernetes", NONE),
         # Linkerd and Istio
@@ -235,3 +238,19 @@ def test_an_alert_about_another_namespace_or_kind_of_object_is_not_about_the_can
 )
 def test_clusters_of_envoy_gateway(labels, expected):
     assert find(observe("labels-envoy-gateway-rule"), labels) == expected
+
+
+def test_a_safe_name_of_traefik_can_name_only_its_rule():
+    cluster = observe(FLAGGER)
+    rules = [{"services": [{"name": name, "port": 80}]} for name in ("cart-canary", "cart-primary", "payments")]
+    route = {"apiVersion": "traefik.io/v1alpha1", "kind": "IngressRoute", "metadata": {"name": "web"}}
+    cluster.put(within(SHOP, route | {"spec": {"routes": rules}}))
+    assert [find(cluster, f"service=shop_web_{rule}_lb@kubernetescrd") for rule in range(3)] == ["cart", STABLE, NONE]
+    assert find(cluster, "namespace=guest service=shop_web_0_lb@kubernetescrd") == NONE
+
+
+def test_an_expression_can_select_a_safe_name_of_traefik():
+    expression = 'sum(rate(traefik_service_requests_total{{service=~".+_shop_cart-{}_.+"}}[1m])) > 1'.format
+    cluster = observe(FLAGGER, PLAIN)
+    assert find(cluster, expression=expression("canary")) == "cart"
+    assert find(cluster, expression=expression("primary")) != "cart"
