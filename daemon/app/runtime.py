@@ -53,7 +53,7 @@ from daemon.features.gates import checks
 from daemon.features.history.comparison_task import ComparisonTask
 from daemon.features.history.revision_recorder import TimelineObserver
 from daemon.features.limit.task import LimitTask
-from daemon.features.notices import notifiers
+from daemon.features.notices import cluster_name, notifiers
 from daemon.features.notices.setup_observers import DrillObserver, RejectedWebhookObserver, last_drills
 from daemon.features.notices.unrecorded_rollbacks import UnrecordedRollbacks
 from daemon.kubernetes.canary_client import KubernetesCanaryClient
@@ -218,10 +218,11 @@ class Daemon:
         self._drills = DrillObserver(EventRecorder(client), clock)
         records = RecordUpdater(store=view.store, rollback_client=KubernetesRollbackClient(client))
         self._rejected_webhooks = RejectedWebhookObserver(EventRecorder(client), records, view.store, clock)
-        self._channels = notifiers.build(
+        self._notifiers = notifiers.build(
             settings.notices.channels,
             notifiers.NotifierDependencies(session=self._session, client=self._background, clock=dependencies.clock),
         )
+        self._channels = cluster_name.add_to_channels(self._notifiers, settings.correlation.external_labels)
         self._unrecorded = UnrecordedRollbacks(
             store=view.store,
             states=view.states,
@@ -335,7 +336,15 @@ class Daemon:
             settings, dependencies, view, self._gates, queries, session, self._client.in_background(2)
         )
         self._slack_sockets = build_slack_sockets(
-            settings, dependencies, view, self._background, self._channels, session, queries, self._observer, self._logs
+            settings,
+            dependencies,
+            view,
+            self._background,
+            self._notifiers,
+            session,
+            queries,
+            self._observer,
+            self._logs,
         )
 
     def build_server(self, authenticators: Authenticators, tls: ssl.SSLContext | None) -> Server:

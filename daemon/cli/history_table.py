@@ -4,7 +4,7 @@ from collections.abc import Sequence
 from typing import Any
 
 from daemon.cli import terminal
-from daemon.features.status.policy.canary_health import without_statistics
+from daemon.features.notices.policy.accounts.words import without_statistics
 from daemon.model.decision import without_reason
 from daemon.parsing import text
 

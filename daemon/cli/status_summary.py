@@ -6,7 +6,8 @@ from typing import Any
 from daemon.cli import history_table, status_report, terminal
 from daemon.core.correlation import versions
 from daemon.core.rollback.policy import messages
-from daemon.features.status.policy.canary_health import HealthState, without_statistics
+from daemon.features.notices.policy.accounts.words import without_statistics
+from daemon.features.status.policy.canary_health import HealthState
 from daemon.model.canary import CanaryRef
 from daemon.model.decision import Reason
 from daemon.model.weights import FULL_PERCENT

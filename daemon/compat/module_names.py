@@ -168,6 +168,7 @@ MODULES: dict[str, tuple[str, ...]] = {
     "features.detection.bake_monitor": ("legacy.bake_monitor",),
     "features.detection.service_watch": ("legacy.service_watch",),
     "features.notices.missed_alert_task": ("legacy.missed_alert_task",),
+    "features.notices.policy.outage_reports": ("legacy.outage_reports",),
     "features.holds": (),
     "features.holds.policy": ("legacy.holds", "features.limit.policy.holds"),
     "features.holds.task": ("legacy.holds",),
@@ -182,6 +183,10 @@ MODULES: dict[str, tuple[str, ...]] = {
 
 RETIRED: dict[str, str] = {
     "features.detection.policy.detection": "legacy.findings",
+    "features.notices.policy.neighbor_page": "legacy.notice_texts",
+    "features.notices.policy.revision_notices": "legacy.notice_texts",
+    "features.notices.policy.rollback_summary": "legacy.notice_texts",
+    "features.status.policy.revert_health": "legacy.notice_texts",
     "features.stage_driver.policy": "legacy.stage_plan",
     "features.stage_driver.tasks": "legacy.finish_task",
     "features.cleanup.restore_tasks": "legacy.route_restore",

@@ -6,6 +6,7 @@ import enum
 from collections.abc import Mapping
 
 from daemon.errors import PullbackError
+from daemon.model.account import Account
 from daemon.model.canary import CanaryRef
 from daemon.model.resources import FLAGGER_CANARY, ObjectKind
 
@@ -168,9 +169,9 @@ class NoticeSummary:
     """``COMPLETED`` for a promotion. ``AT_ZERO`` for a closed gate, and later ``COMPLETED``."""
     severity: Severity
     title: str
-    """One line: what happens, and its progress."""
+    """One line: where, and what has happened."""
     description: str
-    """One or two sentences: the reason, and what the reader must do."""
+    """What users get and why, and then one line for each step that the reader can take."""
     facts: tuple[Fact, ...]
     links: tuple[Link, ...]
     commands: tuple[str, ...]
@@ -182,6 +183,8 @@ class NoticeSummary:
     dry_run: bool = False
     is_drill: bool = False
     canary_kind: ObjectKind = FLAGGER_CANARY
+    account: Account | None = None
+    """The parts of ``description``, for channels that show a command apart from its sentence."""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)

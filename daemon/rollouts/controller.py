@@ -76,6 +76,10 @@ class ControllerCommands:
     """Continue a release that does not use the gates."""
     inspect_stable: str
     """Show why the stable pods are not ready."""
+    skip_analysis: str = ""
+    """Promote the revision without its remaining steps."""
+    restore_analysis: str = ""
+    """Undo ``skip_analysis``, if it would apply to later releases too."""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)

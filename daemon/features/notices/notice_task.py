@@ -17,10 +17,9 @@ from daemon.concurrency import fencing
 from daemon.core.cluster.record_updater import RecordUpdater, RevisionUpdater
 from daemon.core.cluster.store import Store
 from daemon.core.leader.election import Leadership
-from daemon.core.rollback.policy import messages
-from daemon.core.rollback.reconcile_state import ReconcileState
 from daemon.core.rollback.snapshot import SnapshotBuilder
 from daemon.features.notices.policy import notice_plan, revision_notices, rollback_summary, unapproved
+from daemon.features.notices.rollback_reader import read_summary
 from daemon.features.notices.selection import is_selected
 from daemon.features.notices.unstored_deliveries import UnstoredDeliveries
 from daemon.model.canary import Canary, CanaryRef
@@ -267,11 +266,7 @@ class RollbackNoticeTask:
         )
 
     def _summarize(self, record: Rollback) -> NoticeSummary:
-        canary = self._store.canary(record.canary)
-        # With an empty state, because building a snapshot changes the state.
-        snapshot = self._snapshots.build(record.canary, ReconcileState(record.canary))
-        commands = messages.zero_commands(snapshot)
-        return rollback_summary.build_summary(record, canary, commands, snapshot.promotion.revert_command, self._style)
+        return read_summary(record, self._store, self._snapshots, self._style)
 
     async def _update(self, record: Rollback, change: Callable[[DeliveryState], DeliveryState]) -> DeliveryState:
         def change_record(latest: Rollback) -> StatusPatch:

@@ -5,6 +5,7 @@ from collections.abc import Callable, Mapping
 
 from daemon import errors, protocols
 from daemon.core.cluster.policy.replica_canaries import ReplicaCanary
+from daemon.features.notices.policy.accounts import alerts
 from daemon.model.alert import Alert
 from daemon.model.canary import CanaryRef
 from daemon.model.notice import ChannelStyle, Notice, NoticeAction, NoticeSummary, RollbackState, Severity
@@ -17,6 +18,7 @@ _MAX_WAITING, _MAX_REMEMBERED = 100, 1_000
 
 def build_notice(canary: ReplicaCanary, alert: Alert, style: ChannelStyle, severity: Severity) -> Notice:
     name = f"{canary.namespace}/{canary.name}"
+    account = alerts.describe_without_route(truncate_line(alert.name or "An alert", 100), canary)
     summary = NoticeSummary(
         dedup_key=f"pullback/{name}/{_KEY}/{alert.starts_at:%Y%m%dT%H%M%S}",
         namespace=canary.namespace,
@@ -27,8 +29,9 @@ def build_notice(canary: ReplicaCanary, alert: Alert, style: ChannelStyle, sever
         record_uid="",
         state=RollbackState.ACTION_REQUIRED,
         severity=severity,
-        title=f"Action required: {name} cannot be rolled back",
-        description=f"{truncate_line(alert.name or 'An alert', 100)} fires. {canary.problem}.",
+        title=account.title,
+        description=account.body,
+        account=account,
         facts=(),
         links=(),
         commands=(canary.command,),
@@ -36,7 +39,7 @@ def build_notice(canary: ReplicaCanary, alert: Alert, style: ChannelStyle, sever
         canary_kind=ObjectKind(DEPLOYMENTS.api_version, DEPLOYMENTS.kind),
     )
     action = NoticeAction.POST if style is ChannelStyle.CHAT else NoticeAction.EVENT
-    return Notice(_KEY, action, summary, alert.starts_at, f"{summary.description} {canary.command}")
+    return Notice(_KEY, action, summary, alert.starts_at, summary.description)
 
 
 class ReplicaCanaryNotices:

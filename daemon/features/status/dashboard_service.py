@@ -9,12 +9,11 @@ from typing import Any
 from daemon import errors, protocols
 from daemon.concurrency.time_slices import iterate_in_slices
 from daemon.core.cluster.store import Store
-from daemon.core.rollback.policy import messages
-from daemon.core.rollback.reconcile_state import ReconcileState
 from daemon.core.rollback.snapshot import SnapshotBuilder
 from daemon.features.gates.gate_service import GateService
 from daemon.features.history.policy import timeline
 from daemon.features.notices.policy import rollback_summary
+from daemon.features.notices.rollback_reader import read_summary
 from daemon.features.status.chart_service import ChartService
 from daemon.features.status.health_cache import (
     ChangeFeed,
@@ -172,11 +171,7 @@ class DashboardService:
         if record is None:
             return None
         canary = self._store.canary(record.canary)
-        snapshot = self._snapshots.build(record.canary, ReconcileState(record.canary))
-        manual = messages.zero_commands(snapshot)
-        summary = rollback_summary.build_summary(
-            record, canary, manual, snapshot.promotion.revert_command, self._summary_options
-        )
+        summary = read_summary(record, self._store, self._snapshots, self._summary_options)
         first_failure, last_request = await self._charts.first_failure_and_last_request(record)
         # Requests after the last scrape before 0% are unknown if their pod has ended before the next one.
         is_last = last_request is not None and last_request >= (record.timeline.zeroed_at or self._clock.now())

@@ -81,6 +81,7 @@ class ArgoRollouts:
             stop=tuple(stop),
             retry=f"kubectl argo rollouts retry rollout {name}",
             promote=f"kubectl argo rollouts promote {name}",
+            skip_analysis=f"kubectl argo rollouts promote {name} --full",
             inspect_stable=f"kubectl describe replicasets,pods -l {stable} -n {canary.ref.namespace}",
         )
 

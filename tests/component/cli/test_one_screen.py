@@ -41,7 +41,7 @@ async def test_a_rollback_fits_one_screen(cluster, setup, tmp_path, pullback, mo
     summary, *tables, wide = [(await pullback(*one, "-n", namespace))[1] for one in commands]
 
     lines = "".join((summary, *tables)).splitlines()
-    assert [one for one in lines if len(one) > columns and "pullback " not in one] == []
+    assert [one for one in lines if len(one) > columns and "pullback " not in one and "kubectl " not in one] == []
     assert len(summary.splitlines()) < 24
     for expected in (
         f"users 100% stable ({OLD})",

@@ -23,9 +23,15 @@ def texts(path: Path, *, docstrings: bool = True) -> Iterator[str]:
         inside |= {id(node.value) for node in ast.walk(tree) if isinstance(node, ast.Expr)}
     for node in ast.walk(tree):
         if isinstance(node, ast.JoinedStr):
-            yield "".join(str(part.value) if isinstance(part, ast.Constant) else "VALUE" for part in node.values)
+            yield _read_argument(node)
         elif isinstance(node, ast.Constant) and isinstance(node.value, str) and id(node) not in inside:
             yield node.value
         elif isinstance(node, ast.Call) and ast.unparse(node.func).endswith("pullback_command"):
-            command, _, *options = [part.value if isinstance(part, ast.Constant) else "" for part in node.args]
+            command, _, *options = map(_read_argument, node.args)
             yield " ".join(["pullback", str(command), "VALUE -n VALUE", *map(str, options)])
+
+
+def _read_argument(node: ast.expr) -> str:
+    if isinstance(node, ast.JoinedStr):
+        return "".join(str(part.value) if isinstance(part, ast.Constant) else "VALUE" for part in node.values)
+    return str(node.value) if isinstance(node, ast.Constant) else ""

@@ -9,7 +9,7 @@ import hashlib
 import json
 import urllib.parse
 from collections.abc import Collection, Iterable, Mapping
-from typing import Any
+from typing import Any, NamedTuple
 
 import aiohttp
 import yarl
@@ -17,6 +17,7 @@ import yarl
 from daemon import errors
 from daemon.clients import http_responses
 from daemon.features.notices.notifiers import NotifierDependencies
+from daemon.model.account import Advice
 from daemon.model.notice import Fact, NoticeSummary
 from daemon.parsing import json_reader
 from daemon.parsing.text import clean, to_single_line, truncate, truncate_line, utf16_length
@@ -30,7 +31,25 @@ DRY_RUN = "DRY RUN"
 def format_title(summary: NoticeSummary) -> str:
     """The title on one line, with a prefix if the rollback is a dry run."""
     title = to_single_line(summary.title) or f"Rollback of {summary.namespace}/{summary.canary}"
-    return title if not summary.dry_run or title.startswith(DRY_RUN) else f"{DRY_RUN}: {title}"
+    return title if not summary.dry_run or DRY_RUN in title else f"{DRY_RUN}: {title}"
+
+
+class Body(NamedTuple):
+    """The text below a title, for a channel that lays it out."""
+
+    story: str
+    steps: tuple[Advice, ...]
+    other_commands: tuple[str, ...]
+    """Those that no step has."""
+
+
+def split_body(summary: NoticeSummary) -> Body:
+    """A description without an account, or one that a caller has replaced, stays in one piece."""
+    account = summary.account
+    if account is None or account.body != summary.description:
+        return Body(summary.description, (), summary.commands)
+    others = tuple(command for command in summary.commands if command not in account.commands)
+    return Body(account.story, account.next_steps, others)
 
 
 def select_commands(commands: Iterable[str], *, max_length: int, max_total: int) -> list[str]:

@@ -91,7 +91,7 @@ def _build_head(summary: NoticeSummary, description: str) -> list[dict[str, Any]
 
 
 def _build_body(summary: NoticeSummary) -> list[dict[str, Any]]:
-    body = _build_head(summary, summary.description)
+    body = _build_head(summary, delivery.split_body(summary).story)
     left = _MAX_BODY_BYTES - sum(len(delivery.to_json(one)) for one in body)
     for paragraph in _list_details(summary):
         size = len(delivery.to_json(paragraph))
@@ -103,7 +103,12 @@ def _build_body(summary: NoticeSummary) -> list[dict[str, Any]]:
 
 def _list_details(summary: NoticeSummary) -> Iterator[dict[str, Any]]:
     """The most important one first."""
-    commands = summary.commands[:_MAX_ENTRIES]
+    body = delivery.split_body(summary)
+    for step in body.steps[:_MAX_ENTRIES]:
+        yield _paragraph(_run(text.truncate_line(step.lead_in, _MAX_TEXT_LENGTH)))
+        if step.command:
+            yield _paragraph(_run(text.clean(step.command), fontType="Monospace"))
+    commands = body.other_commands[:_MAX_ENTRIES]
     for command in delivery.select_commands(commands, max_length=_MAX_COMMAND_LENGTH, max_total=_MAX_BODY_BYTES):
         yield _paragraph(_run(command, fontType="Monospace"))
     for link in summary.links[:_MAX_ENTRIES]:

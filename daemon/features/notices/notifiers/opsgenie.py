@@ -152,10 +152,13 @@ class OpsgenieNotifier:
 def _build_description(notice: Notice) -> str:
     """The text with at most half of the limit, then complete commands, then the links if all of them fit."""
     summary, limit = notice.summary, _MAX_DESCRIPTION_LENGTH
-    paragraphs = [text.clean(part).strip() for part in (notice.text, summary.description)]
+    event = "" if summary.account else notice.text  # an account says the same in plain words
+    paragraphs = [text.clean(part).strip() for part in (event, summary.description)]
     description = text.truncate("\n\n".join(dict.fromkeys(filter(None, paragraphs))), limit // 2)
     commands = delivery.select_commands(
-        summary.commands[:_MAX_COMMANDS], max_length=limit, max_total=limit - text.utf16_length(description) - 4
+        delivery.split_body(summary).other_commands[:_MAX_COMMANDS],
+        max_length=limit,
+        max_total=limit - text.utf16_length(description) - 4,
     )
     links = "\n".join(f"{text.to_single_line(link.name)}: {link.url}" for link in summary.links[:_MAX_LINKS])
     without_links = "\n\n".join(filter(None, (description, "\n".join(commands))))

@@ -108,15 +108,24 @@ def _limit_line(value: str) -> str:
 
 
 def _build_summary(notice: Notice) -> str:
-    title = delivery.format_title(notice.summary)
-    description = text.to_single_line(notice.summary.description)
-    return f"{title}: {description}" if description else title
+    """A step stands whole or not at all, because a truncated command could have another effect."""
+    title, body = delivery.format_title(notice.summary), delivery.split_body(notice.summary)
+    story = text.to_single_line(body.story)
+    separator = "." if notice.summary.account else ":"  # the title of an account is a sentence
+    line = f"{title}{separator} {story}" if story else title
+    for step in map(str, body.steps):
+        if text.utf16_length(f"{line} {step}") > _MAX_SUMMARY_LENGTH:
+            break
+        line = f"{line} {step}"
+    return line
 
 
 def _build_details(notice: Notice) -> dict[str, Any]:
     summary = notice.summary
+    steps = [text.clean(str(step)) for step in delivery.split_body(summary).steps]
     return {
         **delivery.to_mapping(summary.facts[:_MAX_FACTS], _MAX_FACT_LENGTH),
+        **({"next": steps} if steps else {}),
         "text": text.truncate(text.clean(notice.text), _MAX_FACT_LENGTH),
         "revision": text.truncate_line(summary.revision, _MAX_FACT_LENGTH),
         "record": f"{summary.namespace}/{summary.record}",

@@ -30,6 +30,7 @@ _MAX_TOTAL_LENGTH = 12_000
 """Characters in all blocks. Slack rejects messages with too many (msg_blocks_too_long), but documents no limit."""
 _MAX_FACTS, _MAX_COMMANDS, _MAX_LINKS = 40, 10, 10
 """More would make the message hard to read."""
+_MAX_STEP_LENGTH = 500
 _MAX_LINK_NAME_LENGTH, _MAX_URL_LENGTH = 80, 1500
 
 # Characters instead of names such as :warning:, because emoji names are disabled for the texts.
@@ -79,26 +80,39 @@ class SlackMessage:
 
 def build_message(summary: NoticeSummary, *, has_buttons: bool = False) -> SlackMessage:
     """The message about a rollback in its current state."""
-    title = f"{_EMOJI[summary.state]} {delivery.format_title(summary)}"
-    description = text.clean(summary.description).strip()
+    title = f"{_choose_emoji(summary)} {delivery.format_title(summary)}"
+    body = delivery.split_body(summary)
+    description = text.clean(body.story).strip()
     blocks: list[Block] = [{"type": "header", "text": _plain(title, _MAX_HEADER_LENGTH)}]
     if description:
         blocks.append({"type": "section", "text": _plain(description, _MAX_SECTION_LENGTH)})
+    for step in body.steps[:_MAX_COMMANDS]:
+        blocks.append({"type": "section", "text": _plain(text.clean(step.lead_in), _MAX_STEP_LENGTH)})
+        blocks += _command_blocks([step.command])
     # Commands have priority over facts.
     buttons = [_button_block(summary)] if has_buttons and summary.buttons else []
     last_blocks = [
-        *_command_blocks(summary.commands), *_link_blocks(summary.links), *buttons, _context_block(summary)
+        *_command_blocks(body.other_commands), *_link_blocks(summary.links), *buttons, _context_block(summary)
     ]  # fmt: skip
     free = _MAX_TOTAL_LENGTH - sum(map(_text_length, (*blocks, *last_blocks)))
     blocks += _fact_blocks(summary.facts, free)
-    short_text = escape(f"{title}\n{description}" if description else title, _MAX_SECTION_LENGTH)
+    short_text = escape(f"{title}\n{text.clean(summary.description).strip()}".strip(), _MAX_SECTION_LENGTH)
     return SlackMessage(short_text, (*blocks, *last_blocks)[:_MAX_BLOCKS])
+
+
+def _choose_emoji(summary: NoticeSummary) -> str:
+    """A rollback can be complete while the service still fails. A check mark would let people sleep on."""
+    affects_users = summary.account is not None and summary.account.affects_users
+    return "⚠️" if affects_users and summary.state is not RollbackState.ACTION_REQUIRED else _EMOJI[summary.state]
 
 
 def build_reply(notice: Notice, mention: str) -> SlackMessage:
     """One line for the thread. ``mention`` is markup from the configuration. It is used if a person must act."""
     summary = notice.summary
-    line = f"{_EMOJI[summary.state]} {text.clean(notice.text).strip() or delivery.format_title(summary)}"
+    title, news = delivery.format_title(summary), text.clean(notice.text).strip()
+    if news and summary.state is RollbackState.ACTION_REQUIRED:
+        news = f"{title}\n{news}"  # the channel shows this reply without its thread
+    line = f"{_choose_emoji(summary)} {news or title}"
     is_real = not (summary.dry_run or summary.is_drill)
     mention = mention if summary.state is RollbackState.ACTION_REQUIRED and is_real else ""
     blocks: list[Block] = []

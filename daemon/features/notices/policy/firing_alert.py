@@ -7,12 +7,11 @@ the whole application, or if the canary has no gate.
 import dataclasses
 import datetime
 
-from daemon.core.correlation import versions
-from daemon.core.rollback.policy.messages import pullback_command
-from daemon.features.notices.policy.revision_notices import build_notice, build_summary
+from daemon.features.notices.policy.accounts.alerts import describe_older
+from daemon.features.notices.policy.revision_notices import build_page, summarize
 from daemon.model.canary import ANY_REVISION, AlertPause, Canary, CanaryPhase
 from daemon.model.gate import WebhookType
-from daemon.model.notice import ChannelStyle, DeliveryState, Fact, Notice, NoticeAction, RollbackState, Severity
+from daemon.model.notice import ChannelStyle, DeliveryState, Fact, Notice, NoticeAction, Severity
 from daemon.model.revision import CanaryRevision, RevisionPhase
 from daemon.rollouts.controllers import controller_of
 
@@ -69,19 +68,8 @@ def _build(
     severity: Severity,
     now: datetime.datetime,
 ) -> Notice:
-    key, names = f"firing-{record.attempt}", ", ".join(sorted({one.alertname for one in alerts})) or "an alert"
-    command = pullback_command("rollback", canary.ref, "--reason alert-still-fires")
-    summary = build_summary(
-        record, canary, key, severity,
-        state=RollbackState.ACTION_REQUIRED,
-        title=f"{canary.ref} can be promoted while {names} fires",
-        summary=f"{names} began before {versions.describe_revision(record.version, record.revision)} had requests, "
-        "and Pullback has not seen it end. It does not hold this release. "
-        "If the new pods fail too, roll them back.",
-        facts=tuple(Fact("Alert", f"{one.alertname} since {one.starts_at:%Y-%m-%d %H:%M:%SZ}") for one in alerts[:5]),
-        commands=(command, pullback_command("status", canary.ref)),
-        received_at=min((one.starts_at for one in alerts), default=now),
-    )  # fmt: skip
-    notice = build_notice(key, summary, style, now) or Notice(key, NoticeAction.OPEN, summary, now, "")
-    # A Kubernetes Event has only this text.
-    return dataclasses.replace(notice, text=f"{summary.title}. {summary.description} {command}")
+    key = f"firing-{record.attempt}"
+    facts = tuple(Fact("Alert", f"{one.alertname} since {one.starts_at:%Y-%m-%d %H:%M:%SZ}") for one in alerts[:5])
+    since = min((one.starts_at for one in alerts), default=now)
+    summary = summarize(record, canary, key, severity, describe_older(alerts, record), since, facts=facts)
+    return build_page(key, summary, style, now)

@@ -12,7 +12,7 @@ from collections.abc import Callable, Iterable
 from daemon.core.correlation import versions
 from daemon.core.rollback.policy.application_alerts import is_page_after_promotion
 from daemon.model.decision import without_reason
-from daemon.model.notice import ChannelStyle, DeliveryState, Notice, NoticeAction, NoticeSummary
+from daemon.model.notice import ChannelStyle, DeliveryState, Notice, NoticeAction, NoticeSummary, RollbackState
 from daemon.model.rollback import ConditionType, Rollback, RollbackPhase, Trigger
 from daemon.model.rollback_status import GITOPS, CleanupState, FollowUp, FollowUpState
 
@@ -65,7 +65,7 @@ REPLY_EVENTS = frozenset({
 """Events that a chat also gets as a new message, because an edited message notifies no reader."""
 
 DRILL_PREFIX = "DRILL"
-"""Every text about a drill starts with it."""
+"""Every text about a drill starts with it. Only the name of the cluster comes first."""
 
 _REPLY_PREFIX = "reply-"
 
@@ -205,11 +205,17 @@ def plan_notices(
             one.action,
             escalation if channel.style is ChannelStyle.INCIDENT and one.key in _ESCALATION_KEYS else summary,
             one.entry.at,
-            prefix + one.entry.text,
+            prefix + _choose_text(one, summary),
             one.included_keys,
         )
         for one in planned
     )
+
+
+def _choose_text(planned: _PlannedNotice, summary: NoticeSummary) -> str:
+    """The reply about an escalation calls a person, who then needs the whole account."""
+    is_call = planned.action is NoticeAction.REPLY and planned.entry.event is NoticeEvent.ESCALATED
+    return summary.description if is_call and summary.state is RollbackState.ACTION_REQUIRED else planned.entry.text
 
 
 def has_due_notices(record: Rollback, channel: Channel, now: datetime.datetime) -> bool:

@@ -13,7 +13,8 @@ from collections.abc import Iterable, Iterator
 from daemon.core.cluster.policy.revisions import has_changed_only_config
 from daemon.core.correlation import missed_alerts, versions
 from daemon.core.rollback.policy.messages import pullback_command
-from daemon.model.annotations import INTENDED_CHANGE
+from daemon.features.notices.policy.accounts import alerts, outages, releases
+from daemon.model.account import Account
 from daemon.model.canary import Canary, CanaryPhase
 from daemon.model.decision import Reason
 from daemon.model.gate import ACCEPTANCE_GATES, WebhookType
@@ -28,9 +29,8 @@ from daemon.model.notice import (
     RollbackState,
     Severity,
 )
-from daemon.model.release_memory import OutagePhase
 from daemon.model.revision import CanaryRevision, EntryKind, GateRecord, MissedAlert, RevisionPhase, TimelineEntry
-from daemon.model.verdict import CanaryVerdict, VerdictState, can_hold
+from daemon.model.verdict import CanaryVerdict, VerdictState
 from daemon.model.weights import FULL_PERCENT, is_same_weight
 from daemon.parsing import formats
 from daemon.parsing.formats import describe_duration
@@ -52,19 +52,6 @@ _FAILED_CHECK_DELAY = datetime.timedelta(seconds=30)
 _UNDECIDED_SECONDS = 900.0
 """A check that cannot run, or a suspicion that lasts, usually needs a person."""
 _MAX_STAGES = 12
-_OUTAGE_STRIKE = (
-    "has a strike, because the whole service is worse than before the release",
-    "If the outage lasts 90 seconds in all, or comes back with the canary, Pullback rolls it back.",
-)
-_OUTAGES = {
-    OutagePhase.HELD: (
-        "is held, because the whole service is worse than before the release",
-        "The canary or a dependency can be the cause. If the outage lasts 90 seconds, Pullback rolls the canary back.",
-    ),
-    OutagePhase.CUT: _OUTAGE_STRIKE,
-    OutagePhase.SHARED: _OUTAGE_STRIKE,
-}
-"""The title of the notice, and what happens next."""
 
 
 # -- closed gates
@@ -119,34 +106,31 @@ def build_gate_notice(
 ) -> Notice | None:
     """``None`` for an incident service."""
     closed_since = gate.closed_since or gate.at
-    is_named = record.version or record.revision
-    revision = versions.describe_revision(record.version, record.revision) if is_named else "the next revision"
-    duration = describe_duration((now - closed_since).total_seconds())
-    title = f"{canary.ref} has waited at {gate.hook} for {duration}"
-    commands = [pullback_command("status", canary.ref), pullback_command("timeline", canary.ref)]
-    stage_facts: tuple[Fact, ...] = ()
-    if gate.hook == WebhookType.CONFIRM_PROMOTION:
-        commands.insert(0, pullback_command("approve", canary.ref, "--reason ..."))
-        stage_facts = tuple(_stage_facts(record, now))
-    if waits_for_approval(gate):
-        title = f"{canary.ref} waits for an approval"
-    summary = build_summary(
-        record, canary, gate_notice_key(record, gate), severity,
+    key, is_request = gate_notice_key(record, gate), waits_for_approval(gate)
+    if is_request:
+        account = releases.describe_approval_request(record, gate)
+    else:
+        account = releases.describe_closed_gate(record, gate, (now - closed_since).total_seconds())
+    facts = (
+        Fact("Gate", gate.hook),
+        Fact("Closed since", f"{closed_since:%Y-%m-%d %H:%M:%SZ}"),
+        Fact("Reason", f"{gate.reason}: {gate.detail}"),
+        Fact("Phase", str(canary.phase)),
+        *(_stage_facts(record, now) if gate.hook == WebhookType.CONFIRM_PROMOTION else ()),
+    )
+    summary = summarize(
+        record,
+        canary,
+        key,
+        severity,
+        account,
+        closed_since,
         state=RollbackState.AT_ZERO,
-        title=title,
-        summary=f"{revision} waits: {gate.reason}: {gate.detail}",
-        facts=(
-            Fact("Gate", gate.hook),
-            Fact("Closed since", f"{closed_since:%Y-%m-%d %H:%M:%SZ}"),
-            Fact("Reason", f"{gate.reason}: {gate.detail}"),
-            Fact("Phase", str(canary.phase)),
-            *stage_facts,
-        ),
-        commands=tuple(commands),
-        received_at=closed_since,
-        buttons=(Button.APPROVE, Button.NOT_YET) if waits_for_approval(gate) else (),
-    )  # fmt: skip
-    return build_notice(gate_notice_key(record, gate), summary, style, now)
+        facts=facts,
+        views=("status", "timeline"),
+        buttons=(Button.APPROVE, Button.NOT_YET) if is_request else (),
+    )
+    return build_notice(key, summary, style, now)
 
 
 # -- differences that the detection does not roll back
@@ -161,46 +145,26 @@ def build_difference_notice(
         return None
     if record.is_ended or record.revision != canary.revision or not canary.is_under_analysis:
         return None
-    kind, title, outlook = _describe_difference(check.verdict, canary)
-    key = f"{kind}-{record.attempt}"
-    can_resume = kind == "difference" and can_hold(canary) and canary.is_held and not check.verdict.has_no_ready_pod
-    intended = ", ".join(canary.intended_changes)
-    commands = (
-        pullback_command("rollback", canary.ref, "--reason ..."),
-        *([pullback_command("resume", canary.ref)] if can_resume else []),
-        pullback_command("status", canary.ref),
+    kind, account = _describe_difference(check.verdict, record, canary)
+    key, intended = f"{kind}-{record.attempt}", ", ".join(canary.intended_changes)
+    facts = (
+        Fact("Release", versions.describe_revision(record.version, record.revision)),
+        *([Fact("Intended changes", intended)] if intended else []),
     )
-    summary = build_summary(
-        record, canary, key, severity,
-        state=RollbackState.IN_PROGRESS,
-        title=f"{canary.ref} {title}",
-        summary=f"{versions.describe_revision(record.version, record.revision)}: {check.verdict.evidence}. {outlook}",
-        facts=(Fact("Intended changes", intended),) if intended else (),
-        commands=commands,
-        received_at=check.at,
-    )  # fmt: skip
-    notice = build_notice(key, summary, style, check.at)
-    return notice and dataclasses.replace(notice, text=f"{summary.title}. {summary.description}")
+    summary = summarize(record, canary, key, severity, account, check.at, state=RollbackState.IN_PROGRESS, facts=facts)
+    return build_warning(key, summary, style, check.at)
 
 
-def _describe_difference(verdict: CanaryVerdict, canary: Canary) -> tuple[str, str, str]:
-    """The kind of the notice, its title, and what happens next."""
-    if (outage := verdict.memory.outage) is not None and outage.phase in _OUTAGES:
-        return f"outage-{outage.phase}-{len(verdict.memory.recoveries)}", *_OUTAGES[outage.phase]
+def _describe_difference(verdict: CanaryVerdict, record: CanaryRevision, canary: Canary) -> tuple[str, Account]:
+    """Also returns the kind of the notice."""
+    outage = verdict.memory.outage
+    if outage is not None and (account := outages.describe_restricted(outage, canary)):
+        return f"outage-{outage.phase}-{len(verdict.memory.recoveries)}", account
     if verdict.is_struck:
-        outlook = "The strike limits its traffic for a while. Pullback rolls it back if the harm lasts or comes back."
-        if not canary.intended_changes:
-            outlook += f" If an endpoint is meant to refuse or to be slow, name it in the annotation {INTENDED_CHANGE}."
-        title = "has another strike" if len(verdict.strikes) > 1 else "has harmed users: first strike"
-        return f"strike-{len(verdict.strikes)}", title, outlook
+        return f"strike-{len(verdict.strikes)}", releases.describe_strike(verdict, canary)
     if verdict.state is VerdictState.SUSPECT:
-        effect = "its weight is held" if can_hold(canary) else "nothing holds its weight"
-        return "difference", f"may harm users, and {effect}", "Pullback decides without a person."
-    if verdict.is_unjudged:
-        return "unjudged", "cannot be judged, and its release continues", "If it harms users, roll it back."
-    # Without a healthy verdict, the cause can also be that Pullback cannot read the canary.
-    doubt = "differs from stable" if verdict.state is VerdictState.HEALTHY else "may harm users"
-    return "continues", f"{doubt}, and its release continues", "If it harms users, roll it back."
+        return "difference", releases.describe_suspicion(verdict, record, canary)
+    return "unjudged" if verdict.is_unjudged else "continues", releases.describe_doubt(verdict, record, canary)
 
 
 # -- alerts without a match
@@ -211,19 +175,10 @@ def build_missed_alert_notice(
 ) -> Notice | None:
     """``None`` for an incident service."""
     key, candidates = missed_alerts.notice_key(record, missed), ", ".join(map(str, missed.candidates))
-    commands = tuple(pullback_command("rollback", ref, "--reason unmatched-alert") for ref in missed.candidates)
-    summary = build_summary(
-        record, canary, key, severity,
-        state=RollbackState.ACTION_REQUIRED,
-        title=f"{missed.alertname} fires, but no canary was rolled back",
-        summary=f"{missed_alerts.describe(missed)} If it concerns one of the candidates, roll that one back.",
-        facts=(Fact("Alert", missed.alertname), Fact("Reason", missed.reason), Fact("Candidates", candidates)),
-        commands=commands,
-        received_at=missed.at,
-    )  # fmt: skip
-    notice = build_notice(key, summary, style, missed.at)
-    # A Kubernetes Event has only this text.
-    return notice and dataclasses.replace(notice, text=f"{summary.description} {' or '.join(commands)}")
+    facts = (Fact("Alert", missed.alertname), Fact("Reason", missed.reason), Fact("Candidates", candidates))
+    account = alerts.describe_missed(missed, canary)
+    summary = summarize(record, canary, key, severity, account, missed.at, facts=facts, views=())
+    return build_warning(key, summary, style, missed.at)
 
 
 # -- promotions
@@ -267,22 +222,18 @@ def build_finish_notice(
     since, version = record.weights[-1].since, image_versions(record)
     gate = record.gate(WebhookType.CONFIRM_PROMOTION)
     has_passed = canary.staged_weight == (record.revision, FULL_PERCENT) or (gate is not None and gate.opened)
-    advice, command = "To finish the release, make it stable.", pullback_command("finish", canary.ref)
-    title = "has passed all stages" if has_passed else "has all requests"
     is_skipped = not has_passed and bool(record.gates or canary.staged_weight)
-    if is_skipped:
-        title = "was set to 100% without its stages"
-        advice = "Another client has set this weight, and the promotion gate has not opened. If that was a mistake:"
-        command = pullback_command("rollback", canary.ref, "--reason skipped-stages")
-    summary = build_summary(
-        record, canary, finish_notice_key(record), severity,
+    summary = summarize(
+        record,
+        canary,
+        finish_notice_key(record),
+        severity,
+        releases.describe_full_weight(record, version, has_passed=has_passed, is_skipped=is_skipped),
+        record.started_at or since,
         state=RollbackState.ACTION_REQUIRED if is_skipped else RollbackState.COMPLETED,
-        title=f"{canary.ref} {title}",
-        summary=f"{version} gets all requests since {since:%H:%M:%SZ}. {advice}",
         facts=(Fact("Version", version), Fact("Revision", record.revision), *_stage_facts(record, now)),
-        commands=(command, pullback_command("timeline", canary.ref)),
-        received_at=record.started_at or since,
-    )  # fmt: skip
+        views=("timeline",),
+    )
     return build_notice(finish_notice_key(record), summary, style, since)
 
 
@@ -306,19 +257,19 @@ def build_promotion_notice(
         is_revert, previous = False, None
     new, old = image_versions(record), image_versions(previous) if previous is not None else ""
     can_revert = not (is_revert or record.milestones.is_undo or has_changed_only_config(canary, [record]))
-    reverts = (pullback_command("revert", canary.ref),) if can_revert else ()
     started_at = record.started_at or promoted_at
     duration = describe_duration(max(0.0, (promoted_at - started_at).total_seconds()))
-    replaced = f", which replaces {old}" if old else ""
-    summary = build_summary(
-        record, canary, promotion_notice_key(record), severity,
+    summary = summarize(
+        record,
+        canary,
+        promotion_notice_key(record),
+        severity,
+        releases.describe_promotion(canary.ref, new, old, promoted_at, is_revert=is_revert, can_revert=can_revert),
+        started_at,
         state=RollbackState.COMPLETED,
-        title=f"{canary.ref} " + (f"was reverted to {new}" if is_revert else f"was promoted to {new}"),
-        summary=f"{new} is the stable version since {promoted_at:%H:%M:%SZ}{replaced}. It took {duration}.",
         facts=tuple(_promotion_facts(record, new, old, duration)),
-        commands=(*reverts, pullback_command("timeline", canary.ref)),
-        received_at=started_at,
-    )  # fmt: skip
+        views=("timeline",),
+    )
     return build_notice(promotion_notice_key(record), summary, style, promoted_at)
 
 
@@ -385,20 +336,21 @@ def _stage_facts(record: CanaryRevision, now: datetime.datetime | None) -> Itera
         yield Fact(f"At {stage.weight:g}%", f"{describe_duration(stage.duration)}: {checks}")
 
 
-def build_summary(
+def summarize(
     record: CanaryRevision,
     canary: Canary,
     key: str,
     severity: Severity,
-    *,
-    state: RollbackState,
-    title: str,
-    summary: str,
-    facts: tuple[Fact, ...],
-    commands: tuple[str, ...],
+    account: Account,
     received_at: datetime.datetime,
+    *,
+    state: RollbackState = RollbackState.ACTION_REQUIRED,
+    facts: tuple[Fact, ...] = (),
+    views: tuple[str, ...] = ("status",),
     buttons: tuple[Button, ...] = (),
 ) -> NoticeSummary:
+    """``views`` name the commands of Pullback that show more."""
+    commands = (*account.commands, *(pullback_command(view, canary.ref) for view in views))
     return NoticeSummary(
         dedup_key=dedup_key(record, key),
         namespace=canary.ref.namespace,
@@ -409,15 +361,27 @@ def build_summary(
         record_uid="",
         state=state,
         severity=severity,
-        title=title,
-        description=summary,
+        title=account.title,
+        description=account.body,
+        account=account,
         facts=facts,
         links=(),
-        commands=commands,
+        commands=tuple(dict.fromkeys(commands)),
         received_at=received_at,
         buttons=buttons,
         canary_kind=canary.object_kind,
     )
+
+
+def build_page(key: str, summary: NoticeSummary, style: ChannelStyle, at: datetime.datetime) -> Notice:
+    """For every kind of channel."""
+    return build_warning(key, summary, style, at) or Notice(key, NoticeAction.OPEN, summary, at, summary.description)
+
+
+def build_warning(key: str, summary: NoticeSummary, style: ChannelStyle, at: datetime.datetime) -> Notice | None:
+    """``None`` for an incident service. The text has the whole account, because a Kubernetes Event shows only that."""
+    notice = build_notice(key, summary, style, at)
+    return notice and dataclasses.replace(notice, text=f"{summary.title}. {summary.description}")
 
 
 def build_notice(key: str, summary: NoticeSummary, style: ChannelStyle, at: datetime.datetime) -> Notice | None:
@@ -451,14 +415,17 @@ def build_end_notice(
     notice = build_gate_notice(record, canary, gate, ChannelStyle.CHAT, severity, now)
     if notice is None:
         return None
-    revision = versions.describe_revision(record.version, record.revision)
-    title, result = f"{canary.ref} was approved", gate.detail
-    if not gate.opened:
-        title, result = f"{canary.ref} needs no approval any more", f"{record.phase} without an approval"
+    account = releases.describe_ended_request(record, gate)
     summary = dataclasses.replace(
-        notice.summary, state=RollbackState.COMPLETED, title=title, description=f"{revision}: {result}", buttons=()
+        notice.summary,
+        state=RollbackState.COMPLETED,
+        title=account.title,
+        description=account.body,
+        account=account,
+        commands=(pullback_command("timeline", canary.ref),),
+        buttons=(),
     )
-    return dataclasses.replace(notice, key=_end_key(record, gate), summary=summary, text=title)
+    return dataclasses.replace(notice, key=_end_key(record, gate), summary=summary, text=account.title)
 
 
 def _end_key(record: CanaryRevision, gate: GateRecord) -> str:

@@ -13,10 +13,12 @@ from collections.abc import Iterable, Iterator, Mapping, Sequence
 from daemon.core.correlation import versions
 from daemon.core.rollback.policy.messages import pullback_command
 from daemon.features.notices.policy import notice_plan
+from daemon.features.notices.policy.accounts import rollbacks
+from daemon.features.notices.policy.rollback_state import find_state, has_reason
 from daemon.model.canary import Canary, CanaryRef
-from daemon.model.decision import NO_TRAFFIC_CHANGE_REASONS, UNKNOWN_PREFIX, Reason
+from daemon.model.decision import NO_TRAFFIC_CHANGE_REASONS, Reason
 from daemon.model.notice import Button, Fact, Link, NoticeSummary, RollbackState, Severity
-from daemon.model.rollback import ConditionType, Rollback, RollbackPhase
+from daemon.model.rollback import Rollback
 from daemon.model.rollback_status import evidence_config_map_name
 from daemon.parsing.text import without_credentials
 
@@ -40,10 +42,16 @@ class SummaryOptions:
 
 
 def build_summary(
-    record: Rollback, canary: Canary | None, zero_commands: Sequence[str], revert_command: str, options: SummaryOptions
+    record: Rollback,
+    canary: Canary | None,
+    zero_commands: Sequence[str],
+    revert_command: str,
+    options: SummaryOptions,
+    facts: rollbacks.CanaryFacts | None = None,
 ) -> NoticeSummary:
     """``zero_commands`` set the routes to 0 without Pullback. ``revert_command`` restores the last good version."""
-    state = find_state(record)
+    facts = (facts or rollbacks.CanaryFacts())._replace(can_revert=bool(revert_command))
+    state, account = find_state(record), rollbacks.describe(record, canary, facts)
     commands = tuple(_list_commands(record, zero_commands, revert_command, state))
     return NoticeSummary(
         dedup_key=notice_plan.dedup_key(record),
@@ -55,8 +63,9 @@ def build_summary(
         record_uid=record.uid,
         state=state,
         severity=record.severity or options.severity,
-        title=_build_title(record, state),
-        description=_build_text(record) + _describe_skipped_analysis(record, canary),
+        title=_mark_rehearsal(record) + account.title,
+        description=account.body,
+        account=account,
         facts=tuple(Fact(name, value) for name, value in _list_facts(record) if value),
         links=_list_links(record, options),
         commands=commands,
@@ -68,70 +77,10 @@ def build_summary(
     )
 
 
-def find_state(record: Rollback) -> RollbackState:
-    if record.phase is RollbackPhase.FAILED:
-        is_promoted = has_reason(record, Reason.REVISION_PROMOTED)
-        return RollbackState.ACTION_REQUIRED if is_promoted else RollbackState.COMPLETED
-    if record.is_finished:
-        return RollbackState.COMPLETED
-    if record.phase is RollbackPhase.ESCALATED:
-        return RollbackState.ACTION_REQUIRED
-    return RollbackState.AT_ZERO if record.timeline.zeroed_at else RollbackState.IN_PROGRESS
-
-
-def is_after_promotion(record: Rollback) -> bool:
-    """Whether no traffic is moved, because the stable version has the new template already."""
-    return has_reason(record, *NO_TRAFFIC_CHANGE_REASONS - {Reason.STABLE_NOT_READY}, Reason.REVISION_PROMOTED)
-
-
-def has_reason(record: Rollback, *reasons: Reason) -> bool:
-    """Whether the rollback has ended or escalated for one of these reasons. Conditions have reasons in CamelCase."""
-    found = {condition.reason.replace("-", "").lower() for condition in record.conditions
-             if condition.type in {ConditionType.COMPLETED, ConditionType.ESCALATED}}  # fmt: skip
-    return any(reason.replace("-", "") in found for reason in reasons)
-
-
-def _build_title(record: Rollback, state: RollbackState) -> str:
-    prefix = f"{notice_plan.DRILL_PREFIX}: " if record.is_drill else ""
-    if record.dry_run:
-        return f"DRY RUN: {prefix}{record.canary} would be rolled back"
-    return prefix + _describe_state(record, state)
-
-
-def _describe_state(record: Rollback, state: RollbackState) -> str:
-    name = str(record.canary)
-    match record.phase, state:
-        case _, RollbackState.ACTION_REQUIRED:
-            return f"Action required: {name}"
-        case RollbackPhase.COMPLETED, _:
-            return f"{name} was rolled back"
-        case RollbackPhase.FAILED, _:
-            return f"Rollback of {name} ended without effect"
-        case RollbackPhase.PROVED, _:
-            is_partial = any(statement.startswith(UNKNOWN_PREFIX) for statement in record.proof)
-            return f"{name} is at 0%, proved" + (" as far as Pullback can observe" if is_partial else "")
-        case RollbackPhase.ZEROED, _:
-            return f"{name} is at 0%"
-        case _:
-            return f"Rolling back {name}"
-
-
-def _build_text(record: Rollback) -> str:
-    annotations = _alert_annotations(record)
-    description = annotations.get("summary") or annotations.get("description") or ""
-    revision = versions.describe_revision(record.version, record.revision)
-    parts = [
-        f"{revision[0].upper()}{revision[1:]}: {notice_plan.describe_reason(record)}.",
-        description,
-        record.message,
-    ]
-    return " ".join(part if part.endswith((".", "!", "?")) else part + "." for part in parts if part)
-
-
-def _describe_skipped_analysis(record: Rollback, canary: Canary | None) -> str:
-    if canary is None or record.is_finished or not canary.skips_analysis or canary.analysis_skipped is not None:
-        return ""
-    return " The Canary has skipAnalysis, so Flagger promotes this revision in spite of the rollback: remove it now."
+def _mark_rehearsal(record: Rollback) -> str:
+    """The start of the title of a dry run or a drill."""
+    drill = f"{notice_plan.DRILL_PREFIX}: " if record.is_drill else ""
+    return f"DRY RUN: {drill}" if record.dry_run else drill
 
 
 def _alert_annotations(record: Rollback) -> Mapping[str, str]:
@@ -150,6 +99,9 @@ def _list_facts(record: Rollback) -> Iterator[tuple[str, str]]:
     yield "Alert", alert.labels.get("alertname", "") if alert else ""
     yield "Value", _first_value(annotations, _VALUE_ANNOTATIONS)
     yield "Threshold", _first_value(annotations, _THRESHOLD_ANNOTATIONS)
+    yield "Release", versions.describe_revision(record.version, record.revision)
+    yield "Reason", notice_plan.describe_reason(record)
+    yield "Progress", record.message
     yield "Requested by", record.requested_by
     yield "Traffic before", ", ".join(f"{one.before:g}% on {one.route} {one.path}" for one in record.weights[:5])
     if alert is not None:

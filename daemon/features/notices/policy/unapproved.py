@@ -2,6 +2,8 @@
 
 import dataclasses
 
+from daemon.features.notices.policy.accounts import releases
+from daemon.model.account import Account
 from daemon.model.canary import Canary
 from daemon.model.gate import GateProfile, WebhookType
 from daemon.model.notice import Notice, RollbackState
@@ -19,10 +21,9 @@ def lacks_approval(record: CanaryRevision, canary: Canary, profile: GateProfile 
 
 
 def mark_unapproved(promotion: Notice) -> Notice:
+    usual = promotion.summary
+    account = releases.add_missing_approval(usual.account or Account(usual.title, usual.description, ""))
     summary = dataclasses.replace(
-        promotion.summary,
-        state=RollbackState.ACTION_REQUIRED,
-        title=f"{promotion.summary.title} without an approval",
-        description=f"A deployment has put this unapproved version into stable. {promotion.summary.description}",
+        usual, state=RollbackState.ACTION_REQUIRED, title=account.title, description=account.body, account=account
     )
     return dataclasses.replace(promotion, summary=summary, text=summary.title)

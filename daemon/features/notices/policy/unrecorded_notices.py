@@ -7,8 +7,9 @@ a policy engine that is down, or a full etcd.
 from daemon.core.correlation import versions
 from daemon.core.rollback.policy import evaluation, messages
 from daemon.features.notices.policy import rollback_summary
+from daemon.features.notices.policy.accounts import unrecorded
 from daemon.features.notices.policy.notice_plan import NoticeEvent
-from daemon.model.decision import NO_TRAFFIC_CHANGE_REASONS, CanarySnapshot, Decision, Reason, RollbackRequest, Verdict
+from daemon.model.decision import CanarySnapshot, Decision, Reason, RollbackRequest
 from daemon.model.notice import ChannelStyle, Fact, Notice, NoticeAction, NoticeSummary, RollbackState, Severity
 from daemon.model.rollback import Rollback
 
@@ -18,7 +19,6 @@ _ESCALATION_SECONDS = 3.0
 """Time for further attempts to store an escalation. The canary can still have traffic."""
 _PATIENCE_SECONDS = 15.0
 """The same for a rollback that works. A short fault of the API server must not cause a second incident."""
-_TRAFFIC_MUST_STAY = NO_TRAFFIC_CHANGE_REASONS | {Reason.REVISION_PROMOTED}
 _ACTIONS = {
     ChannelStyle.CHAT: NoticeAction.POST,
     ChannelStyle.INCIDENT: NoticeAction.OPEN,
@@ -49,6 +49,7 @@ def build_notice(
         return None
     decision = evaluation.evaluate_active(snapshot)
     revision = versions.describe_revision(snapshot.version, request.revision)
+    account = unrecorded.describe(snapshot, canary, request, decision, problem)
     summary = NoticeSummary(
         dedup_key=f"pullback/{canary.ref.namespace}/{request.record_name}/{key}",
         namespace=canary.ref.namespace,
@@ -59,11 +60,15 @@ def build_notice(
         record_uid="",
         state=RollbackState.ACTION_REQUIRED,
         severity=request.severity or severity,
-        title=f"Action required: {canary.ref} {_describe_state(snapshot, decision)}, "
-        "and its rollback cannot be recorded",
-        description=f"Rollback of {revision}: {request.reason}. {_describe_escalation(decision)}"
-        f"The API server does not store the record: {problem}. Pullback keeps trying.",
-        facts=(Fact("Requested by", request.requested_by),),
+        title=account.title,
+        description=account.body,
+        account=account,
+        facts=(
+            Fact("Release", revision),
+            Fact("Reason", request.reason),
+            Fact("Progress", decision.reason),
+            Fact("Requested by", request.requested_by),
+        ),
         links=(),
         commands=_list_commands(snapshot, request, decision),
         received_at=request.received_at,
@@ -72,19 +77,8 @@ def build_notice(
     return Notice(key, _ACTIONS[style], summary, snapshot.now, summary.description)
 
 
-def _describe_state(snapshot: CanarySnapshot, decision: Decision) -> str:
-    if decision.reason in _TRAFFIC_MUST_STAY:
-        return "cannot be rolled back"
-    return "has its routes at 0%" if snapshot.receives_no_traffic else "can still get traffic"
-
-
-def _describe_escalation(decision: Decision) -> str:
-    needs_person = decision.verdict is Verdict.ESCALATE or decision.reason in _TRAFFIC_MUST_STAY
-    return f"{decision.reason}: {decision.detail}. " if needs_person else ""
-
-
 def _list_commands(snapshot: CanarySnapshot, request: RollbackRequest, decision: Decision) -> tuple[str, ...]:
-    if decision.reason in _TRAFFIC_MUST_STAY:
+    if decision.reason in unrecorded.TRAFFIC_MUST_STAY:
         # Without ready stable pods, a revert would replace the only pods that work.
         revert = snapshot.promotion.revert_command
         return (revert,) if revert and decision.reason is not Reason.STABLE_NOT_READY else ()

@@ -2,13 +2,14 @@
 
 import dataclasses
 
+from daemon.features.notices.policy.accounts import releases
+from daemon.features.notices.policy.accounts.words import sentence
 from daemon.features.status.policy.canary_health import (
     HELD,
     NO_PROBLEM,
     CanaryHealth,
     HealthState,
     _roll_back,
-    _sentence,
 )
 from daemon.model import _protection
 from daemon.model._protection import ProtectionState, State
@@ -30,9 +31,9 @@ def add_protection(
     if not is_relevant or not (outranks_hold or health.state in {HealthState.PROGRESSING, HealthState.IDLE}):
         return health
     if found.state is State.PROTECTED:
-        return dataclasses.replace(health, why=f"{health.why} {_sentence(found.headline)}")
-    subject = "Not protected" if found.state is State.NOT_PROTECTED else "Protection unknown"
-    why, step = f"{subject}: {found.detail}. {health.why.removeprefix(NO_PROBLEM)}".strip(), _sentence(found.fix)
+        return dataclasses.replace(health, why=f"{health.why} {sentence(found.headline)}")
+    problem = releases.explain_protection(found.detail, is_known=found.state is State.NOT_PROTECTED)
+    why, step = f"{problem} {health.why.removeprefix(NO_PROBLEM)}".strip(), sentence(found.fix)
     if is_exposed:
         return CanaryHealth(HealthState.ACTION_REQUIRED, why, health.since, step, alternative=_roll_back(canary))
     return dataclasses.replace(

@@ -4,17 +4,14 @@ import dataclasses
 import datetime
 from typing import NamedTuple
 
-from daemon.features.notices.policy import outage_reports
+from daemon.features.notices.policy.accounts.words import sentence, without_statistics
 from daemon.features.status.policy.canary_health import (
     NO_ANALYSIS,
     NO_PROBLEM,
     CanaryHealth,
     HealthState,
-    _sentence,
-    without_statistics,
 )
 from daemon.model.canary import Canary
-from daemon.model.release_memory import OutagePhase
 from daemon.model.revision import CanaryRevision, CheckRecord, EntryKind
 from daemon.model.verdict import VerdictState
 
@@ -45,8 +42,6 @@ def list_holds(record: CanaryRevision | None) -> list[Interruption]:
 
 
 def add_story(health: CanaryHealth, canary: Canary, record: CanaryRevision | None) -> CanaryHealth:
-    if health.state is HealthState.ROLLED_BACK:
-        return _add_recovery(health, canary, record)
     if not canary.is_under_analysis or health.state not in {*_RUNNING, HealthState.BLOCKED}:
         return health
     problems, analysis = [], canary.analysis
@@ -55,8 +50,8 @@ def add_story(health: CanaryHealth, canary: Canary, record: CanaryRevision | Non
     if health.state in _RUNNING:
         problems += _describe_detection(record, health.why)
     if not problems:
-        return dataclasses.replace(health, why=f"{health.why} {_sentence(analysis.text)}") if analysis else health
-    why = " ".join((health.why.removeprefix(NO_PROBLEM), *map(_sentence, problems))).strip()
+        return dataclasses.replace(health, why=f"{health.why} {sentence(analysis.text)}") if analysis else health
+    why = " ".join((health.why.removeprefix(NO_PROBLEM), *map(sentence, problems))).strip()
     if (
         analysis is not None
         and analysis.has_failures
@@ -66,18 +61,6 @@ def add_story(health: CanaryHealth, canary: Canary, record: CanaryRevision | Non
         step = f"Find out why the checks of {canary.controller} fail. See the events of the {canary.object_kind.kind}."
         return dataclasses.replace(health, why=why, next_step=step)
     return dataclasses.replace(health, why=why)
-
-
-def _add_recovery(health: CanaryHealth, canary: Canary, record: CanaryRevision | None) -> CanaryHealth:
-    """Says whether a rollback for an outage has helped."""
-    outage = record.detection.verdict.memory.outage if record is not None and record.detection is not None else None
-    if outage is None or (report := outage_reports.describe(outage, canary)) is None:
-        return health
-    at = f"{outage.changed_at:%H:%M:%SZ}"
-    if outage.phase is OutagePhase.RECOVERED:
-        return dataclasses.replace(health, why=f"{health.why} The service had recovered by {at}.")
-    why = f"{health.why} The service still failed at {at}, after the rollback. {report.cause}"
-    return dataclasses.replace(health, why=why, next_step=report.advice, command=next(iter(report.commands), ""))
 
 
 def _describe_detection(record: CanaryRevision | None, said: str) -> list[str]:

@@ -3,18 +3,21 @@
 import dataclasses
 import datetime
 import enum
-import re
 import shlex
 from collections.abc import Iterable, Sequence
 
 from daemon.core.cluster.policy.revisions import is_back_at_stable
 from daemon.core.correlation import missed_alerts
 from daemon.core.rollback.policy import messages
-from daemon.features.notices.policy import rollback_summary
+from daemon.features.notices.policy.accounts import advice, outages, releases, rollbacks
+from daemon.features.notices.policy.accounts.alerts import describe_missed
+from daemon.features.notices.policy.accounts.words import sentence, without_statistics
+from daemon.features.notices.policy.rollback_state import find_state
+from daemon.model.account import Account
 from daemon.model.canary import ANY_REVISION, PRIMARY_CHANGING, Canary, CanaryPhase
-from daemon.model.decision import GateAnswer, Reason, without_reason
+from daemon.model.decision import GateAnswer, Reason
 from daemon.model.notice import RollbackState
-from daemon.model.revision import CanaryRevision, EntryKind, RevisionPhase
+from daemon.model.revision import CanaryRevision, EntryKind
 from daemon.model.rollback import Rollback, RollbackPhase, Trigger
 from daemon.model.verdict import VerdictState
 from daemon.model.weights import FULL_PERCENT, is_same_weight
@@ -46,17 +49,11 @@ NEEDS_ATTENTION = frozenset(HealthState) - {HealthState.PROGRESSING, HealthState
 """States that are unhealthy, or that wait for a person."""
 
 NO_PROBLEM = "No problem is known."
-HELD = "The weight is held."
+HELD = releases.HELD
 NO_ANALYSIS = "No revision is under analysis."
-_AT_STABLE = "All requests go to stable."
 _EARLIER_ALERT = "The alert can be about the previous version. Wait for its end, or roll back if this one fails too."
-_FIX = "Deploy a corrected version. The canary gets no requests until then."
 _LOST_PAUSE = "The Rollout waits in no pause step, and spec.paused is not set, so the weight can rise."
-_STATISTICS = re.compile(r"; (if requests fail independently, )?a false alarm.*")
-"""The reason of a detected problem continues with its probability, which people on call do not need."""
 _ENDED = frozenset({CanaryPhase.FAILED, CanaryPhase.AT_ZERO})
-_PROMOTED = frozenset({CanaryPhase.FINALISING, CanaryPhase.SUCCEEDED})
-"""Phases in which the stable version has the new template and all requests."""
 _BEGINNINGS = {HealthState.ACTION_REQUIRED: RollbackPhase.ESCALATED, HealthState.ROLLED_BACK: RollbackPhase.ZEROED}
 _RANKS = {state: rank for rank, state in enumerate(HealthState)}
 _APPROVAL = frozenset({Reason.APPROVAL_MISSING, Reason.APPROVAL_EXPIRED, Reason.APPROVAL_USED,
@@ -91,6 +88,13 @@ class CanaryHealth:
         return not is_urgent, _RANKS[self.state], -self.since.timestamp() if self.since is not None else 0.0
 
 
+def from_account(state: HealthState, account: Account, since: datetime.datetime | None) -> CanaryHealth:
+    """In the words of the page or the chat message. The account must have advice."""
+    step, *others = account.advice
+    alternative = next(((other.lead_in, other.command) for other in others if other.command), None)
+    return CanaryHealth(state, account.story, since, step.text, step.command, alternative, account.affects_users)
+
+
 def evaluate(
     canary: Canary, rollback: Rollback | None, weight: float | None, gate: GateAnswer | None,
     revisions: Iterable[CanaryRevision] = (),
@@ -102,26 +106,13 @@ def evaluate(
         return CanaryHealth(HealthState.IDLE, "The workload has the stable version again.", None, "Nothing.")
     found = None
     if rollback is not None and not rollback.dry_run:
-        found = _rollback_health(canary, rollback, weight, _last_good_version(canary, revisions))
+        found = _rollback_health(canary, rollback, weight, revisions)
     elif rollback is not None and weight and rollback.trigger is not Trigger.MANUAL and not rollback.is_drill:
-        return CanaryHealth(
-            HealthState.ACTION_REQUIRED,
-            f"Dry run: Pullback would have rolled it back, but it has {weight:g}% of the requests. "
-            f"{describe_cause(rollback)}",
-            rollback.started_at,
-            "Roll it back to protect the users.",
-            _command("rollback", canary, "--reason REASON"),
-            affects_users=True,
-        )
+        account = rollbacks.describe(rollback, canary, rollbacks.CanaryFacts(weight))
+        return from_account(HealthState.ACTION_REQUIRED, account, rollback.started_at)
     missed = next((one for record in revisions for one in missed_alerts.find_open(record, canary)), None)
     if found is None and missed is not None:
-        return CanaryHealth(
-            HealthState.ACTION_REQUIRED,
-            missed_alerts.describe(missed),
-            missed.at,
-            "If the alert concerns this canary, roll it back.",
-            _command("rollback", canary, "--reason REASON"),
-        )
+        return from_account(HealthState.ACTION_REQUIRED, describe_missed(missed, canary), missed.at)
     health = found or _failure(canary, revisions)
     health = health or _release_health(canary, weight, gate)
     return dataclasses.replace(health, since=_find_start(health, canary, rollback, gate, revisions) or health.since)
@@ -144,7 +135,7 @@ def add_rejected_webhook(health: CanaryHealth, canary: Canary, rejected_at: date
 
 def describe_held_fix(canary: Canary, rollback: Rollback, weight: float | None, missing: str) -> CanaryHealth:
     """The health of a new revision while the rollback of the earlier one waits for its pods."""
-    health = _rollback_health(canary, rollback, weight, "")
+    health = _rollback_health(canary, rollback, weight, ())
     if health is not None and health.state is not HealthState.ROLLED_BACK:
         return health
     return CanaryHealth(
@@ -160,7 +151,7 @@ def add_empty_routes(health: CanaryHealth, problems: Sequence[str]) -> CanaryHea
     """The health of a canary whose routes lead to no ready pod. A more urgent next step stays."""
     if not problems or health.state not in {HealthState.PROGRESSING, HealthState.IDLE}:
         return health
-    step = "These requests fail. Start the pods, correct the labels of the subset, or remove the rule."
+    step = f"These requests fail. {outages.START_PODS}"
     why = f"{problems[0]}. {health.why.removeprefix(NO_PROBLEM)}".strip()
     return dataclasses.replace(health, why=why, next_step=step, command="")
 
@@ -182,13 +173,6 @@ def describe_weight(canary: Canary, weight: float, rollback: Rollback | None, re
     if canary.has_controller:
         return f"controlled by {canary.controller}"
     return f"controlled by {'the stage driver' if canary.stage_driven else 'people or a pipeline'}"
-
-
-def _last_good_version(canary: Canary, revisions: Sequence[CanaryRevision]) -> str:
-    """The version that ``pullback revert`` restores. Empty if no record shows it."""
-    promoted = [(one.promoted_at, one.version) for one in revisions if one.promoted_at is not None
-                and one.phase is RevisionPhase.PROMOTED and one.revision != canary.revision]  # fmt: skip
-    return max(promoted, default=(None, ""))[1]
 
 
 def _find_start(
@@ -219,64 +203,18 @@ def _find_start(
     return max((one.at for one in entries if any(one.key[:length] in prefixes for length in lengths)), default=None)
 
 
-def _rollback_health(canary: Canary, rollback: Rollback, weight: float | None, last_good: str) -> CanaryHealth | None:
-    cause, timeline = describe_cause(rollback), rollback.timeline
-    if rollback_summary.find_state(rollback) is RollbackState.ACTION_REQUIRED:
-        return _escalation(canary, rollback, weight, last_good)
-    if not rollback.is_finished:
-        if timeline.zeroed_at is None:
-            progress = "The rollback has begun." if weight == 0 else "The canary is not at 0% yet."
-            return CanaryHealth(
-                HealthState.ROLLING_BACK,
-                f"{progress} {cause}",
-                rollback.started_at,
-                "Nothing. Pullback sets the canary to 0% now.",
-                affects_users=bool(weight),
-            )
-        traffic = f"The canary still has {weight:g}% of the requests." if weight else _AT_STABLE
-        return CanaryHealth(
-            HealthState.ROLLED_BACK, f"{traffic} {cause}", timeline.zeroed_at, _FIX, alternative=_release(canary)
-        )
-    over = rollback.released_by or rollback.phase is not RollbackPhase.COMPLETED or bool(weight)
-    if over or canary.phase not in _ENDED:
-        return None
-    return CanaryHealth(HealthState.ROLLED_BACK, f"{_AT_STABLE} {cause}", timeline.zeroed_at, _FIX)
-
-
-def _escalation(canary: Canary, rollback: Rollback, weight: float | None, last_good: str) -> CanaryHealth:
-    """A rollback that needs a person."""
-    cause, since = describe_cause(rollback), rollback.timeline.escalated_at or rollback.started_at
-    if rollback_summary.is_after_promotion(rollback) or canary.phase in PRIMARY_CHANGING:
-        version = rollback.version or "the new version"
-        has_all = canary.phase in _PROMOTED or is_same_weight(weight or 0.0, FULL_PERCENT)
-        traffic = f"all requests go to {version}" if has_all else f"stable runs {version} too"
-        why = f"Users are affected: {traffic}. The promotion has begun, so only a revert helps. {cause}"
-        doubt = "the alert is wrong" if rollback.alert is not None else "the new version is not the cause"
-        release = f"If {doubt}, end the rollback. No request moves:", _command("release", canary)
-        return CanaryHealth(
-            HealthState.ACTION_REQUIRED,
-            why,
-            since,
-            _bring_back(last_good),
-            _command("revert", canary),
-            None if rollback.is_finished else release,
-            affects_users=True,
-        )
-    traffic = f"Users are affected: {weight:g}% of the requests go to the canary. " if weight else ""
-    if rollback_summary.has_reason(rollback, Reason.STABLE_NOT_READY):
-        step, command = "Repair the stable version. Pullback then sets the canary to 0%.", ""
-    elif weight:
-        step, command = "Set the canary to 0% with these commands.", _command("plan", canary)
-    else:
-        step, command = "Find out whether the canary gets requests.", _command("plan", canary)
-    return CanaryHealth(
-        HealthState.ACTION_REQUIRED,
-        f"{traffic}{_sentence(without_reason(rollback.message))} {cause}",
-        since,
-        step,
-        command,
-        affects_users=bool(weight),
-    )
+def _rollback_health(
+    canary: Canary, rollback: Rollback, weight: float | None, revisions: Sequence[CanaryRevision]
+) -> CanaryHealth | None:
+    state, timeline = find_state(rollback), rollback.timeline
+    account = rollbacks.describe(rollback, canary, rollbacks.CanaryFacts(weight, revisions, is_live=True))
+    if not account.advice:
+        return None  # it no longer explains what users get
+    if state is RollbackState.ACTION_REQUIRED:
+        return from_account(HealthState.ACTION_REQUIRED, account, timeline.escalated_at or rollback.started_at)
+    if state is RollbackState.IN_PROGRESS:
+        return from_account(HealthState.ROLLING_BACK, account, rollback.started_at)
+    return from_account(HealthState.ROLLED_BACK, account, timeline.zeroed_at)
 
 
 def _failure(canary: Canary, revisions: Sequence[CanaryRevision]) -> CanaryHealth | None:
@@ -288,17 +226,19 @@ def _failure(canary: Canary, revisions: Sequence[CanaryRevision]) -> CanaryHealt
             HealthState.ACTION_REQUIRED,
             "The promotion failed while the canary had all requests.",
             since,
-            _bring_back(_last_good_version(canary, revisions)),
-            _command("revert", canary),
+            *advice.revert(canary, revisions),
         )
     if canary.is_own_abort:
         # The abort comes before the record of its rollback.
         checks = (record.detection for record in revisions if record.revision == canary.revision and record.detection)
         evidence = next((check.verdict.evidence for check in checks if check.verdict.state is VerdictState.FAILING), "")
-        why = f"Pullback has aborted the release. {_sentence(without_statistics(evidence))}"
-        return CanaryHealth(HealthState.ROLLED_BACK, why.strip(), since, _FIX)
+        why = f"Pullback has aborted the release. {sentence(without_statistics(evidence))}"
+        return CanaryHealth(HealthState.ROLLED_BACK, why.strip(), since, advice.DEPLOY_FIX.text)
     return CanaryHealth(
-        HealthState.ROLLED_BACK, f"{canary.controller} ended the analysis: the revision failed.", since, _FIX
+        HealthState.ROLLED_BACK,
+        f"{canary.controller} ended the analysis: the revision failed.",
+        since,
+        advice.DEPLOY_FIX.text,
     )
 
 
@@ -339,7 +279,7 @@ def _release_health(canary: Canary, weight: float | None, gate: GateAnswer | Non
         person = f"Paused by {canary.paused_by or 'a person'}"
         why = f"{person}: {canary.paused_reason}" if canary.paused_reason else person
         return CanaryHealth(
-            HealthState.PAUSED, _sentence(why), None, "Resume it when the reason is gone.", _command("resume", canary)
+            HealthState.PAUSED, sentence(why), None, "Resume it when the reason is gone.", _command("resume", canary)
         )
     if canary.phase in PRIMARY_CHANGING:
         return CanaryHealth(
@@ -377,18 +317,16 @@ def _analysis_health(canary: Canary, weight: float | None, gate: GateAnswer | No
             HealthState.PROGRESSING,
             "The canary has all requests.",
             since,
-            "Finish the release.",
-            _command("finish", canary),
+            *releases.make_stable(canary.ref),
         )
     if gate is not None and not gate.opened:
-        reason, detail = gate.decision.reason, _sentence(_without_command(gate.decision.detail))
+        reason, detail = gate.decision.reason, releases.explain_gate(gate.decision.detail)
         if reason in _APPROVAL:
             return CanaryHealth(
                 HealthState.WAITING_FOR_APPROVAL,
                 detail,
                 None,
-                "Approve the promotion to 100%.",
-                _command("approve", canary, "--reason REASON"),
+                *releases.approve(canary.ref),
             )
         if reason in _BLOCKING:
             return CanaryHealth(HealthState.BLOCKED, detail, None, "Correct the cause.", alternative=_roll_back(canary))
@@ -421,35 +359,7 @@ def began_at(rollback: Rollback) -> datetime.datetime:
 
 
 def describe_cause(rollback: Rollback) -> str:
-    """Why the canary was rolled back: one sentence, with the summary of the alert if it has one."""
-    alert = rollback.alert
-    if alert is None:
-        if rollback.trigger is not Trigger.MANUAL:
-            return _sentence(without_statistics(without_reason(rollback.reason)))
-        by = f"Requested by {rollback.requested_by}: " if rollback.requested_by else ""
-        return _sentence(f"{by}{rollback.reason}")
-    summary = alert.annotations.get("summary") or alert.annotations.get("description") or "the alert fires"
-    return _sentence(f"{alert.labels.get('alertname', 'Alert')}: {summary}")
-
-
-def without_statistics(evidence: str) -> str:
-    return _STATISTICS.sub("", evidence)
-
-
-def _without_command(detail: str) -> str:
-    """``CanaryHealth.command`` has the command."""
-    return detail.partition(": pullback ")[0].removesuffix("; revert the workload")
-
-
-def _bring_back(version: str) -> str:
-    return f"Bring {version or 'the last good version'} back."
-
-
-def _release(canary: Canary) -> tuple[str, str]:
-    is_manual = not canary.has_controller and not canary.stage_driven
-    client = "a person or a pipeline" if is_manual else "its controller"
-    return (f"If the rollback is wrong, end it. The weight stays 0% until {client} raises it:",
-            _command("release", canary))  # fmt: skip
+    return rollbacks.describe_cause(rollback)
 
 
 def _roll_back(canary: Canary) -> tuple[str, str]:
@@ -458,10 +368,3 @@ def _roll_back(canary: Canary) -> tuple[str, str]:
 
 def _command(verb: str, canary: Canary, more: str = "") -> str:
     return messages.pullback_command(verb, canary.ref, more)
-
-
-def _sentence(words: str) -> str:
-    words = words.strip()
-    if not words:
-        return ""
-    return words[0].upper() + words[1:] + ("" if words.endswith((".", "!", "?", "…")) else ".")

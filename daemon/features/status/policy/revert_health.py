@@ -1,11 +1,9 @@
-"""The health after a revert, and after a promotion that ``pullback revert`` cannot undo. Pure."""
+"""The health after a revert. Pure."""
 
-import dataclasses
 from collections.abc import Iterable
 
-from daemon.core.cluster.policy.revisions import has_changed_only_config, is_recorded_undo
-from daemon.core.rollback.policy.messages import pullback_command
-from daemon.features.status.policy.canary_health import CanaryHealth, HealthState, describe_cause
+from daemon.features.notices.policy.accounts import rollbacks
+from daemon.features.status.policy.canary_health import CanaryHealth, HealthState, from_account
 from daemon.model.canary import Canary, Workload
 from daemon.model.revision import CanaryRevision, RevisionPhase
 from daemon.model.rollback import UNDONE_REVERT, Rollback, Trigger
@@ -30,24 +28,6 @@ def describe_undone_revert(
     for record in records:
         is_current = record.started_at >= workload.undone_revert.at and not record.released_by
         if record.requested_by == UNDONE_REVERT and is_current:
-            return CanaryHealth(
-                HealthState.ACTION_REQUIRED,
-                f"Users get {', '.join(workload.images)} again. {describe_cause(record)}",
-                record.started_at,
-                f"Commit the last good version of {workload.name} to Git or to the Helm values.",
-                affects_users=True,
-            )
+            account = rollbacks.describe_undone_revert(record, workload.name, ", ".join(workload.images))
+            return from_account(HealthState.ACTION_REQUIRED, account, record.started_at)
     return None
-
-
-def replace_refused_revert(health: CanaryHealth, canary: Canary, revisions: Iterable[CanaryRevision]) -> CanaryHealth:
-    if health.command != pullback_command("revert", canary.ref):
-        return health
-    revisions = tuple(revisions)
-    if has_changed_only_config(canary, revisions):
-        step = f"Restore the earlier content of {' or '.join(canary.tracked_configs)}."
-    elif is_recorded_undo(canary, revisions):
-        step = "Find the cause, and release a fix. A revert would deploy the version that this release has undone."
-    else:
-        return health
-    return dataclasses.replace(health, next_step=step, command="")

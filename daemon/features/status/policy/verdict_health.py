@@ -3,25 +3,21 @@
 import dataclasses
 
 from daemon.core.rollback.policy.messages import pullback_command
-from daemon.features.status.policy.canary_health import HELD, CanaryHealth, HealthState, without_statistics
+from daemon.features.notices.policy.accounts import advice, outages, releases
+from daemon.features.notices.policy.accounts.words import without_statistics
+from daemon.features.status.policy.canary_health import HELD, CanaryHealth, HealthState, from_account
 from daemon.limit.restrictions import LimitFacts
 from daemon.limit.traffic_limit import find_limit
+from daemon.model.account import Account
 from daemon.model.canary import Canary
 from daemon.model.hold import OVERRULABLE, Hold
 from daemon.model.limit import Cause, Restriction, TrafficLimit
+from daemon.model.release_memory import Outage
 from daemon.model.revision import CheckRecord
 from daemon.model.verdict import VerdictState
 from daemon.rollouts.controllers import controller_of
 
 _LESS_URGENT = frozenset({HealthState.PROGRESSING, HealthState.WAITING_FOR_APPROVAL, HealthState.PAUSED})
-_IF_HARMFUL = "If the canary harms users, roll it back."
-_HOLDS = {
-    Cause.SUSPICION: "Pullback cannot rule out harm",
-    Cause.STRIKE: "The canary has a strike",
-    Cause.RETURN: "The canary starts again after a strike",
-    Cause.NO_SAMPLE: "Pullback cannot judge the canary now",
-    Cause.FEW_REQUESTS: "The promotion waits for more requests",
-}
 
 
 def add_verdict(
@@ -45,13 +41,14 @@ def add_verdict(
     suspicion = _describe(check) if check is not None and check.verdict.state is VerdictState.SUSPECT else ""
     # Without its annotation, a hold only closes the gates, and a Rollout has none.
     if (held := limit.find(*OVERRULABLE)) is not None and (hold is not None or canary.has_gates):
-        return _describe_hold(canary, limit, held, weight, suspicion or held.detail)
+        outage = check.verdict.memory.outage if check is not None else None
+        return _describe_hold(canary, limit, held, weight, suspicion or held.detail, outage)
     if health.state is not HealthState.PROGRESSING:
         return health
     if suspicion:
         cause = f"{hold.ended_by} has ended the hold" if hold and hold.ended_by else "Nothing holds the weight"
-        why = f"{_HOLDS[Cause.SUSPICION]}: {suspicion}. {cause}."
-        return CanaryHealth(HealthState.PROGRESSING, why, health.since, _IF_HARMFUL, roll_back)
+        why = f"{releases.explain_hold(canary, Cause.SUSPICION, suspicion)} {cause}."
+        return CanaryHealth(HealthState.PROGRESSING, why, health.since, *advice.roll_back(canary.ref))
     if (waiting := limit.find(Cause.FAILED_CHECK, Cause.PENDING_CHECK)) is not None:
         step = f"Wait, because {waiting.detail}. The release continues {waiting.ends}."
         return dataclasses.replace(health, next_step=step, command="")
@@ -59,17 +56,17 @@ def add_verdict(
 
 
 def _describe_hold(
-    canary: Canary, limit: TrafficLimit, held: Restriction, weight: float | None, evidence: str
+    canary: Canary, limit: TrafficLimit, held: Restriction, weight: float | None, evidence: str, outage: Outage | None
 ) -> CanaryHealth:
-    why, roll_back = f"{_HOLDS[held.cause]}: {evidence}.", pullback_command("rollback", canary.ref, "--reason REASON")
+    why = releases.explain_hold(canary, held.cause, evidence)
     if weight and not controller_of(canary).can_stop(canary):
-        why = f"Nothing holds the weight. {why}"
-        return CanaryHealth(HealthState.ACTION_REQUIRED, why, held.since, _IF_HARMFUL, roll_back)
-    if weight or held.cause is not Cause.STRIKE:
-        why = f"{HELD} {why}"
-    step = f"The release continues {(limit.find(Cause.PERSON) or held).ends}. To roll it back now:"
-    resume = "If this is expected, let the release continue:", pullback_command("resume", canary.ref)
-    return CanaryHealth(HealthState.BLOCKED, why, held.since, step, roll_back, resume)
+        why = f"{releases.NOT_HELD} {why}"
+        return CanaryHealth(HealthState.ACTION_REQUIRED, why, held.since, *advice.roll_back(canary.ref))
+    if outage is not None and (account := outages.describe_restricted(outage, canary)):
+        return from_account(HealthState.BLOCKED, account, held.since)
+    users = HELD if weight or held.cause is not Cause.STRIKE else ""
+    steps = releases.advise_on_hold(canary.ref, f"The release continues {(limit.find(Cause.PERSON) or held).ends}.")
+    return from_account(HealthState.BLOCKED, Account("", users, why, steps), held.since)
 
 
 def _describe(check: CheckRecord) -> str:

@@ -203,7 +203,7 @@ def test_each_rule_that_fires_after_a_promotion_is_reported_once(tmp_path):
                 await asyncio.sleep(10)
                 await fire(release, alertname=name, app=release.name, path=path)
             await asyncio.sleep(30)
-            assert [one.split()[0] for one in events(release, "also fires")] == ["OrdersLost"]
+            assert [one.split()[1] for one in events(release, "also fires")] == ["OrdersLost"]
 
     simulated_release.run(scenario, tmp_path, seed=0)
 

@@ -62,7 +62,7 @@ async def test_a_rollback_reaches_only_its_own_team_also_if_its_labels_change(cl
     assert actions(started["pager"][0]) == ["trigger", "resolve"]
     titles = [card[0] for card in started["chat"][0].shown]
     assert len(titles) == len(set(titles)) <= 3
-    assert titles[-1].endswith("was rolled back")
+    assert "was rolled back, and users get" in titles[-1]
 
 
 async def test_new_selectors_repeat_nothing_and_leave_no_incident_open(cluster, setup, tmp_path, start_channel):

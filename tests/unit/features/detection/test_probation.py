@@ -68,7 +68,7 @@ def test_a_strike_and_a_harmless_difference_reach_the_chat_and_page_nobody(verdi
     record = dataclasses.replace(snapshot.record, checks=(check,))
     summary = build_difference_notice(record, canary, ChannelStyle.CHAT, Severity.P1).summary
     assert title in summary.title
-    assert [one.value for one in summary.facts] == ["/v1/*"]
+    assert [one.value for one in summary.facts] == ["revision rev2", "/v1/*"]
     assert build_difference_notice(record, canary, ChannelStyle.INCIDENT, Severity.P1) is None
 
 

@@ -79,10 +79,10 @@ def test_the_notice_names_gate_time_reason_and_commands(style: ChannelStyle, act
     summary = notice.summary
     assert (notice.action, notice.key, notice.text) == (action, "gate-confirm-promotion-1", summary.title)
     assert summary.title == "shop/podinfo waits for an approval"
-    assert summary.description == "revision rev2 waits: approval-missing: paused by ann"
+    assert "The promotion of the new version waits. Paused by ann." in summary.description
     assert ("Closed since", "2026-11-23 07:01:40Z") in [(fact.name, fact.value) for fact in summary.facts]
     assert summary.commands == (
-        "pullback approve podinfo -n shop --reason ...",
+        "pullback approve podinfo -n shop --reason reviewed",
         "pullback status podinfo -n shop",
         "pullback timeline podinfo -n shop",
     )
@@ -123,10 +123,10 @@ def test_only_a_request_for_an_approval_has_buttons(gate: GateRecord, buttons: l
     assert time == samples.after(90 if is_request else 160)
 
 
-def test_a_pending_revision_is_called_the_next_one() -> None:
+def test_a_pending_revision_is_called_the_new_version() -> None:
     notice = build_notice(ChannelStyle.CHAT, closed(ROLLOUT), **PENDING)
     assert notice is not None
-    assert notice.summary.description.startswith("the next revision waits")
+    assert "The release of the new version waits." in notice.summary.description
 
 
 def test_each_revision_has_its_own_dedup_key() -> None:

@@ -46,8 +46,8 @@ def test_a_request_ends_with_an_open_gate_or_its_revision(
 @pytest.mark.parametrize(
     ("revision", "gate", "title", "result"),
     [
-        (record(APPROVED), APPROVED, "shop/podinfo was approved", "revision rev2 approved by ada"),
-        (record(WAITING, RevisionPhase.FAILED), WAITING, "shop/podinfo needs no approval any more", "Failed without"),
+        (record(APPROVED), APPROVED, "shop/podinfo was approved", "Revision rev2 approved by ada"),
+        (record(WAITING, RevisionPhase.FAILED), WAITING, "shop/podinfo needs no approval any more", "ended without"),
     ],
 )
 def test_the_update_has_the_result_and_no_buttons(

@@ -40,18 +40,22 @@ def test_the_notice_warns_that_skip_analysis_promotes_the_revision(skips: bool) 
 @pytest.mark.parametrize(
     ("conditions", "state", "title"),
     [
-        ([], RollbackState.IN_PROGRESS, "Rolling back shop/podinfo"),
-        ([ConditionType.ZEROED], RollbackState.AT_ZERO, "shop/podinfo is at 0%"),
-        ([ConditionType.ZEROED, ConditionType.PROVED], RollbackState.AT_ZERO, "shop/podinfo is at 0%, proved"),
-        ([ConditionType.ESCALATED], RollbackState.ACTION_REQUIRED, "Action required: shop/podinfo"),
-        ([ConditionType.ZEROED, ConditionType.COMPLETED], RollbackState.COMPLETED, "shop/podinfo was rolled back"),
+        ([], RollbackState.IN_PROGRESS, "is being rolled back"),
+        ([ConditionType.ZEROED], RollbackState.AT_ZERO, "is rolled back to 0%, and users get stable"),
+        (
+            [ConditionType.ZEROED, ConditionType.PROVED],
+            RollbackState.AT_ZERO,
+            "is rolled back to 0%, and users get stable",
+        ),
+        ([ConditionType.ESCALATED], RollbackState.ACTION_REQUIRED, "may still get requests after its rollback"),
+        ([ConditionType.ZEROED, ConditionType.COMPLETED], RollbackState.COMPLETED, "was rolled back"),
     ],
 )
 def test_state_and_title(conditions: list[ConditionType], state: RollbackState, title: str) -> None:
     record = samples.record()
     for number, condition in enumerate(conditions):
         record = with_condition(record, condition, 62 + number)
-    assert (summarize(record).state, summarize(record).title) == (state, title)
+    assert (summarize(record).state, summarize(record).title) == (state, f"shop/podinfo: the new version {title}")
 
 
 def test_buttons_follow_the_state() -> None:

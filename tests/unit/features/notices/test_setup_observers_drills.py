@@ -136,7 +136,7 @@ def test_a_drill_opens_no_incident_and_its_notices_begin_with_drill(phase: Rollb
 
 def test_the_title_of_a_dry_run_drill_begins_with_dry_run() -> None:
     summary = rollback_summary.build_summary(DRY_RUN, None, (), "", rollback_summary.SummaryOptions())
-    assert summary.title == "DRY RUN: DRILL: shop/podinfo would be rolled back"
+    assert summary.title == "DRY RUN: DRILL: shop/podinfo: the new version would be rolled back"
 
 
 def drill_record(phase: RollbackPhase, outcome: DrillOutcome | None, at: float) -> Rollback:

@@ -123,7 +123,7 @@ def test_an_active_rollback_says_where_the_requests_go_why_and_how_to_end_it() -
     assert health.why == "All requests go to stable. HighErrorRate: the alert fires."
     assert health.command == ""
     assert health.alternative == (
-        "If the rollback is wrong, end it. The weight stays 0% until its controller raises it:",
+        "If this version is not at fault, end the rollback. The weight stays 0% until its controller raises it:",
         "pullback release podinfo -n shop",
     )
 
@@ -246,7 +246,8 @@ def test_requests_do_not_move_to_a_stable_version_that_is_not_ready() -> None:
     health = canary_health.evaluate(
         samples.canary(), record(RollbackPhase.ESCALATED, conditions=(escalated,)), 10, None
     )
-    assert (health.next_step.partition(".")[0], health.command) == ("Repair the stable version", "")
+    assert health.next_step.startswith("Repair the stable version.")
+    assert health.command == "kubectl rollout status deployment/podinfo-primary -n shop"
 
 
 @pytest.mark.parametrize("weight", [0, 10])

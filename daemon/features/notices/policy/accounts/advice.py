@@ -1,0 +1,67 @@
+"""The steps that several accounts advise, each with the command for the canary's controller."""
+
+from collections.abc import Sequence
+
+from daemon.core.cluster.policy.revisions import has_changed_only_config, is_recorded_undo
+from daemon.core.rollback.policy.messages import pullback_command
+from daemon.model.account import Advice
+from daemon.model.canary import Canary, CanaryRef
+from daemon.model.revision import CanaryRevision, RevisionPhase
+from daemon.rollouts.controllers import controller_of
+
+DEPLOY_FIX = Advice("Deploy a corrected version. The canary gets no requests until then.")
+IF_HARMFUL = "If the canary harms users, roll it back."
+
+
+def roll_back(ref: CanaryRef, text: str = IF_HARMFUL, reason: str = "harms-users") -> Advice:
+    return Advice(text, pullback_command("rollback", ref, f"--reason {reason}"))
+
+
+def revert(canary: Canary, revisions: Sequence[CanaryRevision], condition: str = "") -> Advice:
+    """Without a command where ``pullback revert`` would refuse. ``condition`` begins with "If"."""
+    command = ""
+    if has_changed_only_config(canary, revisions):
+        step = f"restore the earlier content of {' or '.join(canary.tracked_configs)}."
+    elif is_recorded_undo(canary, revisions):
+        step = "find the cause, and release a fix. A revert would deploy the version that this release has undone."
+    else:
+        step = f"bring {_find_last_good(canary, revisions) or 'the last good version'} back."
+        command = pullback_command("revert", canary.ref)
+    return Advice(f"{condition}, {step}" if condition else step[0].upper() + step[1:], command)
+
+
+def _find_last_good(canary: Canary, revisions: Sequence[CanaryRevision]) -> str:
+    """The version that ``pullback revert`` restores. Empty if no record shows it."""
+    promoted = [
+        (record.promoted_at, record.version)
+        for record in revisions
+        if record.promoted_at and record.phase is RevisionPhase.PROMOTED and record.revision != canary.revision
+    ]
+    _, version = max(promoted, default=(None, ""))
+    return version
+
+
+def end_rollback(canary: Canary, condition: str) -> Advice:
+    client = "its controller" if canary.has_controller or canary.stage_driven else "a person or a pipeline"
+    text = f"{condition}, end the rollback. The weight stays 0% until {client} raises it."
+    return Advice(text, pullback_command("release", canary.ref))
+
+
+def retry(canary: Canary, condition: str, *, is_rollback_active: bool) -> Advice:
+    """Releases a version again that was rolled back."""
+    if not canary.has_controller:
+        return end_rollback(canary, condition)  # only a person or a new version ends its rollback
+    # An active rollback stops the same revision again.
+    when = " once the rollback has completed" if is_rollback_active else ""
+    return Advice(f"{condition}, deploy it again{when}.", controller_of(canary).commands(canary).retry)
+
+
+def finish(canary: Canary, text: str) -> tuple[Advice, ...]:
+    """Gives all requests to the new version, without the remaining steps of its release."""
+    if not canary.has_controller:
+        return (Advice(text, "" if canary.is_by_replicas else pullback_command("promote", canary.ref, "--weight 100")),)
+    commands = controller_of(canary).commands(canary)
+    skip = Advice(text, commands.skip_analysis)
+    if not commands.restore_analysis:
+        return (skip,)
+    return skip, Advice("After the promotion, turn the analysis on again.", commands.restore_analysis)

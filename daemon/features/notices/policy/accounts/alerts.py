@@ -1,0 +1,60 @@
+"""The accounts of alerts that start no rollback."""
+
+from collections.abc import Sequence
+
+from daemon.core.cluster.policy.replica_canaries import ReplicaCanary
+from daemon.features.notices.policy.accounts import advice, releases, words
+from daemon.model.account import Account, Advice
+from daemon.model.canary import AlertPause, Canary
+from daemon.model.decision import Reason
+from daemon.model.revision import CanaryRevision, MissedAlert
+
+
+def describe_older(alerts: Sequence[AlertPause], record: CanaryRevision) -> Account:
+    """Alerts from before the release still fire, and its promotion is near."""
+    names = sorted({alert.alertname for alert in alerts}) or ["an alert"]
+    firing = f"{names[0]} fires" if len(names) == 1 else f"{len(names)} alerts fire"
+    return Account(
+        f"{record.canary} can be promoted while {firing}",
+        f"Users can be affected. {releases.describe_share(record)}".strip(),
+        f"{', '.join(names)} began before {words.name_version(record)} had requests, and Pullback has not seen it end. "
+        "It does not hold this release.",
+        (advice.roll_back(record.canary, "If the new pods fail too, roll them back.", "alert-still-fires"),),
+    )
+
+
+def describe_further(alert: AlertPause, canary: Canary, revisions: Sequence[CanaryRevision]) -> Account:
+    """Another alert follows the page after a promotion."""
+    return Account(
+        f"{canary.ref}: {alert.alertname} also fires after the promotion",
+        "",
+        f"{alert.alertname} also fires, since {alert.starts_at:%H:%M:%SZ}. All users get the new version, "
+        "so Pullback moves no traffic.",
+        (advice.revert(canary, revisions, "If the new version is the cause"),),
+    )
+
+
+def describe_missed(missed: MissedAlert, canary: Canary) -> Account:
+    """The advice for ``canary`` comes first."""
+    others = [ref for ref in missed.candidates if ref != canary.ref]
+    where = f"{canary.ref} and {len(others)} more" if others else str(canary.ref)
+    matches = "does not say which canary it means" if missed.reason == Reason.AMBIGUOUS else "matches no canary"
+    return Account(
+        f"{where}: {missed.alertname} fires, but no canary was rolled back",
+        "Users can be affected.",
+        f"{missed.alertname} {matches}, so Pullback has changed no traffic. {words.sentence(missed.detail)}",
+        tuple(
+            advice.roll_back(ref, f"If the alert concerns {ref}, roll it back.", "unmatched-alert")
+            for ref in (canary.ref, *others)
+        ),
+    )
+
+
+def describe_without_route(alertname: str, canary: ReplicaCanary) -> Account:
+    step = "Remove the canary's pods." if canary.route is None else "Add the annotations."
+    return Account(
+        f"{canary.namespace}/{canary.name} cannot be rolled back",
+        "Users can be affected: the canary keeps its requests.",
+        f"{alertname} fires. {canary.problem}.",
+        (Advice(step, canary.command),),
+    )

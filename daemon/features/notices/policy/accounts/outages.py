@@ -1,0 +1,144 @@
+"""The accounts of harm that is not the canary's alone: to stable, to both versions, or to another service."""
+
+import dataclasses
+from collections.abc import Sequence
+
+from daemon.core.rollback.policy.messages import pullback_command
+from daemon.features.notices.policy.accounts import advice, words
+from daemon.model.account import Account, Advice
+from daemon.model.canary import Canary, CanaryRef
+from daemon.model.release_memory import NeighborOutage, Outage, OutagePhase
+from daemon.model.revision import CanaryRevision
+from daemon.model.rollback import Rollback
+
+CHECK_DEPENDENCIES = Advice("Check the dependencies of the service.")
+START_PODS = Advice("Start the pods, correct the labels of the subset, or remove the rule.")
+_MAX_PROBLEMS = 3
+_STRUCK = frozenset({OutagePhase.CUT, OutagePhase.SHARED})
+
+
+def read_outage(record: CanaryRevision | None) -> Outage | None:
+    return record.detection.verdict.memory.outage if record is not None and record.detection is not None else None
+
+
+def describe_harm(outage: Outage) -> str:
+    return words.split_evidence(f"Users are affected: {outage.evidence}")
+
+
+# -- during the release
+
+
+def describe_restricted(outage: Outage, canary: Canary) -> Account | None:
+    """None unless the outage holds the release, or has caused a strike."""
+    if outage.phase is OutagePhase.HELD:
+        state, why = "is held", "The weight is held. The canary or a dependency can be the cause."
+    elif outage.phase in _STRUCK:
+        state, why = "has a strike", "The canary has a strike, which shows whether it is the cause."
+    else:
+        return None
+    return Account(
+        f"{canary.ref} {state}, because the whole service is worse than before the release",
+        describe_harm(outage),
+        f"{why} If the outage lasts, Pullback rolls the canary back or pages you.",
+        (CHECK_DEPENDENCIES, advice.roll_back(canary.ref, "If the canary is the cause, roll it back now.", "outage")),
+        affects_users=True,
+    )
+
+
+def describe_broken_stable(outage: Outage, record: CanaryRevision, canary: Canary) -> Account:
+    steps: tuple[Advice, ...] = (Advice("Wait while the promotion replaces the pods that fail."),)
+    if canary.is_under_analysis:
+        steps = advice.finish(canary, "Do not roll back. To end the harm sooner, finish the release.")
+    return Account(
+        f"{canary.ref}: stable fails, and {words.name_version(record)} does not",
+        describe_harm(outage),
+        "The canary answers well, so its release continues. It can be the cause, for example by a migration.",
+        steps,
+        affects_users=True,
+    )
+
+
+def describe_neighbor(neighbor: NeighborOutage, release: CanaryRef) -> Account:
+    """The advice for ``release`` comes first."""
+    names = sorted({release.name, *neighbor.releases}, key=lambda name: (name != release.name, name))
+    subject = f"the canary of {names[0]}" if len(names) == 1 else f"the canaries of {', '.join(names)}"
+    short_subject = subject if len(names) == 1 else f"{len(names)} canaries"
+    steps = []
+    for ref in (CanaryRef(release.namespace, name) for name in names):
+        steps += [
+            advice.roll_back(ref, f"If {ref.name} breaks {neighbor.name}, roll it back.", "breaks-its-caller"),
+            Advice("Otherwise, resume its release.", pullback_command("resume", ref)),
+        ]
+    return Account(
+        f"{release.namespace}/{neighbor.name} fails since {short_subject} got more traffic",
+        words.split_evidence(f"Users of {neighbor.name} are affected: {neighbor.outage.evidence}"),
+        f"It began at {neighbor.outage.since:%H:%M:%SZ}, right after {subject} got more traffic. That can be a "
+        f"coincidence, so Pullback only holds the weight, until {neighbor.name} is well or you decide.",
+        tuple(steps),
+        affects_users=True,
+    )
+
+
+def describe_empty_routes(ref: CanaryRef, problems: Sequence[str]) -> Account:
+    return Account(
+        f"{ref}: a route leads to no ready pod",
+        "The requests of a route fail.",
+        f"{'; '.join(problems[:_MAX_PROBLEMS])}.",
+        (START_PODS,),
+        affects_users=True,
+    )
+
+
+# -- after a rollback
+
+
+def describe_result(outage: Outage, canary: Canary, *, can_retry: bool = True) -> Account | None:
+    """Whether the rollback has ended the outage. None while that is unknown."""
+    at = f"{outage.changed_at:%H:%M:%SZ}"
+    if outage.phase is OutagePhase.RECOVERED:
+        retry = advice.retry(canary, "If the cause was not this version", is_rollback_active=False)
+        return Account(
+            f"{canary.ref} has recovered after its rollback",
+            f"The service had recovered by {at}.",
+            "It is as well as before the release.",
+            (advice.DEPLOY_FIX, retry) if can_retry else (),
+        )
+    if outage.phase is not OutagePhase.UNRECOVERED:
+        return None
+    steps: tuple[Advice, ...]
+    if outage.has_pods:
+        why = "The canary's pods still ran, and can be the cause."
+        list_pods = f"kubectl get pods -n {canary.workload_namespace}"
+        steps = (Advice("Find the canary's pods, so that you can remove them.", list_pods), CHECK_DEPENDENCIES)
+    else:
+        why = (
+            "The canary's pods are gone. The cause may be a dependency, or something that the release has left behind."
+        )
+        steps = (CHECK_DEPENDENCIES, *(_ship(canary, is_rollback_active=False) if can_retry else ()))
+    users = f"Users are affected: the service still failed at {at}, after the rollback."
+    return Account(f"{canary.ref} still fails after its rollback", users, why, steps, affects_users=True)
+
+
+def add_to_rollback(account: Account, outage: Outage, record: Rollback, canary: Canary) -> Account:
+    """Stable was harmed too, so 0% alone does not mean that users are well."""
+    if outage.phase is OutagePhase.TOLERATED:
+        return account
+    if (result := describe_result(outage, canary)) is not None:
+        if not result.affects_users:
+            return dataclasses.replace(account, users=f"{account.users} {result.users}")
+        return dataclasses.replace(result, why=f"{result.why} {account.story}")
+    progress = "was rolled back" if record.timeline.zeroed_at else "is being rolled back"
+    return Account(
+        f"{canary.ref}: {words.name_version(record)} {progress} in an outage, and users can still be affected",
+        f"Users can still be affected: Pullback has not seen the service recover yet. {account.users}",
+        account.why,
+        (CHECK_DEPENDENCIES, *_ship(canary, is_rollback_active=not record.is_finished)),
+        affects_users=True,
+    )
+
+
+def _ship(canary: Canary, *, is_rollback_active: bool) -> tuple[Advice, ...]:
+    """Stable does not recover by itself from a migration, or from a fault that the new version corrects."""
+    condition = "If this version is a fix, or has run a migration"
+    retry = advice.retry(canary, condition, is_rollback_active=is_rollback_active)
+    return (retry, *advice.finish(canary, "Then, to skip its steps, finish the release."))

@@ -1,0 +1,213 @@
+"""The account of a rollback, in each of its states."""
+
+import dataclasses
+from collections.abc import Sequence
+from typing import NamedTuple
+
+from daemon.core.rollback.policy.messages import pullback_command
+from daemon.features.notices.policy.accounts import advice, outages, words
+from daemon.features.notices.policy.rollback_state import find_state, has_reason, is_after_promotion
+from daemon.model.account import Account, Advice
+from daemon.model.canary import PRIMARY_CHANGING, Canary, CanaryPhase
+from daemon.model.decision import UNKNOWN_PREFIX, UNWATCHED_ROUTES, Reason, RollbackRequest, without_reason
+from daemon.model.notice import RollbackState
+from daemon.model.revision import CanaryRevision, newest
+from daemon.model.rollback import UNDONE_REVERT, AlertRecord, Rollback, RollbackPhase, Trigger
+from daemon.model.weights import FULL_PERCENT, is_same_weight
+from daemon.parsing.text import truncate_line
+from daemon.rollouts.controllers import controller_of
+
+_MAX_QUOTE_LENGTH = 300
+"""Of a text from an alert or a person. The next step must still fit into a page."""
+_ENDED = frozenset({CanaryPhase.FAILED, CanaryPhase.AT_ZERO})
+_PROMOTED = frozenset({CanaryPhase.FINALISING, CanaryPhase.SUCCEEDED})
+"""Phases in which the stable version has the new template and all requests."""
+_IF_WRONG = "If this version is not at fault"
+
+
+class CanaryFacts(NamedTuple):
+    """What the record of a rollback does not say."""
+
+    weight: float | None = None
+    """Of the canary now. None if it is unknown."""
+    revisions: Sequence[CanaryRevision] = ()
+    stable_version: str = ""
+    can_revert: bool = True
+    is_live: bool = False
+    """The reader sees the present state. A message can be minutes old when a person pastes its command."""
+
+
+def describe(record: Rollback, canary: Canary | None, facts: CanaryFacts) -> Account:
+    if record.dry_run:
+        return _describe_dry_run(record, facts.weight)
+    if canary is None:
+        return _describe_past(record)
+    if find_state(record) is RollbackState.ACTION_REQUIRED:
+        account = _describe_escalation(record, canary, facts)
+    elif _is_past(record, canary, facts.weight):
+        return _describe_past(record)
+    else:
+        account = _describe_progress(record, canary, facts)
+    if record.is_finished or not canary.skips_analysis or canary.analysis_skipped is not None:
+        return account
+    warning = "The Canary has skipAnalysis, so Flagger promotes this version in spite of the rollback. Remove it now."
+    return dataclasses.replace(account, advice=(Advice(warning), *account.advice))
+
+
+def _is_past(record: Rollback, canary: Canary, weight: float | None) -> bool:
+    """Whether the rollback no longer explains what users get."""
+    if not record.is_finished:
+        return False
+    is_undone = bool(record.released_by or weight) or record.phase is not RollbackPhase.COMPLETED
+    return is_undone or canary.phase not in _ENDED or canary.revision != record.revision
+
+
+def describe_cause(rollback: Rollback | RollbackRequest) -> str:
+    """Why the canary was rolled back, without reason codes and statistics."""
+    if rollback.alert is not None:
+        return _quote_alert(rollback.alert)
+    if rollback.trigger is Trigger.MANUAL:
+        by = f"Requested by {rollback.requested_by}: " if rollback.requested_by else ""
+        return words.sentence(truncate_line(f"{by}{rollback.reason}", _MAX_QUOTE_LENGTH))
+    return words.split_evidence(without_reason(rollback.reason))
+
+
+def _quote_alert(alert: AlertRecord) -> str:
+    """Most rules have their measured value in the description, and some in the summary."""
+    summary, description = (
+        truncate_line(alert.annotations.get(name, ""), _MAX_QUOTE_LENGTH) for name in ("summary", "description")
+    )
+    if summary.removesuffix(".") in description:
+        summary, description = description, ""
+    first = words.sentence(f"{alert.labels.get('alertname', 'Alert')}: {summary or 'the alert fires'}")
+    return f"{first} {words.end_sentence(description)}".strip()
+
+
+def _describe_dry_run(record: Rollback, weight: float | None) -> Account:
+    title = f"{record.canary}: {words.name_version(record)} would be rolled back"
+    if not weight or record.trigger is Trigger.MANUAL or record.is_drill:
+        return Account(title, "Pullback has moved no traffic.", describe_cause(record))
+    return Account(
+        title,
+        f"Dry run: Pullback would have rolled it back, but it has {weight:g}% of the requests.",
+        describe_cause(record),
+        (advice.roll_back(record.canary, "Roll it back to protect the users."),),
+        affects_users=True,
+    )
+
+
+def _describe_past(record: Rollback) -> Account:
+    version = words.name_version(record)
+    if record.timeline.zeroed_at is not None:
+        title = f"{version} was rolled back"
+    else:
+        title = f"the rollback of {version} {'ended without effect' if record.is_finished else 'has begun'}"
+    if record.released_by:
+        state = f"The rollback was ended by {record.released_by}."
+    elif has_reason(record, Reason.NEW_REVISION_BEGAN, Reason.FAILURE_ACCEPTED):
+        state = "That release has ended."
+    else:
+        state = words.sentence(without_reason(record.message))
+    return Account(f"{record.canary}: {title}", state, describe_cause(record))
+
+
+def _describe_progress(record: Rollback, canary: Canary, facts: CanaryFacts) -> Account:
+    """A rollback that needs no help."""
+    version, weight = words.name_version(record), facts.weight
+    if record.is_active and facts.is_live:
+        if_wrong = advice.end_rollback(canary, _IF_WRONG)
+    else:
+        if_wrong = advice.retry(canary, _IF_WRONG, is_rollback_active=not record.is_finished)
+
+    title, step = f"{version} is being rolled back", advice.DEPLOY_FIX
+    is_under_way = find_state(record) is RollbackState.IN_PROGRESS
+    if is_under_way:
+        users = "The rollback has begun." if weight == 0 else "The canary is not at 0% yet."
+        step = Advice("Wait while Pullback sets the canary to 0%. Then deploy a corrected version.")
+    elif weight:
+        users = f"The canary still has {weight:g}% of the requests."
+    else:
+        # After a change of the configuration alone, both have the same version.
+        stable = words.shorten_version(facts.stable_version)
+        state = "was rolled back" if record.is_finished else "is rolled back to 0%"
+        title = f"{version} {state}, and users get {stable if stable not in {'', version} else 'stable'}"
+        # Every proof of an installation for some namespaces names the others. The details have that.
+        is_partial = any(line.startswith(UNKNOWN_PREFIX) and UNWATCHED_ROUTES not in line for line in record.proof)
+        users = f"All requests go to stable{', as far as Pullback can observe' if is_partial else ''}."
+    account = Account(
+        f"{record.canary}: {title}", users, describe_cause(record), (step, if_wrong), is_under_way and bool(weight)
+    )
+
+    analysis = newest(revision for revision in facts.revisions if revision.revision == record.revision)
+    outage = outages.read_outage(analysis)
+    return account if outage is None else outages.add_to_rollback(account, outage, record, canary)
+
+
+def _describe_escalation(record: Rollback, canary: Canary, facts: CanaryFacts) -> Account:
+    """A rollback that needs a person."""
+    if record.requested_by == UNDONE_REVERT:
+        workload = canary.workload if canary.has_controller else canary.stable_workload
+        return describe_undone_revert(record, workload, record.version or "the reverted version")
+    if is_after_promotion(record) or canary.phase in PRIMARY_CHANGING:
+        return _describe_promoted(record, canary, facts)
+
+    version, weight = words.name_version(record), facts.weight
+    if weight:
+        title = f"{version} cannot be rolled back, and still gets {weight:g}% of the requests"
+        users = f"Users are affected: {weight:g}% of the requests go to the canary."
+    else:
+        title, users = f"{version} may still get requests after its rollback", "Users can still be affected."
+    if has_reason(record, Reason.STABLE_NOT_READY):
+        step = repair_stable(canary)
+    elif weight:
+        step = set_to_zero(canary)
+    else:
+        step = Advice("Find out whether the canary gets requests.", pullback_command("plan", canary.ref))
+    obstacle = words.sentence(words.without_command(without_reason(record.message)))
+    why = f"{obstacle} {describe_cause(record)}".strip()
+    return Account(f"{record.canary}: {title}", users, why, (step,), affects_users=bool(weight))
+
+
+def repair_stable(canary: Canary) -> Advice:
+    text = "Repair the stable version. Pullback then sets the canary to 0%. Begin with its pods."
+    return Advice(text, controller_of(canary).commands(canary).inspect_stable)
+
+
+def set_to_zero(canary: Canary) -> Advice:
+    return Advice("Set the canary to 0% with the commands that this one prints.", pullback_command("plan", canary.ref))
+
+
+def _describe_promoted(record: Rollback, canary: Canary, facts: CanaryFacts) -> Account:
+    version = words.name_version(record)
+    title = f"{record.canary}: {version} fails after its promotion"
+    if record.is_finished and canary.revision != record.revision:
+        return Account(title, "Another release has followed.", describe_cause(record))
+    has_all = canary.phase in _PROMOTED or is_same_weight(facts.weight or 0.0, FULL_PERCENT)
+    traffic = f"all requests go to {version}" if has_all else f"stable runs {version} too"
+    revert = advice.revert(canary, facts.revisions)
+    if revert.command and not facts.can_revert:
+        revert = Advice("Revert the release in Git or in the Helm values.")
+    steps = [revert]
+    if not record.is_finished:
+        doubt = "the alert is wrong" if record.alert is not None else "the new version is not the cause"
+        steps.append(
+            Advice(f"If {doubt}, end the rollback. No request moves.", pullback_command("release", canary.ref))
+        )
+    return Account(
+        f"{title}, and users are affected",
+        f"Users are affected: {traffic}.",
+        f"The promotion has begun, so only a revert helps. {describe_cause(record)}",
+        tuple(steps),
+        affects_users=True,
+    )
+
+
+def describe_undone_revert(record: Rollback, workload: str, version: str) -> Account:
+    cause, _, _ = record.reason.partition("; ")  # the rest is the same advice
+    return Account(
+        f"{record.canary}: its revert was undone, and users are affected",
+        f"Users get {version} again.",
+        words.sentence(cause),
+        (Advice(f"Commit the last good version of {workload} to Git or to the Helm values."),),
+        affects_users=True,
+    )

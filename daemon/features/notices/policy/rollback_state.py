@@ -1,0 +1,28 @@
+"""Reads from the record of a rollback how far it is, and whether it needs a person."""
+
+from daemon.model.decision import NO_TRAFFIC_CHANGE_REASONS, Reason
+from daemon.model.notice import RollbackState
+from daemon.model.rollback import ConditionType, Rollback, RollbackPhase
+
+
+def find_state(record: Rollback) -> RollbackState:
+    if record.phase is RollbackPhase.FAILED:
+        is_promoted = has_reason(record, Reason.REVISION_PROMOTED)
+        return RollbackState.ACTION_REQUIRED if is_promoted else RollbackState.COMPLETED
+    if record.is_finished:
+        return RollbackState.COMPLETED
+    if record.phase is RollbackPhase.ESCALATED:
+        return RollbackState.ACTION_REQUIRED
+    return RollbackState.AT_ZERO if record.timeline.zeroed_at else RollbackState.IN_PROGRESS
+
+
+def is_after_promotion(record: Rollback) -> bool:
+    """Whether no traffic is moved, because the stable version has the new template already."""
+    return has_reason(record, *NO_TRAFFIC_CHANGE_REASONS - {Reason.STABLE_NOT_READY}, Reason.REVISION_PROMOTED)
+
+
+def has_reason(record: Rollback, *reasons: Reason) -> bool:
+    """Whether the rollback has ended or escalated for one of these reasons. Conditions have reasons in CamelCase."""
+    found = {condition.reason.replace("-", "").lower() for condition in record.conditions
+             if condition.type in {ConditionType.COMPLETED, ConditionType.ESCALATED}}  # fmt: skip
+    return any(reason.replace("-", "") in found for reason in reasons)

@@ -1,0 +1,20 @@
+"""Summarizes a rollback with the cached state of its canary, for notices and for the dashboard."""
+
+from daemon.core.cluster.store import Store
+from daemon.core.rollback.policy import messages
+from daemon.core.rollback.reconcile_state import ReconcileState
+from daemon.core.rollback.snapshot import SnapshotBuilder
+from daemon.features.notices.policy.accounts.rollbacks import CanaryFacts
+from daemon.features.notices.policy.rollback_summary import SummaryOptions, build_summary
+from daemon.model.notice import NoticeSummary
+from daemon.model.rollback import Rollback
+
+
+def read_summary(record: Rollback, store: Store, snapshots: SnapshotBuilder, options: SummaryOptions) -> NoticeSummary:
+    canary, facts = store.canary(record.canary), CanaryFacts()
+    if canary is not None:
+        facts = CanaryFacts(snapshots.weight(canary), store.revisions(canary.ref), store.stable_version(canary))
+    # With an empty state, because building a snapshot changes the state.
+    snapshot = snapshots.build(record.canary, ReconcileState(record.canary))
+    zero_commands = messages.zero_commands(snapshot)
+    return build_summary(record, canary, zero_commands, snapshot.promotion.revert_command, options, facts)

@@ -1,0 +1,54 @@
+"""What a person on call reads: where, whether users are affected now, why, and what to do."""
+
+import dataclasses
+from typing import NamedTuple
+
+
+class Advice(NamedTuple):
+    """One or more sentences. ``command`` carries out the last one, and works as it is printed."""
+
+    text: str
+    command: str = ""
+
+    @property
+    def lead_in(self) -> str:
+        """The text as it stands before its command."""
+        return f"{self.text.removesuffix('.')}:" if self.command else self.text
+
+    def __str__(self) -> str:
+        return f"{self.lead_in} `{self.command}`" if self.command else self.text
+
+
+@dataclasses.dataclass(frozen=True, slots=True)
+class Account:
+    """The same sentences for the chat, the pager, ``pullback status`` and the dashboard."""
+
+    title: str
+    """Begins with the service. The status does not show it, so the other parts make sense without it."""
+    users: str
+    """What users get now."""
+    why: str
+    advice: tuple[Advice, ...] = ()
+    """The next step, and then those for other cases."""
+    affects_users: bool = False
+
+    @property
+    def story(self) -> str:
+        return f"{self.users} {self.why}".strip()
+
+    @property
+    def commands(self) -> tuple[str, ...]:
+        return tuple(advice.command for advice in self.advice if advice.command)
+
+    @property
+    def next_steps(self) -> tuple[Advice, ...]:
+        """The advice for a message, which has no heading above it."""
+        if not self.advice:
+            return ()
+        first, *others = self.advice
+        return (Advice(f"Next: {first.text}", first.command), *others)
+
+    @property
+    def body(self) -> str:
+        """Everything below the title, as plain text."""
+        return "\n".join((self.story, *map(str, self.next_steps)))
