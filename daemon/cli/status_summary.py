@@ -20,6 +20,9 @@ _HEIGHT = 23
 """A terminal of 24 lines also shows the next prompt."""
 _INDENT = len("  protection  ")
 _MAX_CHANGES, _MAX_PROBLEMS, _MAX_ROW_LINES = 4, 3, 6
+_TROUBLE = frozenset(
+    {HealthState.ACTION_REQUIRED, HealthState.ROLLING_BACK, HealthState.ROLLED_BACK, HealthState.BLOCKED}
+)
 _QUOTING_ROWS = frozenset({"why", "changed", "verdict", "paused"})
 """They have texts of alerts and applications, which must not look like a command to run."""
 
@@ -54,6 +57,11 @@ def _is_idle(canary: _Json) -> bool:
     return canary["health"]["state"] == HealthState.IDLE and not canary["next"]
 
 
+def _is_in_trouble(canary: _Json) -> bool:
+    """Then the reader has no time for what Pullback can miss in general."""
+    return bool(canary["health"]["affectsUsers"] or canary["health"]["state"] in _TROUBLE)
+
+
 def _own(rollbacks: Sequence[_Json], canary: _Json) -> list[_Json]:
     return [one for one in rollbacks if (one["namespace"], one["canary"]) == (canary["namespace"], canary["name"])]
 
@@ -73,7 +81,8 @@ def _format_canary(canary: _Json, rollbacks: Sequence[_Json], width: int) -> str
         *_describe_setup(canary),
     ]
     lines = [*title, *_fit(rows, width, _HEIGHT - len(title) - 1)]
-    lines += _fit_limits(canary["protection"].get("limits", ()), width, _HEIGHT - len(lines) - 1)
+    if not _is_in_trouble(canary):
+        lines += _fit_limits(canary["protection"].get("limits", ()), width, _HEIGHT - len(lines) - 1)
     return "\n".join([*lines, "For all details, add -o wide."])
 
 
@@ -149,7 +158,8 @@ def _describe_setup(canary: _Json) -> Iterator[_Row]:
     yield "protection", f"{protection['state']}{signals}{detail}"
     if protection["fix"] and protection["fix"] != canary["health"]["command"]:
         yield "protection", f"To fix it: {protection['fix']}"
-    yield from (("protection", line) for line in status_report.describe_coverage(protection))
+    if not _is_in_trouble(canary):
+        yield from (("protection", line) for line in status_report.describe_coverage(protection))
     yield "notifies", status_report.describe_recipients(canary)
     if canary["profile"] != "default":
         yield "profile", canary["profile"]
@@ -170,7 +180,9 @@ def _fit(rows: Sequence[_Row], width: int, height: int) -> list[str]:
     for most in range(_MAX_ROW_LINES, 0, -1):
         lines, last = [], ""
         for label, content in rows:
-            for line in _wrap(label, text.to_single_line(content), max(20, width - _INDENT), most + (label == "why")):
+            for line in _wrap(
+                label, text.to_single_line(content), max(20, width - _INDENT), most + (label in {"why", "changed"})
+            ):
                 lines.append(f"  {'' if label == last else label}".ljust(_INDENT) + line)
                 last = label
         if len(lines) <= height:
@@ -188,9 +200,9 @@ def _fit_limits(limits: Sequence[str], width: int, height: int) -> list[str]:
 
 
 def _wrap(label: str, content: str, width: int, most: int) -> list[str]:
-    """A command stays whole, because people copy it."""
+    """A command stays whole, because people copy it. So does a next step, which says when to run its command."""
     if terminal.measure(content) <= width:
         return [content]
     prose, *command = [content] if label in _QUOTING_ROWS else terminal.split_command(content)
-    has_inner_command = label not in _QUOTING_ROWS and "`" in prose
-    return [*terminal.wrap_words(prose, width, None if has_inner_command else most), *command]
+    stays_whole = label == "next" or (label not in _QUOTING_ROWS and "`" in prose)
+    return [*terminal.wrap_words(prose, width, None if stays_whole else most), *command]
