@@ -331,10 +331,11 @@ def _examine_provider(canary: Canary, document: Document, store: DocumentStore) 
             "remove dynamicStableScale, or accept the delay",
         )  # fmt: skip
     for field in canary.traffic.blocking_fields if canary.traffic is not None else ():
+        versions = " (up to Argo Rollouts 1.9.1)" if field == "abortScaleDownDelaySeconds" else ""
         yield warn(
             "canary/abort-stops", document.locate("spec", "strategy", "canary", field),
             f"with dynamicStableScale and {field}, an abort stops at an earlier step, and the canary keeps that weight",
-            "an abort that ends at 0%", f"remove {field} or dynamicStableScale",
+            "an abort that ends at 0%", f"remove {field} or dynamicStableScale{versions}",
         )  # fmt: skip
 
 
