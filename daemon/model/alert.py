@@ -169,6 +169,8 @@ class LabelNames:
         "istio-system", "kong", "kube-prometheus-stack", "kube-system", "linkerd", "linkerd-viz", "monitoring",
         "nginx-ingress", "observability", "opentelemetry", "projectcontour", "prometheus", "traefik", "traefik-system",
     )  # fmt: skip
+    external: tuple[str, ...] = ()
+    """Labels that Prometheus adds to every alert. They say nothing about pods."""
 
     def find_namespace(self, labels: Mapping[str, str]) -> str:
         """The namespace that an alert names. Empty if it names none."""

@@ -80,6 +80,8 @@ class Reason(enum.StrEnum):
     """The alert names the stable version."""
     NAMES_ANOTHER_VERSION = "names-another-version"
     """The alert names a version that this canary does not run."""
+    CONTROLLER_STATE = "controller-state"
+    """The alert reads only the state of the controller, such as the duration of the release. That is no harm."""
     ALERT_OLDER_THAN_REVISION = "alert-older-than-revision"
     """The alert began before this revision had requests, or the errors before a fix can have raised it. It does not
     roll the revision back. If it names the canary, the weight does not rise while it fires."""

@@ -217,7 +217,11 @@ class Settings(pydantic_settings.BaseSettings):
         shared = (one.namespace for one in self.detection.gateways if not one.serves)
         gateways = (*shared, *self.kubernetes.trusted_route_namespaces)
         infrastructure = (*self.correlation.infrastructure_namespaces, *gateways)
-        return LabelNames(**self.correlation.labels.model_dump(), infrastructure_namespaces=infrastructure)
+        return LabelNames(
+            **self.correlation.labels.model_dump(),
+            infrastructure_namespaces=infrastructure,
+            external=tuple(self.correlation.external_labels),
+        )
 
 
 def load(path: pathlib.Path | None, environment: Mapping[str, str] | None = None) -> Settings:

@@ -15,7 +15,7 @@ from daemon.core.cluster.policy.replica_canaries import ReplicaCanary, find_repl
 from daemon.core.correlation import alert_expression, failed_versions, missed_alerts
 from daemon.core.correlation.canary_index import CanaryIdentity, CanaryIndex, ClusterNames, CorrelationResult
 from daemon.model.alert import Alert, LabelNames
-from daemon.model.canary import AlertPause, Canary, CanaryRef
+from daemon.model.canary import AlertPause, Canary, CanaryRef, Workload
 from daemon.model.decision import Reason
 from daemon.model.rollback import AlertRecord, Rollback
 from daemon.model.route import RouteRef, Service
@@ -58,6 +58,14 @@ class AlertCorrelator:
     def drop(self, ref: CanaryRef) -> None:
         self._index.drop(ref)
         self._forget_pauses(ref)
+
+    def replace_workload(self, before: Workload | None, after: Workload | None) -> None:
+        if before is not None and after is not None and before.labels == after.labels:
+            return
+        if before is not None:
+            self._index.pod_labels.remove(before.namespace, before.labels.items())
+        if after is not None:
+            self._index.pod_labels.add(after.namespace, after.labels.items())
 
     def correlate(self, labels: Mapping[str, str], selected: Collection[str] = ()) -> CorrelationResult:
         return self._index.correlate(labels, self._find_by_route_host, self._cluster, selected)

@@ -211,6 +211,7 @@ class Store(ClusterCache):
         if known is not None and _is_outdated_workload(workload, known):
             return
         self._workloads[workload.namespace][workload.name] = keep_earlier_labels(workload, known)
+        self.alerts.replace_workload(known, workload)
         with self.updates.change(workload.namespace):
             if known is None or known.version != workload.version:
                 self.discovery.workload_changed(*filter(None, (known, workload)))
@@ -219,6 +220,7 @@ class Store(ClusterCache):
 
     def drop_workload(self, namespace: str, name: str) -> None:
         known = self._workloads[namespace].pop(name, None)
+        self.alerts.replace_workload(known, None)
         if known is not None:
             self._note_deletion(known)
             with self.updates.change(namespace):

@@ -4,13 +4,14 @@
 equality matchers of each selector count like labels. Pullback never requests this URL.
 """
 
+import contextlib
 import dataclasses
 import functools
 import re
 import urllib.parse
 from collections.abc import Callable, Collection, Iterator, Mapping
 
-from daemon.core.correlation import canary_index
+from daemon.core.correlation import _controller_state, _pod_labels, _roles, canary_index
 from daemon.core.correlation.alert_labels import Kind
 from daemon.core.correlation.canary_identity import SAME_NAMES, CanaryIdentity, Side
 from daemon.core.correlation.canary_index import CanaryIndex, CorrelationResult
@@ -29,6 +30,7 @@ _LITERAL_PATTERN = re.compile(r"(?:[\w.-]|\\\.)+")
 _ANY_VALUE = frozenset({"", ".*", ".+"})
 _OPPOSITES = {"=": "!=", "!=": "=", "=~": "!~", "!~": "=~"}
 _OTHER_PODS = frozenset({Reason.NAMES_STABLE, Reason.NAMES_ANOTHER_VERSION})
+_STABLE_MATCHER = re.compile(r'(?:stable|primary|baseline)(?:"|%22)')
 _MAX_COMPARED_CANARIES = 50
 """With more active canaries, regular expressions do not choose among them, because each one would be compared."""
 _MAX_COST = 5_000
@@ -40,11 +42,16 @@ def correlate_alert(
     labels: Mapping[str, str], generator_url: str, index: CanaryIndex, correlate: Correlate
 ) -> CorrelationResult:
     """``correlate`` is ``CanaryIndex.correlate`` with the arguments ``labels`` and ``selected``."""
+    if source := _find_controller_state(labels, generator_url):
+        detail = f"{source[:200]} is the state of the release, and no evidence of harm to users"
+        return CorrelationResult(None, Reason.CONTROLLER_STATE, detail, namespace=index.reader.read(labels).namespace)
     if "name" in labels and "canary" not in labels:
         labels = {"__name__": _read_metric(generator_url), **labels}  # it can show what kind of object has that name
     by_labels = correlate(labels, ())
-    if index.fallback is not DefaultMode.AUTO or by_labels.is_exact or by_labels.reason in _OTHER_PODS:
+    if index.fallback is not DefaultMode.AUTO or by_labels.reason in _OTHER_PODS:
         return by_labels
+    if by_labels.is_exact:
+        return _check_measures_stable(by_labels, labels, generator_url, correlate) or by_labels
     is_placed = by_labels.namespace and not index.reader.is_infrastructure(by_labels.namespace)
     search = _Search(labels, index, correlate, is_placed=bool(is_placed))
     try:
@@ -65,6 +72,29 @@ def correlate_alert(
     return dataclasses.replace(found, namespace=found.namespace or by_labels.namespace)
 
 
+def _find_controller_state(labels: Mapping[str, str], generator_url: str) -> str:
+    if _controller_state.is_possible(labels, generator_url):
+        with contextlib.suppress(ValueError):  # an unreadable expression can measure anything
+            return _controller_state.find_source(labels, read_expression(generator_url))
+    return ""
+
+
+def _check_measures_stable(
+    by_labels: CorrelationResult, labels: Mapping[str, str], generator_url: str, correlate: Correlate
+) -> CorrelationResult | None:
+    """A rule can add the name of the canary as a constant, although each of its selectors reads the stable pods."""
+    if by_labels.names_pods or not _STABLE_MATCHER.search(generator_url):
+        return None
+    result = None
+    for selector in _list_selectors(generator_url):
+        stated = {matcher.label: read_literal(matcher) or "" for matcher in selector.matchers}
+        result = correlate({**stated, **labels}, stated)
+        # With its label `canary`, ingress-nginx counts the requests of the canary for the stable Service.
+        if result.reason is not Reason.NAMES_STABLE or "canary" in stated:
+            return None
+    return result
+
+
 def read_expression(generator_url: str) -> Expression | None:
     """``None`` if the URL has no expression, as with Grafana. Raises ValueError."""
     found = _EXPRESSION.search(generator_url)
@@ -80,12 +110,16 @@ def read_literal(matcher: LabelMatcher) -> str | None:
 
 
 def _read_metric(generator_url: str) -> str:
+    return next((selector.metric for selector in _list_selectors(generator_url)), "")
+
+
+def _list_selectors(generator_url: str) -> list[Selector]:
     try:
         expression = read_expression(generator_url)
     except ValueError:
-        return ""
+        return []
     nodes = () if expression is None else promql_syntax.iterate_nodes(expression)
-    return next((one.metric for one in nodes if isinstance(one, Selector)), "")
+    return [node for node in nodes if isinstance(node, Selector)]
 
 
 @functools.lru_cache(maxsize=32)
@@ -184,24 +218,53 @@ class _Search:
         active = self.index.active(result.namespace)
         if not (result.names_nothing and canary_index.is_canary_alert(labels) and active):
             return result
-        fitting = active
+        fitting, subject = active, self.index.reader.read(labels)
         if len(active) <= _MAX_COMPARED_CANARIES:
-            fitting = [ref for ref in active if all(self._fits(self.index.identity(ref), one) for one in patterns)]
+            selected = labels.keys() - self.labels.keys()
+            self._spend(len(active) * len(selected))
+            fitting, foreign = self.index.keep_own_pods(active, subject, selected)
+            if not fitting:
+                return canary_index.foreign_pods(foreign)
+            fitting = [ref for ref in fitting if self._fits_all(self.index.identity(ref), patterns, result.namespace)]
         if not fitting:
             return canary_index.unmatched(f"no active canary fits {', '.join(map(_describe, patterns))[:200]}")
         place = f" in namespace {result.namespace}" if result.namespace else ""
         if len(fitting) < len(active):
-            place += " that fits the expression"
+            place += " that fits the expression" if patterns else " whose pods have its labels"
         description = f"the only active canary{place}" if len(fitting) == 1 else "an alert that names no canary"
         found = canary_index.choose(fitting, description)
-        subject = self.index.reader.read(labels)
         stable = self.index.check_pod_labels(self.index.identity(found.ref or found.candidates[0]), subject)
         return stable or dataclasses.replace(found, names_nothing=True, namespace=result.namespace)
+
+    def _fits_all(self, identity: CanaryIdentity, patterns: tuple[LabelMatcher, ...], namespace: str) -> bool:
+        return all(
+            self._fits(identity, matcher) and not self._selects_other_pods(identity, matcher, namespace)
+            for matcher in patterns
+        )
+
+    def _selects_other_pods(self, identity: CanaryIdentity, matcher: LabelMatcher, namespace: str) -> bool:
+        """Whether a regular expression needs a label that the canary's pods lack, and that other pods have."""
+        label, reader = matcher.label, self.index.reader
+        if matcher.operator != "=~" or reader.kind(label) or not reader.can_describe_pods(label):
+            return False
+        if _pod_labels.read_value(identity.pod_labels, label):
+            return False
+        others = self.index.pod_labels.values(namespace, label)
+        return any(self._matches(matcher, value) for value in others) and not self._matches(matcher, "")
 
     def _fits(self, identity: CanaryIdentity, matcher: LabelMatcher, *, stable: bool = False) -> bool:
         """Whether a matcher other than an equality can select the canary pods, or the stable ones."""
         kind, is_negative = self.index.reader.kind(matcher.label), matcher.operator.startswith("!")
         self._spend(1 if kind is None else _NAMES_COST)
+        own = _pod_labels.read_value(identity.pod_labels, matcher.label)
+        roles = {self.index.reader.role(matcher.label, word) for word in matcher.value.strip("^()$").split("|")}
+        if None not in roles and (is_negative or _roles.Role.CANARY not in roles) and not own:
+            # track!="canary" and track=~"stable|primary" mean stable, also if a relabeling adds the label.
+            return ((_roles.Role.STABLE if stable else _roles.Role.CANARY) in roles) != is_negative
+        if kind is not None and self.index.reader.role(matcher.label, own):
+            other = _pod_labels.read_value(identity.stable_labels, matcher.label)
+            if (fits_canary := self._matches(matcher, own)) != self._matches(matcher, other):
+                return fits_canary != stable
         if self.index.reader.is_namespace(matcher.label):
             values = [identity.namespace, identity.ref.namespace]
         elif kind is None:
@@ -258,6 +321,8 @@ def _check_version(identity: CanaryIdentity, stated: Mapping[str, str], *, is_ex
     running = set(map(without_prefix, identity.versions))
     for label in ALERT_VERSION_LABELS if identity.has_version else ():
         version = stated.get(label, "")
+        if _roles.read(label, version) is _roles.Role.CANARY and version not in stable:
+            continue
         is_decisive = not (is_exact and stable) or without_prefix(version) in stable
         if is_decisive and version not in UNKNOWN_VALUES and without_prefix(version) not in running:
             detail = f'{label}="{version}", but {identity.ref} runs {", ".join(sorted(identity.versions))}'

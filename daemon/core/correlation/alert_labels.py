@@ -11,6 +11,7 @@ import enum
 import re
 from collections.abc import Iterator, Mapping, Sequence
 
+from daemon.core.correlation import _roles
 from daemon.core.correlation.versions import UNKNOWN_VALUES, is_reported_by_caller, without_prefix
 from daemon.model.alert import LabelNames
 from daemon.request_metrics import traefik_names
@@ -143,6 +144,17 @@ class LabelReader:
     def is_infrastructure(self, namespace: str) -> bool:
         return namespace in self._names.infrastructure_namespaces
 
+    def can_describe_pods(self, label: str) -> bool:
+        return _roles.can_describe_pods(label) and label not in self._names.external and not self.is_namespace(label)
+
+    def role(self, label: str, value: str) -> _roles.Role | None:
+        role = _roles.read(label, value)
+        return role if role and self.can_describe_pods(label) else None
+
+    def is_role_label(self, label: str) -> bool:
+        """Whether a word for a role can mean nothing else in this label. ``revision`` can be that of the mesh."""
+        return label in _SIDE_LABELS or (label != "revision" and self.kind(label) in {Kind.WORKLOAD, Kind.VERSION})
+
     def read(self, given: Mapping[str, str]) -> Subject:
         labels = {normalise_label(label): value for label, value in given.items() if value}
         named = {label: kind for label in sorted(labels) if (kind := self._find_kind(label, labels[label]))}
@@ -164,7 +176,13 @@ class LabelReader:
         is_caller = is_reported_by_caller(labels) and any(map(_is_destination, found))
         own = {label: value for label, value in labels.items() if not is_caller or label.startswith(_DESTINATION)}
         references = tuple(_weigh(found, is_caller=is_caller, is_relayed=scope != reporter))
-        return Subject(namespace, references, own, _find_stable_label(own), refusal)
+        return Subject(namespace, references, own, self._find_stable_label(own), refusal)
+
+    def _find_stable_label(self, labels: Mapping[str, str]) -> str:
+        for label, value in labels.items():
+            if self.role(label, value) is _roles.Role.STABLE and self.is_role_label(label):
+                return label
+        return "canary" if labels.get("canary", "").lower() in _FALSE else ""
 
     def _find_kind(self, label: str, value: str) -> Kind | None:
         kind = self.kind(label)
@@ -290,10 +308,3 @@ def _weigh(found: Sequence[Reference], *, is_caller: bool, is_relayed: bool) -> 
             yield dataclasses.replace(one, identifies=False, excludes=not is_relayed)
         else:
             yield dataclasses.replace(one, excludes=False) if is_shadowed or (is_exporter and is_target) else one
-
-
-def _find_stable_label(labels: Mapping[str, str]) -> str:
-    found = [label for label in _SIDE_LABELS if labels.get(label, "").lower() in {"stable", "primary"}]
-    if labels.get("canary", "").lower() in _FALSE:
-        found.append("canary")
-    return found[0] if found else ""

@@ -7,6 +7,7 @@ All labels count together:
 - A label that names the stable version of this canary prevents the match.
 - A label that names another application prevents a match by less exact labels, because applications share hosts and
   version numbers. A label that names nothing known has no effect.
+- A word for a role, as in ``deployment="canary"``, names a version of any canary.
 
 An alert never matches a canary of another namespace than it names.
 """
@@ -14,6 +15,8 @@ An alert never matches a canary of another namespace than it names.
 import dataclasses
 from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, Sequence
 
+from daemon.core.correlation._pod_labels import PodLabels, read_value
+from daemon.core.correlation._roles import Role
 from daemon.core.correlation.alert_labels import Kind, LabelReader, Reference, Subject, normalise_label
 from daemon.core.correlation.canary_identity import SAME_NAMES, CanaryIdentity, Side, build_identity
 from daemon.core.correlation.versions import ALERT_VERSION_LABELS
@@ -97,6 +100,7 @@ class CanaryIndex:
         """``watched`` are the namespaces that Pullback reads. Empty means all."""
         self.fallback = fallback
         self.reader = LabelReader(labels)
+        self.pod_labels = PodLabels(self.reader, watches_all=not watched)
         self._watched = watched
         self._labels = labels
         self._identities: dict[CanaryRef, CanaryIdentity] = {}
@@ -110,6 +114,7 @@ class CanaryIndex:
             return
         self.drop(identity.ref)
         self._identities[identity.ref] = identity
+        self.pod_labels.add(identity.namespace, identity.pod_labels)
         for name, side in identity.names().items():
             self._by_name.setdefault(name, {})[identity.ref] = side
         for namespace in _namespaces(identity) if identity.active else ():
@@ -119,6 +124,7 @@ class CanaryIndex:
         identity = self._identities.pop(ref, None)
         if identity is None:
             return
+        self.pod_labels.remove(identity.namespace, identity.pod_labels)
         # Every revision has new versions, so empty entries would be a memory leak.
         for name in identity.names():
             del self._by_name[name][ref]
@@ -150,6 +156,7 @@ class CanaryIndex:
         subject = self.reader.read(labels)
         namespace = subject.namespace
         hits = [_Hit(one, self._look_up(one, find_by_route_host, cluster)) for one in subject.references]
+        hits = [hit for hit in hits if hit.sides or not self._is_role(hit.reference, cluster)]
         is_about_canary = self.fallback is DefaultMode.AUTO and is_canary_alert(labels)
         # Without a namespace, a name can belong to a copy of the application that has no canary.
         unplaced = {
@@ -168,6 +175,15 @@ class CanaryIndex:
                 f"namespace {namespace} is not watched: add it to kubernetes.namespaces (Helm chart: rbac.namespaces)"
             )
         return dataclasses.replace(result, namespace=namespace)
+
+    def _is_role(self, reference: Reference, cluster: ClusterNames) -> bool:
+        """A Deployment can have the name ``preview``, and ``job="canary"`` can be a synthetic probe."""
+        label, value, namespace = reference.label, reference.value, reference.namespace
+        if self.reader.role(label, value) is None:
+            return False
+        if value in self.pod_labels.values(namespace, label):
+            return True
+        return self.reader.is_role_label(label) and not cluster.exists(namespace, value)
 
     def _look_up(self, reference: Reference, by_host: HostLookup, cluster: ClusterNames) -> dict[CanaryRef, Side]:
         kind, namespace, name = reference.kind, reference.namespace, reference.name
@@ -211,28 +227,49 @@ class CanaryIndex:
         found = set[CanaryRef]().union(*(refs for one, refs in deciding if one in best))
         found = found.intersection(*(refs for _, refs in votes if refs & found)) or found
         description = ", ".join(map(str, best))
+        if best[0].kind is Kind.VERSION and not best[0].pod_hash:  # applications share version numbers
+            roles = {label: value for label, value in subject.own_labels.items() if self.reader.role(label, value)}
+            found, foreign = self.keep_own_pods(found, dataclasses.replace(subject, own_labels=roles))
+            if not found:
+                return foreign_pods(foreign)
         if len(found) > 1:
             return None if len(deciding) < len(votes) else choose(found, description)
         identity = self._identities[found.pop()]
         if best[0].kind is Kind.CANARY and best[0].namespace:
             description += f" in namespace {best[0].namespace}"
         exact = {hit.reference.kind for hit in hits if hit.sides.get(identity.ref) is Side.CANARY}
-        has_own_label = any(
-            (label, subject.own_labels.get(label)) in identity.pod_labels
-            for label, _ in identity.stable_labels
-            if self.reader.kind(label) is None  # under Flagger, `app` names both the canary pods and the application
-        )
+        has_own_label = self._has_canary_label(identity, subject)
+        names_pods = has_own_label or bool(exact - {Kind.CANARY})
         return (
-            self._check_side(identity, subject, hits)
+            self._check_side(identity, subject, hits, names_pods=names_pods)
             or _check_no_other(identity, hits, rank, cluster)
             or CorrelationResult(
                 identity.ref, None, description,
                 is_exact=bool(exact),
-                names_pods=has_own_label or bool(exact - {Kind.CANARY}),
+                names_pods=names_pods,
                 is_about_application=not (exact or has_own_label),
                 is_inferred=all(map(_needs_active, best)),
             )
         )  # fmt: skip
+
+    def _has_canary_label(self, identity: CanaryIdentity, subject: Subject) -> bool:
+        """Whether a label that is no name selects the canary pods, and not the stable ones."""
+        labels = subject.own_labels
+        roles = (label for label, value in labels.items() if self.reader.role(label, value) is Role.CANARY)
+        if any(self.reader.is_role_label(label) or (label, labels[label]) in identity.pod_labels for label in roles):
+            return True
+        return any(
+            (label, labels.get(label)) in identity.pod_labels
+            for label, _ in identity.stable_labels
+            if self.reader.kind(label) is None  # under Flagger, `app` names both the canary pods and the application
+        )
+
+    def keep_own_pods(
+        self, canaries: Iterable[CanaryRef], subject: Subject, selected: Collection[str] = ()
+    ) -> tuple[set[CanaryRef], str]:
+        """The canaries whose pods the labels can mean, and a label that has excluded another canary."""
+        foreign = {ref: self.pod_labels.find_foreign(self._identities[ref], subject, selected) for ref in canaries}
+        return {ref for ref, label in foreign.items() if not label}, max(foreign.values(), default="")
 
     def _list_meant(self, hit: _Hit) -> Iterator[CanaryRef]:
         """The canaries that a label selects, with either version."""
@@ -242,7 +279,9 @@ class CanaryIndex:
             if not is_weak and (self._identities[ref].active or not _needs_active(reference)):
                 yield ref
 
-    def _check_side(self, identity: CanaryIdentity, subject: Subject, hits: Sequence[_Hit]) -> CorrelationResult | None:
+    def _check_side(
+        self, identity: CanaryIdentity, subject: Subject, hits: Sequence[_Hit], *, names_pods: bool = False
+    ) -> CorrelationResult | None:
         """No label may name other pods of this release than those of the canary."""
         ref = identity.ref
         # With its label `canary`, ingress-nginx reports the Service of the main Ingress in `service`.
@@ -261,14 +300,24 @@ class CanaryIndex:
             is_compared = one.label in ALERT_VERSION_LABELS and identity.has_version
             if side is Side.STABLE and not is_compared and not (has_backend and one.kind is Kind.SERVICE):
                 return names_stable(str(one), {ref})
-        return self.check_pod_labels(identity, subject)
+        return self.check_pod_labels(identity, subject, names_pods=names_pods)
 
-    def check_pod_labels(self, identity: CanaryIdentity, subject: Subject) -> CorrelationResult | None:
-        """No label may have a value that only the stable pods have."""
+    def check_pod_labels(
+        self, identity: CanaryIdentity, subject: Subject, *, names_pods: bool = False
+    ) -> CorrelationResult | None:
+        """No label may have a value that only the stable pods have.
+
+        ``names_pods``: another label names the canary pods. ``channel="stable"`` then means something else.
+        """
+        own_names = {identity.ref.name, *identity.versions, *identity.applications}
         for label, value in subject.own_labels.items():
-            is_declared = label == subject.stable_label and value not in identity.versions
-            is_observed = (label, value) in identity.stable_labels and self.reader.kind(label) in {None, Kind.OTHER}
-            if (is_declared or is_observed) and (label, value) not in identity.pod_labels:
+            has_word = not names_pods and self.reader.role(label, value) is Role.STABLE
+            is_declared = (has_word or label == subject.stable_label) and value not in own_names
+            is_observed = (label, value) in identity.stable_labels and (
+                self.reader.kind(label) in {None, Kind.OTHER}
+                or (self.reader.kind(label) is Kind.WORKLOAD and value not in own_names)
+            )
+            if (is_declared or is_observed) and read_value(identity.pod_labels, label) != value:
                 return names_stable(f'{label}="{value}"', {identity.ref})
         return None
 
@@ -288,7 +337,10 @@ class CanaryIndex:
             if one.kind is Kind.WORKLOAD and one.namespace:
                 return unmatched(f"{one}: no canary in namespace {one.namespace} targets it")
         if self.fallback is DefaultMode.SINGLE_ACTIVE and subject.namespace and self.active(subject.namespace):
-            result = choose(self.active(subject.namespace), f"the active canary of namespace {subject.namespace}")
+            fitting, foreign = self.keep_own_pods(self.active(subject.namespace), subject)
+            if not fitting:
+                return foreign_pods(foreign)
+            result = choose(fitting, f"the active canary of namespace {subject.namespace}")
             return (result.ref and self._check_side(self._identities[result.ref], subject, hits)) or result
         detail = "no label names a canary, its workload, its version or its host"
         if idle := next((hit for hit in named if hit.sides and hit.sides.keys().isdisjoint(self.active())), None):
@@ -311,6 +363,8 @@ def _check_no_other(
         is_comparable = one.identifies and one.excludes and one.namespace in _namespaces(identity)
         if not is_comparable or identity.ref in hit.sides or _RANKS[one.kind] >= rank:
             continue
+        if one.kind is Kind.WORKLOAD and not hit.sides and (one.label, one.value) in identity.pod_labels:
+            continue  # a label of its pods, such as deployment="green"
         if one.kind is Kind.ROUTE:
             is_other = bool(cluster.route_services(identity.namespace, one.name))
         else:
@@ -353,6 +407,10 @@ def choose(found: Collection[CanaryRef], description: str) -> CorrelationResult:
 def names_stable(description: str, canaries: Collection[CanaryRef]) -> CorrelationResult:
     only = next(iter(canaries)) if len(canaries) == 1 else None
     return CorrelationResult(None, Reason.NAMES_STABLE, f"{description} is the stable version", only)
+
+
+def foreign_pods(label: str) -> CorrelationResult:
+    return unmatched(f"the pods of the active canaries lack {label}; add the labels namespace and canary to the rule")
 
 
 def unmatched(detail: str) -> CorrelationResult:

@@ -2,6 +2,7 @@
 
 from collections.abc import Collection, Iterable, Mapping
 
+from daemon.core.correlation import _roles
 from daemon.model.alert import Alert, LabelNames
 from daemon.model.canary import Canary, Workload
 from daemon.model.revision import CanaryRevision
@@ -113,6 +114,8 @@ def find_other_version(
     is_of_caller = is_reported_by_caller(alert.labels) and "destination_version" in alert.labels
     for name in ("destination_version",) if is_of_caller else ALERT_VERSION_LABELS:
         version = alert.labels.get(name, "")
+        if _roles.read(name, version) is _roles.Role.CANARY and version not in (others or ()):
+            continue
         # Istio copies its label from the pod.
         is_certain = others is None or (name == "destination_version" and bool(own_labels.get("version")))
         is_known = is_certain or without_prefix(version) in map(without_prefix, others or ())

@@ -1,0 +1,51 @@
+"""Recognises alerts about the state of a release, such as "it takes long". They say nothing about its users.
+
+A hold would keep such an alert firing, so that neither would ever end.
+"""
+
+import re
+from collections.abc import Mapping
+
+from daemon.parsing.promql_syntax import Expression, Selector, iterate_nodes
+
+_STATE_METRIC = re.compile(
+    r"flagger_(?!canary_metric_analysis)\w+"  # that one has the measured error rate and latency
+    r"|(?:argo_)?rollouts?_(?:info|info_replicas_(?:desired|updated)|phase|events_total|reconcile\w*|controller_info)"
+    r"|(?:analysis_run|analysis_run_metric|experiment)_(?:info|phase|reconcile\w*)"
+    r"|argocd_app_\w+|gotk_\w+|kube_customresource_(?:canary|rollout)\w*|pullback_gate_closed_seconds"
+)
+_STATE_WORDS = (
+    "flagger",
+    "rollout_",
+    "argo",
+    "analysis_run",
+    "experiment_",
+    "gotk_",
+    "customresource",
+    "pullback_gate",
+)
+_METADATA_METRIC = re.compile(r"kube_\w+_(?:labels|annotations)")
+"""Rules join these to add the name of a team."""
+_CONTROLLER_JOB = re.compile(r"(?:.*/)?(?:flagger|argo-rollouts)(?:-metrics)?")
+
+
+def is_possible(labels: Mapping[str, str], generator_url: str) -> bool:
+    """Spares other alerts the parser."""
+    text = f"{labels.get('job', '')} {generator_url}"
+    return any(word in text for word in _STATE_WORDS)
+
+
+def find_source(labels: Mapping[str, str], expression: Expression | None) -> str:
+    """The metric or the job of the controller, if the alert reads nothing else. Otherwise empty."""
+    if expression is None:
+        job = labels.get("job", "")
+        is_measurement = "metric" in labels
+        return f'job="{job}"' if _CONTROLLER_JOB.fullmatch(job) and not is_measurement else ""
+    metrics = [node.metric for node in iterate_nodes(expression) if isinstance(node, Selector)]
+    measured = [metric for metric in metrics if not _METADATA_METRIC.fullmatch(metric)]
+    return measured[0] if measured and all(map(_is_state, measured)) else ""
+
+
+def _is_state(metric: str) -> bool:
+    """The name of a recording rule is LEVEL:METRIC:OPERATION."""
+    return any(map(_STATE_METRIC.fullmatch, metric.split(":")))

@@ -1,0 +1,38 @@
+"""Words such as ``canary`` and ``stable``. Teams put them into any label, where they name a version and no object."""
+
+import enum
+import re
+
+
+class Role(enum.Enum):
+    CANARY = "canary"
+    STABLE = "stable"
+
+
+_CLEAR_WORDS = {"canary": Role.CANARY, "stable": Role.STABLE}
+WORDS = _CLEAR_WORDS | {"preview": Role.CANARY, "primary": Role.STABLE, "baseline": Role.STABLE}
+
+_NOT_ABOUT_PODS = re.compile(
+    r"__name__|alertname|severity|istio_io_rev|(?:source|src|client|prometheus)(?:_.*)?"
+    r"|(?:.*_)?(?:cluster|namespace|ns|region|zone|site|datacenter|dc)(?:_name|_id)?"
+)
+"""These describe the rule, a caller or a place."""
+_AMBIENT = re.compile(r"(?:.*_)?(?:env|environment|stage|team|squad|owner|oncall|pager|priority|tenant)(?:_name)?")
+"""Rules and Prometheus add these, whether or not the pods have them."""
+_DEPENDENCY = re.compile(r"(?:.*_)?(?:db|database|datasource|pool|shard|replica|cache|queue|provider|node)(?:_.*)?")
+
+
+def read(label: str, value: str) -> Role | None:
+    """``slot="primary"`` is a role. ``cluster="stable"`` and ``database="primary"`` are not."""
+    word = value.lower()
+    if word not in WORDS or not can_describe_pods(label) or _DEPENDENCY.fullmatch(label):
+        return None
+    return _CLEAR_WORDS.get(word) if is_ambient(label) else WORDS[word]
+
+
+def can_describe_pods(label: str) -> bool:
+    return not _NOT_ABOUT_PODS.fullmatch(label)
+
+
+def is_ambient(label: str) -> bool:
+    return bool(_AMBIENT.fullmatch(label))
