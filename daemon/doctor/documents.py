@@ -3,6 +3,7 @@
 A Markdown file contains both, as code blocks.
 """
 
+import contextlib
 import dataclasses
 import pathlib
 import re
@@ -12,6 +13,7 @@ from typing import Any
 import yaml
 
 from daemon import errors
+from daemon.doctor._kubernetes_yaml import KubernetesLoader, TabLoader
 from daemon.options import decode_text
 from daemon.parsing import strict_yaml
 
@@ -114,15 +116,21 @@ def read_file(path: pathlib.Path) -> tuple[list[Document], list[Script]]:
 
 def parse_yaml(source: str, text: str, first_line: int = 1) -> list[Document]:
     """All documents of the text. ``first_line`` is its position in ``source``. Raises ConfigurationError."""
-    documents = []
     try:
-        loader = strict_yaml.StrictLoader(text)
-        while loader.check_node():
-            node = loader.get_node()
-            lines = dict(_find_lines(node, (), first_line))
-            documents += _split_list(Document(source, loader.construct_document(node), lines))
+        return _read_documents(KubernetesLoader(text), source, first_line)
     except strict_yaml.PARSE_ERRORS as error:
+        if "\t" in text:
+            with contextlib.suppress(*strict_yaml.PARSE_ERRORS):
+                return _read_documents(TabLoader(text), source, first_line)
         raise errors.ConfigurationError(strict_yaml.describe(error, source, first_line)) from error
+
+
+def _read_documents(loader: KubernetesLoader, source: str, first_line: int) -> list[Document]:
+    documents = []
+    while loader.check_node():
+        node = loader.get_node()
+        lines = dict(_find_lines(node, (), first_line))
+        documents += _split_list(Document(source, loader.construct_document(node), lines))
     return [one for one in documents if one.data is not None]
 
 

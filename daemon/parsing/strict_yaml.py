@@ -61,6 +61,11 @@ class StrictLoader(yaml.SafeLoader):
         return node
 
 
+# YAML 1.1 gives the values `=` and `<<` types of their own. Programs in Go read and write them as texts.
+StrictLoader.add_constructor("tag:yaml.org,2002:value", StrictLoader.construct_yaml_str)
+StrictLoader.add_constructor("tag:yaml.org,2002:merge", StrictLoader.construct_yaml_str)
+
+
 def load(text: str, source: str) -> Any:
     """The only document of ``text``. Raises ConfigurationError with ``source``, the line and the reason."""
     try:

@@ -8,7 +8,6 @@ from collections.abc import Awaitable, Callable, Mapping, Sequence
 from typing import Any
 
 import aiohttp
-import yaml
 import yarl
 
 from daemon import errors
@@ -19,6 +18,7 @@ from daemon.kubernetes._port_forward import PodPort, find_pods, name_pod
 from daemon.kubernetes.client import KubernetesClient
 from daemon.kubernetes.status_fields import read_mapping, read_text
 from daemon.kubernetes.transport.connection import ApiConnection
+from daemon.parsing import strict_yaml
 from daemon.parsing.lenient import at, mapping, sequence
 from daemon.protect.changes import MissingError
 from daemon.request_metrics.description import select_cluster
@@ -163,7 +163,7 @@ class Endpoint:
             if isinstance(error, errors.Rejected) and not is_unsupported:
                 raise
             return {}
-        document = yaml.safe_load(read_text(read_mapping(answer, section), field))
+        document = strict_yaml.load(read_text(read_mapping(answer, section), field), f"the configuration of {self}")
         return document if isinstance(document, dict) else {}
 
     async def call(self, method: str, path: str, body: Any = None, **query: str) -> Any:

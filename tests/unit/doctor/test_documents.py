@@ -125,3 +125,22 @@ def test_parse_durations(text: object, seconds: float) -> None:
 @pytest.mark.parametrize(("seconds", "text"), [(0, "0s"), (0.5, "0.5s"), (59, "59s"), (60, "1m"), (3723, "1h2m3s")])
 def test_format_durations(seconds: float, text: str) -> None:
     assert formats.format_duration(seconds) == text
+
+
+@pytest.mark.parametrize(
+    ("text", "value"),
+    [
+        ("a: =", "="),
+        ("a: [=, =~, <<]", ["=", "=~", "<<"]),
+        ("a: 2026-02-30", "2026-02-30"),
+        ("a: 17:30", "17:30"),
+        ("a: !secret token", "token"),
+        ("a: !custom {b: [1]}", {"b": [1]}),
+        ("a: [&x 1, &x 2, *x]", [1, 2, 2]),
+        ("a: {<<: {b: 1}, c: 2}", {"b": 1, "c": 2}),
+        ("a:\t=\t# a comment", "="),
+    ],
+)
+def test_it_reads_what_kubectl_reads(text, value):
+    (document,) = documents.parse_yaml("routes.yaml", f"kind: Example\n{text}\n")
+    assert (document.data["a"], document.lines["a",]) == (value, 2)
