@@ -38,6 +38,8 @@ def find_only_service(canary: Canary, series: Sequence[Labels], scrape_configs: 
     """
     if not canary.has_controller or not canary.canary_service:
         return ""
+    if any(map(_is_pushed, series)):
+        return ""
     # The job of a PodMonitor is NAMESPACE/NAME.
     of_pods = {at(one, "job_name") for one in scrape_configs if not _follows_services(one)}
     if any("/" in one.get("job", "") or one.get("job", "") in of_pods for one in series):
@@ -47,6 +49,12 @@ def find_only_service(canary: Canary, series: Sequence[Labels], scrape_configs: 
     if len(services) != 1 or not services <= stable or any(_names_canary(one, canary) for one in scrape_configs):
         return ""
     return services.pop()
+
+
+def _is_pushed(series: Labels) -> bool:
+    """With OTLP, ``job`` is the ``service.name`` that each pod sends, and only OpenTelemetry's labels name the pod."""
+    has_scraped_service = "service" in series or "kubernetes_name" in series
+    return not has_scraped_service and ("k8s_pod_name" in series or "k8s.pod.name" in series)
 
 
 def _follows_services(config: Any) -> bool:

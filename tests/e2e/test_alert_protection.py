@@ -59,6 +59,10 @@ BUSY = [
     of_pod("apex-primary", 'job="apex",service="apex"'),
     *(of_pod("both-primary", f'job="{one}",service="{one}"') for one in ("both", "both-primary")),
     of_pod("again-primary", DELETED_JOB),
+    (
+        'http_server_request_duration_seconds_count{job="pushed",k8s_namespace_name="shop",'
+        'k8s_pod_name="pushed-primary-7c9d8f6b5-x2x7q",http_response_status_code="200"}'
+    ),
     f"scrape_duration_seconds{{{DELETED_JOB}}}",
     of_pod("pinned-primary", 'version="v4"'),
     of_pod("pinned", 'version="v5"'),
@@ -215,6 +219,11 @@ async def test_a_monitor_of_the_main_service_needs_one_for_the_canary_pods(prome
     assert "primary" not in str(monitor)
     jobs = [{"job_name": "serviceMonitor/shop/apex/0"}, {"job_name": f"podMonitor/a/{monitor['metadata']['name']}/0"}]
     assert [await protects(prometheus, canary("apex"), rules, one) for one in (jobs[:1], jobs)] == [False, True]
+
+
+async def test_pods_that_push_their_metrics_under_the_name_of_the_service_need_no_monitor(prometheus):
+    rules, monitors = await plan(prometheus, "pushed")
+    assert (await protects(prometheus, canary("pushed"), rules, [{"job_name": "kubelet"}]), monitors) == (True, [])
 
 
 @pytest.mark.parametrize(
