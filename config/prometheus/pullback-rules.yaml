@@ -129,7 +129,7 @@ groups:
           description: "The Watchdog alert last reached Pullback {{ $value | humanizeDuration }} ago. It should arrive every minute. Other alerts would not arrive either."
           runbook: "docs/runbook.md#pullbackwatchdogmissing"
 
-      # Polling is only needed when a webhook is lost, so its failure has no other symptom. One working replica is enough.
+      # Beside webhooks, a failure of the polling has no other symptom. One working replica is enough.
       - alert: PullbackAlertPollingFails
         expr: >-
           sum by (job) (increase(pullback_alert_polls_total{outcome="failed"}[5m])) > 0
@@ -139,7 +139,7 @@ groups:
           severity: ticket
         annotations:
           summary: "Pullback cannot read alerts from Alertmanager"
-          description: "All requests of all replicas to Alertmanager have failed for ten minutes. Webhooks still work, but if one is lost, Pullback does not find its alert."
+          description: "All requests of all replicas to Alertmanager have failed for ten minutes. Only alerts that Alertmanager sends as webhooks still arrive."
           runbook: "docs/runbook.md#pullbackalertpollingfails"
 
       # The first rejection creates the series, so Prometheus sees an increase from the second one. Flagger repeats its webhooks.

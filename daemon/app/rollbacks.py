@@ -1,5 +1,6 @@
 """Builds the path to a rollback: alert intake, detection, work queues, reconciler, and the proof of zero."""
 
+import dataclasses
 import functools
 from collections.abc import Callable, Mapping, Sequence
 
@@ -15,6 +16,7 @@ from daemon.clients.prometheus import PrometheusTrafficMetrics
 from daemon.clients.prometheus_api import PrometheusApi
 from daemon.compat.live_reads import had_no_reader
 from daemon.core.alerts._keep_firing import KeepFiring
+from daemon.core.alerts._polled_watchdog import PolledWatchdog
 from daemon.core.alerts.intake import AlertIntake, WatchdogMonitor
 from daemon.core.alerts.poller import AlertPoller, RoutingFilter, StalePauseRemover
 from daemon.core.leader.tasks import LeaderTask
@@ -81,13 +83,14 @@ def build_alert_poller(
 ) -> AlertPoller | None:
     """Returns ``None`` if no Alertmanager is configured."""
     # Alertmanager can have thousands of other alerts. They must not count for the size limit of an alert group.
-    rules, polling = settings.rules, settings.alert_polling
+    rules, polling, watchdog = settings.rules, settings.alert_polling, settings.policy.watchdog_alertname
     alerts = build_alert_query(
         settings,
         session,
-        lambda labels: find_rule(rules, labels) is not None,
+        lambda labels: labels.get("alertname") == watchdog or find_rule(rules, labels) is not None,
         of_all_receivers=bool(polling.match),
         with_probes=bool(polling.match),
+        with_suppressed=True,
     )
     if alerts is None:
         return None
@@ -100,6 +103,8 @@ def build_alert_poller(
     )
     url = settings.proof.prometheus_url or settings.gates.prometheus_url
     prometheus = PrometheusApi(session, url, settings.prometheus_access, polling.timeout) if url else None
+    external_labels = tuple(settings.correlation.external_labels.items())
+    selection = dataclasses.replace(polling.selection, external_labels=external_labels)
     return AlertPoller(
         alerts=alerts,
         intake=intake,
@@ -109,7 +114,9 @@ def build_alert_poller(
         observer=observer,
         random_source=dependencies.random_source,
         interval=polling.interval,
-        routing=RoutingFilter(polling.selection, alerts.read_configuration),
+        routing=RoutingFilter(selection, alerts.read_configuration),
+        # Without `match`, polling finds only the alerts that have a route, so the Watchdog must test the routes.
+        watchdog=PolledWatchdog(intake.watchdog, rules) if polling.match else None,
         keep_firing=KeepFiring(functools.partial(read_keep_firing, prometheus)) if prometheus else None,
     )
 
@@ -121,6 +128,7 @@ def build_alert_query(
     *,
     of_all_receivers: bool = False,
     with_probes: bool = False,
+    with_suppressed: bool = False,
 ) -> alertmanager.AlertmanagerAlerts | None:
     """Returns a query for the firing alerts with selected labels. ``None`` if no Alertmanager is configured.
 
@@ -135,6 +143,7 @@ def build_alert_query(
         receiver="" if of_all_receivers else configured.receiver,
         is_selected=lambda labels: with_probes if alert.is_drill(labels) else is_selected(labels),
         with_probes=with_probes,
+        with_suppressed=with_suppressed,
         bearer_token_file=configured.bearer_token_file,
         username=configured.username,
         password_file=configured.password_file,

@@ -91,9 +91,7 @@ def run_resume(options: argparse.Namespace) -> int:
         lines.append("  still held, because no pod of the canary is ready")
     if document["alerts"]:
         lines.append(f"  still paused by alerts: {text.to_single_line(messages.describe_alerts(document['alerts']))}")
-        lines.append(
-            f"  to ignore them until Alertmanager repeats them: pullback resume {ref.name} -n {ref.namespace} --alerts"
-        )
+        lines.append(f"  to ignore them until they start anew: pullback resume {ref.name} -n {ref.namespace} --alerts")
     terminal.print_document(document, options.output, table="\n".join(lines))
     return 0
 

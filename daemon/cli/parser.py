@@ -177,7 +177,7 @@ def _add_resume(commands: Commands) -> None:
     parser = _add_command(commands, "resume", "end a pause or a hold")
     _add_reason(parser)
     parser.add_argument(
-        "--alerts", action="store_true", help="also end pauses by alerts, until Alertmanager repeats these alerts"
+        "--alerts", action="store_true", help="also end pauses by alerts, until these alerts start anew"
     )
     arguments.add_canary(parser)
     parser.set_defaults(run=_run("canary_commands.run_resume"))

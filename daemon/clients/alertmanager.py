@@ -65,6 +65,7 @@ class _Alert(pydantic.BaseModel):
     endsAt: pydantic.StrictStr = ""  # noqa: N815
     generatorURL: pydantic.StrictStr | None = ""  # noqa: N815
     fingerprint: pydantic.StrictStr = ""
+    pullbackSuppression: Literal["", "silenced", "inhibited"] = ""  # noqa: N815 - added to a polled alert
 
 
 def parse_webhook(body: bytes) -> AlertGroup:
@@ -121,6 +122,7 @@ def _parse_alert(document: Any, position: int, external_url: str) -> Alert | Mal
         generator_url=without_credentials(alert.generatorURL or ""),
         external_url=without_credentials(external_url),
         receivers=tuple(str(one.get("name")) for _, one in list_mappings(document, "receivers")),
+        suppression=alert.pullbackSuppression,
     )
 
 
@@ -181,8 +183,8 @@ def describe_validation_error(error: pydantic.ValidationError) -> str:
 
 # -- API v2, in case a webhook is lost
 #
-# Silenced and inhibited alerts are left out, as in webhooks. The response is converted to webhooks and parsed in the
-# same way, so that a polled alert equals the alert of a webhook.
+# The response is converted to webhooks and parsed in the same way, so that a polled alert equals that of a webhook.
+# Only the API shows silenced and inhibited alerts.
 
 _PATH, _STATUS_PATH = "/api/v2/alerts", "/api/v2/status"
 _MAX_BODY_BYTES = 16 * 1024 * 1024
@@ -209,11 +211,14 @@ class AlertmanagerAlerts:
         with_probes: bool = False,
         ca_file: pathlib.Path | None = None,
         headers: Mapping[str, str] | None = None,
+        with_suppressed: bool = False,
     ) -> None:
         """``receiver`` is a regular expression for receivers, empty for all. ``is_selected`` filters alerts by labels.
 
         ``timeout`` is the time limit for each peer in seconds. ``with_probes``: silenced test alerts count.
+        ``with_suppressed``: silenced and inhibited alerts are returned too, with their ``suppression``.
         """
+        self._with_suppressed = with_suppressed
         self._with_probes = with_probes
         self._session = session
         self._urls = [url.rstrip("/") + _PATH for url in urls]
@@ -252,6 +257,8 @@ class AlertmanagerAlerts:
         query = {"active": "true", "silenced": "false", "inhibited": "false", "unprocessed": "false"}
         if self._with_probes:
             query["silenced"] = "true"
+        if self._with_suppressed:
+            query |= {"silenced": "true", "inhibited": "true"}
         if self._receiver:
             query["receiver"] = self._receiver
         status, alerts = await self._get(url, query)
@@ -259,7 +266,11 @@ class AlertmanagerAlerts:
             raise errors.Rejected(f"{_describe(url)}: HTTP {status}")
         if not isinstance(alerts, list):
             raise errors.Rejected(f"{_describe(url)}: expected a list of alerts, got {type(alerts).__name__}")
-        return [one for one in alerts if not _is_silenced(one)]
+        return [alert for alert in alerts if self._is_returned(alert)]
+
+    def _is_returned(self, alert: Any) -> bool:
+        """An inhibited test alert must fail its test, and hold nothing."""
+        return not _read_suppression(alert) or (self._with_suppressed and not is_drill(mapping(alert.get("labels"))))
 
     async def read_configuration(self) -> Mapping[str, Any]:
         """The configuration of the first peer that shows it. Empty if access to it is refused.
@@ -328,11 +339,14 @@ class AlertmanagerAlerts:
         return status, document
 
 
-def _is_silenced(alert: Any) -> bool:
+def _read_suppression(alert: Any) -> str:
+    """A test alert is silenced only so that it notifies nobody."""
     match alert:
-        case {"status": {"silencedBy": [_, *_]}, "labels": dict(labels)}:
-            return not is_drill(labels)
-    return False
+        case {"status": {"inhibitedBy": [_, *_]}}:
+            return "inhibited"
+        case {"status": {"silencedBy": [_, *_]}, "labels": dict(labels)} if not is_drill(labels):
+            return "silenced"
+    return ""
 
 
 def _describe(url: str) -> str:
@@ -365,7 +379,11 @@ def _to_webhooks(
         if not isinstance(alert, dict) or not isinstance(alert.get("labels"), dict):
             alerts[position] = alert  # the parser reports it
         elif is_selected({str(name): str(value) for name, value in alert["labels"].items()}):
-            alerts[str(alert.get("fingerprint") or position), str(alert.get("startsAt"))] = {
+            key = str(alert.get("fingerprint") or position), str(alert.get("startsAt"))
+            if key in alerts and _read_suppression(alert):
+                continue  # it is active if one peer sends its webhook
+            alerts[key] = {
+                "pullbackSuppression": _read_suppression(alert),
                 "status": "firing",
                 "labels": alert["labels"],
                 "annotations": alert.get("annotations") or {},

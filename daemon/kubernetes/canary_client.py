@@ -40,9 +40,10 @@ class KubernetesCanaryClient:
 
     async def add_alert_pause(self, canary: CanaryRef, pause: AlertPause) -> Canary:
         value = f"{pause.revision} {formats.format_time(pause.starts_at)} {pause.alertname[:_MAX_ALERTNAME_LENGTH]}"
+        value += model_annotations.write_sighting(pause)
         annotations: dict[str, str | None] = {_pause_annotation(pause.fingerprint): value}
         known = self._find_canary(canary)
-        if known is not None and known.has_resolved(pause):
+        if known is not None and known.has_resolved(pause) and not known.has_resumed(pause):
             # Alertmanager also resolves an alert while Prometheus is unreachable. It returns with the same start.
             annotations[model_annotations.RESOLVED_ALERT_PREFIX + pause.fingerprint] = None
         return await self._annotate(canary, annotations)

@@ -44,6 +44,8 @@ class Alert:
     """The receivers to which Alertmanager routes it. Only its API states them."""
     keep_firing_for: float = dataclasses.field(default=0.0, compare=False)
     """Seconds for which its rule keeps it firing after its expression has become false. Only Prometheus states them."""
+    suppression: str = ""
+    """``silenced`` or ``inhibited`` if Alertmanager notifies nobody of it. Only its API shows such an alert."""
 
     @property
     def key(self) -> tuple[str, datetime.datetime]:
@@ -102,6 +104,8 @@ class PolicyRule:
     action: AlertAction
     severity: Severity = Severity.P1
     """Severity of the incident that a rollback by this rule opens."""
+    external_label: tuple[str, str] | None = dataclasses.field(default=None, compare=False)
+    """For a rule that ignores the alerts of other clusters: the label and the value of this cluster."""
 
     def matches(self, labels: Mapping[str, str]) -> bool:
         return all(matcher.matches(labels) for matcher in self.match)

@@ -19,6 +19,8 @@ class PollSelection:
 
     receiver: Pattern | None = None
     match: tuple[Matcher, ...] = ()
+    external_labels: tuple[tuple[str, str], ...] = ()
+    """An alert can have its own value for one of these. It is selected, so that the policy reports it."""
 
     @property
     def required_labels(self) -> dict[str, str]:
@@ -43,13 +45,18 @@ class PollSelection:
 
         def is_selected(alert: Alert) -> bool:
             if not any(map(is_own, alert.receivers)):
-                return bool(self.match) and all(one.matches(alert.labels) for one in self.match)
+                return bool(self.match) and all(self._accepts(matcher, alert) for matcher in self.match)
             if alert.is_drill and not is_probe(alert.labels):
                 return False  # the drill tests whether its webhook arrives
             routes = [one for one in alert_routing.find_routes(config, alert.labels) if is_own(one.receiver)]
             return not routes or not all(time_intervals.is_muted(config, one, now) for one in routes)
 
         return is_selected
+
+    def _accepts(self, matcher: Matcher, alert: Alert) -> bool:
+        if matcher.operator == "=" and (matcher.label, matcher.value) in self.external_labels and not alert.is_drill:
+            return bool(alert.labels.get(matcher.label))
+        return matcher.matches(alert.labels)
 
 
 def find_own_receivers(config: Mapping[str, Any]) -> set[str]:

@@ -7,6 +7,7 @@ import dataclasses
 import datetime
 import itertools
 import json
+import re
 from collections.abc import Callable, Iterable, Iterator, Mapping
 from typing import TypedDict
 
@@ -29,6 +30,11 @@ RESOLVED_ALERT_PREFIX = "resolved.pullback.dev/"
 MAX_ALERT_PAUSES = 200
 """On one canary object, because the size of annotations is limited. One of them keeps the gate closed."""
 MAX_RESOLVED_ALERTS = 20
+_MAX_READ_ENDS = 2 * MAX_RESOLVED_ALERTS + MAX_ALERT_PAUSES
+_RESUMED = " resumed"
+"""Follows the two times if a person has ended the pause."""
+_SIGHTING = re.compile(r" \((?:(?P<suppression>silenced|inhibited), )?seen (?P<at>\S{1,40})\)$")
+"""Follows the alertname of a pause. Earlier versions show it as a part of the name."""
 STAGED_WEIGHT = "pullback.dev/staged-weight"
 """Written by the stage driver together with a weight: the revision that it was meant for, and the weight."""
 HOLD = "pullback.dev/hold"
@@ -108,7 +114,7 @@ def read(annotations: Mapping[str, str]) -> AnnotationFields:
         "paused_by": _read_text(annotations, PAUSED_BY) if paused else "",
         "paused_reason": _read_text(annotations, PAUSED_REASON) if paused else "",
         "alert_pauses": tuple(_read_alert_pauses(annotations)),
-        "resolved_alerts": tuple(itertools.islice(_read_resolved_alerts(annotations), 2 * MAX_RESOLVED_ALERTS)),
+        "resolved_alerts": tuple(itertools.islice(_read_resolved_alerts(annotations), _MAX_READ_ENDS)),
         "staged_weight": _read_staged_weight(annotations),
         "profile": str(annotations.get(PROFILE) or ""),
         "detection_acts": _is_act(str(annotations.get(DETECTION) or "")),
@@ -221,22 +227,36 @@ def _read_alert_pauses(annotations: Mapping[str, str]) -> list[AlertPause]:
         revision, _, rest = str(value).partition(" ")
         start, _, alertname = rest.partition(" ")
         starts_at = formats.parse_time(start)
+        suppression, seen_at = "", None
+        if sighting := _SIGHTING.search(alertname):
+            alertname = alertname[: sighting.start()]
+            suppression, seen_at = sighting["suppression"] or "", formats.parse_time(sighting["at"])
         if starts_at is not None:
-            pauses.append(AlertPause(key.removeprefix(ALERT_PAUSE_PREFIX), starts_at, revision, alertname))
+            fingerprint = key.removeprefix(ALERT_PAUSE_PREFIX)
+            pauses.append(AlertPause(fingerprint, starts_at, revision, alertname, suppression, seen_at))
     return pauses
+
+
+def write_sighting(pause: AlertPause) -> str:
+    """The end of the annotation of a pause."""
+    if pause.seen_at is None and not pause.suppression:
+        return ""
+    suppression = f"{pause.suppression}, " if pause.suppression else ""
+    return f" ({suppression}seen {formats.format_time(pause.last_seen)})"
 
 
 def _read_resolved_alerts(annotations: Mapping[str, str]) -> Iterator[ResolvedAlert]:
     for key, value in annotations.items():
         if key.startswith(RESOLVED_ALERT_PREFIX):
-            starts_at, resolved_at = map(formats.parse_time, str(value).partition(" ")[::2])
+            times, is_resumed = str(value).removesuffix(_RESUMED), str(value).endswith(_RESUMED)
+            starts_at, resolved_at = map(formats.parse_time, times.partition(" ")[::2])
             if starts_at is not None and resolved_at is not None:
-                yield ResolvedAlert(key.removeprefix(RESOLVED_ALERT_PREFIX), starts_at, resolved_at)
+                yield ResolvedAlert(key.removeprefix(RESOLVED_ALERT_PREFIX), starts_at, resolved_at, is_resumed)
 
 
 def _write_resolved(alert: ResolvedAlert) -> dict[str, str]:
     value = f"{formats.format_time(alert.starts_at)} {formats.format_time(alert.resolved_at)}"
-    return {RESOLVED_ALERT_PREFIX + alert.fingerprint: value}
+    return {RESOLVED_ALERT_PREFIX + alert.fingerprint: value + (_RESUMED if alert.is_resumed else "")}
 
 
 def _read_staged_weight(annotations: Mapping[str, str]) -> tuple[str, float] | None:

@@ -177,6 +177,8 @@ class MissedAlert:
     candidates: tuple[CanaryRef, ...]
     at: datetime.datetime
     is_resolved: bool = False
+    is_urgent: bool = dataclasses.field(default=True, compare=False)
+    """Whether it counts for the metric that pages. Not stored."""
 
     @property
     def key(self) -> tuple[str, datetime.datetime]:

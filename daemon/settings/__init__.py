@@ -170,7 +170,9 @@ class Settings(pydantic_settings.BaseSettings):
     def rules(self) -> tuple[PolicyRule, ...]:
         """``policy.rules`` with parsed matchers, after the rules that ignore the alerts of other clusters."""
         foreign = tuple(
-            PolicyRule((Matcher(name, "!=", value), Matcher(name, "!=", "")), AlertAction.IGNORE)
+            PolicyRule(
+                (Matcher(name, "!=", value), Matcher(name, "!=", "")), AlertAction.IGNORE, external_label=(name, value)
+            )
             for name, value in self.correlation.external_labels.items()
         )
         return foreign + tuple(

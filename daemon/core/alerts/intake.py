@@ -8,6 +8,7 @@ import functools
 from daemon import errors, protocols
 from daemon.compat.live_reads import had_no_reader
 from daemon.concurrency.time_slices import iterate_in_slices
+from daemon.core.alerts import _other_clusters
 from daemon.core.correlation import missed_alerts
 from daemon.core.correlation.alert_labels import LabelReader
 from daemon.core.correlation.canary_index import CorrelationResult
@@ -41,6 +42,9 @@ class WatchdogMonitor:
         self._timeout = timeout
         self._received_at = asyncio.get_running_loop().time()
         self._has_received = False
+        self._webhook_at: float | None = None
+        self._exists: bool | None = None
+        """Whether Alertmanager has ever had the alert. Only a poll can show that it has not."""
 
     def is_watchdog(self, alert: Alert) -> bool:
         return bool(self._alertname) and alert.name == self._alertname
@@ -48,14 +52,24 @@ class WatchdogMonitor:
     def record(self) -> None:
         """Called when a webhook with the firing Watchdog alert arrives."""
         self._received_at, self._has_received = asyncio.get_running_loop().time(), True
+        self._webhook_at, self._exists = self._received_at, True
+
+    def record_poll(self, *, is_firing: bool, is_routed: bool) -> None:
+        """``is_routed``: Alertmanager should send the alert as a webhook. A poll must not hide that this fails."""
+        self._exists = self._exists or is_firing
+        if is_firing and not is_routed:
+            self._received_at, self._has_received = asyncio.get_running_loop().time(), True
 
     def age(self) -> float | None:
-        """Seconds since the last Watchdog alert. ``None`` if none is configured."""
-        return asyncio.get_running_loop().time() - self._received_at if self._alertname else None
+        """Seconds since the last Watchdog alert. ``None`` if none is configured, or if polls have never found one."""
+        if not self._alertname or self._exists is False:
+            return None
+        return asyncio.get_running_loop().time() - self._received_at
 
     def is_arriving(self) -> bool:
         """Each webhook reaches only one replica, so this allows for several timeouts."""
-        return self._has_received and (self.age() or 0.0) <= 3 * self._timeout
+        now = asyncio.get_running_loop().time()
+        return self._webhook_at is not None and now - self._webhook_at <= 3 * self._timeout
 
     def warning(self) -> str:
         """Empty if there is no problem."""
@@ -102,7 +116,7 @@ class AlertIntake:
         self._queues = queues
         self._observer = observer
         self._rules = rules
-        self._watchdog = watchdog
+        self.watchdog = watchdog
         self._cache = cache
         self._labels = labels
         self._response_timeout = response_timeout
@@ -173,11 +187,11 @@ class AlertIntake:
             return _retry(alert, f"the alert could not be evaluated: {type(error).__name__}")
 
     def _enqueue(self, alert: Alert, received_at: datetime.datetime, source: AlertSource) -> AlertAnswer | PendingAlert:
-        if self._watchdog.is_watchdog(alert):
+        if self.watchdog.is_watchdog(alert):
             # Only a webhook shows that Alertmanager reaches Pullback. A resolved alert shows that Prometheus does not
             # reach Alertmanager.
             if source is AlertSource.ALERTMANAGER and alert.firing:
-                self._watchdog.record()
+                self.watchdog.record()
             detail = (
                 "the Watchdog alert fires" if alert.firing else "Alertmanager no longer receives the Watchdog alert"
             )
@@ -195,6 +209,8 @@ class AlertIntake:
             if rule.action is AlertAction.ROLLBACK and match.reason in missed_alerts.REASONS and not alert.is_drill:
                 self._report_missed(alert, match, received_at)
             return self._ignore(alert, source, match.reason or Reason.UNMATCHED, match.detail)
+        if rule.external_label:
+            self._report_doubt(alert, match.ref, received_at)
         answer = asyncio.get_running_loop().create_future()
         evidence = match.as_evidence(is_current=source is AlertSource.POLL)
         pending = PendingAlert(alert, rule, match.ref, received_at, answer, source, match.detail, evidence)
@@ -205,9 +221,18 @@ class AlertIntake:
         return pending
 
     def _report_missed(self, alert: Alert, match: CorrelationResult, now: datetime.datetime) -> None:
+        if alert.suppression and match.reason is Reason.UNMATCHED:
+            return  # people silence an alert that concerns no canary, to hear no more of it
         candidates = self._snapshots.find_candidates(match)
         if candidates and self._cache.is_kind_current(CANARIES.kind, match.namespace):
             self._observer.alert_missed(missed_alerts.build(alert, str(match.reason), match.detail, candidates, now))
+
+    def _report_doubt(self, alert: Alert, ref: CanaryRef, now: datetime.datetime) -> None:
+        workload = self._snapshots.observe(ref).workload
+        detail = _other_clusters.describe_doubt(self._rules, alert, workload.labels if workload else {})
+        doubt = CorrelationResult(None, Reason.POLICY_IGNORES, detail, candidates=(ref,), namespace=ref.namespace)
+        if detail:
+            self._report_missed(alert, doubt, now)
 
     def _ignore(self, alert: Alert, source: AlertSource, reason: Reason, detail: str) -> AlertAnswer:
         decision = Decision(Verdict.IGNORE, reason, detail)

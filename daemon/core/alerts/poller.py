@@ -13,11 +13,13 @@ from daemon import errors, protocols
 from daemon.concurrency import backoff
 from daemon.concurrency.time_slices import iterate_in_slices
 from daemon.core.alerts._keep_firing import KeepFiring
+from daemon.core.alerts._polled_watchdog import PolledWatchdog
 from daemon.core.alerts.intake import AlertIntake
 from daemon.core.cluster.store import Store
 from daemon.model.alert import Alert, AlertGroup, AlertSource
 from daemon.model.alert_delivery import PollSelection
 from daemon.model.canary import Canary, CanaryRef
+from daemon.model.decision import GroupAnswer, Verdict
 
 _RETRY_SECONDS = 2.0
 """Until the next poll after the first error, or when a decision could not be stored."""
@@ -43,11 +45,13 @@ class AlertPoller:
         interval: float,
         routing: "RoutingFilter | None" = None,
         keep_firing: KeepFiring | None = None,
+        watchdog: PolledWatchdog | None = None,
     ) -> None:
         """``interval``: seconds between two polls. Without ``routing``, all alerts count."""
         self._alerts = alerts
         self._routing = routing
         self._keep_firing = keep_firing
+        self._watchdog = watchdog
         self._intake = intake
         self._stale_pauses = stale_pauses
         self._cache = cache
@@ -69,13 +73,15 @@ class AlertPoller:
             return _STARTUP_SECONDS
         try:
             group = await self._alerts.read_firing_alerts()
+            if self._watchdog is not None:
+                group = self._watchdog.take_from(group, self._intake.senders)
             routed = group
             if self._routing is not None:
                 routed = await self._routing.select(group, self._intake.senders, self._clock.now())
             if self._keep_firing is not None:
                 routed = self._keep_firing.add_to(routed)
             answer = await self._intake.receive(routed, self._clock.now(), AlertSource.POLL)
-            await self._stale_pauses.update(group)
+            await self._stale_pauses.update(_keep_effective(group, answer))
             if self._keep_firing is not None:
                 await self._keep_firing.refresh(answer, self._clock.now())
         except errors.ExternalError as error:
@@ -97,6 +103,14 @@ class AlertPoller:
     async def _wait(self, seconds: float) -> None:
         if await backoff.sleep(seconds, self._intake.alerts_missing):
             await asyncio.sleep(min(seconds, _MIN_INTERVAL_SECONDS))
+
+
+def _keep_effective(group: AlertGroup, answer: GroupAnswer) -> AlertGroup:
+    """A suppressed alert that holds nothing counts as ended, so a silence ends the pause of a warning."""
+    holding = {given.fingerprint for given in answer.alerts if given.retry or given.decision.verdict is Verdict.PAUSE}
+    suppressed = {alert.fingerprint for alert in group.alerts if isinstance(alert, Alert) and alert.suppression}
+    ended = suppressed - holding
+    return dataclasses.replace(group, alerts=tuple(alert for alert in group.alerts if alert.fingerprint not in ended))
 
 
 @dataclasses.dataclass(frozen=True, slots=True)

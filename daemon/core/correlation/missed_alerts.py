@@ -22,7 +22,8 @@ def build(
     alert: Alert, reason: str, detail: str, candidates: tuple[CanaryRef, ...], now: datetime.datetime
 ) -> MissedAlert:
     name = truncate_line(alert.name or alert.fingerprint, 100)
-    return MissedAlert(*alert.key, name, reason, truncate_line(detail, 400), candidates, now, not alert.firing)
+    detail, is_urgent = truncate_line(detail, 400), reason in REASONS and not alert.suppression
+    return MissedAlert(*alert.key, name, reason, detail, candidates, now, not alert.firing, is_urgent)
 
 
 def merge(known: Iterable[MissedAlert], reported: Iterable[MissedAlert]) -> tuple[MissedAlert, ...]:
@@ -49,6 +50,8 @@ def find_open(record: CanaryRevision, canary: Canary) -> tuple[MissedAlert, ...]
 
 
 def describe(missed: MissedAlert) -> str:
+    if missed.reason == Reason.POLICY_IGNORES:
+        return f"{missed.alertname} counts as another cluster's, so Pullback has changed no traffic. {missed.detail}."
     matches = "does not say which canary it means" if missed.reason == Reason.AMBIGUOUS else "matches no canary"
     return f"{missed.alertname} {matches}, so Pullback has changed no traffic ({missed.reason}: {missed.detail})."
 

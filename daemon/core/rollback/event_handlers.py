@@ -72,4 +72,5 @@ class EventHandlers:
         canary = self._store.canary(ref)
         if canary is None:
             return False
-        return bool(canary.resolved_alerts) or len(canary.alert_pauses) > len(canary.active_alert_pauses)
+        has_expiring_ends = any(not end.is_resumed for end in canary.resolved_alerts)
+        return has_expiring_ends or len(canary.alert_pauses) > len(canary.active_alert_pauses)

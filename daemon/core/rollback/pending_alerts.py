@@ -20,6 +20,8 @@ from daemon.model.snapshot_parts import AlertEvidence
 from daemon.model.steps import AddAlertPause, CreateRollback, RemoveAlertPause, Step, StepResult
 
 REQUESTED_BY = "alertmanager"
+_SIGHTING_INTERVAL = datetime.timedelta(minutes=1)
+"""A pause stores when its alert was last seen. Each update is a write, and polls come every few seconds."""
 
 
 @dataclasses.dataclass(slots=True, eq=False)
@@ -214,8 +216,13 @@ def _gate_step(snapshot: CanarySnapshot, pending: PendingAlert, decision: Decisi
     pause = None
     if decision.verdict is not Verdict.IGNORE:
         pause = evaluation.build_pause(canary, alert, decision)
-    elif pending.rule.action is AlertAction.ROLLBACK:
+    elif pending.rule.action is AlertAction.ROLLBACK and not alert.suppression:
         pause = evaluation.build_ignored_pause(snapshot, alert, decision, pending.evidence)
-    if pause is None or pause in (*canary.active_alert_pauses, *canary.noted_alerts):
+    if pause is None or canary.has_resumed(pause):
         return None
-    return AddAlertPause(canary.ref, pause)
+    stored = next((known for known in (*canary.active_alert_pauses, *canary.noted_alerts) if known == pause), None)
+    if decision.verdict is Verdict.IGNORE:
+        return None if stored else AddAlertPause(canary.ref, pause)
+    if stored is not None and snapshot.now - stored.last_seen < _SIGHTING_INTERVAL:
+        return None
+    return AddAlertPause(canary.ref, dataclasses.replace(pause, seen_at=snapshot.now))

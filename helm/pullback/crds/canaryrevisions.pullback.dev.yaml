@@ -782,7 +782,7 @@ spec:
                         description: The name of the alert.
                         type: string
                       reason:
-                        description: unmatched or ambiguous.
+                        description: unmatched, ambiguous, or policy-ignores for an alert that counts as another cluster's.
                         type: string
                       detail:
                         description: Why it matches no single canary.

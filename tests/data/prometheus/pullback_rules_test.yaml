@@ -220,7 +220,7 @@ tests:
           - exp_labels: {severity: ticket, job: pullback}
             exp_annotations:
               summary: "Pullback cannot read alerts from Alertmanager"
-              description: "All requests of all replicas to Alertmanager have failed for ten minutes. Webhooks still work, but if one is lost, Pullback does not find its alert."
+              description: "All requests of all replicas to Alertmanager have failed for ten minutes. Only alerts that Alertmanager sends as webhooks still arrive."
               runbook: "docs/runbook.md#pullbackalertpollingfails"
 
   - name: webhooks of Flagger whose credentials are wrong

@@ -6,7 +6,7 @@ from daemon.core.correlation import versions
 from daemon.core.rollback.policy._own_pods import _LATE_ALERT
 from daemon.core.rollback.policy.resolved_alerts import _KEEP_SECONDS
 from daemon.model.alert import Alert
-from daemon.model.annotations import ALERT_PAUSE_PREFIX, MAX_ALERT_PAUSES, _write_resolved
+from daemon.model.annotations import ALERT_PAUSE_PREFIX, MAX_ALERT_PAUSES, RESOLVED_ALERT_PREFIX, _write_resolved
 from daemon.model.canary import ANY_REVISION, AlertPause, Canary, CanaryPhase, ResolvedAlert
 from daemon.model.decision import CanarySnapshot
 from daemon.model.rollback import Rollback
@@ -44,10 +44,13 @@ def find_after_failure(snapshot: CanarySnapshot, alert: Alert) -> AlertPause | N
 
 
 def end_by_hand(canary: Canary, now: datetime.datetime) -> dict[str, str | None]:
-    """The annotations that end all pauses by alerts. The stored end keeps ``recover`` from writing one again."""
-    changes: dict[str, str | None] = {}
+    """The annotations that end all pauses by alerts. A stored end keeps the same alert from pausing again."""
+    newest_first = sorted(canary.resolved_alerts, key=lambda end: end.resolved_at, reverse=True)
+    room = max(0, MAX_ALERT_PAUSES - len(canary.alert_pauses))  # the size of annotations is limited
+    changes: dict[str, str | None] = {RESOLVED_ALERT_PREFIX + end.fingerprint: None for end in newest_first[room:]}
     for pause in canary.alert_pauses:
         changes[ALERT_PAUSE_PREFIX + pause.fingerprint] = None
-        if pause.revision == ANY_REVISION or not controller_of(canary).traits.uses_gates:
-            changes |= _write_resolved(ResolvedAlert(pause.fingerprint, pause.starts_at, now))
+        is_holding = pause.revision in {ANY_REVISION, canary.revision}
+        if is_holding or not controller_of(canary).traits.uses_gates:
+            changes |= _write_resolved(ResolvedAlert(pause.fingerprint, pause.starts_at, now, is_resumed=is_holding))
     return changes

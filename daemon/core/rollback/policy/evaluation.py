@@ -5,7 +5,7 @@ from collections.abc import Iterable
 
 from daemon.core.cluster.policy.revisions import is_back_at_stable
 from daemon.core.correlation import versions
-from daemon.core.rollback.policy import _lasting_pause, _own_pods, application_alerts, preconditions
+from daemon.core.rollback.policy import _lasting_pause, _own_pods, _suppressed_alerts, application_alerts, preconditions
 from daemon.model.alert import BOUNDED_ANNOTATION, Alert, AlertAction, LabelNames, PolicyRule
 from daemon.model.canary import ANY_REVISION, NO_REVISION, AlertPause, Canary
 from daemon.model.decision import CanarySnapshot, Decision, Reason, RollbackRequest, Verdict
@@ -15,6 +15,7 @@ from daemon.model.snapshot_parts import AlertEvidence
 from daemon.rollouts.controllers import controller_of
 
 _NO_EVIDENCE = AlertEvidence()
+_OWN_PAUSES = frozenset({Reason.ALERT_PAUSES, Reason.ALERT_SUPPRESSED})
 
 
 def evaluate_alert(
@@ -24,6 +25,18 @@ def evaluate_alert(
 
     Alerts can arrive in any order and more than once. The order does not change whether a rollback starts.
     """
+    decision = _evaluate_by_rule(snapshot, alert, rule, labels, evidence)
+    if alert.suppression:
+        decision = _suppressed_alerts.soften(snapshot, alert, rule, decision)
+    canary = snapshot.canary
+    if decision.verdict is Verdict.PAUSE and canary and canary.has_resumed(build_pause(canary, alert, decision)):
+        return Decision(Verdict.IGNORE, Reason.ALERT_RESUMED, f"a person has ended the pause by {alert.name}")
+    return decision
+
+
+def _evaluate_by_rule(
+    snapshot: CanarySnapshot, alert: Alert, rule: PolicyRule, labels: LabelNames, evidence: AlertEvidence
+) -> Decision:
     if rule.action is AlertAction.IGNORE:
         return Decision(Verdict.IGNORE, Reason.POLICY_IGNORES, str(rule))
     if not alert.firing:
@@ -75,12 +88,12 @@ def _has_no_weight(snapshot: CanarySnapshot) -> bool:
 def build_pause(canary: Canary, alert: Alert, decision: Decision) -> AlertPause:
     """The entry on the canary object that keeps the traffic-increase gate closed while the alert fires.
 
-    The pause of a critical alert (every reason except ALERT_PAUSES) also applies to later revisions, unless the alert
-    names a version.
+    The pause of a critical alert also applies to later revisions, unless the alert names a version, or the pause takes
+    the place of a rollback.
     """
-    is_for_one_revision = decision.reason is Reason.ALERT_PAUSES or versions.names_version(alert)
+    is_for_one_revision = decision.reason in _OWN_PAUSES or versions.names_version(alert)
     revision = canary.revision if is_for_one_revision else ANY_REVISION
-    return AlertPause(alert.fingerprint, alert.starts_at, revision, alert.name)
+    return AlertPause(alert.fingerprint, alert.starts_at, revision, alert.name, alert.suppression)
 
 
 def build_lasting_pause(

@@ -6,13 +6,15 @@ proof, a write can be slow, and a watch can be late. Every replica removes a pau
 
 from daemon.model.alert import Alert, AlertAction, PolicyRule
 from daemon.model.annotations import MAX_RESOLVED_ALERTS
-from daemon.model.canary import CanaryPhase, ResolvedAlert
+from daemon.model.canary import AlertPause, CanaryPhase, ResolvedAlert
 from daemon.model.decision import CanarySnapshot, Decision, Verdict
 from daemon.model.route import is_last_writer
 from daemon.model.steps import ForgetResolvedAlerts, RemoveAlertPause, Step
 
 _KEEP_SECONDS = 300.0
 """Longer than a write can be on its way, and than a replica can act on an outdated cache."""
+_KEEP_RESUMED_SECONDS = 30 * 86400.0
+"""Without a webhook, nothing reports the end of an alert whose pause a person has ended."""
 
 
 def plan_resolution(
@@ -30,8 +32,9 @@ def plan_resolution(
     has_rollback = has_rollback or canary.phase is CanaryPhase.FAILED or is_last_writer(snapshot.routes)
     has_rollback = has_rollback or (rule.action is AlertAction.ROLLBACK and (has_lost_traffic or bool(pauses)))
     can_be_paused = (canary.is_under_analysis or has_rollback) and rule.action is not AlertAction.IGNORE
-    is_stored = any((one.fingerprint, one.starts_at) == alert.key for one in canary.resolved_alerts)
-    is_full = len(canary.resolved_alerts) >= MAX_RESOLVED_ALERTS
+    # A late end of an earlier alert must not replace the entry of a person.
+    is_stored = canary.has_resolved(AlertPause(*alert.key, canary.revision, alert.name))
+    is_full = sum(not end.is_resumed for end in canary.resolved_alerts) >= MAX_RESOLVED_ALERTS
     if can_be_paused and not (snapshot.dry_run or alert.is_drill or is_stored or is_full):
         return RemoveAlertPause(canary.ref, pauses, ResolvedAlert(alert.fingerprint, alert.starts_at, snapshot.now))
     return RemoveAlertPause(canary.ref, pauses) if pauses else None
@@ -48,11 +51,12 @@ def plan_expiry(snapshot: CanarySnapshot) -> tuple[Step, ...]:
 
 
 def expiry_delay(snapshot: CanarySnapshot) -> float | None:
-    """Seconds until ``plan_expiry`` has a step."""
+    """Seconds until ``plan_expiry`` has a step. The entry of a person waits for a pass that has another cause."""
     stored = snapshot.canary.resolved_alerts if snapshot.canary is not None else ()
-    return min((_seconds_left(snapshot, one) for one in stored), default=None)
+    return min((_seconds_left(snapshot, end) for end in stored if not end.is_resumed), default=None)
 
 
 def _seconds_left(snapshot: CanarySnapshot, resolved: ResolvedAlert) -> float:
     """A time far in the future counts as expired, too."""
-    return max(0.0, _KEEP_SECONDS - abs((snapshot.now - resolved.resolved_at).total_seconds()))
+    lifetime = _KEEP_RESUMED_SECONDS if resolved.is_resumed else _KEEP_SECONDS
+    return max(0.0, lifetime - abs((snapshot.now - resolved.resolved_at).total_seconds()))

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import contextlib
+import datetime
 import re
 from collections.abc import AsyncIterator
 from dataclasses import dataclass, field
@@ -14,10 +15,13 @@ import pytest
 from aiohttp import test_utils, web
 
 from daemon.clients.alertmanager import MAX_ALERTS
+from daemon.core.alerts import poller
+from daemon.core.rollback import pending_alerts
+from daemon.model.annotations import read as read_annotations
 from tests.support.builders import objects as builders
 from tests.support.builders.objects import Json
 from tests.support.cluster.api import Cluster
-from tests.support.cluster.canary_setup import CanarySetup
+from tests.support.cluster.canary_setup import CANARIES, CanarySetup
 from tests.support.cluster.daemon_runner import eventually, running
 
 
@@ -89,7 +93,7 @@ async def test_an_alert_whose_webhook_was_lost_causes_one_rollback(
         assert 'pullback_decisions_total{reason="alert-fires",source="poll",verdict="ROLL_BACK"} 1.0' in metrics
     assert len(await setup.records()) == 1
     assert alertmanager.queries[0] == {
-        "active": "true", "silenced": "false", "inhibited": "false", "unprocessed": "false",
+        "active": "true", "silenced": "true", "inhibited": "true", "unprocessed": "false",
     }  # fmt: skip
 
 
@@ -215,3 +219,26 @@ async def test_a_missing_watchdog_alert_is_a_warning_until_it_arrives(
         _, metrics = await daemon.get("/metrics")
         age = next(line for line in metrics.splitlines() if line.startswith("pullback_watchdog_age_seconds "))
         assert float(age.split()[1]) <= asyncio.get_running_loop().time() - before
+
+
+async def test_a_silence_ends_the_pause_of_a_warning_but_not_that_of_a_critical_alert(
+    cluster, setup, alertmanager, tmp_path, monkeypatch
+):
+    monkeypatch.setattr(poller, "_STALE_AFTER_SECONDS", 0.0)
+    monkeypatch.setattr(pending_alerts, "_SIGHTING_INTERVAL", datetime.timedelta(0))
+    silenced = {"status": {"state": "suppressed", "silencedBy": ["maintenance"]}}
+    warning = listed(builders.alert(setup.namespace, severity="warning", fingerprint="aaaa"))
+    critical = listed(builders.alert(setup.namespace, fingerprint="bbbb")) | silenced
+
+    async def read_pauses(*fingerprints):
+        metadata = (await setup.get(CANARIES, "podinfo"))["metadata"]
+        pauses = read_annotations(metadata.get("annotations", {}))["alert_pauses"]
+        return pauses if tuple(pause.fingerprint for pause in pauses) == fingerprints else ()
+
+    await setup.add_canary(weight=25)
+    alertmanager.firing = [warning, critical]
+    async with running(cluster, tmp_path, alert_polling={"alertmanager_urls": [alertmanager.url], "interval": 1}):
+        _, first = await eventually(lambda: read_pauses("aaaa", "bbbb"))
+        alertmanager.firing = [warning | silenced, critical]
+        (later,) = await eventually(lambda: read_pauses("bbbb"))
+    assert later.last_seen > first.last_seen

@@ -10,9 +10,9 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from daemon.core.rollback.policy import evaluation, rollback_plan
+from daemon.core.rollback.policy import evaluation, resolved_alerts, rollback_plan
 from daemon.model.alert import Alert, AlertAction, LabelNames, PolicyRule
-from daemon.model.canary import PRIMARY_CHANGING, CanaryPhase, Revert, SkippedAnalysis
+from daemon.model.canary import PRIMARY_CHANGING, CanaryPhase, ResolvedAlert, Revert, SkippedAnalysis
 from daemon.model.decision import NO_TRAFFIC_CHANGE_REASONS, CanarySnapshot, Decision, Reason, Verdict
 from daemon.model.rollback import RollbackPhase, Timeline, Trigger
 from tests.support.builders import samples
@@ -29,10 +29,25 @@ def verdict_and_reason(decision: Decision) -> tuple[str, str]:
 
 
 DRILL: Any = {"alertname": "PullbackDrill"}
+SILENCED = dataclasses.replace(samples.alert(), suppression="silenced")
+RESUMED = samples.canary(resolved_alerts=(ResolvedAlert(*SILENCED.key, samples.after(50), is_resumed=True),))
 
 ALERT_CASES: dict[str, tuple[CanarySnapshot, Alert, PolicyRule, tuple[str, str]]] = {
     "a critical alert fires": (
         samples.snapshot(), samples.alert(), samples.ROLLBACK, ("ROLL_BACK", "alert-fires")),
+    "a silenced critical alert": (samples.snapshot(), SILENCED, samples.ROLLBACK, ("PAUSE", "alert-suppressed")),
+    "a silenced warning": (samples.snapshot(), SILENCED, samples.PAUSE, ("IGNORE", "alert-suppressed")),
+    "a silenced alert in a dry run": (
+        samples.snapshot(dry_run=True), SILENCED, samples.ROLLBACK, ("IGNORE", "alert-suppressed")),
+    "a silenced alert during its rollback": (
+        samples.snapshot(request=samples.request()), SILENCED, samples.ROLLBACK, ("IGNORE", "alert-suppressed")),
+    "a silenced alert during the promotion": (
+        samples.snapshot(canary=samples.canary(CanaryPhase.PROMOTING)), SILENCED, samples.ROLLBACK,
+        ("IGNORE", "alert-suppressed")),
+    "a silenced alert after a resume": (
+        samples.snapshot(canary=RESUMED), SILENCED, samples.ROLLBACK, ("IGNORE", "alert-resumed")),
+    "a resume prevents no rollback": (
+        samples.snapshot(canary=RESUMED), samples.alert(), samples.ROLLBACK, ("ROLL_BACK", "alert-fires")),
     "the canary waits for its first step": (
         samples.snapshot(canary=samples.canary(CanaryPhase.WAITING)), samples.alert(), samples.ROLLBACK,
         ("ROLL_BACK", "alert-fires")),
@@ -311,10 +326,17 @@ def test_active_rollbacks(case: str) -> None:
     assert expected == verdict_and_reason(evaluation.evaluate_active(snapshot))
 
 
+@pytest.mark.parametrize(("days", "expires"), [(1, False), (29, False), (31, True)])
+def test_a_resume_is_remembered_for_a_month(days, expires):
+    snapshot = samples.snapshot(canary=RESUMED, now=samples.after(days * 86400))
+    assert bool(resolved_alerts.plan_expiry(snapshot)) is expires
+
+
 def test_the_tables_contain_every_reason_and_verdict() -> None:
     elsewhere = {
         Reason.NO_RULE_MATCHES, Reason.WATCHDOG, Reason.MALFORMED, Reason.TRUNCATED,  # alert intake
         Reason.UNMATCHED, Reason.NOT_PERMITTED, Reason.AMBIGUOUS, Reason.NAMES_STABLE,  # correlation
+        Reason.CONTROLLER_STATE,  # correlation
         Reason.PAUSED, Reason.OPEN, Reason.STATE_UNKNOWN, Reason.NO_ROLLBACK, Reason.RECORDED,  # gates
         Reason.UNKNOWN_PROFILE, Reason.CHECK_FAILED, Reason.CHECK_RUNNING, Reason.CHECK_UNDECIDED, Reason.SOAKING,
         Reason.APPROVAL_MISSING, Reason.APPROVAL_OF_ANOTHER_REVISION, Reason.APPROVAL_EXPIRED, Reason.APPROVAL_USED,
