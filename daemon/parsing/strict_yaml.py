@@ -61,9 +61,13 @@ class StrictLoader(yaml.SafeLoader):
         return node
 
 
-# YAML 1.1 gives the values `=` and `<<` types of their own. Programs in Go read and write them as texts.
-StrictLoader.add_constructor("tag:yaml.org,2002:value", StrictLoader.construct_yaml_str)
-StrictLoader.add_constructor("tag:yaml.org,2002:merge", StrictLoader.construct_yaml_str)
+def _construct_text(loader: StrictLoader, node: Any) -> Any:
+    """YAML 1.1 gives the values ``=`` and ``<<`` types of their own. Programs in Go read and write them as texts."""
+    return loader.construct_scalar(node)
+
+
+StrictLoader.add_constructor("tag:yaml.org,2002:value", _construct_text)
+StrictLoader.add_constructor("tag:yaml.org,2002:merge", _construct_text)
 
 
 def load(text: str, source: str) -> Any:
