@@ -6,7 +6,7 @@ from collections import defaultdict
 from collections.abc import Callable, Collection, Sequence
 from typing import NamedTuple
 
-from daemon.request_metrics import families, traefik_names
+from daemon.request_metrics import families
 from daemon.request_metrics.description import escape, join, match, match_exactly
 
 _GRPC_FAILURES = families.failure_pattern("grpc", (), is_grpc=True)
@@ -84,10 +84,12 @@ def _select_traefik(version: Version) -> list[Form]:
     """A ServiceMonitor renames the label ``service``."""
     owners = _any_of({version.namespace, *(one.split("/")[1] for one in version.clusters)})
     route = f"((http|grpc)route-({owners})-.+-[0-9a-f]{{20}}-svc-)?"
+    # The second alternative of both parts is for safeNaming. A second whole name would make the rules too long.
+    before_service = f"({route}{version.namespace}-|({owners})_.+_{version.namespace}_)"
+    before_port = "((-http|-grpc)?-|_)"
     # The provider "kubernetes" serves plain Ingresses, which have no weights.
-    name = f"{route}{_name_service(version)}(-http|-grpc)?-{_name_port(version)}@kubernetes.+"
-    safe_name = traefik_names.build_backend_pattern(f"({owners})", version.namespace, f"({_any_of(version.services)})")
-    return [Form(label, f"{name}|{safe_name}") for label in ("service", "exported_service")]
+    name = f"{before_service}({_any_of(version.services)}){before_port}{_name_port(version)}@kubernetes.+"
+    return [Form(label, name) for label in ("service", "exported_service")]
 
 
 def _select_nginx(version: Version) -> list[Form]:

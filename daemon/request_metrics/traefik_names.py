@@ -9,17 +9,11 @@ _PART = "[a-z0-9.-]{1,253}"
 _POSITION = "(?:(?:[0-9]+_)?wrr_[0-9]+|hrw_[0-9]+|mirror_[0-9]+|mirroring|failover|fallback)"
 _PROVIDER = "@kubernetescrd"
 
-
-def build_backend_pattern(owner: str, namespace: str, service: str) -> str:
-    """For Python and PromQL. The arguments are patterns too. ``owner`` is the namespace of the route object."""
-    return f"{owner}_[^_]+_{_POSITION}_{namespace}_{service}_[^_]+{_PROVIDER}"
+BACKEND = re.compile(f"{_PART}_{_PART}_{_POSITION}_(?P<namespace>{_PART})_(?P<service>{_PART})_{_PART}{_PROVIDER}")
+"""For example ``shop_split_wrr_1_shop_cart-canary_80@kubernetescrd``."""
+ONLY_BACKEND = re.compile(f"(?P<namespace>{_PART})_(?P<route>{_PART})_(?P<rule>[0-9]{{1,9}})_lb{_PROVIDER}")
+"""The only backend of a rule of an IngressRoute has the name of that rule, and not of its Service."""
 
 
 def name_only_backend(namespace: str, route: str, rule: int) -> str:
     return f"{namespace}_{route}_{rule}_lb{_PROVIDER}"
-
-
-BACKEND = re.compile(build_backend_pattern(_PART, f"(?P<namespace>{_PART})", f"(?P<service>{_PART})"))
-"""For example ``shop_split_wrr_1_shop_cart-canary_80@kubernetescrd``."""
-ONLY_BACKEND = re.compile(f"(?P<namespace>{_PART})_(?P<route>{_PART})_(?P<rule>[0-9]{{1,9}})_lb{_PROVIDER}")
-"""The only backend of a rule of an IngressRoute has the name of that rule, and not of its Service."""
