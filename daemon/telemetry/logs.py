@@ -8,7 +8,7 @@ from typing import Any
 
 import structlog
 
-from daemon.errors import ExternalError
+from daemon.errors import Conflict, ExternalError
 from daemon.model.alert import Alert, AlertSource, MalformedAlert
 from daemon.model.canary import CanaryRef
 from daemon.model.decision import Decision, Reason, RollbackRequest, Verdict
@@ -176,7 +176,8 @@ class Logs(Observer):
             log = self.log.debug if is_drift_correction else self.log.info
             log("step.done", canary=str(canary), step=name, target=target)
         else:
-            self.log.warning(
+            # All replicas write the same objects, so one of them usually loses, and plans again.
+            (self.log.debug if isinstance(result.error, Conflict) else self.log.warning)(
                 "step.failed", canary=str(canary), step=name, target=target,
                 error=type(result.error).__name__, problem=str(result.error),
             )  # fmt: skip

@@ -427,17 +427,22 @@ def log_events() -> str:
     )  # fmt: skip
 
 
+def _find_levels(code: ast.AST) -> set[str]:
+    return set(re.findall(r"log\.(\w+)", ast.unparse(code))) & set(_LEVELS)
+
+
 def _events(function: ast.FunctionDef | ast.AsyncFunctionDef) -> Iterator[tuple[str, set[str], set[str]]]:
-    used_levels = {node.attr for node in ast.walk(function) if isinstance(node, ast.Attribute) and node.attr in _LEVELS}
     for node in ast.walk(function):
         if not isinstance(node, ast.Call) or not node.args:
             continue
         function_name = ast.unparse(node.func)
         level = function_name.rpartition(".")[2]
-        if "log." in function_name and level in _LEVELS:
+        if "log." in function_name and isinstance(node.func, ast.IfExp):
+            levels = _find_levels(node.func)
+        elif "log." in function_name and level in _LEVELS:
             levels = {level}
-        elif function_name == "log" or re.fullmatch(r"\(.*log\.\w+ if .*\)", function_name):
-            levels = used_levels
+        elif function_name == "log":
+            levels = _find_levels(function)
         else:
             continue
         first = node.args[0]

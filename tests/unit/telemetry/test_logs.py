@@ -10,6 +10,7 @@ from typing import Any
 import pytest
 from structlog.testing import capture_logs
 
+from daemon import errors
 from daemon.model.gitops import GitOpsOwner, WeightDrift
 from daemon.model.resources import CANARIES, ROLLBACKS
 from daemon.model.rollback_status import FollowUpKind
@@ -98,3 +99,11 @@ def test_an_optional_kind_that_is_not_installed_is_no_warning(resource, state, l
     with capture_logs() as lines:
         Logs().watch_changed(str(resource), "shop", state)
     assert [one["log_level"] for one in lines] == [level]
+
+
+@pytest.mark.parametrize(("error", "level"), [(errors.Conflict, "debug"), (errors.Rejected, "warning")])
+def test_a_conflict_with_another_replica_is_no_warning(error, level):
+    result = StepResult(SetRouteToZero(ROUTE.zero, samples.canary().backends), samples.after(80), error("no"))
+    with capture_logs() as lines:
+        Logs().step_done(samples.REF, result)
+    assert [(line["event"], line["log_level"]) for line in lines] == [("step.failed", level)]
