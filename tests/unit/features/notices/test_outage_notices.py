@@ -4,7 +4,7 @@ import pytest
 
 from daemon.features.notices.policy.release_warnings import ReleaseFacts, select_finders
 from daemon.model.gate import CheckState
-from daemon.model.notice import ChannelStyle, DeliveryState, NoticeAction, Severity
+from daemon.model.notice import ChannelStyle, DeliveryState, NoticeAction, RollbackState, Severity
 from daemon.model.release_memory import Outage, OutagePhase, ReleaseMemory
 from daemon.model.revision import DETECTION_GATE, CheckRecord
 from daemon.model.verdict import CanaryVerdict, VerdictState
@@ -56,3 +56,14 @@ def test_a_person_is_paged_while_only_stable_fails():
     assert "9 of 30 requests failed on stable" in page.summary.description
     (end,) = find(None, ChannelStyle.INCIDENT, delivered=(page.key,))
     assert (end.action, end.summary.dedup_key) == (NoticeAction.CLOSE, page.summary.dedup_key)
+
+
+@pytest.mark.parametrize("has_failed_on", [False, True])
+def test_a_recovery_is_good_news_and_is_told_once(has_failed_on):
+    sent = tuple(notice.key for notice in find(OutagePhase.UNRECOVERED, ChannelStyle.CHAT) if has_failed_on)
+    (recovery,) = find(OutagePhase.RECOVERED, ChannelStyle.CHAT, delivered=sent)
+    assert recovery.key not in sent
+    assert recovery.summary.state is RollbackState.COMPLETED
+
+    sent += (recovery.key, *recovery.included_keys)
+    assert all(notice.key in sent for notice in find(OutagePhase.RECOVERED, ChannelStyle.CHAT, delivered=sent))
