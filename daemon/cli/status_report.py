@@ -34,6 +34,7 @@ STATE_LABELS = {
 }
 """The labels of the dashboard, in lower case."""
 _IN_BAKE = "in bake"
+_PROMOTING = "in promotion"
 
 _LONGEST_NAME = 0.35
 """The part of the width that a name can have without a line of its own."""
@@ -47,11 +48,15 @@ _FOOTER = "One canary: pullback status NAME -n NAMESPACE   All details: pullback
 
 
 def label_health(health: CanaryHealth) -> str:
+    if health.is_promoting:
+        return _PROMOTING
     return _IN_BAKE if health.bake_ends_at else STATE_LABELS[health.state]
 
 
 def label_document(health: dict[str, Any]) -> str:
     """The same for the health in a document."""
+    if health.get("isPromoting"):
+        return _PROMOTING
     return _IN_BAKE if health.get("bakeEndsAt") else STATE_LABELS[HealthState(health["state"])]
 
 
@@ -90,7 +95,7 @@ def _describe_counts(overview: Overview) -> str:
     harm = f", {affecting} {'affects' if affecting == 1 else 'affect'} users now" if affecting else ""
     labels = Counter(label_health(row.health) for row in overview.canaries)
     *active, idle = STATE_LABELS.values()
-    counts = ", ".join(f"{label} {labels[label]}" for label in (*active, _IN_BAKE, idle) if labels[label])
+    counts = ", ".join(f"{label} {labels[label]}" for label in (*active, _PROMOTING, _IN_BAKE, idle) if labels[label])
     return f"{len(overview.canaries)} {noun}{harm}: {counts}"
 
 
@@ -142,7 +147,7 @@ def _format_canary_table(canaries: Sequence[CanaryRow], now: datetime.datetime, 
         # The cell of a long name is empty, which the table shows as a dash.
         cells = line.replace("-", " ", 1) if is_long else line
         short = [*above, terminal.fit_to_width(cells, width)]
-        if one.health.state not in NEEDS_ATTENTION:
+        if one.health.state not in NEEDS_ATTENTION and not one.health.affects_users:
             rows.append(_Row(short, short))
             continue
         full = short

@@ -136,10 +136,20 @@ class GateContext:
         """Percent. ``None`` if it is unknown."""
         return self._snapshots.weight(canary)
 
+    def is_asked(self, canary: Canary, gate: WebhookType) -> bool:
+        """Otherwise, the gate's soak time or approval does not delay the release, so no text may announce it."""
+        traits = controller_of(canary).traits
+        if not traits.polls_gates or gate in canary.webhook_types | canary.hold_webhook_types:
+            return traits.uses_gates
+        # A webhook can reach Pullback by an address that it does not recognise.
+        record = self.record(canary)
+        return record is not None and record.gate(gate) is not None
+
     def stage(self, canary: Canary) -> dict[str, Any] | None:
         """Returns the stage and its soak time for the API. ``None`` if the revision is in no stage."""
         profile, record, weight = self.profile(canary), self.record(canary), self._snapshots.weight(canary)
-        uses_gates = controller_of(canary).traits.uses_gates and not (canary.skips_gates or self._limits.are_assumed)
+        is_asked = self.is_asked(canary, WebhookType.CONFIRM_TRAFFIC_INCREASE)
+        uses_gates = is_asked and not (canary.skips_gates or self._limits.are_assumed)
         if not uses_gates or profile is None or record is None or weight is None or record.is_ended:
             return None
         soak = stages.find_served_soak(canary, profile, record, weight, self._clock.now())

@@ -119,6 +119,9 @@ def parse_section(out: str, head: str) -> dict[str, str]:
 
 
 async def test_status_of_a_canary_under_analysis(team: Team) -> None:
+    gate = "confirm-traffic-increase"
+    webhook = {"name": gate, "type": gate, "url": f"http://pullback.pullback/webhooks/flagger/{gate}"}
+    await team.setup.merge(CANARIES, "podinfo", {"spec": {"analysis": {"webhooks": [webhook]}}})
     await team.setup.merge(CANARIES, "podinfo", {"metadata": {"annotations": {
         "paused-by.pullback.dev/a790beef2dcf050a": f"{REVISION} 2026-11-26T10:31:05Z HighLatency",
     }}})  # fmt: skip

@@ -8,7 +8,7 @@ export function Badge({ health }: { health: Health }) {
   const { label, sign } = STATES[health.state];
   return (
     <span class={`badge ${toneOf(health)}`}>
-      <span aria-hidden="true">{sign}</span> {health.bakeEndsAt ? "In bake" : label}
+      <span aria-hidden="true">{sign}</span> {health.bakeEndsAt ? "In bake" : health.isPromoting ? "In promotion" : label}
     </span>
   );
 }

@@ -9,6 +9,7 @@ export interface Health {
   why: string;
   since: string | null;
   bakeEndsAt: string | null;
+  isPromoting: boolean;
   affectsUsers: boolean;
   nextStep: string;
   command: string | null;

@@ -66,12 +66,13 @@ def mention_pages(health: CanaryHealth, pages: Sequence[Account]) -> CanaryHealt
 
 
 def add_pages(health: CanaryHealth, pages: Sequence[Account]) -> CanaryHealth:
-    """The next step of a rollback stays."""
+    """The next step of a rollback stays. So does that of another emergency, unless only a page knows of harm."""
     if not pages:
         return health
     affects_users = health.affects_users or any(page.affects_users for page in pages)
+    is_outranked = health.state is HealthState.ACTION_REQUIRED and affects_users and not health.affects_users
     health = dataclasses.replace(mention_pages(health, pages), affects_users=affects_users)
-    if health.state in _WITH_OWN_STEP:
+    if health.state in _WITH_OWN_STEP and not is_outranked:
         return health
     paged = from_account(HealthState.ACTION_REQUIRED, max(pages, key=lambda page: page.affects_users), None)
     alternative = paged.alternative or health.alternative

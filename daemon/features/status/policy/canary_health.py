@@ -49,8 +49,10 @@ NEEDS_ATTENTION = frozenset(HealthState) - {HealthState.PROGRESSING, HealthState
 """States that are unhealthy, or that wait for a person."""
 
 NO_PROBLEM = "No problem is known."
+NOTHING = "Nothing."
 HELD = releases.HELD
 NO_ANALYSIS = "No revision is under analysis."
+_AWAIT_REVERT = "Wait for the end of the revert. Until then, users can get the version that it replaces."
 _EARLIER_ALERT = "The alert can be about the previous version. Wait for its end, or roll back if this one fails too."
 _LOST_PAUSE = "The Rollout waits in no pause step, and spec.paused is not set, so the weight can rise."
 _ENDED = frozenset({CanaryPhase.FAILED, CanaryPhase.AT_ZERO})
@@ -80,6 +82,8 @@ class CanaryHealth:
     """Users get a version for which an alert fires or a rollback is necessary."""
     bake_ends_at: datetime.datetime | None = None
     """Set while an idle canary is in the bake of its promotion."""
+    is_promoting: bool = False
+    """The analysis of a progressing canary has ended, and its revision becomes the stable version."""
 
     @property
     def rank(self) -> tuple[bool, int, float]:
@@ -103,7 +107,7 @@ def evaluate(
     controller. ``gate`` is only needed for a canary under analysis. ``revisions`` are those of the canary."""
     revisions = tuple(revisions)
     if is_back_at_stable(canary, revisions) and (rollback is None or rollback.is_finished):
-        return CanaryHealth(HealthState.IDLE, "The workload has the stable version again.", None, "Nothing.")
+        return CanaryHealth(HealthState.IDLE, "The workload has the stable version again.", None, NOTHING)
     found = None
     if rollback is not None and not rollback.dry_run:
         found = _rollback_health(canary, rollback, weight, revisions)
@@ -282,11 +286,10 @@ def _release_health(canary: Canary, weight: float | None, gate: GateAnswer | Non
             HealthState.PAUSED, sentence(why), None, "Resume it when the reason is gone.", _command("resume", canary)
         )
     if canary.phase in PRIMARY_CHANGING:
-        return CanaryHealth(
-            HealthState.PROGRESSING, "The revision becomes the stable version.", canary.analysis_started_at, "Nothing."
-        )
+        why, step = "The revision becomes the stable version.", _AWAIT_REVERT if canary.analysis_skipped else NOTHING
+        return CanaryHealth(HealthState.PROGRESSING, why, canary.analysis_started_at, step, is_promoting=True)
     if not canary.is_under_analysis and (gate is None or gate.decision.reason is not Reason.CHECK_FAILED):
-        return CanaryHealth(HealthState.IDLE, NO_ANALYSIS, None, "Nothing.")
+        return CanaryHealth(HealthState.IDLE, NO_ANALYSIS, None, NOTHING)
     health = _analysis_health(canary, weight, gate)
     if not canary.noted_alerts:
         return health
@@ -299,7 +302,7 @@ def _analysis_health(canary: Canary, weight: float | None, gate: GateAnswer | No
     since = canary.analysis_started_at
     if canary.analysis_skipped is not None:
         return CanaryHealth(
-            HealthState.PROGRESSING, "A revert deploys this version, without an analysis.", since, "Nothing."
+            HealthState.PROGRESSING, "A revert deploys this version, without an analysis.", since, _AWAIT_REVERT
         )
     if not controller_of(canary).traits.uses_gates:
         if canary.paused_by_other_client or (canary.progress is not None and canary.progress.awaits_person):
@@ -341,7 +344,7 @@ def _analysis_health(canary: Canary, weight: float | None, gate: GateAnswer | No
         if reason is not Reason.SOAKING:
             return CanaryHealth(HealthState.PROGRESSING, detail, since, "The release waits until that changes.")
         why = f"The canary is under observation. {detail}"
-        return CanaryHealth(HealthState.PROGRESSING, why, since, "Nothing. The analysis continues by itself.")
+        return CanaryHealth(HealthState.PROGRESSING, why, since, f"{NOTHING} The analysis continues by itself.")
     if is_manual:
         return CanaryHealth(
             HealthState.PROGRESSING,
@@ -350,7 +353,7 @@ def _analysis_health(canary: Canary, weight: float | None, gate: GateAnswer | No
             "Set the next weight.",
             _command("promote", canary, "--weight PERCENT"),
         )
-    return CanaryHealth(HealthState.PROGRESSING, NO_PROBLEM, since, "Nothing. The analysis continues by itself.")
+    return CanaryHealth(HealthState.PROGRESSING, NO_PROBLEM, since, f"{NOTHING} The analysis continues by itself.")
 
 
 def began_at(rollback: Rollback) -> datetime.datetime:

@@ -101,7 +101,8 @@ def test_who_determines_the_weight(name: str) -> None:
 def test_a_revert_has_no_analysis() -> None:
     skipped = SkippedAnalysis("t1", samples.after(60), ())
     health = canary_health.evaluate(samples.canary(analysis_skipped=skipped), None, 0, OPEN)
-    assert (health.state, health.next_step) == (HealthState.PROGRESSING, "Nothing.")
+    assert health.state is HealthState.PROGRESSING
+    assert health.next_step.startswith("Wait for the end of the revert.")
     assert "without an analysis" in health.why
 
 

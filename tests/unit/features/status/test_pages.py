@@ -16,7 +16,7 @@ from daemon.model.canary import NO_REVISION, AlertPause, CanaryPhase, CanaryRef,
 from daemon.model.hold import Hold
 from daemon.model.limit import PROMOTED_WHILE_HELD
 from daemon.model.notice import ChannelStyle, DeliveryState, NoticeAction, Severity
-from daemon.model.release_memory import NeighborOutage, Outage, OutagePhase, ReleaseMemory, Sums
+from daemon.model.release_memory import NeighborOutage, Outage, OutagePhase, ReleaseMemory, StoredBaseline, Sums
 from daemon.model.resources import ObjectKind
 from daemon.model.revision import DETECTION_GATE, CheckRecord, EntryKind, RevisionPhase, TimelineEntry
 from daemon.model.rollback import Condition, ConditionType, RollbackPhase, Timeline, Trigger
@@ -235,3 +235,41 @@ def test_a_rollout_is_called_held_only_while_a_daemon_renews_its_hold(has_hold, 
     status = Release(verdict=suspect, hold=hold, object_kind=kind, **_ROLLOUT).status(is_running=is_running)
     assert ("The weight is held" in status) is (has_hold and is_running)
     assert _NUMBERS in status
+
+
+@pytest.mark.parametrize("phase", [CanaryPhase.PROGRESSING, CanaryPhase.PROMOTING])
+@pytest.mark.parametrize("controller", [{}, _ROLLOUT], ids=["flagger", "argo"])
+@pytest.mark.parametrize(
+    ("memory", "fact"),
+    [
+        (ReleaseMemory(sums=Sums(50, 0, 554, 288)), "288 of 554"),
+        (ReleaseMemory(sums=Sums(100, 30, 900, 270)), "30 of 100"),
+        (ReleaseMemory(is_fix=True, baselines=(StoredBaseline(is_broken=True),)), "counts as a fix"),
+        (ReleaseMemory(outage=Outage(OutagePhase.HELD, _NUMBERS)), _NUMBERS),
+        (ReleaseMemory(outage=Outage(OutagePhase.TOLERATED, _NUMBERS)), _NUMBERS),
+        (ReleaseMemory(neighbor=NeighborOutage("front", Outage(evidence=_NUMBERS))), _NUMBERS),
+    ],
+)
+def test_failures_are_told_although_they_restrict_nothing(memory, fact, controller, phase):
+    release = Release(phase, verdict=CanaryVerdict(VerdictState.HEALTHY, memory=memory), **controller)
+    status = release.status()
+    assert fact in status
+    assert "No problem is known" not in status
+    assert "Nothing" not in status
+    assert release.wait() is None
+
+
+def test_the_usual_errors_of_a_service_are_no_problem():
+    verdict = CanaryVerdict(VerdictState.HEALTHY, memory=ReleaseMemory(sums=Sums(5_000, 15, 95_000, 290)))
+    assert "No problem is known" in Release(verdict=verdict).status()
+
+
+def test_an_alert_that_outlasts_the_promotion_needs_a_look():
+    old = AlertPause("a1", _ago(3000), NO_REVISION, "CheckoutFails")
+    assert (
+        "next Check whether CheckoutFails still fires" in Release(CanaryPhase.SUCCEEDED, alert_pauses=(old,)).status()
+    )
+
+
+def test_a_promotion_is_not_called_an_analysis():
+    assert ": in promotion" in Release(CanaryPhase.PROMOTING).status()

@@ -21,8 +21,9 @@ def read_outage(record: CanaryRevision | None) -> Outage | None:
     return record.detection.verdict.memory.outage if record is not None and record.detection is not None else None
 
 
-def describe_harm(outage: Outage) -> str:
-    return words.split_evidence(f"Users are affected: {outage.evidence}")
+def describe_harm(outage: Outage, other_service: str = "") -> str:
+    users = f"Users of {other_service}" if other_service else "Users"
+    return words.split_evidence(f"{users} are affected: {outage.evidence}")
 
 
 # -- during the release
@@ -71,7 +72,7 @@ def describe_neighbor(neighbor: NeighborOutage, release: CanaryRef) -> Account:
         ]
     return Account(
         f"{release.namespace}/{neighbor.name} fails since {short_subject} got more traffic",
-        words.split_evidence(f"Users of {neighbor.name} are affected: {neighbor.outage.evidence}"),
+        describe_harm(neighbor.outage, neighbor.name),
         f"It began at {neighbor.outage.since:%H:%M:%SZ}, right after {subject} got more traffic. That can be a "
         f"coincidence, so Pullback only holds the weight, until {neighbor.name} is well or you decide.",
         tuple(steps),
@@ -121,7 +122,7 @@ def describe_result(outage: Outage, canary: Canary, *, can_retry: bool = True) -
 
 def add_to_rollback(account: Account, outage: Outage, record: Rollback, canary: Canary) -> Account:
     """Stable was harmed too, so 0% alone does not mean that users are well."""
-    if outage.phase is OutagePhase.TOLERATED:
+    if outage.phase is OutagePhase.TOLERATED and not outage.is_real:
         return account
     if (result := describe_result(outage, canary)) is not None:
         if not result.affects_users:
