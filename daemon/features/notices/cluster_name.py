@@ -6,10 +6,11 @@ from collections.abc import Mapping
 
 from daemon import protocols
 from daemon.model.notice import Notice
-from daemon.parsing.text import truncate_line
+from daemon.parsing.text import ELLIPSIS, to_single_line
 
-_MAX_LENGTH = 40
-_ENVIRONMENT = re.compile(r"(^|[_.])(env|environment|stage)($|[_.])")
+_KEPT_START, _KEPT_END = 14, 16
+"""Of a long name. Generated names differ at either end."""
+_ENVIRONMENT = re.compile(r"(^|[_.])(env|environment|stage|region)($|[_.])")
 
 
 def find_name(external_labels: Mapping[str, str]) -> str:
@@ -18,9 +19,11 @@ def find_name(external_labels: Mapping[str, str]) -> str:
     # Where a cluster has a name and an ID, people know the name.
     cluster_labels = sorted((name for name in labels if "cluster" in name), key=lambda name: name.endswith("id"))
     cluster = labels[cluster_labels[0]] if cluster_labels else ""
+    cluster = cluster.rpartition(":cluster/")[2]  # the ARN of an EKS cluster ends with its name
     environments = [value for name, value in labels.items() if _ENVIRONMENT.search(name) and value not in cluster]
     parts = [*environments, cluster] if cluster else [*environments, *labels.values()]
-    return truncate_line(" ".join(dict.fromkeys(parts)), _MAX_LENGTH)
+    whole = to_single_line(" ".join(dict.fromkeys(parts)))
+    return min(whole, whole[:_KEPT_START] + ELLIPSIS + whole[-_KEPT_END:], key=len)
 
 
 def add_to_channels(

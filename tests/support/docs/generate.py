@@ -9,6 +9,7 @@ from pathlib import Path
 from daemon.features.gates import checks
 from daemon.routing.kinds import ROUTE_KINDS
 from tests.support.docs import chart_files, chart_readme, reference, rule_files, verdict_schema
+from tests.support.messages import catalog
 
 ROOT = Path(__file__).parents[3]
 
@@ -35,6 +36,7 @@ FILES: Mapping[str, Callable[[], str]] = {
     "helm/pullback/files/settings.json": chart_files.settings_rules,
     "helm/pullback/README.md": chart_readme.chart_readme,
     verdict_schema.DEFINITION: verdict_schema.definition,
+    catalog.PATH: catalog.format_messages,
     **rule_files.FILES,
     **reference.PAGES,
 }

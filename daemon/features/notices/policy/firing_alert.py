@@ -4,14 +4,13 @@ The alert began before the revision, so it does not roll it back. It does not ho
 the whole application, or if the canary has no gate.
 """
 
-import dataclasses
 import datetime
 
 from daemon.features.notices.policy.accounts.alerts import describe_older
-from daemon.features.notices.policy.revision_notices import build_page, summarize
+from daemon.features.notices.policy.revision_notices import build_closing, build_page, summarize
 from daemon.model.canary import ANY_REVISION, AlertPause, Canary, CanaryPhase
 from daemon.model.gate import WebhookType
-from daemon.model.notice import ChannelStyle, DeliveryState, Fact, Notice, NoticeAction, Severity
+from daemon.model.notice import ChannelStyle, DeliveryState, Fact, Notice, Severity
 from daemon.model.revision import CanaryRevision, RevisionPhase
 from daemon.rollouts.controllers import controller_of
 
@@ -40,8 +39,7 @@ def plan_notice(
     is_over = not alerts or record.phase not in {RevisionPhase.ANALYSING, RevisionPhase.PROMOTED}
     if style is not ChannelStyle.INCIDENT or not is_over or f"{key}-ended" in delivery.finished_keys:
         return None
-    opened = _build(record, canary, alerts, style, severity, now)
-    return dataclasses.replace(opened, key=f"{key}-ended", action=NoticeAction.CLOSE)
+    return build_closing(record, canary, key, severity, "the alert or the release has ended", now)
 
 
 def _can_hold(canary: Canary) -> bool:

@@ -378,6 +378,14 @@ def build_page(key: str, summary: NoticeSummary, style: ChannelStyle, at: dateti
     return build_warning(key, summary, style, at) or Notice(key, NoticeAction.OPEN, summary, at, summary.description)
 
 
+def build_closing(
+    record: CanaryRevision, canary: Canary, key: str, severity: Severity, reason: str, at: datetime.datetime
+) -> Notice:
+    """Closes the incident that the page with this ``key`` has opened."""
+    summary = summarize(record, canary, key, severity, releases.describe_end(f"{canary.ref}: {reason}"), at)
+    return Notice(f"{key}-ended", NoticeAction.CLOSE, summary, at, summary.title)
+
+
 def build_warning(key: str, summary: NoticeSummary, style: ChannelStyle, at: datetime.datetime) -> Notice | None:
     """``None`` for an incident service. The text has the whole account, because a Kubernetes Event shows only that."""
     notice = build_notice(key, summary, style, at)

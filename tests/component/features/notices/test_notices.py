@@ -515,3 +515,25 @@ async def _roll_back_manually(
 
         await eventually(has_message)
         assert channels.pager.events == []
+
+
+async def test_the_page_and_the_chat_name_the_cluster_and_the_next_step(cluster, setup, tmp_path):
+    await setup.add_canary(weight=25)
+    correlation = {"external_labels": {"cluster": "north-2"}}
+    async with (
+        notice_servers(tmp_path) as channels,
+        running(cluster, tmp_path, notices=channels.notices, correlation=correlation, **SHORT_INTERVALS) as daemon,
+    ):
+        await roll_back(daemon, setup)
+        await accept_failure(setup)
+        await wait_for_completion(setup)
+
+    page, (message,) = channels.pager.events[0]["payload"], channels.slack.cards
+    retry = f"kubectl rollout restart deployment/podinfo -n {setup.namespace}"
+    assert page["summary"].startswith(f"[north-2] {setup.namespace}/podinfo: ")
+    assert page["summary"].endswith(f"`{retry}`")
+    assert page["custom_details"]["Reason"].startswith("alert-fires")
+    title, _, step, condition, command = (block["text"]["text"] for block in message["blocks"][:5])
+    assert f"[north-2] {setup.namespace}/podinfo: " in title
+    assert step.startswith("Next: Deploy a corrected version.")
+    assert (condition, command) == ("If this version is not at fault, deploy it again:", f"```\n{retry}\n```")

@@ -69,7 +69,7 @@ def test_the_notice_after_a_revert() -> None:
     notice = build_notice(promoted(), PREVIOUS, reverted)
     assert notice is not None
     assert notice.summary.title == "shop/podinfo was reverted to v2"
-    assert "which replaces v3" in notice.summary.description
+    assert "It replaces v3" in notice.summary.description
     assert notice.summary.commands == ("pullback timeline podinfo -n shop",)
 
 

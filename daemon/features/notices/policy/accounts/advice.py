@@ -42,7 +42,8 @@ def _find_last_good(canary: Canary, revisions: Sequence[CanaryRevision]) -> str:
 
 
 def end_rollback(canary: Canary, condition: str) -> Advice:
-    client = "its controller" if canary.has_controller or canary.stage_driven else "a person or a pipeline"
+    client = "the stage driver" if canary.stage_driven else "a person or a pipeline"
+    client = "its controller" if canary.has_controller else client
     text = f"{condition}, end the rollback. The weight stays 0% until {client} raises it."
     return Advice(text, pullback_command("release", canary.ref))
 
@@ -64,4 +65,5 @@ def finish(canary: Canary, text: str) -> tuple[Advice, ...]:
     skip = Advice(text, commands.skip_analysis)
     if not commands.restore_analysis:
         return (skip,)
-    return skip, Advice("After the promotion, turn the analysis on again.", commands.restore_analysis)
+    afterwards = "Stable then gets all requests while its pods are replaced. Afterwards, turn the analysis on again."
+    return skip, Advice(afterwards, commands.restore_analysis)

@@ -49,19 +49,19 @@ def explain_hold(canary: Canary, cause: Cause, evidence: str) -> str:
 def advise_on_hold(ref: CanaryRef, outlook: str) -> tuple[Advice, Advice]:
     """``outlook`` says how the hold ends without a person."""
     return (
-        advice.roll_back(ref, f"{outlook} If you know that it harms users, roll it back now."),
+        advice.roll_back(ref, f"{outlook} You can also roll it back now."),
         Advice("If this is expected, let the release continue.", pullback_command("resume", ref)),
     )
 
 
 def describe_strike(verdict: CanaryVerdict, canary: Canary) -> Account:
     title = "has another strike" if len(verdict.strikes) > 1 else "has harmed users: first strike"
-    if not can_hold(canary):
-        users = "The strike limits the traffic of the canary for a while."
-    elif canary.progress is not None:
+    if canary.progress is not None:
         users = "The canary goes back to its first step, where some users still get it."
-    else:
+    elif can_hold(canary):
         users = "The canary loses its traffic for a while, and then starts again."
+    else:
+        users = "The strike limits the traffic of the canary for a while."
     roll_back, _ = advise_on_hold(canary.ref, "Wait. Pullback rolls it back if the harm lasts or comes back.")
     intend = Advice(f"If an endpoint is meant to refuse or to be slow, name it in the annotation {INTENDED_CHANGE}.")
     steps = (roll_back,) if canary.intended_changes else (roll_back, intend)
@@ -186,11 +186,11 @@ def describe_full_weight(record: CanaryRevision, version: str, *, has_passed: bo
 def describe_promotion(
     ref: CanaryRef, new: str, old: str, at: datetime.datetime, *, is_revert: bool, can_revert: bool
 ) -> Account:
-    replaced = f", which replaces {old}" if old else ""
+    replaced = f"It replaces {old}." if old else ""
     return Account(
         f"{ref} was {'reverted' if is_revert else 'promoted'} to {words.shorten_version(new)}",
-        f"{new} is the stable version since {at:%H:%M:%SZ}{replaced}.",
-        "",
+        f"{new} is the stable version since {at:%H:%M:%SZ}.",
+        replaced,
         (Advice("If it harms users, revert it.", pullback_command("revert", ref)),) if can_revert else (),
     )
 

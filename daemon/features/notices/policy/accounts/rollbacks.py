@@ -74,9 +74,10 @@ def describe_cause(rollback: Rollback | RollbackRequest) -> str:
 
 def _quote_alert(alert: AlertRecord) -> str:
     """Most rules have their measured value in the description, and some in the summary."""
-    summary, description = (
-        truncate_line(alert.annotations.get(name, ""), _MAX_QUOTE_LENGTH) for name in ("summary", "description")
-    )
+    summary = truncate_line(alert.annotations.get("summary", ""), _MAX_QUOTE_LENGTH)
+    # Older rules call it "message". Many published ones end it with all labels of the alert.
+    description = alert.annotations.get("description") or alert.annotations.get("message", "")
+    description = truncate_line(description.partition("LABELS = map[")[0], _MAX_QUOTE_LENGTH)
     if summary.removesuffix(".") in description:
         summary, description = description, ""
     first = words.sentence(f"{alert.labels.get('alertname', 'Alert')}: {summary or 'the alert fires'}")
@@ -138,6 +139,8 @@ def _describe_progress(record: Rollback, canary: Canary, facts: CanaryFacts) -> 
         f"{record.canary}: {title}", users, describe_cause(record), (step, if_wrong), is_under_way and bool(weight)
     )
 
+    if record.is_drill:
+        return dataclasses.replace(account, advice=(Advice("You need not act, because this is a drill."),))
     analysis = newest(revision for revision in facts.revisions if revision.revision == record.revision)
     outage = outages.read_outage(analysis)
     return account if outage is None else outages.add_to_rollback(account, outage, record, canary)

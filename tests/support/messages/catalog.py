@@ -1,0 +1,51 @@
+"""Writes ``tests/data/messages.txt``."""
+
+import asyncio
+import html
+
+from daemon.features.notices import cluster_name
+from daemon.features.notices.notifiers import slack_blocks
+from daemon.model.notice import ChannelStyle, NoticeAction
+from tests.support.messages.scenes import build_scenes
+
+PATH = "tests/data/messages.txt"
+_HEAD = """Every kind of page and chat message, without its details and links. Only Slack shows the emoji.
+`make generate` writes this file from tests/support/messages/scenes.py. Read each change as the person on call."""
+
+
+class _Inbox:
+    closes_incidents = True
+
+    def __init__(self, style):
+        self.style, self.notices = style, []
+
+    async def deliver(self, notice, reference, *, uncertain):
+        self.notices.append(notice)
+
+
+async def _receive(scene, style):
+    inbox = _Inbox(style)
+    (channel,) = cluster_name.add_to_channels({"inbox": inbox}, {"cluster": "eu-1"}).values()
+    for notice in scene.list_notices(style):
+        await channel.deliver(notice, "", uncertain=False)
+    return inbox.notices
+
+
+async def _format_scene(heading, scene):
+    chat, pager = await _receive(scene, ChannelStyle.CHAT), await _receive(scene, ChannelStyle.INCIDENT)
+    first, *replies = chat or pager
+    if first.action is NoticeAction.CLOSE:
+        return f"## {heading} (closes the incident)\n\n{first.text}"
+    message = slack_blocks.build_message(first.summary).text
+    thread = (slack_blocks.build_reply(reply, "").text for reply in replies)
+    lines = [message, *(f"    Reply: {'the same text' if text == message else text}" for text in thread)]
+    channels = " and ".join(name for name, notices in (("pager", pager), ("chat", chat)) if notices)
+    return f"## {heading} ({channels})\n\n" + html.unescape("\n".join(lines))
+
+
+def format_messages():
+    async def format_all():
+        return [await _format_scene(heading, scene) for heading, scene in build_scenes().items()]
+
+    with asyncio.Runner(loop_factory=asyncio.new_event_loop) as runner:
+        return "\n\n".join([_HEAD, *runner.run(format_all())]) + "\n"

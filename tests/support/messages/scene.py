@@ -1,0 +1,93 @@
+"""One moment of a release in the daemon's own cache, and what each kind of channel gets at that moment."""
+
+import dataclasses
+import types
+
+from daemon.app.cluster_view import build_cluster_view
+from daemon.app.dependencies import Dependencies
+from daemon.cli.status_reader import Selection, StatusReader
+from daemon.features.notices.policy import notice_plan
+from daemon.features.notices.policy.release_warnings import ReleaseFacts, select_finders
+from daemon.features.notices.policy.rollback_summary import SummaryOptions
+from daemon.features.notices.rollback_reader import read_summary
+from daemon.model.canary import CanaryPhase
+from daemon.model.notice import DeliveryState, Severity
+from daemon.model.revision import DETECTION_GATE, CheckRecord, RevisionPhase
+from daemon.model.verdict import write_verdict
+from daemon.routing import routes
+from daemon.settings import Settings
+from tests.support.builders import objects, revision_samples, samples
+
+NOW = samples.after(1000)
+_ENDS = {
+    CanaryPhase.SUCCEEDED: {"phase": RevisionPhase.PROMOTED, "promoted_at": samples.after(900)},
+    CanaryPhase.FAILED: {"phase": RevisionPhase.FAILED},
+}
+
+
+class Scene:
+    """shop/podinfo releases v2 beside v1.
+
+    The notices come from the ``finder`` of that name, from the function ``build``, or else from the ``rollback``.
+    ``record`` and ``fields`` change the revision and the canary. ``sent`` are the keys of delivered notices.
+    """
+
+    def __init__(
+        self,
+        finder="",
+        phase=CanaryPhase.PROGRESSING,
+        *,
+        build=None,
+        rollback=None,
+        verdict=None,
+        weight=None,
+        stable_pods=2,
+        sent=(),
+        record=None,
+        **fields,
+    ):
+        self.finder, self.build, self.rollback = finder, build, rollback
+        self._sent = DeliveryState("channel", "", delivered=sent)
+        self.canary = samples.canary(phase, **fields)
+        if weight is None:
+            weight = 10 if self.canary.is_under_analysis else 0
+        usual = {"version": "v2", "weights": revision_samples.weights((weight, 600)), **_ENDS.get(phase, {})}
+        self.record = revision_samples.record(**usual | (record or {}))
+        if verdict is not None:
+            result = write_verdict(verdict, self.canary, holds=True)
+            check = CheckRecord(DETECTION_GATE, "requests", result.state, result.detail, NOW, verdict)
+            self.record = dataclasses.replace(self.record, checks=(check,))
+
+        clock = types.SimpleNamespace(now=lambda: NOW)
+        self._view = build_cluster_view(Settings(), types.SimpleNamespace(), Dependencies(clock))
+        store = self._view.store
+        store.put_canary(self.canary)
+        route = objects.virtual_service("shop", canary_weight=weight)
+        store.put_route(routes.parse("VirtualService", route, "cluster.local"))
+        store.put_workload(samples.workload(template_hash=self.record.template_hash, settled_at=samples.after(0)))
+        old = {"labels": {"app": "podinfo-primary", "version": "v1"}, "images": ("podinfo:v1",)}
+        store.put_workload(samples.workload(name="podinfo-primary", ready_replicas=stable_pods, has_status=True, **old))
+        store.put_revision(self.record)
+        if rollback is not None:
+            store.put_record(rollback)
+
+    def list_notices(self, style):
+        store = self._view.store
+        if self.build is not None:
+            notices = [self.build(self, style)]
+        elif not self.finder:
+            summary = read_summary(self.rollback, store, self._view.snapshots, SummaryOptions())
+            channel = notice_plan.Channel("channel", style, closes_incidents=False, drills=True)
+            notices = notice_plan.plan_notices(self.rollback, channel, lambda: summary, NOW)
+        else:
+            records = store.revisions(samples.REF), store.records(samples.REF)
+            lookups = lambda _: self._sent, store.destinations, store.revisions
+            find = select_finders(style).get(self.finder, lambda _: ())
+            notices = [
+                due.notice for due in find(ReleaseFacts(NOW, self.canary, *records, style, Severity.P1, *lookups))
+            ]
+        return [notice for notice in notices if notice is not None and notice.key not in self._sent.delivered]
+
+    def read_status(self):
+        """The document of ``pullback status``."""
+        return StatusReader(Settings(), self._view, Selection("podinfo", "shop"), is_running=True).read_document()

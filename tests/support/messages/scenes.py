@@ -1,0 +1,277 @@
+"""A scene for every kind of page and chat message. Each function yields pairs of a heading and its scene."""
+
+import dataclasses
+import datetime
+
+from daemon.core.cluster.policy.replica_canaries import ReplicaCanary
+from daemon.features.notices import replica_canaries
+from daemon.features.notices.policy import revision_notices, unapproved, unrecorded_notices
+from daemon.model import _git_notes
+from daemon.model._protection import Evidence, Link
+from daemon.model.canary import NO_REVISION, AlertPause, CanaryPhase, CanaryRef, Controller
+from daemon.model.gate import ENFORCED_STAGE
+from daemon.model.hold import Hold
+from daemon.model.limit import PROMOTED_WHILE_HELD
+from daemon.model.notice import ChannelStyle, Severity
+from daemon.model.release_memory import NeighborOutage, Outage, OutagePhase, ReleaseMemory
+from daemon.model.revision import EntryKind, GateRecord, MissedAlert, RevisionPhase, TimelineEntry
+from daemon.model.rollback import UNDONE_REVERT, AlertRecord, Condition, ConditionType, RollbackPhase, Trigger
+from daemon.model.rollback_status import Cleanup, CleanupState, FollowUp, FollowUpKind, FollowUpState
+from daemon.model.rollout_steps import RolloutProgress, RolloutStep
+from daemon.model.verdict import CanaryVerdict, Strike, VerdictState
+from tests.support.builders import revision_samples, samples
+from tests.support.builders.conditions import with_condition
+from tests.support.builders.samples import after
+from tests.support.messages.scene import NOW, Scene
+
+_FAILED, _SUCCEEDED = CanaryPhase.FAILED, CanaryPhase.SUCCEEDED
+_PAUSE = RolloutStep(10, is_pause=True, duration=datetime.timedelta(minutes=30))
+_ARGO = {"controller": Controller.ARGO, "progress": RolloutProgress((RolloutStep(10), _PAUSE))}
+_FLAGGER = {"hold_webhook_types": frozenset({"confirm-traffic-increase"})}
+_DRIVEN = {"controller": Controller.NONE, "stage_driven": True}
+_CONTROLLERS = {"Flagger": _FLAGGER, "Argo Rollouts": _ARGO, "the stage driver": _DRIVEN}
+
+_WORSE = "7 of 101 requests failed on the canary, 1 of 2,053 on stable (status 500)"
+_OUTAGE = "463 of 952 requests failed on stable, and 0.0% before the release (status 500)"
+_SLOW = "requests take about 240 ms on the canary, and 90 ms on stable"
+_ANNOTATIONS = {"summary": "Canary error rate above 0.5%", "description": "The error rate is 6.9%."}
+_ALERT = AlertRecord("a1", after(930), {"alertname": "CanaryHighErrorRate"}, _ANNOTATIONS)
+_OTHER_ALERT = (AlertPause("a2", after(950), NO_REVISION, "CheckoutFails"),)
+
+
+def _requested(**changes):
+    return samples.record(**{"version": "v2", "alert": _ALERT} | changes)
+
+
+def _detected(evidence=_WORSE, reason="canary-is-worse"):
+    statistics = "if requests fail independently, a false alarm happens once in 1,000 revisions at most"
+    return _requested(trigger=Trigger.DETECTION, alert=None, reason=f"{reason}: {evidence}; {statistics}")
+
+
+def _zeroed(record):
+    return with_condition(record, ConditionType.ZEROED, 940)
+
+
+def _completed(record, reason="FailureAccepted"):
+    return with_condition(_zeroed(record), ConditionType.COMPLETED, 960, reason)
+
+
+def _escalated(reason, message):
+    return dataclasses.replace(with_condition(_requested(), ConditionType.ESCALATED, 950, reason), message=message)
+
+
+def _failed(record, reason="RevisionPromoted"):
+    return dataclasses.replace(with_condition(record, ConditionType.COMPLETED, 940, reason), phase=RollbackPhase.FAILED)
+
+
+def _outage(phase, *, has_pods=False, state=VerdictState.HEALTHY, **fields):
+    times = {"since": after(880), "harmed_at": NOW, "changed_at": NOW}
+    outage = Outage(phase, _OUTAGE, excess=463, has_pods=has_pods, **times)
+    return CanaryVerdict(state, _OUTAGE, memory=ReleaseMemory(outage=outage), **fields)
+
+
+def _noted(key, text):
+    return {"timeline": (TimelineEntry(after(950), EntryKind.ACTION, key, text),)}
+
+
+def _rollbacks():
+    yield "An alert starts a rollback", Scene(rollback=_requested())
+    yield "The canary is at 0%", Scene(rollback=_zeroed(_requested()), weight=0, **_ARGO)
+    yield "The detection has rolled a Rollout back", Scene("", _FAILED, rollback=_completed(_detected()), **_ARGO)
+    yield "The same under Flagger", Scene("", _FAILED, rollback=_completed(_detected()))
+    by_hand = _requested(trigger=Trigger.MANUAL, alert=None, reason="prices are wrong", requested_by="on-call")
+    yield "A person rolls back, without a controller", Scene(rollback=_zeroed(by_hand), weight=0, **_DRIVEN)
+    yield "Flagger skips its analysis", Scene(rollback=_zeroed(_requested()), weight=0, skips_analysis=True)
+    yield "A person has ended the rollback", Scene(rollback=_completed(_requested(released_by="on-call"), "Released"))
+    yield "A new version came first", Scene(rollback=_failed(_requested(), "NewRevisionBegan"), revision="rev3")
+    yield "A dry run", Scene(rollback=_requested(dry_run=True, phase=RollbackPhase.DRY_RUN))
+    yield "A drill", Scene("", _FAILED, rollback=_completed(_requested(is_drill=True)))
+
+
+def _escalations():
+    denied = "the API server refuses the write of VirtualService shop/podinfo: an admission webhook denied the request"
+    yield "The route cannot be written", Scene(rollback=_escalated("WriteRejected", denied))
+    late = "0% is not proved after 120 s (deadline 120 s): routes are at 0, but no proof that traffic has stopped"
+    yield "0% is not proved in time", Scene(rollback=_escalated("DeadlineExceeded", late), weight=0)
+    unready = "0 of 2 pods of the stable Deployment podinfo-primary are ready, so no traffic is moved there"
+    yield "Stable cannot take the requests", Scene(rollback=_escalated("StableNotReady", unready), stable_pods=0)
+    promoting = _escalated("PromotionInProgress", "")
+    yield "An alert during the promotion", Scene("", CanaryPhase.PROMOTING, rollback=promoting, weight=50)
+    bake = _failed(_detected("61 of 410 requests failed, and 0.1% with the previous version", "alert-after-promotion"))
+    yield "The new version fails in its bake", Scene("", _SUCCEEDED, rollback=bake)
+    yield "Another alert follows", Scene("further-alerts", _SUCCEEDED, rollback=bake, alert_pauses=_OTHER_ALERT)
+    yield "That alert has ended", Scene("further-alerts", _SUCCEEDED, rollback=bake, sent=("further-1",))
+    undone = _requested(alert=None, requested_by=UNDONE_REVERT, reason="helm has undone the revert by on-call")
+    yield "A deployment undoes a revert", Scene("", _SUCCEEDED, rollback=_failed(undone))
+
+    def unrecorded(weight, phase=CanaryPhase.PROGRESSING):
+        request, route = samples.request(alert=_ALERT), samples.route(weight)
+        snapshot = samples.snapshot(canary=samples.canary(phase), request=request, routes=(route,))
+        problem = "database space exceeded"
+        return Scene(
+            build=lambda _, style: unrecorded_notices.build_notice(snapshot, "unrecorded", problem, style, Severity.P1)
+        )
+
+    yield "The API server stores no record", unrecorded(0)
+    yield "The API server stores nothing", unrecorded(10)
+
+
+def _replies():
+    record = _zeroed(_requested())
+    fallback = "a route cannot be written (forbidden); Service podinfo-canary selects the stable pods"
+    follow_ups = (
+        FollowUp(kind=FollowUpKind.KUSTOMIZATION, name="apps", state=state, detail=detail, at=NOW)
+        for state, detail in (
+            (FollowUpState.MANUAL_ACTION, "Kustomization flux-system/apps raises the weight; commit the weight 0"),
+            (FollowUpState.SUSPENDED, "Kustomization flux-system/apps is suspended"),
+            (FollowUpState.FAILED, "Kustomization flux-system/apps cannot be resumed: forbidden"),
+        )
+    )
+    record = dataclasses.replace(
+        record,
+        drift_corrections=2,
+        conditions=(*record.conditions, Condition(ConditionType.FALLBACK_APPLIED, "WriteRejected", fallback, NOW)),
+        cleanup=Cleanup(state=CleanupState.MANUAL_ACTION, detail="podinfo cannot be scaled down: forbidden", at=NOW),
+        follow_ups=tuple(follow_ups),
+    )
+    yield "The replies in the thread of a rollback", Scene(rollback=record, weight=0)
+
+
+def _outages():
+    suspect = {"state": VerdictState.SUSPECT}
+    held, struck = (
+        _outage(OutagePhase.HELD, is_lasting=True, **suspect),
+        _outage(OutagePhase.CUT, is_struck=True, **suspect),
+    )
+    yield "Both versions fail", Scene("differences", verdict=held, **_FLAGGER)
+    yield "The gateway cannot tell which version fails", Scene("differences", verdict=struck, **_FLAGGER)
+    cause = "this has lasted 90 s; the canary's pods or a dependency can be the cause"
+    rollback = _detected(f"the service is worse than before the release: {_OUTAGE}; {cause}")
+    for name, fields in _CONTROLLERS.items():
+        scene = Scene(rollback=_zeroed(rollback), verdict=_outage(OutagePhase.ROLLED_BACK), weight=0, **fields)
+        yield f"A rollback for an outage, under {name}", scene
+    for heading, verdict in {
+        "The rollback has not helped": _outage(OutagePhase.UNRECOVERED),
+        "The same while the canary's pods run": _outage(OutagePhase.UNRECOVERED, has_pods=True),
+        "The service recovers": _outage(OutagePhase.RECOVERED),
+    }.items():
+        yield heading, Scene("ends of outages", _FAILED, rollback=_completed(rollback), verdict=verdict, **_ARGO)
+    only_stable = _outage(OutagePhase.ONLY_STABLE)
+    for name, fields in _CONTROLLERS.items():
+        yield f"Only stable fails, under {name}", Scene("broken-stable", verdict=only_stable, **fields)
+    yield "Stable is well again", Scene("broken-stable", sent=("stable-fails-1",))
+
+    of_caller = Outage(evidence="212 of 700 requests failed, and 0.1% before (status 502)", since=after(880))
+    for heading, held_releases in {
+        "A caller fails": ("podinfo",),
+        "The same with two releases": ("podinfo", "search"),
+    }.items():
+        memory = ReleaseMemory(neighbor=NeighborOutage("front", of_caller, held_releases))
+        yield (
+            heading,
+            Scene("broken-neighbors", verdict=CanaryVerdict(VerdictState.SUSPECT, "front fails", memory=memory)),
+        )
+    yield "The caller is well again", Scene("broken-neighbors", sent=("neighbor-1",))
+    yield "Stable has no pods", Scene("outages", stable_pods=0)
+    yield "The same in the chat", Scene("empty routes", stable_pods=0)
+    yield "Stable has pods again", Scene("outages", sent=("outage-1-1",))
+
+
+def _findings():
+    struck = CanaryVerdict(VerdictState.SUSPECT, _WORSE, is_struck=True, strikes=(Strike(NOW, _WORSE, 10),))
+    yield "A strike under Flagger", Scene("differences", verdict=struck, **_FLAGGER)
+    yield "A strike under Argo Rollouts", Scene("differences", verdict=struck, **_ARGO)
+    suspect = CanaryVerdict(VerdictState.SUSPECT, _SLOW, is_lasting=True)
+    yield "A suspicion", Scene("differences", verdict=suspect, hold=Hold("rev2", NOW, _SLOW), **_FLAGGER)
+    yield "The same without a gate", Scene("differences", verdict=suspect)
+    different = dataclasses.replace(suspect, state=VerdictState.HEALTHY)
+    yield "A difference without harm", Scene("differences", verdict=different)
+    unjudged = CanaryVerdict(VerdictState.UNKNOWN, "the canary has completed no request", is_lasting=True)
+    yield "Too few requests", Scene("differences", verdict=unjudged)
+
+
+def _alerts():
+    yield "An older alert fires near the promotion", Scene("firing-alerts", alert_pauses=_OTHER_ALERT)
+    yield "That older alert has ended", Scene("firing-alerts", sent=("firing-1",))
+    candidates = samples.REF, CanaryRef("shop", "search")
+    detail = "namespace shop can mean any of 2: shop/podinfo, shop/search"
+    missed = MissedAlert("a1", NOW, "CanaryHighErrorRate", "ambiguous", detail, candidates, NOW)
+    yield "An alert names no canary", Scene("missed-alerts", record={"missed_alerts": (missed,)})
+
+    def without_route(_, style):
+        canary = ReplicaCanary("shop", "podinfo", "podinfo-stable", "")
+        return (
+            replica_canaries.build_notice(canary, samples.alert(), style, Severity.P1)
+            if style is ChannelStyle.CHAT
+            else None
+        )
+
+    yield "The canary has no route", Scene(build=without_route)
+
+
+def _setup():
+    webhooks = frozenset({"rollback"})
+    pods = Link(False, "no pod answers Pullback", "run `pullback protect shop/podinfo`")
+    lost = Evidence(NOW, pods, Link(False, "no alert rule has its series"), Link(True, ""), was_protected=True)
+    yield "The protection is lost", Scene("protection", protection=lost.dump(), webhook_types=webhooks)
+    yield "Flagger calls no webhook", Scene("webhooks", webhook_types=webhooks)
+    commit = "commit the pod template with podinfo:v1 to Deployment shop/podinfo"
+    yield "Git would undo a revert", Scene("commits", record=_noted(_git_notes.REVERT, commit))
+    set_back = "50% was set back to 10%: the stage at 10% has not passed"
+    yield "A deployment raises the weight", Scene("commits", record=_noted(ENFORCED_STAGE, set_back))
+
+
+def _gates():
+    def closed(hook, reason, detail):
+        gate = GateRecord(hook, False, reason, detail, after(100), after(100))
+        return Scene(
+            build=lambda scene, style: revision_notices.build_gate_notice(
+                scene.record, scene.canary, gate, style, Severity.P1, NOW
+            )
+        )
+
+    def ended(*, is_approved):
+        gate = GateRecord("confirm-promotion", is_approved, "approved", "revision rev2 approved by on-call", NOW)
+
+        def build(scene, style):
+            notice = revision_notices.build_end_notice(scene.record, scene.canary, gate, Severity.P1, NOW)
+            return notice if style is ChannelStyle.CHAT else None
+
+        return Scene(build=build)
+
+    yield (
+        "A gate stays closed",
+        closed("confirm-traffic-increase", "check-undecided", "errors: Prometheus has no series"),
+    )
+    request = "revision rev2 is not approved: pullback approve podinfo -n shop --reason ..."
+    yield "A promotion needs an approval", closed("confirm-promotion", "approval-missing", request)
+    yield "It is approved", ended(is_approved=True)
+    yield "Its release ends first", ended(is_approved=False)
+
+
+def _promotions():
+    def full_weight(scene, style):
+        return revision_notices.build_finish_notice(scene.record, scene.canary, style, Severity.P1, NOW)
+
+    def promotion(scene, style, phase=RevisionPhase.PROMOTED, image="podinfo:v1"):
+        earlier = revision_samples.record(name="earlier", images=(image,), phase=phase, promoted_at=after(-900))
+        return revision_notices.build_promotion_notice(scene.record, [earlier], scene.canary, style, Severity.P1)
+
+    def revert(scene, style):
+        return promotion(scene, style, RevisionPhase.REVERTED, "podinfo:v3")
+
+    def without_approval(scene, style):
+        return (notice := promotion(scene, style)) and unapproved.mark_unapproved(notice)
+
+    yield "The last stage has passed", Scene(build=full_weight, weight=100, staged_weight=("rev2", 100), **_DRIVEN)
+    yield "A deployment sets 100%", Scene(build=full_weight, weight=100, staged_weight=("rev2", 10), **_DRIVEN)
+    yield "A promotion", Scene("", _SUCCEEDED, build=promotion)
+    yield "A revert", Scene("", _SUCCEEDED, build=revert)
+    yield "A promotion without its approval", Scene("", _SUCCEEDED, build=without_approval)
+    breach = _noted(PROMOTED_WHILE_HELD, f"The release was promoted although it was held: {_SLOW}")
+    yield "A promotion in spite of a hold", Scene("held-promotions", _SUCCEEDED, record=breach)
+
+
+def build_scenes():
+    groups = _rollbacks, _replies, _escalations, _outages, _findings, _alerts, _setup, _gates, _promotions
+    return {heading: scene for group in groups for heading, scene in group()}
