@@ -2,9 +2,10 @@
 
 import dataclasses
 import types
+from unittest import mock
 
 from daemon.app.cluster_view import build_cluster_view
-from daemon.app.dependencies import Dependencies
+from daemon.app.dependencies import Dependencies, SystemClock
 from daemon.cli.status_reader import Selection, StatusReader
 from daemon.features.notices.policy import notice_plan
 from daemon.features.notices.policy.release_warnings import ReleaseFacts, select_finders
@@ -90,4 +91,5 @@ class Scene:
 
     def read_status(self):
         """The document of ``pullback status``."""
-        return StatusReader(Settings(), self._view, Selection("podinfo", "shop"), is_running=True).read_document()
+        with mock.patch.object(SystemClock, "now", return_value=NOW):
+            return StatusReader(Settings(), self._view, Selection("podinfo", "shop"), is_running=True).read_document()
