@@ -21,6 +21,7 @@ from tests.support.servers.notice_setup import notice_servers
 pytestmark = pytest.mark.e2e
 
 EXTERNAL = {"cluster": "north-2", "env": "prod"}
+GATE = "confirm-traffic-increase"
 
 
 def after(seconds):
@@ -58,6 +59,9 @@ class Monitoring:
     async def pauses(self):
         metadata = (await self.setup.get(CANARIES, "podinfo"))["metadata"]
         return annotations.read(metadata.get("annotations", {}))["alert_pauses"]
+
+    async def cards(self):
+        return self.servers.slack.cards
 
     async def metric(self, pattern):
         values = re.findall(rf"^pullback_{pattern}\S* (\S+)", (await self.daemon.get("/metrics"))[1], re.MULTILINE)
@@ -104,6 +108,8 @@ def connect(alerting_binaries, children, session, cluster, setup, tmp_path):
             polling = build_polling(alertmanager.url, config, EXTERNAL, samples.canary())
             groups["alert_polling"] = polling | {"interval": 1}
         await setup.add_canary(weight=20)
+        gate = {"name": GATE, "type": GATE, "url": f"http://127.0.0.1:{port}/webhooks/flagger/{GATE}"}
+        await setup.merge(CANARIES, "podinfo", {"spec": {"analysis": {"webhooks": [gate]}}})
         async with (
             notice_servers(tmp_path) as servers,
             running(cluster, tmp_path, notices=servers.notices, **groups) as daemon,
@@ -121,9 +127,16 @@ async def test_a_suppressed_alert_holds_the_release_and_rolls_it_back_afterwards
 
         await monitoring.until_decided("alert-suppressed")
         assert [pause.suppression for pause in await monitoring.pauses()] == [how]
+        hook = {"name": "podinfo", "namespace": setup.namespace, "phase": "Progressing"}
+        code, answer = await monitoring.daemon.hook(GATE, hook)
+        assert (code, "CanaryErrors" in answer) == (403, True), answer
+        await eventually(monitoring.cards)
+        await monitoring.until_polled()
+        (card,) = await monitoring.cards()
+        assert f"pullback resume podinfo -n {setup.namespace} --alerts" in str(card)
         assert (await setup.weights(), monitoring.servers.pager.events) == ([80, 20], [])
         status = (await pullback("status", "podinfo", "-n", setup.namespace))[1]
-        assert "CanaryErrors" in status
+        assert f"CanaryErrors is {how}" in " ".join(status.split())
 
         await end()
         await setup.record("Zeroed")
@@ -141,6 +154,18 @@ async def test_without_polling_a_suppressed_alert_arrives_only_afterwards(connec
 
         await end()
         await setup.record("Zeroed")
+
+
+async def test_without_polling_status_does_not_claim_that_a_silenced_warning_still_fires(connect, setup, pullback):
+    async with connect("webhook") as monitoring:
+        await monitoring.fire("CanarySlow", "warning")
+        await eventually(monitoring.pauses)
+        await monitoring.suppress("silenced")
+        await monitoring.fire("CanarySlow", "warning", lasts=0)
+
+        status = " ".join((await pullback("status", "podinfo", "-n", setup.namespace))[1].split())
+        assert re.search("CanarySlow was last seen at .* --alerts", status)
+        assert "CanarySlow fires" not in status
 
 
 @pytest.mark.parametrize(

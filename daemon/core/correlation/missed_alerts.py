@@ -50,8 +50,6 @@ def find_open(record: CanaryRevision, canary: Canary) -> tuple[MissedAlert, ...]
 
 
 def describe(missed: MissedAlert) -> str:
-    if missed.reason == Reason.POLICY_IGNORES:
-        return f"{missed.alertname} counts as another cluster's, so Pullback has changed no traffic. {missed.detail}."
     matches = "does not say which canary it means" if missed.reason == Reason.AMBIGUOUS else "matches no canary"
     return f"{missed.alertname} {matches}, so Pullback has changed no traffic ({missed.reason}: {missed.detail})."
 

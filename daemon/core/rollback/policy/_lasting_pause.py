@@ -26,7 +26,8 @@ def recover(canary: Canary, record: Rollback, now: datetime.datetime) -> AlertPa
     is_known = any(one.fingerprint == alert.fingerprint for one in canary.alert_pauses)
     if is_known or (now - record.started_at).total_seconds() > _RECOVERY_SECONDS:
         return None
-    return AlertPause(alert.fingerprint, alert.starts_at, ANY_REVISION, alert.labels.get("alertname", ""))
+    name = alert.labels.get("alertname", "")
+    return AlertPause(alert.fingerprint, alert.starts_at, ANY_REVISION, name, seen_at=record.started_at)
 
 
 def find_after_failure(snapshot: CanarySnapshot, alert: Alert) -> AlertPause | None:
@@ -36,7 +37,7 @@ def find_after_failure(snapshot: CanarySnapshot, alert: Alert) -> AlertPause | N
         return None
     if snapshot.dry_run or alert.is_drill or alert.is_dry_run or versions.names_version(alert):
         return None
-    pause = AlertPause(alert.fingerprint, alert.starts_at, ANY_REVISION, alert.name)
+    pause = AlertPause(alert.fingerprint, alert.starts_at, ANY_REVISION, alert.name, seen_at=snapshot.now)
     if len(canary.alert_pauses) >= MAX_ALERT_PAUSES and pause not in canary.alert_pauses:
         return None
     has_ended = alert.key in snapshot.alerts.resolved or canary.has_resolved(pause)

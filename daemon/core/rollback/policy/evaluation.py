@@ -1,5 +1,6 @@
 """Evaluates alerts, rollbacks, and revisions that a controller has failed. The first unmet precondition decides."""
 
+import dataclasses
 import datetime
 from collections.abc import Iterable
 
@@ -107,7 +108,7 @@ def build_lasting_pause(
     if decision.reason is Reason.ALERT_AFTER_PROMOTION or (is_rollback and evidence.is_about_application):
         pause = application_alerts.build_note(alert)
     elif is_rollback:
-        pause = build_pause(canary, alert, decision)
+        pause = dataclasses.replace(build_pause(canary, alert, decision), seen_at=snapshot.now)
     else:
         return None
     return None if pause.revision not in {ANY_REVISION, NO_REVISION} or pause in canary.alert_pauses else pause

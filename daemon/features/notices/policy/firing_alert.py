@@ -31,7 +31,7 @@ def plan_notice(
     key = f"firing-{record.attempt}"
     alerts = [one for one in canary.active_alert_pauses if one.revision == ANY_REVISION]
     is_held = bool(alerts) and _can_hold(canary)
-    alerts += canary.noted_alerts
+    alerts = [alert for alert in (*alerts, *canary.noted_alerts) if not alert.suppression]  # a silence stops pages
     if key not in delivery.finished_keys:
         is_undo = canary.is_way_back or canary.analysis_skipped is not None
         is_due = alerts and _is_near_promotion(record, canary) and not (is_held or is_undo)

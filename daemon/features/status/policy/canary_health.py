@@ -9,12 +9,12 @@ from collections.abc import Iterable, Sequence
 from daemon.core.cluster.policy.revisions import is_back_at_stable
 from daemon.core.correlation import missed_alerts
 from daemon.core.rollback.policy import messages
-from daemon.features.notices.policy.accounts import advice, outages, releases, rollbacks
+from daemon.features.notices.policy.accounts import advice, alert_holds, outages, releases, rollbacks
 from daemon.features.notices.policy.accounts.alerts import describe_missed
 from daemon.features.notices.policy.accounts.words import sentence, without_statistics
 from daemon.features.notices.policy.rollback_state import find_state
 from daemon.model.account import Account
-from daemon.model.canary import ANY_REVISION, PRIMARY_CHANGING, Canary, CanaryPhase
+from daemon.model.canary import PRIMARY_CHANGING, Canary, CanaryPhase
 from daemon.model.decision import GateAnswer, Reason
 from daemon.model.notice import RollbackState
 from daemon.model.revision import CanaryRevision, EntryKind
@@ -53,8 +53,6 @@ NOTHING = "Nothing."
 HELD = releases.HELD
 NO_ANALYSIS = "No revision is under analysis."
 _AWAIT_REVERT = "Wait for the end of the revert. Until then, users can get the version that it replaces."
-_EARLIER_ALERT = "The alert can be about the previous version. Wait for its end, or roll back if this one fails too."
-_LOST_PAUSE = "The Rollout waits in no pause step, and spec.paused is not set, so the weight can rise."
 _ENDED = frozenset({CanaryPhase.FAILED, CanaryPhase.AT_ZERO})
 _BEGINNINGS = {HealthState.ACTION_REQUIRED: RollbackPhase.ESCALATED, HealthState.ROLLED_BACK: RollbackPhase.ZEROED}
 _RANKS = {state: rank for rank, state in enumerate(HealthState)}
@@ -115,6 +113,8 @@ def evaluate(
         account = rollbacks.describe(rollback, canary, rollbacks.CanaryFacts(weight))
         return from_account(HealthState.ACTION_REQUIRED, account, rollback.started_at)
     missed = next((one for record in revisions for one in missed_alerts.find_open(record, canary)), None)
+    if missed is not None and missed.reason == Reason.POLICY_IGNORES and (canary.active_alert_pauses or canary.is_held):
+        missed = None  # an alert that can be another cluster's must not hide what is known of this canary
     if found is None and missed is not None:
         return from_account(HealthState.ACTION_REQUIRED, describe_missed(missed, canary), missed.at)
     health = found or _failure(canary, revisions)
@@ -246,39 +246,15 @@ def _failure(canary: Canary, revisions: Sequence[CanaryRevision]) -> CanaryHealt
     )
 
 
-def _has_lost_pause(canary: Canary) -> bool:
-    """A Rollout without a pause step needs ``spec.paused``. Argo CD and Flux restore it if Git states it."""
-    controller = controller_of(canary)
-    return canary.is_under_analysis and not (controller.traits.uses_gates or controller.can_stop(canary))
-
-
 def _release_health(canary: Canary, weight: float | None, gate: GateAnswer | None) -> CanaryHealth:
     alerts, is_unheard = canary.active_alert_pauses, canary.skips_gates and not canary.hold_webhook_types
     if alerts and canary.is_under_analysis:
-        names, since = ", ".join(sorted({one.alertname for one in alerts})), min(one.starts_at for one in alerts)
-        effect = "Without gates, the weight still rises." if is_unheard else "The weight does not rise."
-        effect = _LOST_PAUSE if _has_lost_pause(canary) else effect
-        if weight:
-            why = f"{names} fires, and {weight:g}% of the requests go to the canary. {effect}"
-            is_inherited = all(one.revision == ANY_REVISION for one in alerts) and not is_unheard
-            return CanaryHealth(
-                HealthState.BLOCKED,
-                why,
-                since,
-                _EARLIER_ALERT if is_inherited else "Roll it back to protect the users.",
-                _command("rollback", canary, "--reason REASON"),
-                affects_users=True,
-            )
-        return CanaryHealth(
-            HealthState.BLOCKED,
-            f"{names} fires. {effect}",
-            since,
-            "Correct the cause. The analysis continues when the alert ends.",
-        )
-    if canary.paused and _has_lost_pause(canary):
+        since = min(alert.starts_at for alert in alerts)
+        return from_account(HealthState.BLOCKED, alert_holds.describe(alerts, canary, weight), since)
+    if canary.paused and alert_holds.has_lost_pause(canary):
         step = "Add a pause step, and keep spec.paused out of Git. If the canary harms users, roll it back."
         command = _command("rollback", canary, "--reason REASON")
-        return CanaryHealth(HealthState.ACTION_REQUIRED, _LOST_PAUSE, None, step, command)
+        return CanaryHealth(HealthState.ACTION_REQUIRED, alert_holds.LOST_PAUSE, None, step, command)
     if canary.paused and not is_unheard:
         person = f"Paused by {canary.paused_by or 'a person'}"
         why = f"{person}: {canary.paused_reason}" if canary.paused_reason else person

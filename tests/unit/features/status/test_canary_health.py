@@ -130,9 +130,10 @@ def test_an_active_rollback_says_where_the_requests_go_why_and_how_to_end_it() -
 
 
 def test_a_canary_with_requests_and_an_alert_gets_the_command_that_stops_the_errors() -> None:
-    health = canary_health.evaluate(*CASES["an alert that pauses"][:4])
+    gated = samples.canary(alert_pauses=(ALERT,), webhook_types=frozenset({"confirm-traffic-increase"}))
+    health = canary_health.evaluate(gated, None, 10, OPEN)
     assert health.why == "CanarySlow fires, and 10% of the requests go to the canary. The weight does not rise."
-    assert health.command == "pullback rollback podinfo -n shop --reason REASON"
+    assert health.command == "pullback rollback podinfo -n shop --reason harms-users"
 
     without_requests = canary_health.evaluate(samples.canary(alert_pauses=(ALERT,)), None, 0, OPEN)
     assert (without_requests.affects_users, without_requests.command) == (False, "")

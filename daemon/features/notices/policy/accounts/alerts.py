@@ -39,6 +39,8 @@ def describe_missed(missed: MissedAlert, canary: Canary) -> Account:
     others = [ref for ref in missed.candidates if ref != canary.ref]
     where = f"{canary.ref} and {len(others)} more" if others else str(canary.ref)
     matches = "does not say which canary it means" if missed.reason == Reason.AMBIGUOUS else "matches no canary"
+    if missed.reason == Reason.POLICY_IGNORES:
+        matches = "counts as an alert of another cluster"
     return Account(
         f"{where}: {missed.alertname} fires, but no canary was rolled back",
         "Users can be affected.",

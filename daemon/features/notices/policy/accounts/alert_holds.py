@@ -1,0 +1,57 @@
+"""The account of a release that alerts hold."""
+
+from collections.abc import Sequence
+
+from daemon.core.rollback.policy.messages import pullback_command
+from daemon.features.notices.policy.accounts import advice
+from daemon.model.account import Account, Advice
+from daemon.model.canary import ANY_REVISION, AlertPause, Canary
+from daemon.model.verdict import can_hold
+from daemon.rollouts.controllers import controller_of
+
+LOST_PAUSE = "The Rollout waits in no pause step, and spec.paused is not set, so the weight can rise."
+_EARLIER_ALERT = "The alert can be about the previous version. Wait for its end, or roll back if this one fails too."
+
+
+def has_lost_pause(canary: Canary) -> bool:
+    """A Rollout without a pause step needs ``spec.paused``. Argo CD and Flux restore it if Git states it."""
+    controller = controller_of(canary)
+    return canary.is_under_analysis and not (controller.traits.uses_gates or controller.can_stop(canary))
+
+
+def describe(alerts: Sequence[AlertPause], canary: Canary, weight: float | None) -> Account:
+    names, gap = ", ".join(sorted({alert.alertname for alert in alerts})), _explain_gap(canary)
+    share = f", and {weight:g}% of the requests go to the canary" if weight else ""
+    if not weight:
+        step = Advice("Correct the cause. The analysis continues when the alert ends.")
+    elif not gap and all(alert.revision == ANY_REVISION for alert in alerts):
+        step = advice.roll_back(canary.ref, _EARLIER_ALERT)
+    else:
+        step = advice.roll_back(canary.ref, "Roll it back to protect the users.")
+    command = pullback_command("resume", canary.ref, "--alerts")
+    resume = Advice("If the alert has ended or is harmless, let the release continue.", command)
+    return Account(
+        f"{canary.ref}: {names} {'cannot hold' if gap else 'holds'} the release",
+        f"{names} {_describe_sighting(alerts)}{share}.",
+        " ".join((*_explain_suppressions(alerts), gap or "The weight does not rise.")),
+        (step, resume),
+        affects_users=bool(weight),
+    )
+
+
+def _describe_sighting(alerts: Sequence[AlertPause]) -> str:
+    """Alertmanager sends no end of a silenced alert, so Pullback knows only when it last saw the alert."""
+    seen_at = max((alert.seen_at for alert in alerts if alert.seen_at), default=None)
+    return f"was last seen at {seen_at:%Y-%m-%d %H:%MZ}" if seen_at else "fires"
+
+
+def _explain_suppressions(alerts: Sequence[AlertPause]) -> list[str]:
+    suppressed = sorted({(alert.alertname, alert.suppression) for alert in alerts if alert.suppression})
+    return [f"{name} is {how} in Alertmanager, so it causes no rollback." for name, how in suppressed]
+
+
+def _explain_gap(canary: Canary) -> str:
+    """Why the alerts do not stop the release. Empty if they do."""
+    if has_lost_pause(canary):
+        return LOST_PAUSE
+    return "" if can_hold(canary) else "Without gates, the weight still rises."
