@@ -10,19 +10,14 @@ from daemon.parsing.promql_syntax import Expression, Selector, iterate_nodes
 
 _STATE_METRIC = re.compile(
     r"flagger_(?!canary_metric_analysis)\w+"  # that one has the measured error rate and latency
-    r"|(?:argo_)?rollouts?_(?:info|info_replicas_(?:desired|updated)|phase|events_total|reconcile\w*|controller_info)"
-    r"|(?:analysis_run|analysis_run_metric|experiment)_(?:info|phase|reconcile\w*)"
+    r"|(?:argo\w*_)?rollouts?_(?:info|info_replicas_(?:desired|updated)|phase\w*|status|events_total|reconcile\w*)"
+    r"|(?:argo\w*_)?(?:analysis_run|analysis_run_metric|experiment)_(?:info|phase|reconcile\w*)"
     r"|argocd_app_\w+|gotk_\w+|kube_customresource_(?:canary|rollout)\w*|pullback_gate_closed_seconds"
+    # Without a controller, teams measure the age of the canary.
+    r"|(?:canary|rollout)_(?:deployment_)?start_time\w*|kube_(?:deployment|replicaset)_created"
 )
-_STATE_WORDS = (
-    "flagger",
-    "rollout_",
-    "argo",
-    "analysis_run",
-    "experiment_",
-    "gotk_",
-    "customresource",
-    "pullback_gate",
+_STATE_WORD = re.compile(
+    r"flagger|rollout_|argo|analysis_run|experiment_|gotk_|customresource|gate_closed|start_time|_created"
 )
 _METADATA_METRIC = re.compile(r"kube_\w+_(?:labels|annotations)")
 """Rules join these to add the name of a team."""
@@ -31,8 +26,7 @@ _CONTROLLER_JOB = re.compile(r"(?:.*/)?(?:flagger|argo-rollouts)(?:-metrics)?")
 
 def is_possible(labels: Mapping[str, str], generator_url: str) -> bool:
     """Spares other alerts the parser."""
-    text = f"{labels.get('job', '')} {generator_url}"
-    return any(word in text for word in _STATE_WORDS)
+    return bool(_STATE_WORD.search(labels.get("job", "")) or _STATE_WORD.search(generator_url))
 
 
 def find_source(labels: Mapping[str, str], expression: Expression | None) -> str:

@@ -88,7 +88,9 @@ def test_the_labels_of_deleted_pods_and_of_gateways_do_not_count():
     assert find(canaries, {"tier": "search"}) == "shop/cart"
 
 
-@pytest.mark.parametrize("label", ["deployment", "workload", "rollout", "version", "service", "job", "slot", "env"])
+@pytest.mark.parametrize(
+    "label", ["deployment", "workload", "rollout", "version", "service", "job", "slot", "env", "canary_version"]
+)
 @pytest.mark.parametrize("is_on_pods", [True, False])
 def test_a_word_for_a_role_names_a_version_in_any_label(label, is_on_pods):
     canaries = build_index({label: "canary"}, {label: "stable"}) if is_on_pods else build_index()
@@ -136,6 +138,9 @@ def test_a_synthetic_probe_is_no_canary():
         ({}, 'rollout_info{phase="Paused"} * on (namespace) group_left kube_namespace_labels', "controller-state"),
         ({}, "rollout_info_replicas_updated < rollout_info_replicas_desired", "controller-state"),
         ({}, 'argocd_app_info{health_status="Suspended"}', "controller-state"),
+        ({}, 'argo_rollouts_rollout_phase{phase!="Healthy"} == 1', "controller-state"),
+        ({}, "time() - canary_deployment_start_time > 3000", "controller-state"),
+        ({}, "time() - kube_deployment_created > 3000", "controller-state"),
         ({}, "name:flagger_canary_status:max == 0", "controller-state"),
         ({"job": "argo-rollouts-metrics"}, "", "controller-state"),
         ({"job": "flagger", "metric": "request-success-rate"}, "", "shop/cart"),
