@@ -141,8 +141,7 @@ async def test_status_of_a_canary_under_analysis(team: Team) -> None:
     ]  # fmt: skip
     rows = parse_section(out, f"{shop}/podinfo  version v2 (revision {REVISION})  Progressing at 10%")
     assert (rows["state"], rows["weight"]) == ("blocked since 2026-11-26 10:31:05Z", "10%, controlled by Flagger")
-    effect = "Without gates, the weight still rises."  # this Canary has no webhooks
-    assert rows["why"] == f"HighLatency fires, and 10% of the requests go to the canary. {effect}"
+    assert rows["why"] == "HighLatency fires, and 10% of the requests go to the canary. The weight does not rise."
     assert rows["next"] == "Roll it back to protect the users."
     assert rows["next+"] == f"pullback rollback podinfo -n {shop} --reason REASON"
     assert rows["stage"].endswith(", soak time 30 min, 20 min of the soak time left")

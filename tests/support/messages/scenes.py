@@ -3,12 +3,13 @@
 import dataclasses
 import datetime
 
+from daemon.core.alerts._other_clusters import describe_doubt
 from daemon.core.cluster.policy.replica_canaries import ReplicaCanary
 from daemon.features.notices import replica_canaries
 from daemon.features.notices.policy import revision_notices, unapproved, unrecorded_notices
 from daemon.model import _git_notes
 from daemon.model._protection import Evidence, Link
-from daemon.model.canary import NO_REVISION, AlertPause, CanaryPhase, CanaryRef, Controller
+from daemon.model.canary import ANY_REVISION, NO_REVISION, AlertPause, CanaryPhase, CanaryRef, Controller
 from daemon.model.gate import ENFORCED_STAGE
 from daemon.model.hold import Hold
 from daemon.model.limit import PROMOTED_WHILE_HELD
@@ -19,6 +20,7 @@ from daemon.model.rollback import UNDONE_REVERT, AlertRecord, Condition, Conditi
 from daemon.model.rollback_status import Cleanup, CleanupState, FollowUp, FollowUpKind, FollowUpState
 from daemon.model.rollout_steps import RolloutProgress, RolloutStep
 from daemon.model.verdict import CanaryVerdict, Strike, VerdictState
+from daemon.settings import Settings
 from tests.support.builders import revision_samples, samples
 from tests.support.builders.conditions import with_condition
 from tests.support.builders.samples import after
@@ -197,6 +199,19 @@ def _alerts():
     detail = "namespace shop can mean any of 2: shop/podinfo, shop/search"
     missed = MissedAlert("a1", NOW, "CanaryHighErrorRate", "ambiguous", detail, candidates, NOW)
     yield "An alert names no canary", Scene("missed-alerts", record={"missed_alerts": (missed,)})
+    rules = Settings(correlation={"external_labels": {"env": "prod"}}).rules
+    doubt = describe_doubt(rules, samples.alert(env="production", severity="critical"), {})
+    hidden = MissedAlert("a1", NOW, "CanaryHighErrorRate", "policy-ignores", doubt, (samples.REF,), NOW)
+    yield "An alert has its own env", Scene("missed-alerts", record={"missed_alerts": (hidden,)})
+
+    def held(name, suppression="", revision="rev2", webhook="confirm-traffic-increase"):
+        pause = AlertPause("a3", after(950), revision, name, suppression, NOW)
+        return Scene("alert-holds", alert_pauses=(pause,), webhook_types=frozenset({webhook}))
+
+    yield "A warning holds the release", held("CanaryHighLatency")
+    yield "A critical alert is silenced", held("CanaryHighErrorRate", "silenced")
+    yield "It is inhibited, and Flagger asks no gate", held("CanaryHighErrorRate", "inhibited", webhook="rollback")
+    yield "The alert of a rollback holds the fix", held("CanaryHighErrorRate", revision=ANY_REVISION)
 
     def without_route(_, style):
         canary = ReplicaCanary("shop", "podinfo", "podinfo-stable", "")
