@@ -1,7 +1,7 @@
 """Runs each event on each service under the daemon's detection, and prints Markdown. It needs no cluster.
 
 ``--only 'llm all_fail' --by release`` shows single releases with their evidence.
-``--hours`` and ``--day`` run generated long releases instead, and exit with 1 if an outcome is wrong.
+``--minutes``, ``--hours`` and ``--day`` run generated releases instead, and exit with 1 if an outcome is wrong.
 """
 
 import argparse
@@ -14,7 +14,7 @@ import sys
 from typing import NamedTuple
 
 from tests.bench.scoreboard import models
-from tests.bench.scoreboard.hours import release, scenarios
+from tests.bench.scoreboard.hours import incidents, release, scenarios
 from tests.bench.scoreboard.hours.report import report
 from tests.bench.scoreboard.peer import ArgoAlone
 from tests.bench.scoreboard.simulation import Simulation
@@ -84,8 +84,10 @@ def _print_table(results, by):
 
 
 def _run_long_releases(given):
-    seeds = range(given.seed, given.seed + given.seeds) if given.hours else ()
-    chosen = [*map(scenarios.generate, seeds), *([scenarios.build_day()] if given.day else ())]
+    seeds = range(given.seed, given.seed + given.seeds)
+    chosen = [incidents.generate(seed) for seed in seeds if given.minutes]
+    chosen += [scenarios.generate(seed) for seed in seeds if given.hours]
+    chosen += [scenarios.build_day()] if given.day else []
     return report(chosen, only=given.only, interval=given.interval, jobs=given.jobs, tells_all="release" in given.by)
 
 
@@ -101,11 +103,12 @@ def main():
     parser.add_argument("--by", nargs="+", choices=["kind", "service", "event", "release"], default=["kind"])
     parser.add_argument("--jobs", type=int, default=2)
     parser.add_argument("--alone", action="store_true", help="Argo Rollouts with tuned queries, without Pullback")
+    parser.add_argument("--minutes", action="store_true", help="one release with steps of a minute for each seed")
     parser.add_argument("--hours", action="store_true", help="one generated release of hours for each seed")
     parser.add_argument("--day", action="store_true", help="a healthy release of a day")
     parser.add_argument("--interval", type=float, default=release.INTERVAL, help="detection.interval of long releases")
     given = parser.parse_args()
-    if given.hours or given.day:
+    if given.minutes or given.hours or given.day:
         sys.exit(1 if _run_long_releases(given) else 0)
     cases = (case for seed in range(given.seed, given.seed + given.seeds) for case in list_cases(seed))
     chosen = [case for case in cases if re.search(given.only, f"{case.kind} {case.service} {case.event}")]

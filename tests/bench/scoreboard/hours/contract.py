@@ -17,7 +17,8 @@ _CLEAR_FACTOR, _USUAL_SECONDS = 2, 300
 """An outage adds at least this multiple of the bad answers per second of the time before it."""
 _PAGE_SECONDS = 600
 """A page within this time after harm has a reason."""
-_HARMLESS = frozenset({scenarios.NO_CAUSE, scenarios.SHORT_DEPENDENCY})
+_HARMLESS = frozenset({scenarios.NO_CAUSE, scenarios.SHORT_DEPENDENCY, scenarios.BAD_MOMENTS})
+_BY_CANARY = frozenset({scenarios.CANARY_ANSWERS, scenarios.CANARY_REQUESTS, scenarios.CANARY_PODS})
 
 
 @dataclasses.dataclass
@@ -38,7 +39,7 @@ class Outcome:
 
 
 class Bound(NamedTuple):
-    """The first harmed request of an outage, and the latest time for the rollback."""
+    """The first harmed request of an outage, and the latest time for the rollback or the page."""
 
     began_at: float
     deadline: float
@@ -71,6 +72,11 @@ def _find_due(times: list[float], usual_harm: list[float], usual_rate: float) ->
     return None
 
 
+def _is_answered(outcome: Outcome, bound: Bound) -> bool:
+    is_paged = any(bound.began_at <= paged_at <= bound.deadline for paged_at, _ in outcome.pages)
+    return is_paged or (outcome.end == ROLLED_BACK and outcome.ended_at <= bound.deadline)
+
+
 def find_breach(scenario: Scenario, outcome: Outcome) -> str:
     """What went wrong, in one line. Empty if nothing did."""
     harmed, end = outcome.harmed, f"{outcome.end} at {outcome.ended_at:.0f} s"
@@ -84,11 +90,11 @@ def find_breach(scenario: Scenario, outcome: Outcome) -> str:
     harmed = [at for at in harmed if at <= outcome.ended_at]
     if outcome.end == ROLLED_BACK and not harmed:
         return f"is {end}, before any harm: {outcome.evidence}"
-    bound = find_bound(outcome)
-    if bound is not None and (outcome.end != ROLLED_BACK or outcome.ended_at > bound.deadline):
-        outage = f"an outage from {bound.began_at:.0f} s needs a rollback by {bound.deadline:.0f} s"
+    # The outage of a hotfix is older than its release.
+    bound = None if scenario.cause == scenarios.HOTFIX else find_bound(outcome)
+    if bound is not None and not _is_answered(outcome, bound):
+        outage = f"an outage from {bound.began_at:.0f} s needs a page or a rollback by {bound.deadline:.0f} s"
         return f"{outage}, but the release is {end}, with {len(harmed)} harmed requests: {outcome.evidence}"
-    is_canary_to_blame = scenario.cause != scenarios.LONG_DEPENDENCY
-    if is_canary_to_blame and outcome.end != ROLLED_BACK and len(harmed) >= _OUTAGE_REQUESTS:
+    if scenario.cause in _BY_CANARY and outcome.end != ROLLED_BACK and len(harmed) >= _OUTAGE_REQUESTS:
         return f"has harmed {len(harmed)} requests, but is {end}: {outcome.evidence}"
     return ""

@@ -12,10 +12,11 @@ from daemon.model.canary import CanaryPhase, Controller
 from daemon.model.measurements import DetectionLimits
 from daemon.model.release_memory import OutagePhase
 from daemon.model.verdict import VerdictState
-from tests.bench.scoreboard.hours import contract, scenarios
+from tests.bench.scoreboard.hours import contract, scenarios, twin
 from tests.bench.scoreboard.hours.contract import Outcome
 from tests.bench.scoreboard.hours.scenarios import Scenario
 from tests.bench.scoreboard.hours.service import Service
+from tests.support.builders import samples
 from tests.support.simulation.virtual_time import VirtualTime
 from tests.support.traffic.monitored_release import BAKE_SECONDS, MonitoredRelease
 
@@ -26,21 +27,22 @@ _CONTROLLERS = {
     scenarios.ARGO: Controller.ARGO,
     scenarios.STAGE_DRIVER: Controller.NONE,
 }
-_PAST_SECONDS, _EVIDENCE_SECONDS, _REPEATED_STEP_SECONDS = 600, 300, 60
+_EVIDENCE_SECONDS, _REPEATED_STEP_SECONDS = 300, 60
 _STABLE_PAGE_SECONDS = 20
 """As in the notices of the daemon."""
 _LONGEST_DELAY_SECONDS, _OVERDUE_SECONDS = 3600, 300
-"""A simulation ends so long after the planned promotion, or after a missed bound."""
+"""A simulation ends so long after the planned promotion, or after the bound of an outage that has made it late."""
+_WORKLOADS = [samples.workload(replicas=pods, ready_replicas=pods, resource_version=str(pods)) for pods in (0, 1)]
 
 
 class LongRelease(MonitoredRelease):
-    """The base class stands in for the cluster. The canary has pods exactly while its phase is ``Progressing``."""
+    """The base class stands in for the cluster."""
 
     def __init__(self, scenario: Scenario, interval: float) -> None:
         counters = scenario.counters
         super().__init__(None, gateway=counters.gateway, has_pod_metrics=counters.has_pod_metrics)
         self.outcome, self._scenario, self._interval = Outcome(), scenario, interval
-        self._began, self._errors = _PAST_SECONDS + scenario.pod_lead, []
+        self._began, self._errors = scenarios.PAST_SECONDS + scenario.pod_lead, []
         self._service = Service(scenario, self.outcome, since=-self._began)
         controller = _CONTROLLERS[scenario.controller]
         steps = scenario.weights if controller is Controller.NONE else ()
@@ -59,7 +61,16 @@ class LongRelease(MonitoredRelease):
         time.run(self._began + self._scenario.planned_seconds + _LONGEST_DELAY_SECONDS + 2 * BAKE_SECONDS)
         task.result()
         assert not loop.unhandled, loop.unhandled
+        self._service.is_read = False
+        self._service.serve(twin.find_horizon(self._scenario, self.outcome))
         return self.outcome
+
+    @property
+    def has_pods(self):
+        return self.now >= -self._scenario.pod_lead and self.outcome.end == contract.RUNNING
+
+    def workload(self, _):
+        return _WORKLOADS[self.has_pods]
 
     # -- the counters, as the monitor reads them
 
@@ -88,7 +99,7 @@ class LongRelease(MonitoredRelease):
 
     async def _follow_release(self) -> None:
         monitor, outcome = self._start_monitor(), self.outcome
-        await asyncio.sleep(_PAST_SECONDS)
+        await asyncio.sleep(scenarios.PAST_SECONDS + self._scenario.unreported_seconds)
         self._canary = dataclasses.replace(self._canary, phase=CanaryPhase.PROGRESSING)
         self._monitor.enqueue(self._canary.ref)
         while outcome.end == contract.RUNNING and not (self._errors or self._is_hopeless()):
@@ -108,14 +119,20 @@ class LongRelease(MonitoredRelease):
         if self.now % 60:
             return False
         bound = contract.find_bound(self.outcome)
-        is_overdue = bound is not None and self.now >= bound.deadline + _OVERDUE_SECONDS
+        is_late = self.now >= self._scenario.last_start + 2 * self._scenario.planned_seconds
+        is_overdue = is_late and bound is not None and self.now >= bound.deadline + _OVERDUE_SECONDS
         return is_overdue or self.now >= self._scenario.planned_seconds + _LONGEST_DELAY_SECONDS
 
     def _advance(self) -> None:
         verdict, weights = self.verdict, self._scenario.weights
         if verdict and verdict.state is VerdictState.FAILING:
             self.outcome.end = contract.ROLLED_BACK
-        elif self.now < 0:
+            self._service.roll_back(self.now)
+        elif self.now == self._scenario.second_commit_at:
+            self._canary, self._check = dataclasses.replace(self._canary, revision="rev3"), None
+            self._place, self._soak_left = 0, [self._scenario.step_seconds] * len(weights)
+            self._route(0)
+        elif self.now < 0 or self._scenario.second_commit_at < self.now < self._scenario.last_start:
             return
         elif verdict and verdict.is_struck:
             self._place, self._soak_left = 0, [max(left, _REPEATED_STEP_SECONDS) for left in self._soak_left]
@@ -148,6 +165,7 @@ class LongRelease(MonitoredRelease):
         self._promoted_at = self.now
         self._canary = dataclasses.replace(self._canary, phase=CanaryPhase.SUCCEEDED)
         self._route(0)
+        self._service.promote(self.now)
         for _ in range(BAKE_SECONDS):
             await asyncio.sleep(1)
             if finding := self._monitor.bake.finding(self._canary):

@@ -5,30 +5,57 @@ import concurrent.futures
 import functools
 import re
 from collections.abc import Iterable
+from typing import NamedTuple
 
-from tests.bench.scoreboard.hours import contract, release
-from tests.bench.scoreboard.hours.contract import Outcome
+from tests.bench.scoreboard.hours import contract, release, twin
 from tests.bench.scoreboard.hours.scenarios import Scenario
+
+
+class Result(NamedTuple):
+    """``breach`` says what went wrong, and ``limit`` names the stated limit that explains it."""
+
+    end: str
+    ended_at: float
+    failures: twin.Failures
+    breach: str
+    limit: str
+
+    @property
+    def is_wrong(self) -> bool:
+        return bool(self.breach) and not self.limit
+
+
+def judge(scenario: Scenario, interval: float = release.INTERVAL) -> Result:
+    """By the contract, and by the twin. No limit excuses a breach of the contract."""
+    outcome = release.run(scenario, interval)
+    failures, breach, limit = twin.compare(scenario, outcome), contract.find_breach(scenario, outcome), ""
+    if failures.is_less_safe and not breach:
+        breach, limit = f"is less safe than its twin: {outcome.evidence}", twin.name_limit(scenario)
+    return Result(outcome.end, outcome.ended_at, failures, breach, limit)
 
 
 def report(scenarios: Iterable[Scenario], *, only: str, interval: float, jobs: int, tells_all: bool) -> int:
     """Returns the number of wrong outcomes."""
     chosen = [scenario for scenario in scenarios if re.search(only, scenario.title)]
-    by_cause: dict[str, list[Outcome]] = collections.defaultdict(list)
-    wrong = collections.Counter[str]()
+    by_cause: dict[str, list[Result]] = collections.defaultdict(list)
     with concurrent.futures.ProcessPoolExecutor(jobs) as pool:
-        outcomes = pool.map(functools.partial(release.run, interval=interval), chosen)
-        for scenario, outcome in zip(chosen, outcomes, strict=True):
-            by_cause[scenario.cause].append(outcome)
-            if breach := contract.find_breach(scenario, outcome):
-                wrong[scenario.cause] += 1
-                print(f"- Wrong: {scenario}: {breach}", flush=True)
+        results = pool.map(functools.partial(judge, interval=interval), chosen)
+        for scenario, result in zip(chosen, results, strict=True):
+            by_cause[scenario.cause].append(result)
+            story = f"{scenario}: {result.end} at {result.ended_at:.0f} s, {result.failures}"
+            if result.limit:
+                print(f"- Limit, {result.limit}: {story}", flush=True)
+            elif result.breach:
+                print(f"- Wrong: {story}: {result.breach}", flush=True)
             elif tells_all:
-                end = f"{outcome.end} at {outcome.ended_at:.0f} s, with {len(outcome.harmed)} harmed requests"
-                print(f"- Right: {scenario}: {end}", flush=True)
-    print("\n| Cause | Releases | Wrong | Rolled back | Harmed requests |\n| --- | --- | --- | --- | --- |")
+                print(f"- Right: {story}", flush=True)
+    print("\n| Cause | Releases | Wrong | Stated limits | Rolled back | Failed requests | With the controller alone |")
+    print("| --- | --- | --- | --- | --- | --- | --- |")
     for cause, group in by_cause.items():
-        rollbacks = sum(outcome.end == contract.ROLLED_BACK for outcome in group)
-        harmed = sum(len(outcome.harmed) for outcome in group)
-        print(f"| {cause} | {len(group)} | {wrong[cause]} | {rollbacks} | {harmed} |")
-    return wrong.total()
+        rows = (
+            (result.is_wrong, bool(result.limit), result.end == contract.ROLLED_BACK, *result.failures)
+            for result in group
+        )
+        sums = (str(sum(column)) for column in zip(*rows, strict=True))
+        print(f"| {cause} | {len(group)} | {' | '.join(sums)} |")
+    return sum(result.is_wrong for group in by_cause.values() for result in group)

@@ -10,6 +10,13 @@ from tests.bench.scoreboard.hours.traffic import Mix
 NO_CAUSE, SHORT_DEPENDENCY, LONG_DEPENDENCY = "none", "short-dependency", "long-dependency"
 CANARY_ANSWERS, CANARY_REQUESTS, CANARY_PODS = "canary-answers", "canary-requests", "canary-pods"
 CAUSES = NO_CAUSE, CANARY_PODS, SHORT_DEPENDENCY, CANARY_REQUESTS, LONG_DEPENDENCY, CANARY_ANSWERS
+MIGRATION, HOTFIX = "migration", "hotfix"
+"""Only the promotion ends their harm: to stable since the first pod, or to both versions since before it."""
+SECOND_FIX, SECOND_FAULT = "second-fix", "second-fault"
+"""The canary's pods harm both versions, and the next commit arrives during the release. It repairs that, or not."""
+CAPACITY, BAD_MOMENTS = "capacity", "bad-moments"
+PAST_SECONDS = 600
+"""How long Pullback runs before the first pod."""
 FLAGGER, ARGO, STAGE_DRIVER = "flagger", "argo", "stage-driver"
 DAY = "day"
 """The seed of the healthy release of a day."""
@@ -55,7 +62,8 @@ class Fault(NamedTuple):
 
 
 class Scenario(NamedTuple):
-    """The canary's first pod starts ``pod_lead`` seconds before the first weight."""
+    """The canary's first pod starts ``pod_lead`` seconds before the first weight, and runs for
+    ``unreported_seconds`` until the controller reports its revision."""
 
     seed: str
     cause: str
@@ -66,6 +74,13 @@ class Scenario(NamedTuple):
     weights: tuple[int, ...]
     step_seconds: int
     pod_lead: int
+    unreported_seconds: int = 0
+    second_commit_at: float = math.inf
+
+    @property
+    def last_start(self) -> float:
+        """When the first weight of the last commit is due."""
+        return self.second_commit_at + self.pod_lead if math.isfinite(self.second_commit_at) else 0
 
     @property
     def planned_seconds(self) -> int:
@@ -77,7 +92,7 @@ class Scenario(NamedTuple):
 
     def __str__(self) -> str:
         plan = f"{'/'.join(map(str, self.weights))}% for {self.step_seconds // 60} min each"
-        parts = f"{self.mix.rate:g} requests/s", f"pods from {-self.pod_lead} s", plan, *map(str, self.faults)
+        parts = f"{self.mix.rate:g} requests/s", f"pods from {-self.pod_lead} s", plan, *map(str, self.faults[:3])
         return f"{self.title} ({', '.join(parts)})"
 
 
@@ -103,9 +118,12 @@ def _draw_fault(source: random.Random, cause: str, counters: Counters, planned: 
     early, first_minutes = source.uniform(2 - pod_lead, 0), source.uniform(0, 120)
     start = source.choice((early, first_minutes, *(source.uniform(0, planned - _LAST_START_SECONDS) for _ in range(2))))
     lengths = {SHORT_DEPENDENCY: (15, 30, 45, 60), LONG_DEPENDENCY: (100, 150, 300, 1200)}.get(cause, (math.inf,))
+    return Fault(start, source.choice(lengths), source.choice((0.3, 0.6, 1.0)), draw_symptom(source, counters))
+
+
+def draw_symptom(source: random.Random, counters: Counters) -> str:
     # Only a gateway counts a request that no pod answers.
-    symptoms = ("500", "500", "timeout", "502") if counters.gateway else ("500", "500", "timeout")
-    return Fault(start, source.choice(lengths), source.choice((0.3, 0.6, 1.0)), source.choice(symptoms))
+    return source.choice(("500", "500", "timeout", "502") if counters.gateway else ("500", "500", "timeout"))
 
 
 def build_day() -> Scenario:

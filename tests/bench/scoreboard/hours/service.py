@@ -10,6 +10,7 @@ from tests.bench.scoreboard.hours import scenarios
 from tests.bench.scoreboard.hours.contract import Outcome
 from tests.bench.scoreboard.hours.scenarios import Fault, Scenario
 from tests.bench.scoreboard.hours.traffic import Call, Traffic
+from tests.support.traffic.monitored_release import REMOVAL_SECONDS
 from tests.support.traffic.small_service import GATEWAY_BUCKETS, POD_BUCKETS, Request, count_requests
 
 Counter = str | tuple[str, str]
@@ -22,6 +23,8 @@ _NO_ANSWER, _GIVEN_UP, _TIMEOUT, _SLOW_SECONDS = 502, 499, 5.0, 2.0
 _SYMPTOMS = {"500": {"status": 500}, "502": {"status": _NO_ANSWER}, "timeout": {"seconds": 8.0}}
 _AFTERMATH_SECONDS = 10
 """Harm by the canary's requests, such as a lock in the database, outlasts its last request by this time."""
+_CAPACITY = 1.1
+"""The requests that the pods of each version can serve, as a multiple of the usual rate."""
 
 
 class Service:
@@ -34,12 +37,23 @@ class Service:
         self._ended: dict[Counter, list[Request]] = collections.defaultdict(list)
         self._counters: dict[Counter, RequestCounters] = {}
         self._number, self._canary_served_at, self._was_active = 0, -math.inf, False
-        self._weight = 0
+        self._weight, self._is_promoted, self._pods_gone_at = 0, False, math.inf
+        self.is_read = True
+        """Without a reader, no counter is kept."""
 
     def route(self, weight: int, now: float) -> None:
         """The new weight applies from the next second on."""
         self.serve(now)
         self._weight = weight
+
+    def promote(self, now: float) -> None:
+        """The pods of stable run the new version."""
+        self.route(0, now)
+        self._is_promoted = True
+
+    def roll_back(self, now: float) -> None:
+        self.route(0, now)
+        self._pods_gone_at = now + REMOVAL_SECONDS
 
     def serve(self, now: float) -> None:
         while self._second <= now:
@@ -65,11 +79,37 @@ class Service:
             self._counters[counter] = add_up((known, count_requests(requests, buckets)))
         return self._counters.get(counter, NO_COUNTERS)
 
-    def _find_active_fault(self, at: float) -> Fault | None:
-        cause = self._scenario.cause
-        if cause == scenarios.CANARY_REQUESTS and at - self._canary_served_at > _AFTERMATH_SECONDS:
+    def _has_cause(self, at: float) -> bool:
+        match self._scenario.cause:
+            case scenarios.CANARY_REQUESTS:
+                return self._is_promoted or at - self._canary_served_at <= _AFTERMATH_SECONDS
+            case scenarios.CANARY_ANSWERS:
+                return self._is_promoted or self._weight > 0
+            case scenarios.CANARY_PODS | scenarios.SECOND_FAULT:
+                return at < self._pods_gone_at
+            case scenarios.SECOND_FIX:
+                return at < min(self._pods_gone_at, self._scenario.last_start)
+            case scenarios.MIGRATION | scenarios.HOTFIX:
+                return not self._is_promoted
+        return True
+
+    def _is_exposed(self, *, is_canary: bool) -> bool:
+        if self._scenario.cause == scenarios.CANARY_ANSWERS:
+            return is_canary or self._is_promoted
+        return not (is_canary and self._scenario.cause == scenarios.MIGRATION)
+
+    def _find_overload(self, at: float, *, is_canary: bool) -> Fault | None:
+        """A version fails the requests beyond its capacity."""
+        load = self._traffic.find_rate(math.floor(at)) / self._scenario.mix.rate
+        if load <= _CAPACITY:
             return None
-        if cause == scenarios.CANARY_ANSWERS and not self._weight:
+        share = (self._weight if is_canary else 100 - self._weight) / 100
+        return Fault(at, 1, 1 - _CAPACITY / (load * share), "500")
+
+    def _find_active_fault(self, at: float, *, is_canary: bool) -> Fault | None:
+        if self._scenario.cause == scenarios.CAPACITY:
+            return self._find_overload(at, is_canary=is_canary)
+        if not self._has_cause(at):
             return None
         return next((fault for fault in self._scenario.faults if 0 <= at - fault.start < fault.seconds), None)
 
@@ -80,17 +120,18 @@ class Service:
             call.at, _CANARY_POD if is_canary else stable_pod, call.path, chance, call.seconds, call.status
         )
         self._canary_served_at = call.at if is_canary else self._canary_served_at
-        fault = self._find_active_fault(call.at)
+        fault = self._find_active_fault(call.at, is_canary=is_canary)
         if fault is not None and not self._was_active:
             self._outcome.spells.append([])
         self._was_active = fault is not None
-        is_exposed = is_canary or self._scenario.cause != scenarios.CANARY_ANSWERS
+        is_exposed = self._is_exposed(is_canary=is_canary)
         if call.status >= 500 or call.seconds > _SLOW_SECONDS:
             self._outcome.usual_harm.append(call.at)
         elif fault is not None and is_exposed and call.status == 200 and chance < fault.share:
             request = request._replace(**_SYMPTOMS[fault.symptom])
             self._outcome.spells[-1].append(call.at + min(request.seconds, _TIMEOUT))
-        self._start(request)
+        if self.is_read:
+            self._start(request)
 
     def _start(self, request: Request) -> None:
         counters = self._scenario.counters

@@ -10,11 +10,14 @@ from tests.support.traffic.small_service import ordinary
 STEADY, NIGHT, SLOW_JOB, FAILING_JOB = "steady", "night", "slow-job", "failing-job"
 BROKEN_CLIENT, STICKY_BURSTS, FLOOD = "broken-client", "sticky-bursts", "flood"
 MIXES = STEADY, NIGHT, SLOW_JOB, FAILING_JOB, BROKEN_CLIENT, STICKY_BURSTS, FLOOD
+PEAK = "peak"
+"""More users come for some minutes."""
 JOBS = frozenset({SLOW_JOB, FAILING_JOB})
 
 _PATHS, _SHARES = ("/", "/cart", "/search"), (0.7, 0.1, 0.2)
 _JOB_ANSWERS = {SLOW_JOB: ("/export", 4.0, 200), FAILING_JOB: ("/import", 0.04, 500)}
 _JOB_SECONDS, _FLOOD_SECONDS, _FLOOD_RATE = 360, 180, 40
+_PEAK_SECONDS, _PEAK_LOAD = 240, 2.4
 _NIGHT_LOAD, _LOAD_BETWEEN_BURSTS, _STICKY_CLIENTS = 0.1, 0.05, 12
 
 
@@ -51,8 +54,10 @@ class Traffic:
         """For each second in turn."""
         return sorted([*self._call_as_users(second), *self._call_as_programs(second)])
 
-    def _find_rate(self, second: int) -> float:
+    def find_rate(self, second: int) -> float:
         mix = self._mix
+        if PEAK in mix.kinds and 0 <= second - mix.peak < _PEAK_SECONDS:
+            return _PEAK_LOAD * mix.rate
         if STICKY_BURSTS in mix.kinds:
             if second >= self._switches_at:
                 self._is_in_burst, self._switches_at = not self._is_in_burst, second + self._random.uniform(15, 60)
@@ -65,7 +70,7 @@ class Traffic:
         return mix.rate
 
     def _call_as_users(self, second: int) -> Iterator[Call]:
-        source, rate, is_sticky = self._random, self._find_rate(second), STICKY_BURSTS in self._mix.kinds
+        source, rate, is_sticky = self._random, self.find_rate(second), STICKY_BURSTS in self._mix.kinds
         at = second + source.expovariate(rate)
         while at < second + 1:
             place = source.choice(self._active_places) if is_sticky else 100 * source.random()
