@@ -12,6 +12,8 @@ from daemon.model.measurements import Harm
 
 OUTAGE_REQUESTS = 50
 """An outage harms at least so many more requests than usual."""
+OUTAGE_SECONDS = 90.0
+"""Then an outage gets a rollback or a page. The rest of the two minutes is for the first evidence and the writes."""
 _LONG_AGO = datetime.datetime.fromtimestamp(0, datetime.UTC)
 
 
@@ -79,7 +81,7 @@ class StoredBaseline:
     lifetime: tuple[Served, ...] = ()
     """The same since the start of the pods, for endpoints that had few requests in the last minutes."""
     is_broken: bool = False
-    """The service had begun to fail many of its requests, so the release is a fix."""
+    """The service had become clearly worse, so the release is a fix."""
 
 
 class OutagePhase(enum.StrEnum):
@@ -88,7 +90,7 @@ class OutagePhase(enum.StrEnum):
     ONLY_STABLE = "only-stable"
     """The canary answers well, so it is the way out."""
     TOLERATED = "tolerated"
-    """Its hold has run out, and it has harmed too few requests for a rollback."""
+    """It holds nothing: it has harmed few requests in a long time, or has begun under an earlier revision."""
     CUT = "cut"
     """The canary has a strike, which shows whether it is the cause."""
     SHARED = "shared"
@@ -117,6 +119,18 @@ class Symptom:
     """The source counts both versions together."""
     usual_rate: float = 0.0
     """The harmed requests per second before the release."""
+
+
+@dataclasses.dataclass(frozen=True, slots=True)
+class Load:
+    """Whether the requests have jumped as an outage began."""
+
+    source: Source = Source.PODS
+    """Who counts them."""
+    peak_rate: float = 0.0
+    """More requests per second are a peak. 0 if the earlier rate is unknown."""
+    surplus: float = 0.0
+    """The requests of the outage beyond that rate. Negative if it has had fewer."""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
@@ -149,11 +163,32 @@ class Outage:
     """It has seemed to end, and has returned at once."""
     has_pods: bool = False
     """After the rollback: pods of the canary still run."""
+    load: Load = Load()
+    """In a peak, the service needs the pods of the canary."""
 
     @property
     def is_real(self) -> bool:
         """Weaker evidence can hold a release, but time alone does not turn it into a rollback."""
         return self.excess >= OUTAGE_REQUESTS
+
+    @property
+    def seconds(self) -> float:
+        """For how long it has harmed users."""
+        return (self.harmed_at - self.since).total_seconds()
+
+    @property
+    def is_peak(self) -> bool:
+        return self.load.surplus > 0
+
+    @property
+    def is_overdue(self) -> bool:
+        """Whether it must have got a rollback or a page (invariant 22)."""
+        return self.is_real and self.seconds >= OUTAGE_SECONDS
+
+    @property
+    def needs_person(self) -> bool:
+        """Whether it is overdue, and Pullback has neither ended the release nor found the canary well."""
+        return self.is_overdue and self.phase in {OutagePhase.HELD, OutagePhase.TOLERATED}
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
@@ -179,7 +214,7 @@ class Recovery:
     weight: float = 0.0
     """The weight at which the harm began, in percent."""
     follows_weight: bool = False
-    """The harm began shortly after the weight had risen."""
+    """Only records before schema version 9 have it."""
     is_prompt: bool = False
     """It ended within the usual time of a strike."""
 
@@ -238,7 +273,7 @@ class ReleaseMemory:
     @property
     def milestones(self) -> tuple[object, ...]:
         """The parts that must be stored as soon as they change. The others only count requests and seconds."""
-        outage = self.outage and (self.outage.since, self.outage.phase, self.outage.is_real)
+        outage = self.outage and (self.outage.since, self.outage.phase, self.outage.is_real, self.outage.is_overdue)
         traffic = self.weight, self.has_traffic, self.has_answered, self.untested, self.has_hung
         neighbor = self.neighbor and (self.neighbor.outage.since, self.neighbor.releases, self.neighbor.is_over)
         times = self.bake_ends_at, self.pods_since

@@ -94,6 +94,7 @@ class MonitoredRelease(protocols.Observer):
         self._step = self._step_at = self._routed = self._next_at = 0
         self.canary_served_at, self.harmed, self.weights = -math.inf, [], [(-math.inf, 0)]
         self.end, self.ended_at, self.page, self.verdicts = "stuck", math.inf, "", []
+        self.outage_paged_at = math.inf
         run_in_virtual_time(self._run())
 
     @property
@@ -176,6 +177,8 @@ class MonitoredRelease(protocols.Observer):
         stored = verdict_fields.read(json.loads(json.dumps(verdict_fields.write(result.verdict))))
         self._check = CheckRecord(DETECTION_GATE, "requests", result.state, result.detail, self._at(), stored)
         self.verdicts.append(stored)
+        if stored.memory.outage and stored.memory.outage.needs_person:
+            self.outage_paged_at = min(self.outage_paged_at, self.now)
 
     def reconcile_failed(self, canary, error):
         self._errors.append(error)

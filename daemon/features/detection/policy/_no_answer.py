@@ -7,10 +7,9 @@ Where a gateway counts both versions together, this is also the quickest proof o
 import dataclasses
 
 from daemon.features.detection.policy._service import Reading
-from daemon.features.detection.policy._whole_service import BOUND_SECONDS
 from daemon.features.detection.policy.unanswered import count_closed
 from daemon.model.measurements import RequestCounters
-from daemon.model.release_memory import Source
+from daemon.model.release_memory import OUTAGE_SECONDS, Source
 from daemon.model.verdict import CanaryVerdict, VerdictState
 
 _ENOUGH_REQUESTS = 3
@@ -59,7 +58,7 @@ class NoAnswer:
     def _is_proof(self) -> bool:
         """If the gateway loses far more than the canary's share, stable loses requests too."""
         is_own_share = self.is_undivided and _CLEAR_REQUESTS <= self.lost <= _SHARE_BY_CHANCE * self.sent
-        return self.seconds >= (_CLEAR_SECONDS if is_own_share else BOUND_SECONDS) and self.lost >= _ENOUGH_REQUESTS
+        return self.seconds >= (_CLEAR_SECONDS if is_own_share else OUTAGE_SECONDS) and self.lost >= _ENOUGH_REQUESTS
 
     def apply(self, verdict: CanaryVerdict, *, may_fail: bool) -> CanaryVerdict:
         if self.lost < max(1.0, self.sent / 2) or verdict.state is VerdictState.FAILING or verdict.is_struck:

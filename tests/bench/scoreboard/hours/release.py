@@ -47,8 +47,9 @@ class LongRelease(MonitoredRelease):
         controller = _CONTROLLERS[scenario.controller]
         steps = scenario.weights if controller is Controller.NONE else ()
         self._canary = dataclasses.replace(self._canary, controller=controller, weight_steps=steps)
+        self._canary = dataclasses.replace(self._canary, revision="rev1")
         self._place, self._soak_left = 0, [scenario.step_seconds] * len(scenario.weights)
-        self._stable_fails_for = 0
+        self._stable_fails_for, self._paged_outage = 0, None
 
     async def _run(self):
         """The constructor of the base class would run a release of at most one hour. ``play`` replaces that."""
@@ -100,12 +101,12 @@ class LongRelease(MonitoredRelease):
     async def _follow_release(self) -> None:
         monitor, outcome = self._start_monitor(), self.outcome
         await asyncio.sleep(scenarios.PAST_SECONDS + self._scenario.unreported_seconds)
-        self._canary = dataclasses.replace(self._canary, phase=CanaryPhase.PROGRESSING)
+        self._canary = dataclasses.replace(self._canary, phase=CanaryPhase.PROGRESSING, revision="rev2")
         self._monitor.enqueue(self._canary.ref)
         while outcome.end == contract.RUNNING and not (self._errors or self._is_hopeless()):
             await asyncio.sleep(1)
             self._advance()
-            self._page_for_stable()
+            self._page_for_outage()
         self._service.serve(self.now)
         outcome.ended_at, outcome.evidence = self.now, self.verdict.evidence if self.verdict else ""
         if outcome.end == contract.PROMOTED:
@@ -155,11 +156,14 @@ class LongRelease(MonitoredRelease):
             self._service.route(weight, self.now)
             self._set_weight(weight)
 
-    def _page_for_stable(self) -> None:
+    def _page_for_outage(self) -> None:
         outage = self.verdict and self.verdict.memory.outage
         self._stable_fails_for = self._stable_fails_for + 1 if outage and outage.phase is OutagePhase.ONLY_STABLE else 0
         if self._stable_fails_for == _STABLE_PAGE_SECONDS:
             self.outcome.pages.append((self.now, f"stable fails: {outage.evidence}"))
+        if outage and outage.needs_person and outage.since != self._paged_outage:
+            self._paged_outage = outage.since
+            self.outcome.pages.append((self.now, f"an outage lasts: {outage.evidence}"))
 
     async def _bake(self) -> None:
         self._promoted_at = self.now

@@ -173,7 +173,7 @@ def test_a_canary_that_breaks_its_caller_keeps_its_first_weight_and_pages_under_
     services = Services(renamed_field, at=at, rate=rate)
     assert (services.weights["prices"], services.ends) == (20, {})
     paged_at, neighbor = services.paged["prices"]
-    assert paged_at < 55
+    assert 85 < paged_at < 115
     assert (neighbor.name, neighbor.releases) == ("front", ("prices",))
     assert "requests failed" in neighbor.outage.evidence
 
@@ -193,19 +193,19 @@ def test_resume_ends_the_hold():
 
 
 @pytest.mark.slow
-def test_the_hold_ends_after_half_an_hour():
-    result, ended_at = Services(renamed_field, seconds=2000, rate=10).ends["prices"]
-    assert result == "promoted"
-    assert 1800 < ended_at < 1900
+def test_after_a_page_the_hold_outlasts_a_step_of_half_an_hour():
+    services = Services(renamed_field, seconds=2000, rate=10)
+    assert (services.weights["prices"], services.ends) == (20, {})
+    assert not services._checks["prices"].verdict.memory.neighbor.is_over
 
 
 def test_one_page_names_all_releases_that_fit():
-    services = Services(renamed_field, released=("prices", "search"), seconds=70)
+    services = Services(renamed_field, released=("prices", "search"), seconds=120)
     assert {neighbor.releases for _, neighbor in services.paged.values()} == {("prices", "search")}
 
 
 def test_a_short_outage_wakes_nobody():
-    services = Services(between(3, 18, "front"))
+    services = Services(between(3, 63, "front"))
     assert (services.ends["prices"][0], services.paged) == ("promoted", {})
 
 
@@ -235,8 +235,13 @@ def test_an_outage_that_both_services_share_is_no_page():
 def test_the_release_of_the_caller_ships_once_the_bad_backend_is_rolled_back():
     roll_back = {60: lambda services: services.end("prices", "rolled back")}
     services = Services(renamed_field, released=("front", "prices"), at=roll_back, seconds=300)
-    assert list(services.paged) == ["prices"]
+    assert list(services.held_at) == ["prices"]
     assert services.ends["front"][0] == "promoted"
+
+
+def test_the_bad_backend_pages_also_if_its_caller_is_released_too():
+    services = Services(renamed_field, released=("front", "prices"), seconds=150)
+    assert (list(services.paged), services.weights["prices"]) == (["prices"], 20)
 
 
 @pytest.mark.parametrize(("seconds", "is_own"), [(20, True), (50, False)])

@@ -63,10 +63,10 @@ def rises(release):
 def test_a_canary_that_makes_both_versions_fail_is_rolled_back_and_the_recovery_is_noted(can_cut):
     release = MonitoredRelease(harms_both(FAILS, 0.3), can_cut=can_cut, after=45)
     assert release.end == "rolled back"
-    assert len(release.harmed) <= (400 if can_cut else 1000)
+    assert len(release.harmed) <= 1000
     assert max(weight for _, weight in release.weights) == 20
-    reason = "the harm came back with the canary" if can_cut else "this began when the canary got 20%"
-    assert reason in release.verdict.evidence
+    assert "this began when the canary got 20%" in release.verdict.evidence
+    assert "cut" not in release.phases
     assert release.phases[-2:] == ["rolled-back", "recovered"]
 
 
@@ -159,7 +159,6 @@ def by_pods(start, changes=FAILS, share=0.3):
     [
         pytest.param(by_pods(8), {}, id="from their 40th request"),
         pytest.param(by_pods(-20), {"start_seconds": 20}, id="from their start"),
-        pytest.param(by_pods(-200), {"start_seconds": 200}, id="before any weight", marks=pytest.mark.slow),
         pytest.param(by_pods(8, HANGS), {}, id="hangs", marks=pytest.mark.slow),
         pytest.param(by_pods(8, {"seconds": 4.0}, 1), {}, id="slowness", marks=pytest.mark.slow),
         pytest.param(by_pods(8), {"gateway": None}, id="no gateway", marks=pytest.mark.slow),
@@ -175,6 +174,15 @@ def test_an_outage_by_the_pods_of_the_canary_ends_within_two_minutes(event, opti
     assert 85 < release.ended_at - release.harmed[0] < 110
     assert max(weight for _, weight in release.weights) <= 20
     assert release.phases[-1] == "recovered"
+
+
+@pytest.mark.slow
+@CONTROLLERS
+def test_an_outage_before_any_weight_pages_and_the_first_requests_decide(can_cut):
+    release = MonitoredRelease(by_pods(-200), can_cut=can_cut, rate=10, start_seconds=200)
+    assert 85 < release.outage_paged_at - release.harmed[0] < 110
+    assert release.end == "rolled back"
+    assert 0 < release.ended_at < 30
 
 
 @CONTROLLERS
@@ -244,16 +252,23 @@ def test_an_outage_takes_no_traffic_while_stable_cannot_serve(event):
     assert (release.end, release.phases, release.percent) == ("stuck", ["held"], 20)
 
 
-def test_resume_ends_the_strike_of_an_outage():
+@pytest.mark.parametrize(
+    ("cause", "options", "phases"),
+    [
+        (Cause.STRIKE, {"gateway": "undivided", "has_pod_metrics": False}, ["held", "cut"]),
+        (Cause.SUSPICION, {}, ["held"]),
+    ],
+)
+def test_resume_ends_the_strike_or_the_hold_of_an_outage(cause, options, phases):
     class Resumed(MonitoredRelease):
         def _control(self):
             if self.now >= 40:
-                hold = Hold(self._canary.release, samples.after(20), "", ended_by="ada", cause=Cause.STRIKE)
+                hold = Hold(self._canary.release, samples.after(20), "", ended_by="ada", cause=cause)
                 self._canary = dataclasses.replace(self._canary, hold=hold)
             super()._control()
 
-    release = Resumed(outage(8, math.inf), rate=10)
-    assert (release.end, release.phases) == ("promoted", ["held", "cut"])
+    release = Resumed(outage(8, math.inf), rate=10, **options)
+    assert (release.end, release.phases) == ("promoted", phases)
     assert 40 <= rises(release)[1] < 45
 
 
@@ -447,12 +462,13 @@ def test_a_release_ends_the_same_under_a_new_leader_every_twenty_seconds(name):
         pytest.param([True], 0, "rolled-back", id="one prompt recovery"),
         pytest.param([False], 0, "cut", id="one late recovery"),
         pytest.param([False, False], 0, "rolled-back", id="two late recoveries"),
-        pytest.param([True], 1200, "cut", id="the harm returns much later"),
+        pytest.param([True], 1200, "held", id="the harm returns much later"),
     ],
 )
 def test_which_recoveries_prove_that_the_canary_is_the_cause(prompt, harm_after, phase):
     recoveries = tuple(Recovery(samples.after(-100), 20, is_prompt=is_prompt) for is_prompt in prompt)
     memory = ReleaseMemory(weight=20, has_traffic=True, raised_at=(samples.after(0),), recoveries=recoveries)
     since, now = samples.after(harm_after), samples.after(harm_after + 61)
-    found = Outage(since=since, harmed_at=now, weight=20, stable_odds=7, canary_odds=7, excess=400)
+    found = Outage(since=since, harmed_at=now, weight=20, stable_odds=7, excess=400)
+    found = dataclasses.replace(found, symptom=Symptom(is_undivided=True), follows_weight=not harm_after)
     assert advance(memory, found, None, Circumstances(now, strike_seconds=60)).memory.outage.phase == phase

@@ -1,23 +1,32 @@
-"""A small part of ``python -m tests.bench.scoreboard --hours``, whose method is in ``tests/bench/README.md``."""
+"""A small part of ``python -m tests.bench.scoreboard --hours --minutes``, whose method is in ``tests/bench/README.md``."""
 
 import pytest
 
-from tests.bench.scoreboard.hours import contract, release, scenarios, traffic
+from tests.bench.scoreboard.hours import contract, incidents, report, scenarios, traffic, twin
 from tests.bench.scoreboard.hours.contract import PROMOTED, ROLLED_BACK, RUNNING, Outcome
 
 # These need little CPU time, and have each cause, mix, source of counters and controller.
 SCENARIOS = [scenarios.generate(seed) for seed in (2, 7, 12, 24, 25, 29, 51, 67, 73, 74, 76, 78, 85, 90)]
+INCIDENTS = [incidents.generate(seed) for seed in (1, 3, 8, 10, 12, 15, 21, 22)]
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("scenario", SCENARIOS, ids=lambda scenario: scenario.title.replace(" ", "_"))
-def test_an_outage_ends_within_its_bound_and_a_release_without_harm_ships(scenario):
-    breach = contract.find_breach(scenario, release.run(scenario))
-    assert not breach, f"{scenario}: {breach}"
+@pytest.mark.parametrize("scenario", SCENARIOS + INCIDENTS, ids=lambda scenario: scenario.title.replace(" ", "_"))
+def test_a_release_keeps_the_contract_and_is_as_safe_as_its_twin(scenario):
+    result = report.judge(scenario)
+    assert not result.breach, f"{scenario}: {result.failures}: {result.breach}"
+
+
+def test_the_twin_counts_the_failures_after_a_wrong_rollback():
+    migration = incidents.generate(8)
+    failures = twin.compare(migration, Outcome([every(1, seconds=1800)], end=ROLLED_BACK, ended_at=0))
+    assert failures.is_less_safe
+    assert failures.alone > 0
 
 
 def test_the_seeds_have_each_cause_mix_source_and_controller():
     assert {scenario.cause for scenario in SCENARIOS} == set(scenarios.CAUSES)
+    assert {scenario.cause for scenario in INCIDENTS} == set(incidents.CAUSES)
     assert {kind for scenario in SCENARIOS for kind in scenario.mix.kinds} == set(traffic.MIXES)
     assert {scenario.counters for scenario in SCENARIOS} == set(scenarios.COUNTERS)
     assert {scenario.controller for scenario in SCENARIOS} == {

@@ -8,11 +8,11 @@ on the canary, and 30% on stable, so the comparison of the versions finds nothin
 """
 
 from daemon.features.detection.policy._whole_service.analysis import Circumstances, apply
-from daemon.features.detection.policy._whole_service.blame import BOUND_SECONDS
 from daemon.features.detection.policy._whole_service.stages import (
     Judgement,
     Service,
     add,
+    begin_bake,
     follow_pods,
     hand_over,
     judge_analysis,
@@ -23,12 +23,12 @@ from daemon.features.detection.policy._whole_service.stages import (
 from daemon.features.detection.policy._whole_service.stored_baseline import store_counters
 
 __all__ = [
-    "BOUND_SECONDS",
     "Circumstances",
     "Judgement",
     "Service",
     "add",
     "apply",
+    "begin_bake",
     "follow_pods",
     "hand_over",
     "judge_analysis",

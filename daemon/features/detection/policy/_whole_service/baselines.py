@@ -33,6 +33,7 @@ class FirstPod(NamedTuple):
 
     at: datetime.datetime
     pasts: Mapping[Source, Past]
+    template: str
 
     def is_recent(self, at: datetime.datetime) -> bool:
         return (at - self.at).total_seconds() <= _FIRST_POD_SECONDS
@@ -60,14 +61,17 @@ def complete(baselines: Baselines, sources: Sources, before_pods: Mapping[Source
 
 def follow_recovery(baselines: Baselines, sources: Sources) -> Baselines:
     """Trouble from before the release excuses harm only while it lasts."""
-    recovered = (state.past.store(source) for source, state in sources.items() if _has_recovered(state))
-    return _replace(baselines, recovered)
+    broken = {stored.source for stored in baselines if stored.is_broken}
+    recovered = (source for source, state in sources.items() if _has_recovered(state, was_broken=source in broken))
+    return _replace(baselines, (sources[source].past.store(source) for source in recovered))
 
 
-def _has_recovered(state: SourceState) -> bool:
+def _has_recovered(state: SourceState, *, was_broken: bool) -> bool:
     """Many further requests, such as those of a scanner, only dilute the usual harm."""
     if state.baseline is None or state.past.pace.rate > _MOST_GROWTH * (state.baseline.rate or math.inf):
         return False
+    if was_broken and state.past.well is not None:
+        return not state.past.is_in_trouble and state.past.earlier.requests >= AMPLE_REQUESTS
     # Otherwise, a service whose errors vary would end up with its best seconds as the baseline.
     present = state.past.earlier
     return present.requests >= AMPLE_REQUESTS and is_worse(state.baseline.stable, than=present, times=_TIMES_BETTER)
@@ -81,6 +85,13 @@ def renew_if_calm(baselines: Baselines, sources: Sources) -> Baselines:
 def _is_calm(state: SourceState) -> bool:
     usual, past = state.baseline, state.past
     return usual is not None and not any(is_worse(part, than=usual.stable) for part in (past.earlier, past.latest))
+
+
+def expect_repair(baselines: Baselines, sources: Sources) -> Baselines:
+    """For the bake of a fix: the service must be as well as before its trouble."""
+    well = {stored.source: sources[stored.source].past.well for stored in baselines if stored.is_broken}
+    known = (stored_baseline.store(source, usual, is_broken=True) for source, usual in well.items() if usual)
+    return _replace(baselines, known)
 
 
 def accept_present(baselines: Baselines, sources: Sources) -> Baselines:

@@ -5,6 +5,7 @@ import datetime
 import math
 from collections.abc import Iterator, Mapping
 
+from daemon.features.detection.policy._peaks import RecentRate
 from daemon.features.detection.policy._service import Reading
 from daemon.features.detection.policy._whole_service.past import Past
 from daemon.features.detection.policy.baseline import Baseline, Course
@@ -25,6 +26,7 @@ class SourceState:
     """``course`` has the requests of stable, or all requests if ``is_undivided``."""
 
     past: Past = dataclasses.field(default_factory=Past)
+    rate: RecentRate = dataclasses.field(default_factory=RecentRate)
     baseline: Baseline | None = None
     course: Course = dataclasses.field(default_factory=Course)
     is_undivided: bool = False
@@ -43,7 +45,8 @@ class SourceState:
             return dataclasses.replace(self, waiting=joined), None
         past = self.past.add(joined, joined.whole if share == 1 else joined.stable)
         silent = 0.0 if joined.stable.requests else self.silent_seconds + joined.seconds
-        return dataclasses.replace(self, past=past, waiting=None, silent_seconds=silent), joined
+        rate = self.rate.add(joined)
+        return dataclasses.replace(self, past=past, rate=rate, waiting=None, silent_seconds=silent), joined
 
     def compare(
         self, reading: Reading, limits: DetectionLimits, share: float, start_seconds: float, at: datetime.datetime

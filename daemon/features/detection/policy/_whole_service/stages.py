@@ -8,23 +8,16 @@ import datetime
 import itertools
 from typing import NamedTuple
 
+from daemon.features.detection.policy import _peaks
 from daemon.features.detection.policy._service import Reading
-from daemon.features.detection.policy._whole_service import (
-    analysis,
-    attribution,
-    baselines,
-    blame,
-    mix,
-    past,
-    sources,
-    trouble,
-)
+from daemon.features.detection.policy._whole_service import analysis, attribution, baselines, mix, sources, trouble
 from daemon.features.detection.policy._whole_service import outage as outages
 from daemon.features.detection.policy._whole_service.analysis import Circumstances
 from daemon.features.detection.policy._whole_service.baselines import Baselines, FirstPod
-from daemon.features.detection.policy._whole_service.blame import Case, Effect
+from daemon.features.detection.policy._whole_service.past import MEMORY_SECONDS
 from daemon.features.detection.policy._whole_service.sources import Sources, SourceState
 from daemon.features.detection.policy._whole_service.trouble import Trouble, Troubles
+from daemon.features.detection.policy.baseline import blame_older_trouble
 from daemon.features.detection.policy.harm import Sign
 from daemon.features.detection.policy.harm_run import Level
 from daemon.model.measurements import DetectionLimits
@@ -50,8 +43,11 @@ class Service:
         """Earlier requests no longer count."""
         return dataclasses.replace(self, sources=sources.restart(self.sources), troubles={})
 
+    def list_troubles(self, *, is_minor: bool) -> list[Trouble]:
+        return [found for found in itertools.chain(*self.troubles.values()) if found.is_minor == is_minor]
+
     def find_trouble(self, share: float) -> Trouble | None:
-        return attribution.choose(self.sources, itertools.chain.from_iterable(self.troubles.values()), share)
+        return attribution.choose(self.sources, self.list_troubles(is_minor=False), share)
 
 
 class Judgement(NamedTuple):
@@ -62,18 +58,20 @@ class Judgement(NamedTuple):
     signs: tuple[Sign, ...] = ()
 
 
-def resume(earlier: Service, memory: ReleaseMemory, *, is_same_release: bool) -> Service:
+def resume(earlier: Service, memory: ReleaseMemory, *, has_same_pods: bool) -> Service:
     """Keeps the past that this replica has seen, and takes the stored baselines."""
-    known = {source: SourceState(state.past) for source, state in earlier.sources.items()}
-    first_pod = earlier.first_pod if is_same_release else None
-    return Service(baselines.use(known, memory.baselines), first_pod=first_pod)
+    known = {source: SourceState(state.past, state.rate) for source, state in earlier.sources.items()}
+    return Service(baselines.use(known, memory.baselines), first_pod=earlier.first_pod if has_same_pods else None)
 
 
-def follow_pods(service: Service, at: datetime.datetime, *, has_pods: bool) -> Service:
-    if has_pods == (service.first_pod is not None):
-        return service
-    pasts = {source: state.past for source, state in service.sources.items()}
-    return dataclasses.replace(service, first_pod=FirstPod(at, pasts) if has_pods else None)
+def follow_pods(service: Service, at: datetime.datetime, template: str | None) -> Service:
+    """``template`` is that of the canary's pods, or None if it has none."""
+    first = service.first_pod
+    if template is None:
+        first = None
+    elif first is None or first.template != template:
+        first = FirstPod(at, {source: state.past for source, state in service.sources.items()}, template)
+    return service if first is service.first_pod else dataclasses.replace(service, first_pod=first)
 
 
 def add(
@@ -120,7 +118,7 @@ def hand_over(service: Service, memory: ReleaseMemory, at: datetime.datetime) ->
     """The canary is about to get all requests, or its analysis ends without that."""
     # Without traffic, as in a blue-green release, the baseline of a quiet service is still open.
     service, memory, _ = _complete_baselines(service, memory, at, needed=0)
-    is_long = outages.seconds_between(memory.pods_since or at, at) >= past.MEMORY_SECONDS
+    is_long = outages.seconds_between(memory.pods_since or at, at) >= MEMORY_SECONDS
     if is_long and memory.outage is None:
         service, memory, _ = _set_baselines(service, memory, baselines.renew_if_calm(memory.baselines, service.sources))
     return Judgement(service.restart(), memory)
@@ -157,8 +155,7 @@ def judge_analysis(
         return Judgement(service, memory)
     refusals = trouble.find_signs(service.sources, {}, limits)
     lasting = tuple(sign for sign in refusals if sign.level is Level.LASTING)
-    case = Case(0.0, can_stable_serve=circumstances.has_stable(memory), refuses=bool(lasting))
-    return Judgement(service, memory, lasting if blame.decide(case).effect is Effect.ROLLBACK else ())
+    return Judgement(service, memory, lasting)
 
 
 def _follow_outage(service: Service, before: ReleaseMemory, circumstances: Circumstances) -> Judgement:
@@ -168,10 +165,18 @@ def _follow_outage(service: Service, before: ReleaseMemory, circumstances: Circu
         outage = outages.sharpen(outage, found, service.sources.get(outage.symptom.source, SourceState()))
         # The pods can be read later than the gateway that has shown the harm.
         age = outages.seconds_between(outage.since, circumstances.at)
-        if mix.is_another_mix(service.sources, outage.symptom, age, is_new_version=share == 1):
+        # The first requests of an endpoint can overstate its trouble.
+        minor = {small.symptom.endpoint for small in service.list_troubles(is_minor=True)}
+        is_minor = found is None and outage.symptom.endpoint in minor and not outage.is_overdue
+        if is_minor or mix.is_another_mix(service.sources, outage.symptom, age, is_new_version=share == 1):
             return Judgement(service.restart(), dataclasses.replace(before, outage=None))
     elif found is not None:
-        outage = outages.begin(found, before, circumstances.at, service.ended)
+        state = service.sources[found.symptom.source]
+        if found.is_from_start and before.pods_since and not before.raised_at and state.past.is_in_trouble:
+            # The pods can have done harm before their analysis, in which the comparison begins.
+            worse_since = circumstances.at - datetime.timedelta(seconds=state.past.worse_seconds)
+            found = found._replace(since=min(found.since, max(worse_since, before.pods_since)))
+        outage = _peaks.begin(outages.begin(found, before, circumstances.at, service.ended), state.rate)
     else:
         return Judgement(service, before)
 
@@ -186,13 +191,18 @@ def _follow_outage(service: Service, before: ReleaseMemory, circumstances: Circu
     return Judgement(dataclasses.replace(service.restart(), ended=ended), memory)
 
 
+def begin_bake(service: Service, memory: ReleaseMemory) -> Judgement:
+    repaired = baselines.expect_repair(memory.baselines, service.sources)
+    return _set_baselines(service if repaired is memory.baselines else service.restart(), memory, repaired)
+
+
 def judge_promoted(service: Service, memory: ReleaseMemory, limits: DetectionLimits) -> Judgement:
-    """Signs that last cause a page. A fix answers for its failures here, but broken stable is no standard for speed."""
-    signs = (
-        sign
-        for sign in trouble.find_signs(service.sources, service.troubles, limits)
-        if blame.decide(Case(0.0, is_fix=memory.is_fix and sign.is_latency, is_promoted=True)).effect is Effect.PAGE
-    )
+    """Signs that last cause a page. A fix may be slower than stable, unless it was meant to end measured trouble."""
+    signs = trouble.find_signs(service.sources, service.troubles, limits)
+    if any(stored.is_broken for stored in memory.baselines):
+        signs = [blame_older_trouble(sign) for sign in signs]
+    elif memory.is_fix:
+        signs = [sign for sign in signs if not sign.is_latency]
     return Judgement(service, dataclasses.replace(memory, outage=None), tuple(signs))
 
 

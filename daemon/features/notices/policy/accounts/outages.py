@@ -7,7 +7,7 @@ from daemon.core.rollback.policy.messages import pullback_command
 from daemon.features.notices.policy.accounts import advice, words
 from daemon.model.account import Account, Advice
 from daemon.model.canary import Canary, CanaryRef
-from daemon.model.release_memory import NeighborOutage, Outage, OutagePhase
+from daemon.model.release_memory import NeighborOutage, Outage, OutagePhase, ReleaseMemory
 from daemon.model.revision import CanaryRevision
 from daemon.model.rollback import Rollback
 
@@ -42,6 +42,38 @@ def describe_restricted(outage: Outage, canary: Canary) -> Account | None:
         describe_harm(outage),
         f"{why} If the outage lasts, Pullback rolls the canary back or pages you.",
         (CHECK_DEPENDENCIES, advice.roll_back(canary.ref, "If the canary is the cause, roll it back now.", "outage")),
+        affects_users=True,
+    )
+
+
+def describe_lasting(record: CanaryRevision, canary: Canary) -> Account | None:
+    """None unless the release has an outage that Pullback has not ended in time."""
+    memory = record.detection.verdict.memory if record.detection is not None else ReleaseMemory()
+    if (outage := memory.outage) is None or not outage.needs_person or not canary.is_under_analysis:
+        return None
+    first = CHECK_DEPENDENCIES
+    if outage.is_peak:
+        doubt = "The requests jumped as it began, so the service may need the canary's pods."
+        first = Advice("Add pods to both versions, or limit the requests.")
+    elif outage.phase is OutagePhase.TOLERATED:
+        doubt = "It began before this version, which may be its fix."
+    elif not memory.raised_at:
+        doubt = "The canary has had no request yet. Its pods can be the cause, or the way out after a migration."
+    elif outage.symptom.is_undivided:
+        doubt = "The gateway counts both versions together, so Pullback cannot tell whether the canary fails too."
+    else:
+        doubt = "Pullback has no evidence that users would be better off without the canary."
+    return Account(
+        f"{canary.ref} fails during its release, and was not rolled back",
+        describe_harm(outage),
+        f"The outage began at {outage.since:%H:%M:%SZ}. {doubt}",
+        (
+            first,
+            advice.roll_back(
+                canary.ref, "If the canary is the cause, and stable works without it, roll it back.", "outage"
+            ),
+            *advice.finish(canary, "If it is a fix, or has run a migration, finish the release."),
+        ),
         affects_users=True,
     )
 
