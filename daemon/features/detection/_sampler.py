@@ -99,6 +99,8 @@ class Sampler:
         if weight and self.steps.present.weight == 0:
             self._raised_at = _now()
         self.steps = self.steps.follow(weight, _now())
+        if self.reader.gateways is not None:
+            self.reader.gateways.weight = weight or 0.0
 
     def list_every(self, seconds: float) -> None:
         self.reader.list_seconds = seconds

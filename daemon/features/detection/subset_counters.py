@@ -6,9 +6,11 @@ The series name no subset. They name the workload and the revision of the pod th
 from collections.abc import Iterable, Mapping, Sequence
 from typing import NamedTuple
 
+from daemon.features.detection.policy.baseline import scale_counters
 from daemon.model.canary import Canary, Workload
 from daemon.model.measurements import RequestCounters
 from daemon.model.route import Route, Service, used_backends
+from daemon.model.weights import FULL_PERCENT
 from daemon.request_metrics.description import is_rollout
 
 CANARY, STABLE, NO_POD = range(3)
@@ -63,10 +65,19 @@ def find_subsets(canary: Canary, workloads: Sequence[Workload | None], routes: I
 
 def find_podless(sent: Sequence[RequestCounters], earlier: int | None) -> int | None:
     """The version for which one gateway has no healthy pod: it alone gets nothing, while requests find no pod.
+    ``NO_POD`` if that holds for both versions.
 
     ``sent`` is one interval, by who got the requests. ``earlier`` is the result for the interval before.
     """
     silent = [side for side in (CANARY, STABLE) if not sent[side].requests]
     if not sent[NO_POD].requests:
         return earlier if earlier in silent else None
-    return silent[0] if len(silent) == 1 else None
+    if not silent:
+        return None
+    return silent[0] if len(silent) == 1 else NO_POD
+
+
+def divide_by_weight(lost: RequestCounters, weight: float) -> tuple[RequestCounters, RequestCounters]:
+    """The parts of canary and stable, in whole requests. If no request finds a pod, each version loses its share."""
+    share = round(lost.requests * weight / FULL_PERCENT) / lost.requests
+    return scale_counters(lost, share, ()), scale_counters(lost, 1 - share, ())

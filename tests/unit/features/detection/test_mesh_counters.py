@@ -49,7 +49,7 @@ def render(counts):
 NEW, OLD, NO_POD = istio("new"), istio("old"), istio("unknown", 503, "UH")
 
 
-async def at_gateway(*intervals, canary=CANARY, route=None):
+async def at_gateway(*intervals, canary=CANARY, route=None, weight=0):
     """Returns requests and failures of canary and stable."""
     counts, total = Counter(), [0, 0, 0, 0]
 
@@ -62,6 +62,7 @@ async def at_gateway(*intervals, canary=CANARY, route=None):
     reader = GatewayReader(find, read)
     measured = GatewayIntervals(reader)
     measured.subsets = find_subsets(canary, (samples.workload(), None), [parse(route or routes("shop", 20))])
+    measured.weight = weight
     await reader.find()
     for now, interval in enumerate(({}, *intervals)):
         counts.update(interval)
@@ -87,6 +88,13 @@ async def at_gateway(*intervals, canary=CANARY, route=None):
 )
 async def test_a_gateway_tells_subsets_apart(intervals, expected):
     assert await at_gateway(*intervals) == expected
+
+
+@pytest.mark.parametrize(
+    ("weight", "expected"), [(0, [0, 0, 101, 100]), (20, [20, 20, 81, 80]), (100, [100, 100, 1, 0])]
+)
+async def test_if_both_subsets_stay_ejected_each_loses_its_share(weight, expected):
+    assert await at_gateway({OLD: 1}, *[{NO_POD: 25}] * 5, weight=weight) == expected
 
 
 async def test_requests_without_a_pod_can_belong_to_a_third_subset():
