@@ -27,7 +27,7 @@ References:
 import dataclasses
 import math
 
-EXCESSES = (0.01, 0.04, 0.3)
+EXCESSES = (0.0025, 0.01, 0.04, 0.3)
 """Alternatives: by how much more than the tolerance the canary's failure probability exceeds that of stable."""
 NOT_WORSE = (None,)
 """The alternative of the reverse test: the canary fails as often as stable."""
