@@ -51,6 +51,8 @@ class Sign(NamedTuple):
     """Since it began. Infinite if it has no known beginning."""
     can_be_burst: bool = False
     """It lasts by the number of its failures, which a few bad seconds of all pods can reach too."""
+    is_mild_burst: bool = False
+    """Also, few of the requests have failed. So users lose little while it gets the time to end."""
 
 
 def build_rules(limits: DetectionLimits, burst_seconds: float = 0.0) -> Rules:
