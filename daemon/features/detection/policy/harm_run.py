@@ -19,6 +19,8 @@ _MIN_SECONDS = 1.0
 """For clear evidence. A shared outage can reach the canary this much earlier than stable."""
 _MIN_EXCESS = 0.03
 """Smaller differences are left to the sequential test."""
+_SEVERE_SHARE, _SEVERE_REQUESTS = 0.1, 10
+"""Harm to a smaller share of the requests, or to fewer, is mild."""
 _REFUTING_GAPS, _MIN_REFUTING = 5, 25
 """A run ends when this many of its harmed requests are overdue, and after no fewer good answers than this."""
 _MIN_STABLE_ANSWERS, _EARLIER_PER_ANSWER = 3, 4
@@ -56,7 +58,8 @@ class Routing(enum.Enum):
 
 class Rule(NamedTuple):
     """The canary may harm ``times`` stable's fraction of the requests plus ``tolerance``, and always the fraction
-    ``least``. Harm is lasting after ``seconds``. ``share``: the canary serves only this part of the requests."""
+    ``least``. Harm is lasting after ``seconds``. ``share``: the canary serves only this part of the requests.
+    Mild harm is lasting only after ``mild_seconds`` too."""
 
     times: float
     tolerance: float
@@ -64,6 +67,7 @@ class Rule(NamedTuple):
     least: float = 0.0
     has_retries: bool = False
     share: float = 1.0
+    mild_seconds: float = 0.0
 
 
 def rate(tally: Tally) -> float:
@@ -101,6 +105,10 @@ class Run:
 
     def has_lasted(self, rule: Rule) -> bool:
         """Whether the harm has kept coming for longer than a healthy canary can show it."""
+        _, harmed = self.canary
+        is_mild = harmed < _SEVERE_REQUESTS or rate(self.canary) - rate(self.stable) < _SEVERE_SHARE
+        if is_mild and self.seconds < rule.mild_seconds:
+            return False
         return self.seconds >= rule.seconds and self.bursts > min(_MIN_HARMED, rule.seconds // ATTEMPT_SECONDS)
 
     def count_refuting(self, rule: Rule) -> float:
