@@ -269,12 +269,14 @@ class ReleaseMemory:
     """When the first pod of the canary started."""
     neighbor: NeighborOutage | None = None
     """The last outage of another service that has held the release."""
+    silence: str = ""
+    """The evidence, while a strike lasts because the canary answers none of the requests that sidecars route to it."""
 
     @property
     def milestones(self) -> tuple[object, ...]:
         """The parts that must be stored as soon as they change. The others only count requests and seconds."""
         outage = self.outage and (self.outage.since, self.outage.phase, self.outage.is_real, self.outage.is_overdue)
-        traffic = self.weight, self.has_traffic, self.has_answered, self.untested, self.has_hung
+        traffic = self.weight, self.has_traffic, self.has_answered, self.untested, self.has_hung, self.silence
         neighbor = self.neighbor and (self.neighbor.outage.since, self.neighbor.releases, self.neighbor.is_over)
         times = self.bake_ends_at, self.pods_since
         return self.is_fix, traffic, self.baselines, outage, self.recoveries, times, neighbor

@@ -225,7 +225,7 @@ class Sampler:
         weight, split = self.steps.find_weight(max(began, self._since)), None
         new, old = (sum(pod.is_ready for pod in pods) for pods in self.reader.pods)
         if weight is not None and ((new and old) or found.gateway is not None):
-            split = TrafficSplit(weight, new, old, self.reader.is_weight_binding)
+            split = TrafficSplit(weight, new, old, self.reader.is_weight_binding, self.reader.has_detour)
         return Interval(found.canary, found.stable, found.seconds, found.gateway, split, found.pod_seconds)
 
     def _read_pods(self) -> Reading | None:

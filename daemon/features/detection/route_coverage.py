@@ -34,13 +34,18 @@ def find_coverage(routes: Sequence[Route], backends: CanaryBackends) -> Coverage
     )
 
 
-def binds_every_caller(routes: Sequence[Route], backends: CanaryBackends, *, has_stable_service: bool) -> bool:
-    """Whether the only address of stable is a Service whose requests the sidecars divide between subsets."""
+def binds_every_caller(
+    routes: Sequence[Route],
+    backends: CanaryBackends,
+    *,
+    has_stable_service: bool = False,  # noqa: ARG001 - callers of earlier versions pass it
+) -> bool:
+    """Whether sidecars follow the routes, and each rule that leads to stable gives the canary a share."""
     stable = {one.key for one in backends.stable}
-    if has_stable_service or not stable or not stable <= backends.mixed_services:
+    if not any(map(applies_to_mesh, routes)):
         return False
-    rules = (one.rules[index] for one in routes for index in one.find_rules(stable))
-    return any(map(applies_to_mesh, routes)) and all(_has_canary_weight(rule, backends) for rule in rules)
+    rules = [route.rules[index] for route in routes for index in route.find_rules(stable)]
+    return bool(rules) and all(_has_canary_weight(rule, backends) for rule in rules)
 
 
 def _has_canary_weight(rule: Rule, backends: CanaryBackends) -> bool:

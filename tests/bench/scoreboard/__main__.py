@@ -60,7 +60,7 @@ def run_alone(case):
 def _describe(kind, results):
     """The harmed requests are the geometric mean over the faults that were stopped."""
     ends = collections.Counter(result.end for result in results)
-    stuck = f", {ends['stuck']} stuck" if ends["stuck"] else ""
+    stuck = "".join(f", {ends[end]} {end}" for end in ("stuck", "left to a person") if ends[end])
     if kind.startswith("fault"):
         harmed = [math.log1p(result.harmed) for result in results if result.end == "rolled back"]
         return f"{ends['promoted']} missed, {math.expm1(statistics.fmean(harmed or [0])):.0f} harmed{stuck}"

@@ -236,6 +236,7 @@ FAULTS: tuple[Event, ...] = (
     fault("resets", 0.3, RESET),
     fault("all_hang", seconds=lambda _: math.inf),
     fault("half_uncounted", 0.5, UNCOUNTED),
+    fault("unreachable", status=UNCOUNTED),
     fault("all_403", status=403),
     fault("much_slower", seconds=lambda usual: 4 * usual + 3),
     fault("slow_tail", 0.15, seconds=lambda usual: 4 * usual + 6),

@@ -115,15 +115,14 @@ def test_a_rule_without_the_canary_lets_requests_bypass_the_weights():
     assert find_coverage([weighted, parse(opt_in("shop"))], BACKENDS).has_stable_rule
 
 
-def test_only_weighted_subsets_of_the_mesh_bind_every_caller():
+def test_only_weighted_routes_of_the_mesh_bind_every_caller():
     weighted, at_gateway = routes("shop", 20), routes("shop", 20)
     at_gateway["spec"]["gateways"] = ["public"]
 
-    def binds(*documents, backends=BACKENDS, has_stable_service=False):
-        return binds_every_caller(list(map(parse, documents)), backends, has_stable_service=has_stable_service)
+    def binds(*documents, backends=BACKENDS):
+        return binds_every_caller(list(map(parse, documents)), backends)
 
     assert binds(weighted)
-    assert not binds(weighted, has_stable_service=True)
     assert not binds(weighted, opt_in("shop"))
     assert not binds(at_gateway)
     assert not binds(at_gateway, routes("shop", 0))

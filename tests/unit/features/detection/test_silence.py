@@ -1,8 +1,10 @@
 """A canary without answers is stopped if it loses requests, and left alone if none reaches it."""
 
+import random
+
 import pytest
 
-from daemon.features.detection.policy import detection
+from daemon.features.detection.policy import _silent_canary, detection
 from daemon.features.detection.policy.silence import Silence
 from daemon.model.measurements import GatewayInterval, PodInterval, RequestCounters, TrafficSplit
 from tests.support.traffic.controller import Controller
@@ -57,3 +59,36 @@ def test_the_expected_requests_follow_the_weight_of_each_moment():
     silence = Silence().add(RequestCounters(), RequestCounters(2550), 170, 25)
     silence = silence.add(RequestCounters(), RequestCounters(150), 10, 50)
     assert silence.find(0.01, 1.0, has_backlog=False, has_proxy=False).text.endswith("about 1,000")
+
+
+def _release_in_mesh(rate, weights, seed, *, is_lost, can_cut=True, growth=0.0):
+    """Stable has a Service of its own, and only the sidecars of the service count. Also returns the lost requests."""
+    controller, chance, lost = Controller(weights, 60, can_cut=can_cut), random.Random(seed), 0
+    for second in range(1, 400):
+        mean = rate * (1 + growth * second)
+        sent = max(0, round(chance.gauss(mean, mean**0.5)))
+        missing = sum(is_lost and 100 * chance.random() < controller.routed for _ in range(sent))
+        lost += missing
+        pods = [PodInterval("new", RequestCounters())], [PodInterval("old", RequestCounters(sent - missing))]
+        split = TrafficSplit(controller.weight, 1, 1, is_binding=True, has_detour=True)
+        controller.comparison = detection.add_interval(controller.comparison, *pods, 1, controller.limits, split=split)
+        controller.advance(second)
+    return controller, lost
+
+
+@pytest.mark.parametrize("growth", [0, 0.002])
+@pytest.mark.parametrize("weights", [(20, 30, 50), (5, 25, 50)])
+@pytest.mark.parametrize("seed", range(2))
+def test_a_canary_that_sidecars_cannot_reach_loses_its_traffic_for_good(seed, weights, growth):
+    controller, lost = _release_in_mesh(15, weights, seed, is_lost=True, growth=growth)
+    assert (controller.weight, controller.is_promoted) == (0, False)
+    assert lost <= 150 * (1 + 100 * growth)
+
+
+@pytest.mark.parametrize("can_cut", [True, False])
+@pytest.mark.parametrize("rate", [5, 15, 100])
+def test_callers_that_address_only_stable_cause_no_rollback_and_a_person_can_resume(rate, can_cut):
+    controller, _ = _release_in_mesh(rate, (20, 30, 50), 0, is_lost=False, can_cut=can_cut)
+    assert controller.verdict.state == "suspect"
+    assert "completed 0 requests" in controller.verdict.memory.silence
+    assert not _silent_canary.apply(controller.verdict, controller.comparison, is_resumed=True).memory.silence
