@@ -71,7 +71,7 @@ def _has_recovered(state: SourceState, *, was_broken: bool) -> bool:
     if state.baseline is None or state.past.pace.rate > _MOST_GROWTH * (state.baseline.rate or math.inf):
         return False
     if was_broken and state.past.well is not None:
-        return not state.past.is_in_trouble and state.past.earlier.requests >= AMPLE_REQUESTS
+        return not state.past.is_in_trouble and state.past.pace.requests >= AMPLE_REQUESTS
     # Otherwise, a service whose errors vary would end up with its best seconds as the baseline.
     present = state.past.earlier
     return present.requests >= AMPLE_REQUESTS and is_worse(state.baseline.stable, than=present, times=_TIMES_BETTER)
