@@ -1,8 +1,10 @@
 """Sets a service up under Flagger, Argo Rollouts or the stage driver, and deploys its new version."""
 
+import asyncio
+
 from tests.cluster import manifests
 from tests.cluster.api import is_ready
-from tests.cluster.scenarios import NEW, STABLE, STEP_SECONDS, STEPS, Scenario
+from tests.cluster.scenarios import NEW, ORDINARY_STEP_SECONDS, ORDINARY_STEPS, STABLE, STEP_SECONDS, STEPS, Scenario
 from tests.cluster.waiting import happens, until
 
 FLAGGER, ARGO = "flagger.app/v1beta1", "argoproj.io/v1alpha1"
@@ -17,7 +19,9 @@ class Controller:
     def __init__(self, api, name, scenario):
         self.api, self.name, self.scenario = api, name, scenario
         self.router = api.router
-        self.step_seconds = STEP_SECONDS * scenario.stretch
+        self.steps, self.step_seconds = STEPS, STEP_SECONDS * scenario.stretch
+        if scenario.has_ordinary_pace:
+            self.steps, self.step_seconds = ORDINARY_STEPS, ORDINARY_STEP_SECONDS
         self.workload = name + self.workload_suffix
 
     def template(self, version, app=None):
@@ -77,7 +81,7 @@ class Flagger(Controller):
         return {
             **self.router.for_flagger(self.name, self.scenario),
             "targetRef": {"apiVersion": "apps/v1", "kind": "Deployment", "name": self.name},
-            "analysis": {"interval": f"{self.interval + 1}s", "threshold": 5, "stepWeights": STEPS},
+            "analysis": {"interval": f"{self.interval + 1}s", "threshold": 5, "stepWeights": self.steps},
         }
 
     def objects(self):
@@ -104,7 +108,18 @@ class Flagger(Controller):
         await until(lambda: self.phase() == "Initialized", "Flagger to initialize the canary")
 
     async def deploy(self):
+        if self.scenario.has_replicas:
+            # Flagger has just run, so it notices the pods only after most of an interval.
+            await self.run_now(self.interval + 1)
+            await asyncio.sleep(self.interval / 4)
+            await self.api.patch(
+                *self.workload_kind, self.workload, template=self.template(NEW), replicas=self.scenario.pods
+            )
+            return
         await super().deploy()
+        if self.scenario.has_ordinary_pace:
+            await self.run_now(self.interval + 1)
+            return
         # With a long interval, no regular run starts the first step just before the next change would end it.
         await self.run_now(2 * self.step_seconds)
         await happens(lambda: self.ready_pods(NEW) and self.is_available(self.name), STEP_SECONDS)
@@ -132,7 +147,7 @@ class Argo(Controller):
 
     def strategy(self):
         pause = {"pause": {"duration": self.step_seconds}}
-        steps = [step for weight in STEPS for step in ({"setWeight": weight}, pause)]
+        steps = [step for weight in self.steps for step in ({"setWeight": weight}, pause)]
         return {
             **self.router.for_argo(self.name, self.api.namespace),
             "minPodsPerReplicaSet": self.scenario.pods,

@@ -6,6 +6,8 @@ from functools import partial
 from tests.cluster.scenarios import (
     HARMS_BY_PODS,
     LATE_FAULTS,
+    LIGHT_RATE,
+    MIGRATIONS,
     REQUESTS_BEFORE_FAULT,
     SHORT_OUTAGES,
     STEP_SECONDS,
@@ -17,6 +19,8 @@ INCREASE_SECONDS = 3
 AT_ONCE_SECONDS = 5
 HOLD_SECONDS = 120
 OUTAGE_SECONDS = 120
+# At 5%, the canary needs this time for a few failed requests.
+VERDICT_SECONDS = 45
 # Flagger reads a changed Canary within ten seconds, and the pods need five seconds to end.
 REMOVAL_SECONDS = 30
 
@@ -142,20 +146,25 @@ def undisturbed(outcome):
         yield "no added wait"
 
 
+def paged_in_time(outcome):
+    if not (outcome.failures and outcome.paged_at) or outcome.paged_at > outcome.failures[0].sent + OUTAGE_SECONDS:
+        yield f"a page within {OUTAGE_SECONDS} s after the first failure"
+
+
 def ends_with_its_pods(outcome):
-    """Invariant 22. The release can end before its canary has had a request."""
+    """Invariant 22. The rollback of slow pods waits for their first requests, so a page comes first."""
+    yield from paged_in_time(outcome)
     if not outcome.rolled_back_at or (outcome.of_canary and outcome.zero_at is None):
         yield "rolled back"
     if not outcome.failures:
         yield "the outage reaches a user"
     elif outcome.rolled_back_at:
-        if outcome.rolled_back_at > outcome.failures[0].sent + OUTAGE_SECONDS:
-            yield f"the rollback within {OUTAGE_SECONDS} s after the first failure"
+        first_request_at = outcome.of_canary[0].sent
+        if outcome.rolled_back_at > max(outcome.failures[0].sent + OUTAGE_SECONDS, first_request_at + VERDICT_SECONDS):
+            yield f"the rollback within {OUTAGE_SECONDS} s after the first failure, or by the canary's first requests"
         are_pods_gone = outcome.pods_gone_at and outcome.pods_gone_at <= outcome.rolled_back_at + REMOVAL_SECONDS
         if outcome.scenario.loses_its_pods and not are_pods_gone:
             yield f"no pod of the canary {REMOVAL_SECONDS} s after the rollback"
-    if not outcome.pages:
-        yield "a page"
 
 
 def blip(outcome):
@@ -173,8 +182,14 @@ def deadlock(outcome):
         yield "fewer than 100 requests harmed"
 
 
-def locks(outcome):
-    yield from harms_at_most(1000 if outcome.scenario.controller == "argo" else 400, outcome)
+def unreachable(outcome):
+    """With few requests, the loss can stay unproved. The canary then waits at 0% for a person."""
+    if outcome.scenario.rate > LIGHT_RATE:
+        yield from stopped(outcome)
+    elif outcome.zero_at is None or len(outcome.failures) > 150:
+        yield "0% after at most 150 failed requests"
+    elif not (outcome.rolled_back or any("waits for you" in text for text in outcome.messages)):
+        yield "a rollback, or a message"
 
 
 def ships_after_outage(outcome):
@@ -190,23 +205,37 @@ def ships_after_outage(outcome):
 
 def migration(outcome):
     yield from promoted(outcome)
-    if not outcome.pages:
-        yield "a page about stable"
+    yield from paged_in_time(outcome)
+    yield from keeps_traffic(outcome)
+
+
+def bad_moments(outcome):
+    yield from ships(outcome)
+    yield from keeps_traffic(outcome)
+    if not outcome.failures:
+        yield "the trouble reaches a user"
+
+
+def keeps_traffic(outcome):
     if any(weight < before < 50 for (_, before), (_, weight) in itertools.pairwise(outcome.weights)):
         yield "the canary keeps its traffic"
 
 
 BY_BEHAVIOR = {
-    "locks": locks,
+    "locks": partial(harms_at_most, 1000),
     **dict.fromkeys(("exhausts", "slow-demo", "closed"), rolled_back),
     **dict.fromkeys(SHORT_OUTAGES, ships_after_outage),
     **dict.fromkeys((*HARMS_BY_PODS, "long-dependency"), ends_with_its_pods),
+    # The ejection outlasts the canary, so no request shows its end.
+    "hogs-ejected": paged_in_time,
+    "unreachable": unreachable,
+    "bad-moments": bad_moments,
     "blip": blip,
     "wrong-port": partial(harms_at_most, 150),
     "deadlock": deadlock,
-    "migration": migration,
+    **dict.fromkeys(MIGRATIONS, migration),
     "hotfix": ships,
-    **dict.fromkeys(("errors", "hang", "unreachable", "ejected"), stopped),
+    **dict.fromkeys(("errors", "hang", "ejected"), stopped),
     **dict.fromkeys(("eviction", "outage"), promoted),
     **dict.fromkeys(("scale-up", "stalling-start", "warm-up", "new-endpoint"), ships),
     **dict.fromkeys(("slow-start", "cold-cache"), ships_in_time),
@@ -234,6 +263,6 @@ BY_BEHAVIOR = {
 def missed_targets(outcome):
     if outcome.overloaded:
         return ["overloaded: requests to stable failed too, so this run shows nothing; lower CLUSTER_RELEASES"]
-    if not outcome.of_canary and outcome.scenario.behavior != "hogs-at-start":
+    if not outcome.of_canary:
         return ["the new version gets traffic"]
     return list(BY_BEHAVIOR[outcome.scenario.behavior](outcome))

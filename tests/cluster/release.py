@@ -25,11 +25,12 @@ class Release:
 
     async def run(self, *, past_promotion):
         self.users.answers.clear()
-        async with background(self.database.play()):
+        async with background(self.database.play()), background(self.note_first_page()):
             await self.controller.deploy()
             await until(
                 lambda: any(one.version != STABLE for one in self.users.answers) or self.controller.has_given_up(),
                 "an answer of the new version",
+                300 if self.scenario.has_ordinary_pace else 180,
             )
             async with background(self.disturb()):
                 await happens(lambda: self.observe(past_promotion), self.scenario.seconds)
@@ -41,6 +42,15 @@ class Release:
         await asyncio.gather(*self.users.pending)
         self.outcome.answers = sorted(one for one in self.users.answers if one.sent <= ended)
         return self.outcome
+
+    async def note_first_page(self):
+        if not (self.installation and self.scenario.harms_stable):
+            return
+        for _ in range(self.scenario.seconds):
+            if await channels.pages(self.api, self.controller.name):
+                self.outcome.paged_at = time.time()
+                return
+            await asyncio.sleep(PROBE_SECONDS)
 
     def observe(self, past_promotion):
         """Note the times of faults, and return whether the release has ended.

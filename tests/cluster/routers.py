@@ -70,7 +70,7 @@ class Istio:
         return {"hosts": [name, f"{name}.test"], "gateways": ["mesh", GATEWAY]}
 
     def policy(self, scenario):
-        if scenario.behavior != "ejected":
+        if scenario.behavior not in {"ejected", "hogs-ejected"}:
             return {}
         outliers = {"consecutive5xxErrors": 3, "baseEjectionTime": "10m", "maxEjectionPercent": 100}
         return {"trafficPolicy": {"outlierDetection": outliers}}

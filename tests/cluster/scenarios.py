@@ -15,7 +15,9 @@ LATE_FAULTS = {
 # What the shared database does to both versions while the canary gets requests.
 HARMS_TO_BOTH = {"locks": "/database-fails", "exhausts": "/database-is-slow"}
 # The pods of the canary exhaust the database for as long as they run: from their 40th request, or from their start.
-HARMS_BY_PODS = ("hogs", "hogs-at-start")
+HARMS_BY_PODS = ("hogs", "hogs-at-start", "hogs-ejected")
+# Only stable fails: from the canary's 40th request, or from the start of its first pod.
+MIGRATIONS = ("migration", "migration-at-start")
 # The seconds for which the database fails by itself. An outage of 90 seconds ends a release.
 SHORT_OUTAGES = {"dependency": 30, "minute-dependency": 60}
 OUTAGES = SHORT_OUTAGES | {"long-dependency": 300}
@@ -23,6 +25,8 @@ HEALTHY = ("undisturbed", "eviction", "scale-up", "slow-start", "outage")
 HARMLESS = ("revalidation", "rate-limit", "validation", "scanner", "assets", "declared", "cold-cache", "mildly-slow")
 STABLE, NEW = "v1", "v2"
 STEPS, STEP_SECONDS = (20, 30, 50), 30
+# The pace of most teams: the default interval of Flagger, a small first weight, and pods that start slowly.
+ORDINARY_STEPS, ORDINARY_STEP_SECONDS, ORDINARY_START_SECONDS = (5, 25, 50), 60, 70
 REQUESTS_PER_SECOND = 25
 REQUESTS_BEFORE_FAULT = 40
 DISTURBANCE_AFTER_SECONDS = 15
@@ -30,6 +34,7 @@ DISTURBANCE_AFTER_SECONDS = 15
 PAST_SECONDS = 40
 # A quiet service has longer steps and a longer past, by this factor.
 QUIET_RATE, QUIET_STRETCH = 1, 3
+LIGHT_RATE = 15
 
 
 @dataclass(frozen=True)
@@ -50,6 +55,9 @@ class Scenario:
     """The release begins right after `protect`, so Pullback knows almost no past."""
     backend: str = ""
     """NAME@GATEWAY of another service, which this one calls for each request."""
+    has_ordinary_pace: bool = False
+    has_replicas: bool = False
+    """The manifest has `replicas`, so its pods start before Flagger notices them."""
 
     def __str__(self):
         marks = {
@@ -60,6 +68,9 @@ class Scenario:
             "quiet": self.is_quiet,
             "slowprobes": self.has_slow_probes,
             "sudden": self.is_sudden,
+            "ordinary": self.has_ordinary_pace,
+            "early": self.has_replicas,
+            "light": self.rate == LIGHT_RATE,
         }
         return "-".join([self.behavior, self.controller, f"{self.pods}pod", *filter(marks.get, marks)])
 
@@ -72,7 +83,7 @@ class Scenario:
 
     @property
     def ships_through_harm(self):
-        return self.behavior in {*SHORT_OUTAGES, "migration", "hotfix", "blip"}
+        return self.behavior in {*SHORT_OUTAGES, *MIGRATIONS, "hotfix", "blip", "bad-moments"}
 
     @property
     def harms_stable(self):
@@ -98,6 +109,8 @@ class Scenario:
     @property
     def seconds(self):
         """The longest time that the client watches, from the first answer of the new version."""
+        if self.has_ordinary_pace:
+            return 720
         if self.is_quiet or self.behavior == "blip":
             return 480
         if self.behavior in SHORT_OUTAGES:

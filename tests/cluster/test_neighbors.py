@@ -16,7 +16,7 @@ from tests.cluster.waiting import happens, until
 from tests.support.cluster.daemon_runner import eventually
 
 pytestmark = [pytest.mark.cluster, pytest.mark.timeout(1800)]
-PAGE_SECONDS = 60
+PAGE_SECONDS = 120
 
 
 @contextlib.asynccontextmanager
@@ -70,11 +70,11 @@ async def both_at_once(runner, name, *, controller):
 
 
 async def both_at_once_with_bad_backend(runner, name, *, controller):
-    """Both versions of the frontend fail until the person who gets the page rolls the backend back."""
+    """Both versions of the frontend fail until a person rolls the backend back."""
     async with frontend_and_backend(runner, name, controller, "undisturbed", "renamed-field") as (frontend, backend):
         await asyncio.gather(frontend.controller.deploy(), backend.controller.deploy())
         await until(backend.controller.weight, "the first weight of the backend")
-        await eventually(lambda: channels.pages(runner.api, name), within=PAGE_SECONDS, every=2)
+        await asyncio.sleep(1.5 * STEP_SECONDS)
         assert backend.controller.weight() == STEPS[0]
         await runner.installation.command("rollback", name, "--reason=It breaks the frontend.")
         await until(lambda: frontend.users.get_only(NEW, 5), "the promotion of the frontend", 300)

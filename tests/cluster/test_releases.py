@@ -144,3 +144,14 @@ def test_a_fault_behind_a_gateway_that_counts_both_versions_together_is_rolled_b
 )
 def test_a_healthy_release_ships_although_the_service_fails(outcome):
     assert not missed_targets(outcome), str(outcome)
+
+
+@each(
+    [
+        *(Scenario("migration-at-start", controller, has_ordinary_pace=True) for controller in ("flagger", "argo")),
+        Scenario("hogs-at-start", "flagger", has_ordinary_pace=True, has_replicas=True),
+        Scenario("bad-moments", "flagger", has_ordinary_pace=True),
+    ]
+)
+def test_the_requests_of_the_canary_decide_an_outage(outcome):
+    assert not missed_targets(outcome), str(outcome)

@@ -90,13 +90,15 @@ async def test_an_upgrade_loses_nothing_and_fails_no_request(target, previous, r
         await run(previous, "pullback", "protect", "--all", "--yes")
         await asyncio.gather(rolled_back.deploy(), baking.deploy(), asyncio.sleep(PAST_SECONDS))
         await stack.enter_async_context(background(Database(waiting, users[waiting]).play()))
-        await waiting.deploy()
         await until(lambda: baking.weight() >= STEPS[-1], "the last step before the bake")
         await asyncio.gather(*(release.deploy() for release in held))
         await until(lambda: all(read_hold(release) for release in held), "the holds")
         await asyncio.gather(wait_for_rollback(rolled_back), until(baking.has_promoted, "the bake"))
-        await asyncio.gather(*(release.deploy() for release in struck))
-        await until(lambda: all(read_hold(release).get("cause") == "strike" for release in struck), "the strikes")
+        await asyncio.gather(*(release.deploy() for release in (waiting, *struck)))
+        await until(
+            lambda: all(read_hold(release).get("cause") == "strike" for release in (waiting, *struck)), "the strikes"
+        )
+        await until(lambda: users[waiting].get_only(STABLE, 2), "0% in the outage")
         records, holds = read_records(api), [read_hold(release).get("since") for release in held]
         assert all(holds), "a hold has ended before the upgrade"
         users[rolled_back].answers.clear()

@@ -5,12 +5,14 @@ import itertools
 import pytest
 
 from tests.cluster.expectations import missed_targets
-from tests.cluster.scenarios import CONTROLLERS, FAULTS, Scenario
+from tests.cluster.scenarios import CONTROLLERS, FAULTS, LIGHT_RATE, Scenario
 
 # The first test waits for all releases.
 pytestmark = [pytest.mark.cluster, pytest.mark.timeout(4 * 3600)]
 
 SCENARIOS = [
+    Scenario("hogs-ejected", "none", rate=LIGHT_RATE),
+    Scenario("unreachable", "flagger", is_internal=True, rate=LIGHT_RATE),
     Scenario("unreachable", "none"),
     Scenario("unreachable", "flagger", is_internal=True),
     Scenario("unreachable", "argo", is_internal=True),
