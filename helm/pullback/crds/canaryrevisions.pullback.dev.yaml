@@ -447,7 +447,7 @@ spec:
                                                   description: The requests that took no longer.
                                                   type: number
                                     broken:
-                                      description: The service had begun to fail many of its requests, so the release is a fix.
+                                      description: The service had become clearly worse, so the release is a fix.
                                       type: boolean
                               outage:
                                 description: Set while the service is clearly worse than its baseline.
@@ -529,6 +529,22 @@ spec:
                                   pods:
                                     description: 'After the rollback: pods of the canary still run.'
                                     type: boolean
+                                  load:
+                                    description: In a peak, the service needs the pods of the canary.
+                                    type: object
+                                    properties:
+                                      source:
+                                        description: Who counts them.
+                                        type: string
+                                        enum:
+                                        - pods
+                                        - gateways
+                                      peakRate:
+                                        description: More requests per second are a peak. 0 if the earlier rate is unknown.
+                                        type: number
+                                      surplus:
+                                        description: The requests of the outage beyond that rate. Negative if it has had fewer.
+                                        type: number
                               recoveries:
                                 description: Earlier outages that ended at 0%, oldest first.
                                 type: array
@@ -544,7 +560,7 @@ spec:
                                       description: The weight at which the harm began, in percent.
                                       type: number
                                     followsWeight:
-                                      description: The harm began shortly after the weight had risen.
+                                      description: Only records before schema version 9 have it.
                                       type: boolean
                                     prompt:
                                       description: It ended within the usual time of a strike.
@@ -644,6 +660,22 @@ spec:
                                       pods:
                                         description: 'After the rollback: pods of the canary still run.'
                                         type: boolean
+                                      load:
+                                        description: In a peak, the service needs the pods of the canary.
+                                        type: object
+                                        properties:
+                                          source:
+                                            description: Who counts them.
+                                            type: string
+                                            enum:
+                                            - pods
+                                            - gateways
+                                          peakRate:
+                                            description: More requests per second are a peak. 0 if the earlier rate is unknown.
+                                            type: number
+                                          surplus:
+                                            description: The requests of the outage beyond that rate. Negative if it has had fewer.
+                                            type: number
                                   releases:
                                     description: 'Set once it needs a person: the names of all canaries that it holds.'
                                     type: array
@@ -652,6 +684,9 @@ spec:
                                   over:
                                     description: It no longer holds the release.
                                     type: boolean
+                              silence:
+                                description: The evidence, while a strike lasts because the canary answers none of the requests that sidecars route to it.
+                                type: string
                           sampledWeight:
                             description: 'The weight of the step from which the verdict has requests. At a higher one, the gates wait. Without this field,
 

@@ -14,7 +14,7 @@ from daemon.model.gate import ENFORCED_STAGE
 from daemon.model.hold import Hold
 from daemon.model.limit import PROMOTED_WHILE_HELD
 from daemon.model.notice import ChannelStyle, Severity
-from daemon.model.release_memory import NeighborOutage, Outage, OutagePhase, ReleaseMemory
+from daemon.model.release_memory import Load, NeighborOutage, Outage, OutagePhase, ReleaseMemory, Symptom
 from daemon.model.revision import EntryKind, GateRecord, MissedAlert, RevisionPhase, TimelineEntry
 from daemon.model.rollback import UNDONE_REVERT, AlertRecord, Condition, ConditionType, RollbackPhase, Trigger
 from daemon.model.rollback_status import Cleanup, CleanupState, FollowUp, FollowUpKind, FollowUpState
@@ -139,6 +139,21 @@ def _replies():
     yield "The replies in the thread of a rollback", Scene(rollback=record, weight=0)
 
 
+def _lasting_outages():
+    outage = _outage(OutagePhase.HELD).memory.outage
+    for heading, raised_at, fields in (
+        ("An outage lasts before the canary's first request", (), {}),
+        ("It lasts, and the canary has had few requests", (NOW,), {}),
+        ("It lasts behind one counter", (NOW,), {"symptom": Symptom(is_undivided=True)}),
+        ("It has begun with a peak", (NOW,), {"load": Load(surplus=900)}),
+        ("It has begun under the previous commit", (), {"phase": OutagePhase.TOLERATED}),
+    ):
+        memory = ReleaseMemory(raised_at=raised_at, outage=dataclasses.replace(outage, **fields))
+        verdict = CanaryVerdict(VerdictState.SUSPECT, _OUTAGE, memory=memory)
+        yield heading, Scene("lasting-outages", verdict=verdict, **_ARGO)
+    yield "The lasting outage ends", Scene("lasting-outages", sent=("lasting-1",))
+
+
 def _outages():
     suspect = {"state": VerdictState.SUSPECT}
     held, struck = (
@@ -147,7 +162,7 @@ def _outages():
     )
     yield "Both versions fail", Scene("differences", verdict=held, **_FLAGGER)
     yield "The gateway cannot tell which version fails", Scene("differences", verdict=struck, **_FLAGGER)
-    cause = "this has lasted 90 s; the canary's pods or a dependency can be the cause"
+    cause = "this has lasted 90 s, and harms the canary too; the canary's pods or a dependency can be the cause"
     rollback = _detected(f"the service is worse than before the release: {_OUTAGE}; {cause}")
     for name, fields in _CONTROLLERS.items():
         scene = Scene(rollback=_zeroed(rollback), verdict=_outage(OutagePhase.ROLLED_BACK), weight=0, **fields)
@@ -158,6 +173,7 @@ def _outages():
         "The service recovers": _outage(OutagePhase.RECOVERED),
     }.items():
         yield heading, Scene("ends of outages", _FAILED, rollback=_completed(rollback), verdict=verdict, **_ARGO)
+    yield from _lasting_outages()
     only_stable = _outage(OutagePhase.ONLY_STABLE)
     for name, fields in _CONTROLLERS.items():
         yield f"Only stable fails, under {name}", Scene("broken-stable", verdict=only_stable, **fields)
@@ -183,6 +199,11 @@ def _findings():
     struck = CanaryVerdict(VerdictState.SUSPECT, _WORSE, is_struck=True, strikes=(Strike(NOW, _WORSE, 10),))
     yield "A strike under Flagger", Scene("differences", verdict=struck, **_FLAGGER)
     yield "A strike under Argo Rollouts", Scene("differences", verdict=struck, **_ARGO)
+    silence = "the canary completed 0 requests in 30 s, and its weight means about 90"
+    silent = dataclasses.replace(struck, evidence=silence, memory=ReleaseMemory(weight=10, silence=silence))
+    yield "A canary stays silent in a mesh", Scene("differences", verdict=silent, **_FLAGGER)
+    yield "The same while it keeps its first step", Scene("silent-canaries", verdict=silent, **_ARGO)
+    yield "The silence ends", Scene("silent-canaries", sent=("silence-1",))
     suspect = CanaryVerdict(VerdictState.SUSPECT, _SLOW, is_lasting=True)
     yield "A suspicion", Scene("differences", verdict=suspect, hold=Hold("rev2", NOW, _SLOW), **_FLAGGER)
     yield "The same without a gate", Scene("differences", verdict=suspect)

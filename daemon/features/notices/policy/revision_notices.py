@@ -160,6 +160,8 @@ def _describe_difference(verdict: CanaryVerdict, record: CanaryRevision, canary:
     outage = verdict.memory.outage
     if outage is not None and (account := outages.describe_restricted(outage, canary)):
         return f"outage-{outage.phase}-{len(verdict.memory.recoveries)}", account
+    if verdict.memory.silence:
+        return "silence", releases.describe_unreached(verdict, canary)
     if verdict.is_struck:
         return f"strike-{len(verdict.strikes)}", releases.describe_strike(verdict, canary)
     if verdict.state is VerdictState.SUSPECT:

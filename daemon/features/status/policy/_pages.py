@@ -61,6 +61,7 @@ def mention_pages(health: CanaryHealth, pages: Sequence[Account]) -> CanaryHealt
     if not pages:
         return health
     known, paged = health.why.removeprefix(NO_PROBLEM).strip(), " ".join(page.story for page in pages)
+    known = known.replace(paged, "")
     why = f"{known} {paged}" if health.state in _WITH_OWN_STEP else f"{paged} {known}"
     return dataclasses.replace(health, why=why.strip())
 

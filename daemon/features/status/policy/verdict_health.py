@@ -41,6 +41,8 @@ def add_verdict(
     suspicion = _describe(check) if check is not None and check.verdict.state is VerdictState.SUSPECT else ""
     # Without its annotation, a hold only closes the gates, and a Rollout has none.
     if (held := limit.find(*OVERRULABLE)) is not None and (hold is not None or canary.has_gates):
+        if check is not None and check.verdict.memory.silence:
+            return from_account(HealthState.BLOCKED, releases.describe_unreached(check.verdict, canary), held.since)
         outage = check.verdict.memory.outage if check is not None else None
         return _describe_hold(canary, limit, held, weight, suspicion or held.detail, outage)
     if health.state is not HealthState.PROGRESSING:
@@ -62,6 +64,8 @@ def _describe_hold(
     if weight and not controller_of(canary).can_stop(canary):
         why = f"{releases.NOT_HELD} {why}"
         return CanaryHealth(HealthState.ACTION_REQUIRED, why, held.since, *advice.roll_back(canary.ref))
+    if outage is not None and outage.needs_person:
+        return CanaryHealth(HealthState.BLOCKED, HELD, held.since, *outages.CHECK_DEPENDENCIES)  # its page tells more
     if outage is not None and (account := outages.describe_restricted(outage, canary)):
         return from_account(HealthState.BLOCKED, account, held.since)
     users = HELD if weight or held.cause is not Cause.STRIKE else ""

@@ -1,4 +1,4 @@
-"""A small part of ``python -m tests.bench.scoreboard --hours --minutes``, whose method is in ``tests/bench/README.md``."""
+"""A small part of ``python -m tests.bench.scoreboard --hours --minutes``. See ``tests/bench/README.md``."""
 
 import pytest
 

@@ -11,9 +11,10 @@ from daemon.model.verdict import CanaryVerdict, VerdictState
 from tests.support.builders import revision_samples, samples
 
 
-def find(phase, style, *, delivered=(), has_pods=False, **fields):
+def find(phase, style, *, delivered=(), has_pods=False, seconds=0, **fields):
     now, canary = samples.after(1000), samples.canary()
-    outage = phase and Outage(phase, "9 of 30 requests failed on stable", changed_at=now, has_pods=has_pods)
+    harm = {"since": samples.after(1000 - seconds), "harmed_at": now, "excess": 3 * seconds}
+    outage = phase and Outage(phase, "9 of 30 requests failed on stable", changed_at=now, has_pods=has_pods, **harm)
     memory = ReleaseMemory(outage=outage)
     verdict = CanaryVerdict(VerdictState.SUSPECT, "worse", memory=memory, **fields)
     check = CheckRecord(DETECTION_GATE, "requests", CheckState.UNDECIDED, "", now, verdict)
@@ -21,7 +22,7 @@ def find(phase, style, *, delivered=(), has_pods=False, **fields):
     state = DeliveryState("channel", "key", delivered=delivered)
     facts = ReleaseFacts(now, canary, [record], (), style, Severity.P1, lambda _: state, None, None)
     finders = select_finders(style)
-    names = finders.keys() & {"differences", "broken-stable", "ends of outages"}
+    names = finders.keys() & {"differences", "broken-stable", "lasting-outages", "ends of outages"}
     return [due.notice for name in names for due in finders[name](facts) if due.notice]
 
 
@@ -67,3 +68,16 @@ def test_a_recovery_is_good_news_and_is_told_once(has_failed_on):
 
     sent += (recovery.key, *recovery.included_keys)
     assert all(notice.key in sent for notice in find(OutagePhase.RECOVERED, ChannelStyle.CHAT, delivered=sent))
+
+
+def test_an_outage_that_pullback_does_not_end_has_one_incident():
+    assert find(OutagePhase.HELD, ChannelStyle.INCIDENT, seconds=89) == []
+    assert find(OutagePhase.ROLLED_BACK, ChannelStyle.INCIDENT, seconds=90) == []
+    (page,) = find(OutagePhase.HELD, ChannelStyle.INCIDENT, seconds=90)
+    assert page.action is NoticeAction.OPEN
+    assert find(OutagePhase.ONLY_STABLE, ChannelStyle.INCIDENT, seconds=120, delivered=(page.key,)) == []
+    assert find(OutagePhase.HELD, ChannelStyle.INCIDENT, seconds=120, delivered=("stable-fails-1",)) == []
+    (end,) = find(None, ChannelStyle.INCIDENT, delivered=(page.key,))
+    assert (end.action, end.summary.dedup_key) == (NoticeAction.CLOSE, page.summary.dedup_key)
+    (later,) = find(OutagePhase.HELD, ChannelStyle.INCIDENT, seconds=95, delivered=(page.key, end.key))
+    assert later.key != page.key

@@ -68,6 +68,24 @@ def describe_strike(verdict: CanaryVerdict, canary: Canary) -> Account:
     return Account(f"{canary.ref} {title}", users, explain_hold(canary, Cause.STRIKE, verdict.evidence), steps)
 
 
+def describe_unreached(verdict: CanaryVerdict, canary: Canary) -> Account:
+    """Of a strike that lasts until a person decides."""
+    users = "The canary loses its traffic until you decide."
+    if canary.progress is not None or not can_hold(canary):
+        users = "Users can be affected: the canary keeps a part of its weight, and answers no request."
+    return Account(
+        f"{canary.ref}: no request reaches the canary, and its release waits for you",
+        users,
+        f"Either the callers cannot reach it, or they all address stable's own Service: {verdict.memory.silence}.",
+        (
+            advice.roll_back(
+                canary.ref, "Look for 503 at the callers. If they have failed, roll it back.", "unreachable"
+            ),
+            Advice("If they address stable, resume the release.", pullback_command("resume", canary.ref)),
+        ),
+    )
+
+
 def describe_suspicion(verdict: CanaryVerdict, record: CanaryRevision, canary: Canary) -> Account:
     roll_back, resume = advise_on_hold(canary.ref, "Wait. Pullback decides without a person.")
     is_held = can_hold(canary)
