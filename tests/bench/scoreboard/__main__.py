@@ -1,7 +1,7 @@
 """Runs each event on each service under the daemon's detection, and prints Markdown. It needs no cluster.
 
 ``--only 'llm all_fail' --by release`` shows single releases with their evidence.
-``--minutes``, ``--hours`` and ``--day`` run generated releases instead, and exit with 1 if an outcome is wrong.
+``--busy``, ``--minutes``, ``--hours`` and ``--day`` run other releases instead, and exit with 1 if an outcome is wrong.
 """
 
 import argparse
@@ -14,6 +14,7 @@ import sys
 from typing import NamedTuple
 
 from tests.bench.scoreboard import models
+from tests.bench.scoreboard.busy import report as busy_report
 from tests.bench.scoreboard.hours import incidents, release, scenarios
 from tests.bench.scoreboard.hours.report import report
 from tests.bench.scoreboard.peer import ArgoAlone
@@ -103,11 +104,14 @@ def main():
     parser.add_argument("--by", nargs="+", choices=["kind", "service", "event", "release"], default=["kind"])
     parser.add_argument("--jobs", type=int, default=2)
     parser.add_argument("--alone", action="store_true", help="Argo Rollouts with tuned queries, without Pullback")
+    parser.add_argument("--busy", action="store_true", help="200 to 20,000 requests per second, beside an alert")
     parser.add_argument("--minutes", action="store_true", help="one release with steps of a minute for each seed")
     parser.add_argument("--hours", action="store_true", help="one generated release of hours for each seed")
     parser.add_argument("--day", action="store_true", help="a healthy release of a day")
     parser.add_argument("--interval", type=float, default=release.INTERVAL, help="detection.interval of long releases")
     given = parser.parse_args()
+    if given.busy:
+        sys.exit(1 if busy_report.report(only=given.only, seed=given.seed, jobs=given.jobs) else 0)
     if given.minutes or given.hours or given.day:
         sys.exit(1 if _run_long_releases(given) else 0)
     cases = (case for seed in range(given.seed, given.seed + given.seeds) for case in list_cases(seed))
