@@ -105,7 +105,7 @@ def list_cases():
     yield from spread("rare-endpoint-fails", "ships", Event(900, 180, 0.1, endpoint="/export"))
     yield from spread("rare-endpoint-slow", "ships", Event(900, 180, endpoint="/export", slow=1, delay=1.3))
     yield from spread("canary-pod-blip", "ships", Event(4000, 15, 0.1, f"{CANARY}-01"))
-    yield from spread("canary-pod-5%", "ships", Event(4000, 15, 0.05, f"{CANARY}-01"), setups=SETUPS[1::2])
+    yield from spread("canary-pod-5%", "ships", Event(600, 15, 0.05, f"{CANARY}-00"), setups=SETUPS[1::2])
     yield from spread("bake-5%", "paged", Event(5600, ALWAYS, 0.05), setups=SETUPS[:2])
     yield from spread("bake-50%", "paged", Event(5600, 20, 0.5), setups=SETUPS[:2])
     yield from spread("bake-blip", "ships", Event(5600, 20, 0.05), setups=SETUPS[:3])
