@@ -143,7 +143,8 @@ async def test_status_of_a_canary_under_analysis(team: Team) -> None:
     assert (rows["state"], rows["weight"]) == ("blocked since 2026-11-26 10:31:05Z", "10%, controlled by Flagger")
     assert rows["why"] == "HighLatency fires, and 10% of the requests go to the canary. The weight does not rise."
     assert rows["next"] == "Roll it back to protect the users."
-    assert rows["next+"] == f"pullback rollback podinfo -n {shop} --reason REASON"
+    assert f"pullback rollback podinfo -n {shop} --reason harms-users" in out
+    assert rows["next+"].endswith(f"pullback resume podinfo -n {shop} --alerts")
     assert rows["stage"].endswith(", soak time 30 min, 20 min of the soak time left")
     assert rows["paused"] == "by alice: lunch"
     assert rows["alerts"] == "HighLatency since 2026-11-26 10:31:05Z"
