@@ -7,7 +7,7 @@ evaluation_interval: 15s
 
 tests:
   - name: 5% errors, in a counter born with the first of them, fire 30 s after the onset
-    interval: 15s
+    interval: 14s999ms
     input_series:
       - series: 'http_requests_total{namespace="shop", pod="podinfo-primary-6c8f7b9d5-q7xzl", job="podinfo", instance="10.0.0.1:8080", version="v1", status="200"}'
         values: "0+2700x60"
@@ -27,9 +27,9 @@ tests:
         exp_alerts:
           - exp_labels: {severity: critical, namespace: shop, workload: podinfo, version: v2}
             exp_annotations:
-              summary: "Canary podinfo in shop fails 2.5% of its requests"
-              description: "Version v2 fails 2.5% of its requests, more than 1.5 percentage points above the stable version."
-              value: "2.5%"
+              summary: "Canary podinfo in shop fails 2.521% of its requests"
+              description: "Version v2 fails 2.521% of its requests, more than 1.5 percentage points above the stable version."
+              value: "2.521%"
               threshold: "1.5 percentage points above stable"
               pullback_window: "90s"
               runbook: "docs/runbook.md#canaryhigherrorrate"
@@ -49,7 +49,7 @@ tests:
         exp_alerts: []
 
   - name: all requests failing fire both with the first scrape after the onset
-    interval: 15s
+    interval: 14s999ms
     input_series:
       - series: 'http_requests_total{namespace="shop", pod="podinfo-primary-6c8f7b9d5-q7xzl", job="podinfo", instance="10.0.0.1:8080", version="v1", status="200"}'
         values: "0+2700x60"
@@ -66,9 +66,9 @@ tests:
         exp_alerts:
           - exp_labels: {severity: critical, namespace: shop, workload: podinfo, version: v2}
             exp_annotations:
-              summary: "Canary podinfo in shop fails 25% of its requests"
-              description: "Version v2 fails 25% of its requests, more than 1.5 percentage points above the stable version."
-              value: "25%"
+              summary: "Canary podinfo in shop fails 27.28% of its requests"
+              description: "Version v2 fails 27.28% of its requests, more than 1.5 percentage points above the stable version."
+              value: "27.28%"
               threshold: "1.5 percentage points above stable"
               pullback_window: "90s"
               runbook: "docs/runbook.md#canaryhigherrorrate"
@@ -176,7 +176,7 @@ tests:
         exp_alerts: []
 
   - name: a canary whose 95th percentile is 20% worse for half a minute is slow, 45 s after the onset
-    interval: 15s
+    interval: 14s999ms
     input_series:
       - series: 'http_request_duration_seconds_bucket{namespace="shop", pod="podinfo-primary-6c8f7b9d5-q7xzl", job="podinfo", instance="10.0.0.1:8080", version="v1", le="0.1"}'
         values: "0+2700x60"
@@ -203,8 +203,8 @@ tests:
           - exp_labels: {severity: warning, namespace: shop, workload: podinfo, version: v2}
             exp_annotations:
               summary: "Canary podinfo in shop is slower than stable"
-              description: "The 95th percentile of version v2 is 210ms, more than 20% above the stable version's."
-              value: "210ms"
+              description: "The 95th percentile of version v2 is 215ms, more than 20% above the stable version's."
+              value: "215ms"
               threshold: "20% above stable"
               runbook: "docs/runbook.md#canarylatencydegradation"
       - eval_time: 5m30s

@@ -1,5 +1,5 @@
 # What pullback-rules.yaml says about Pullback's own metrics. `up` is Prometheus's own word about a target. Every onset
-# is right after the scrape at 5m.
+# is right after the scrape at 5m. rules_test.yaml explains the interval of 14s999ms.
 rule_files:
   - ../../../config/prometheus/pullback-rules.yaml
 
@@ -87,15 +87,15 @@ tests:
               runbook: "docs/runbook.md#pullbackreplicadown"
 
   - name: a replica that only says 503 to the kubelet is told after a minute and a quarter
-    interval: 15s
+    interval: 14s999ms
     input_series:
       - {series: 'pullback_http_request_seconds_count{job="pullback", instance="a", route="/readyz", method="GET", status="200"}', values: "0+2x20 40x40"}
       - {series: 'pullback_http_request_seconds_count{job="pullback", instance="a", route="/readyz", method="GET", status="503"}', values: "1x20 3+2x40"}
       - {series: 'pullback_http_request_seconds_count{job="pullback", instance="b", route="/readyz", method="GET", status="200"}', values: "0+2x60"}
     alert_rule_test:
       - {eval_time: 5m45s, alertname: PullbackNotReady, exp_alerts: []}
-      - {eval_time: 6m45s, alertname: PullbackNotReady, exp_alerts: []}
-      - eval_time: 7m
+      - {eval_time: 6m30s, alertname: PullbackNotReady, exp_alerts: []}
+      - eval_time: 6m45s
         alertname: PullbackNotReady
         exp_alerts:
           - exp_labels: {severity: page, job: pullback, instance: a, route: /readyz, method: GET, status: "503"}
@@ -205,7 +205,7 @@ tests:
               runbook: "docs/runbook.md#pullbackwatchdogmissing"
 
   - name: a backstop that nobody answers, and one that one replica of two is answered
-    interval: 15s
+    interval: 14s999ms
     input_series:
       - {series: 'pullback_alert_polls_total{job="pullback", instance="a", outcome="answered"}', values: "0+1x20 20x80"}
       - {series: 'pullback_alert_polls_total{job="pullback", instance="a", outcome="failed"}', values: "0x20 1+1x80"}
@@ -213,8 +213,8 @@ tests:
       - {series: 'pullback_alert_polls_total{job="other", instance="a", outcome="failed"}', values: "0+1x100"}
       - {series: 'pullback_alert_polls_total{job="other", instance="b", outcome="answered"}', values: "0+1x100"}
     alert_rule_test:
-      - {eval_time: 14m45s, alertname: PullbackAlertPollingFails, exp_alerts: []}
-      - eval_time: 15m30s
+      - {eval_time: 14m30s, alertname: PullbackAlertPollingFails, exp_alerts: []}
+      - eval_time: 14m45s
         alertname: PullbackAlertPollingFails
         exp_alerts:
           - exp_labels: {severity: ticket, job: pullback}

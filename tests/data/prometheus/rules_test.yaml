@@ -2,6 +2,9 @@
 # in config/. One sample per 15 s scrape. Every case has its "onset" right after the scrape at 2m30s, so an alert at
 # 3m is 30 s after the onset, plus at most one 15 s evaluation interval in a real Prometheus, whose evaluations do
 # not coincide with its scrapes.
+#
+# Prometheus 2 includes a sample at the very start of a range, and Prometheus 3 does not. Where that would change the
+# result, the interval of 14s999ms keeps the samples off this edge, as real scrapes are.
 rule_files:
   - ../../../config/prometheus/canary-rules.yaml
   - ../../../config/prometheus/watchdog-rules.yaml
@@ -10,7 +13,7 @@ evaluation_interval: 15s
 
 tests:
   - name: 5% errors, in a counter born with the first of them, fire 30 s after the onset
-    interval: 15s
+    interval: 14s999ms
     input_series:
       - series: 'istio_requests_total{reporter="destination", job="mesh", instance="podinfo-primary", destination_workload_namespace="shop", destination_workload="podinfo-primary", destination_version="v1", response_code="200"}'
         values: "0+2700x60"
@@ -37,9 +40,9 @@ tests:
               destination_workload: podinfo
               destination_version: v2
             exp_annotations:
-              summary: "Canary podinfo in shop fails 2.5% of its requests"
-              description: "Version v2 fails 2.5% of its requests, more than 1.5 percentage points above the stable version."
-              value: "2.5%"
+              summary: "Canary podinfo in shop fails 2.521% of its requests"
+              description: "Version v2 fails 2.521% of its requests, more than 1.5 percentage points above the stable version."
+              value: "2.521%"
               threshold: "1.5 percentage points above stable"
               pullback_window: "90s"
               runbook: "docs/runbook.md#canaryhigherrorrate"
@@ -66,7 +69,7 @@ tests:
         exp_alerts: []
 
   - name: a canary that fails every request is noticed by the first scrape after the onset
-    interval: 15s
+    interval: 14s999ms
     input_series:
       - series: 'istio_requests_total{reporter="destination", job="mesh", instance="podinfo-primary", destination_workload_namespace="shop", destination_workload="podinfo-primary", destination_version="v1", response_code="200"}'
         values: "0+2700x60"
@@ -90,9 +93,9 @@ tests:
               destination_workload: podinfo
               destination_version: v2
             exp_annotations:
-              summary: "Canary podinfo in shop fails 25% of its requests"
-              description: "Version v2 fails 25% of its requests, more than 1.5 percentage points above the stable version."
-              value: "25%"
+              summary: "Canary podinfo in shop fails 27.27% of its requests"
+              description: "Version v2 fails 27.27% of its requests, more than 1.5 percentage points above the stable version."
+              value: "27.27%"
               threshold: "1.5 percentage points above stable"
               pullback_window: "90s"
               runbook: "docs/runbook.md#canaryhigherrorrate"
@@ -116,7 +119,7 @@ tests:
               runbook: "docs/runbook.md#canaryhigherrorratefastburn"
 
   - name: 20% errors in a counter that was there before
-    interval: 15s
+    interval: 14s999ms
     input_series:
       - series: 'istio_requests_total{reporter="destination", job="mesh", instance="podinfo-primary", destination_workload_namespace="shop", destination_workload="podinfo-primary", destination_version="v1", response_code="200"}'
         values: "0+2700x60"
@@ -140,9 +143,9 @@ tests:
               destination_workload: podinfo
               destination_version: v2
             exp_annotations:
-              summary: "Canary podinfo in shop fails 5% of its requests"
-              description: "Version v2 fails 5% of its requests, more than 1.5 percentage points above the stable version."
-              value: "5%"
+              summary: "Canary podinfo in shop fails 5.406% of its requests"
+              description: "Version v2 fails 5.406% of its requests, more than 1.5 percentage points above the stable version."
+              value: "5.406%"
               threshold: "1.5 percentage points above stable"
               pullback_window: "90s"
               runbook: "docs/runbook.md#canaryhigherrorrate"
@@ -376,7 +379,7 @@ tests:
         exp_alerts: []
 
   - name: gRPC failures carry HTTP 200 and count all the same
-    interval: 15s
+    interval: 14s999ms
     input_series:
       - series: 'istio_requests_total{reporter="destination", job="mesh", instance="podinfo-primary", destination_workload_namespace="shop", destination_workload="podinfo-primary", destination_version="v1", response_code="200"}'
         values: "0+2700x60"
@@ -400,15 +403,15 @@ tests:
               destination_workload: podinfo
               destination_version: v2
             exp_annotations:
-              summary: "Canary podinfo in shop fails 25% of its requests"
-              description: "Version v2 fails 25% of its requests, more than 1.5 percentage points above the stable version."
-              value: "25%"
+              summary: "Canary podinfo in shop fails 27.27% of its requests"
+              description: "Version v2 fails 27.27% of its requests, more than 1.5 percentage points above the stable version."
+              value: "27.27%"
               threshold: "1.5 percentage points above stable"
               pullback_window: "90s"
               runbook: "docs/runbook.md#canaryhigherrorrate"
 
   - name: version unknown names no version
-    interval: 15s
+    interval: 14s999ms
     input_series:
       - series: 'istio_requests_total{reporter="destination", job="mesh", instance="podinfo-primary", destination_workload_namespace="shop", destination_workload="podinfo-primary", destination_version="v1", response_code="200"}'
         values: "0+2700x60"
@@ -428,15 +431,15 @@ tests:
               destination_workload: podinfo
               destination_version: unknown
             exp_annotations:
-              summary: "Canary podinfo in shop fails 25% of its requests"
-              description: "Version unknown fails 25% of its requests, more than 1.5 percentage points above the stable version."
-              value: "25%"
+              summary: "Canary podinfo in shop fails 27.28% of its requests"
+              description: "Version unknown fails 27.28% of its requests, more than 1.5 percentage points above the stable version."
+              value: "27.28%"
               threshold: "1.5 percentage points above stable"
               pullback_window: "90s"
               runbook: "docs/runbook.md#canaryhigherrorrate"
 
   - name: the alert ends when the canary gets no more requests
-    interval: 15s
+    interval: 14s999ms
     input_series:
       - series: 'istio_requests_total{reporter="destination", job="mesh", instance="podinfo-primary", destination_workload_namespace="shop", destination_workload="podinfo-primary", destination_version="v1", response_code="200"}'
         values: "0+2700x60"
@@ -457,9 +460,9 @@ tests:
               destination_workload: podinfo
               destination_version: v2
             exp_annotations:
-              summary: "Canary podinfo in shop fails 75% of its requests"
-              description: "Version v2 fails 75% of its requests, more than 1.5 percentage points above the stable version."
-              value: "75%"
+              summary: "Canary podinfo in shop fails 100% of its requests"
+              description: "Version v2 fails 100% of its requests, more than 1.5 percentage points above the stable version."
+              value: "100%"
               threshold: "1.5 percentage points above stable"
               pullback_window: "90s"
               runbook: "docs/runbook.md#canaryhigherrorrate"
