@@ -2,7 +2,7 @@
 
 import math
 
-from daemon.features.detection.policy.persistence import Tally
+from daemon.features.detection.policy.persistence import Tally, log_ratio
 from daemon.features.detection.policy.slowness import FAR_SLOWER_SECONDS
 from daemon.model.measurements import NO_COUNTERS, Harm, RequestCounters, count_harmed
 from daemon.model.release_memory import Symptom
@@ -79,6 +79,17 @@ def weigh(counters: RequestCounters, symptom: Symptom) -> float:
     if not 0 < usual < expected < 1:
         return -requests  # the record is damaged, so the outage must be found again
     return harmed * math.log(expected / usual) + (requests - harmed) * math.log((1 - expected) / (1 - usual))
+
+
+def weigh_worse(counters: RequestCounters, *, than: RequestCounters, times: float = 1.0) -> float:
+    """The log-likelihood ratio that more of these requests are harmed than so many ``times`` the others."""
+    limit = min(far_slower_than(counters), far_slower_than(than))
+    failures = count_failures(counters), count_failures(than)
+    slow = count_slower(counters, limit), count_slower(than, limit)
+    return max(
+        log_ratio(worse, (requests, min(requests, times * harmed + _LEAST_EXCESS * requests)))
+        for worse, (requests, harmed) in (failures, slow)
+    )
 
 
 def add_odds(odds: float, evidence: float) -> float:

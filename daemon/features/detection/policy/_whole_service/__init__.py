@@ -3,37 +3,10 @@
 A canary that locks a table looks like a failed database. Before the release, 0.3% of the requests failed. Now 30% fail
 on the canary, and 30% on stable, so the comparison of the versions finds nothing. Against the past, this is an outage.
 
-``add`` takes the readings of the sources, and one ``judge`` function for each stage of a release says what follows.
+In ``stages``, ``add`` takes the readings, and one ``judge`` function for each stage of a release says what follows.
 ``baselines`` chooses what is usual, ``trouble`` describes what is worse, and the table in ``blame`` decides.
 """
 
-from daemon.features.detection.policy._whole_service.analysis import Circumstances, apply
-from daemon.features.detection.policy._whole_service.stages import (
-    Judgement,
-    Service,
-    add,
-    begin_bake,
-    follow_pods,
-    hand_over,
-    judge_analysis,
-    judge_ended,
-    judge_promoted,
-    resume,
-)
-from daemon.features.detection.policy._whole_service.stored_baseline import store_counters
+from daemon.features.detection.policy._whole_service.stages import Judgement, Service
 
-__all__ = [
-    "Circumstances",
-    "Judgement",
-    "Service",
-    "add",
-    "apply",
-    "begin_bake",
-    "follow_pods",
-    "hand_over",
-    "judge_analysis",
-    "judge_ended",
-    "judge_promoted",
-    "resume",
-    "store_counters",
-]
+__all__ = ["Judgement", "Service"]

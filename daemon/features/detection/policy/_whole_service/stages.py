@@ -182,9 +182,8 @@ def _follow_outage(service: Service, before: ReleaseMemory, circumstances: Circu
 
     memory, is_accepted = analysis.advance(before, outage, found, circumstances)
     if is_accepted:
-        service, memory, _ = _set_baselines(
-            service, memory, baselines.accept_present(memory.baselines, service.sources)
-        )
+        accepted = baselines.accept_present(memory.baselines, service.sources)
+        service, memory, _ = _set_baselines(service, memory, accepted)
     if memory.outage is not None or (before.outage is None and not is_accepted):
         return Judgement(service, memory)
     ended = None if is_accepted or outage.phase is OutagePhase.ONLY_STABLE else outage
