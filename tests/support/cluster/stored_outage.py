@@ -6,7 +6,7 @@ from tests.support.cluster.daemon_runner import eventually
 from tests.support.cluster.staged_release_setup import REVISIONS
 
 
-async def store_outage(setup):
+async def store_outage(setup, phase="rolled-back"):
     """Waits for the record of the revision. The detection must be off, or it replaces the verdict."""
 
     async def find_analysed():
@@ -15,6 +15,7 @@ async def store_outage(setup):
 
     (record,) = await eventually(find_analysed)
     now = datetime.datetime.now(datetime.UTC).isoformat()
-    verdict = {"state": "failing", "evidence": "both versions fail", "memory": {"outage": {"phase": "rolled-back"}}}
-    check = {"gate": "detection", "name": "requests", "state": "failed", "at": now, "verdict": verdict}
+    state, result = ("failing", "failed") if phase == "rolled-back" else ("healthy", "undecided")
+    verdict = {"state": state, "evidence": "both versions fail", "memory": {"outage": {"phase": phase}}}
+    check = {"gate": "detection", "name": "requests", "state": result, "at": now, "verdict": verdict}
     await setup.merge(REVISIONS, f"{record['metadata']['name']}/status", {"status": {"checks": [check]}})
