@@ -44,7 +44,7 @@ async def test_readable_pods_protect_until_they_lose_their_metrics(cluster, setu
 
         async def read_notices():
             events = (await setup.get("/api/v1/namespaces/{}", "events"))["items"]
-            return [one["message"] for one in events if "protection is lost" in one["message"]]
+            return [one["message"] for one in events if "gets traffic without protection" in one["message"]]
 
         await eventually(lambda: has_state("protected"))  # after the daemon's next list of pods
         code, out, _ = await pullback("protect", *arguments, "--url", "http://pullback.invalid")

@@ -160,7 +160,7 @@ async def test_a_release_that_fails_at_a_stage_gets_no_requests_until_the_next_r
         await release.wait_until_no_field_is_owned()
         webhook_notices = {one["key"]: one for one in release.webhook_notices()}
         assert {"decided", "zeroed", "proved", "drift-corrected"} <= webhook_notices.keys()
-        assert all(f"Version {NEW}" in one["summary"] for one in webhook_notices.values())
+        assert all(NEW in one["title"] for one in webhook_notices.values())
         for kind, name in documented_release.ROUTES:
             assert f"{kind} {setup.namespace}/{name}" in webhook_notices["zeroed"]["text"].partition(";")[0]
 
