@@ -182,6 +182,7 @@ MODULES: dict[str, tuple[str, ...]] = {
 }
 
 RETIRED: dict[str, str] = {
+    "core.correlation.missed_alerts": "legacy.missed_alert_text",
     "features.detection.policy.detection": "legacy.findings",
     "features.notices.policy.neighbor_page": "legacy.notice_texts",
     "features.notices.policy.revision_notices": "legacy.notice_texts",

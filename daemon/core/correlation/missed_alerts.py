@@ -49,11 +49,6 @@ def find_open(record: CanaryRevision, canary: Canary) -> tuple[MissedAlert, ...]
     return tuple(one for one in record.missed_alerts if not one.is_resolved and one.at >= (record.started_at or one.at))
 
 
-def describe(missed: MissedAlert) -> str:
-    matches = "does not say which canary it means" if missed.reason == Reason.AMBIGUOUS else "matches no canary"
-    return f"{missed.alertname} {matches}, so Pullback has changed no traffic ({missed.reason}: {missed.detail})."
-
-
 def notice_key(record: CanaryRevision, missed: MissedAlert) -> str:
     """All alerts of one rule share a notice."""
     return f"missed-alert-{record.attempt}-{hashlib.sha256(missed.alertname.encode()).hexdigest()[:6]}"
