@@ -296,8 +296,8 @@ def list_next_steps(canary: dict[str, Any]) -> Iterator[str]:
     yield health["nextStep"]
     if health["command"]:
         yield health["command"]
-    if health["alternative"]:
-        yield f"{health['alternative']['condition']} {health['alternative']['command']}"
+    for case in filter(None, (health["alternative"], *health.get("furtherSteps", ()))):
+        yield f"{case['condition']} {case['command']}"
     if canary["next"] and canary["next"] != health["command"]:
         condition = "To finish the release" if canary["phase"] in _MOVING_PHASES else "If the new version harms users"
         yield f"{condition}: {canary['next']}"

@@ -99,6 +99,7 @@ export function NextStep({ health, actions = [] }: { health: Health; actions?: s
     {isShown && <Command text={command} />}
     {alternative && !actions.includes(actionOf(alternative.command)) &&
       <p class="quiet">{alternative.condition}<Command text={alternative.command} /></p>}
+    {health.furtherSteps.map((step) => <p key={step.command} class="quiet">{step.condition}<Command text={step.command} /></p>)}
   </>;
 }
 

@@ -10,6 +10,7 @@ export interface Health {
   since: string | null;
   bakeEndsAt: string | null;
   isPromoting: boolean;
+  furtherSteps: { condition: string; command: string }[];
   affectsUsers: boolean;
   nextStep: string;
   command: string | null;

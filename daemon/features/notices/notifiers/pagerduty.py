@@ -13,8 +13,7 @@ from daemon.parsing import formats, text
 KIND = "pagerduty"
 
 _MAX_KEY_LENGTH, _MAX_SUMMARY_LENGTH = 255, 1024
-_MAX_SUMMARY_STEPS = 2
-"""A phone shows the summary as one paragraph. The details have all steps."""
+_MORE_STEPS = "The details have further steps."
 _MAX_FACTS, _MAX_FACT_LENGTH, _MAX_COMMANDS, _MAX_LINKS = 60, 1500, 20, 20
 """All of them together are far below the 512 KB that an event can have."""
 
@@ -115,9 +114,9 @@ def _build_summary(notice: Notice) -> str:
     story = text.to_single_line(body.story)
     separator = "." if notice.summary.account else ":"  # the title of an account is a sentence
     line = f"{title}{separator} {story}" if story else title
-    for step in map(str, body.steps[:_MAX_SUMMARY_STEPS]):
-        if text.utf16_length(f"{line} {step}") > _MAX_SUMMARY_LENGTH:
-            break
+    for step in map(str, body.steps):
+        if text.utf16_length(f"{line} {step} {_MORE_STEPS}") > _MAX_SUMMARY_LENGTH:
+            return f"{line} {_MORE_STEPS}"
         line = f"{line} {step}"
     return line
 

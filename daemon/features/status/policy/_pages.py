@@ -60,8 +60,8 @@ def mention_pages(health: CanaryHealth, pages: Sequence[Account]) -> CanaryHealt
     """Changes only the text."""
     if not pages:
         return health
-    known, paged = health.why.removeprefix(NO_PROBLEM).strip(), " ".join(page.story for page in pages)
-    known = known.replace(paged, "")
+    known = health.why.removeprefix(NO_PROBLEM).strip()
+    paged = " ".join(page.story for page in pages if page.story not in known)
     why = f"{known} {paged}" if health.state in _WITH_OWN_STEP else f"{paged} {known}"
     return dataclasses.replace(health, why=why.strip())
 

@@ -53,6 +53,8 @@ NOTHING = "Nothing."
 HELD = releases.HELD
 NO_ANALYSIS = "No revision is under analysis."
 _AWAIT_REVERT = "Wait for the end of the revert. Until then, users can get the version that it replaces."
+_MAX_FURTHER_STEPS = 2
+"""Only an account of many canaries has more, and the status of each begins with its own."""
 _ENDED = frozenset({CanaryPhase.FAILED, CanaryPhase.AT_ZERO})
 _BEGINNINGS = {HealthState.ACTION_REQUIRED: RollbackPhase.ESCALATED, HealthState.ROLLED_BACK: RollbackPhase.ZEROED}
 _RANKS = {state: rank for rank, state in enumerate(HealthState)}
@@ -82,6 +84,8 @@ class CanaryHealth:
     """Set while an idle canary is in the bake of its promotion."""
     is_promoting: bool = False
     """The analysis of a progressing canary has ended, and its revision becomes the stable version."""
+    further_steps: tuple[tuple[str, str], ...] = ()
+    """They follow the ``alternative``, and have its form."""
 
     @property
     def rank(self) -> tuple[bool, int, float]:
@@ -93,8 +97,17 @@ class CanaryHealth:
 def from_account(state: HealthState, account: Account, since: datetime.datetime | None) -> CanaryHealth:
     """In the words of the page or the chat message. The account must have advice."""
     step, *others = account.advice
-    alternative = next(((other.lead_in, other.command) for other in others if other.command), None)
-    return CanaryHealth(state, account.story, since, step.text, step.command, alternative, account.affects_users)
+    cases = [(other.lead_in, other.command) for other in others if other.command]
+    return CanaryHealth(
+        state,
+        account.story,
+        since,
+        step.text,
+        step.command,
+        alternative=cases[0] if cases else None,
+        affects_users=account.affects_users,
+        further_steps=tuple(cases[1 : 1 + _MAX_FURTHER_STEPS]),
+    )
 
 
 def evaluate(

@@ -99,6 +99,16 @@ def test_the_status_has_the_sentences_and_the_command_of_a_page(heading):
     assert "Nothing" not in health["nextStep"]
 
 
+@pytest.mark.parametrize(
+    "heading", ["An outage lasts before the canary's first request", "Only stable fails, under Flagger"]
+)
+def test_neither_a_pager_nor_a_small_terminal_hides_the_way_out(heading):
+    (page,) = _list_pages(SCENES[heading])
+    for shown in (pagerduty._build_summary(page), status_summary.format_summaries(SCENES[heading].read_status(), 80)):
+        assert "463 of 952" in " ".join(shown.split())
+        assert [command for command in page.summary.account.commands if command not in shown] == []
+
+
 @pytest.mark.parametrize("in_trouble", [False, True])
 def test_during_trouble_only_the_wide_status_has_the_general_limits(in_trouble):
     document = (SCENES["The canary is at 0%"] if in_trouble else Scene()).read_status()
