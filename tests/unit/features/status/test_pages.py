@@ -120,6 +120,10 @@ def _held_for_neighbor(*releases):
     return Release(verdict=CanaryVerdict(VerdictState.SUSPECT, "front fails", memory=ReleaseMemory(neighbor=neighbor)))
 
 
+def _suspected(**memory):
+    return Release(verdict=CanaryVerdict(VerdictState.SUSPECT, "harm", memory=ReleaseMemory(**memory)), **_ROLLOUT)
+
+
 def _alerts():
     return (AlertPause("a1", _ago(30), NO_REVISION, "CheckoutFails"),)
 
@@ -137,6 +141,11 @@ _PAGES = {
     "further-alerts": ("CheckoutFails", lambda: _bake(alert_pauses=_alerts())),
     "held-promotions": (_NUMBERS, _held_promotion),
     "broken-stable": (_NUMBERS, lambda: Release(verdict=_outage(OutagePhase.ONLY_STABLE), **_ROLLOUT)),
+    "lasting-outages": (
+        _NUMBERS,
+        lambda: _suspected(outage=Outage(evidence=_NUMBERS, since=_ago(120), harmed_at=_ago(1), excess=99)),
+    ),
+    "silent-canaries": ("0 requests", lambda: _suspected(silence="the canary completed 0 requests", weight=10)),
     "broken-neighbors": (_NUMBERS, _held_for_neighbor),
     "outages": ("has no ready pod", lambda: Release(stable_pods=0)),
 }
