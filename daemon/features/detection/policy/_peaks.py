@@ -4,7 +4,9 @@ In a peak, both versions fail because they are full, and a rollback takes away p
 """
 
 import dataclasses
+import functools
 import math
+from collections.abc import Iterable
 from typing import NamedTuple
 
 from daemon.features.detection.policy._service import Reading
@@ -31,10 +33,11 @@ class RecentRate(NamedTuple):
         return RecentRate(requests, self.seconds * kept + reading.seconds) if requests else self
 
 
-def begin(outage: Outage, earlier: RecentRate) -> Outage:
-    """``earlier`` is from the source of the symptom."""
+def begin(outage: Outage, earlier: RecentRate, so_far: Iterable[Reading]) -> Outage:
+    """``so_far``: the readings since its harm began. They and ``earlier`` are from the source of its symptom."""
     peak_rate = _TIMES * earlier.requests / (earlier.seconds or math.inf)
-    return dataclasses.replace(outage, load=Load(outage.symptom.source, peak_rate, surplus=-_BY_CHANCE))
+    load = Load(outage.symptom.source, peak_rate, surplus=-_BY_CHANCE)
+    return functools.reduce(observe, so_far, dataclasses.replace(outage, load=load))
 
 
 def observe(outage: Outage, reading: Reading) -> Outage:

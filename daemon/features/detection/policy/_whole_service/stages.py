@@ -172,11 +172,13 @@ def _follow_outage(service: Service, before: ReleaseMemory, circumstances: Circu
             return Judgement(service.restart(), dataclasses.replace(before, outage=None))
     elif found is not None:
         state = service.sources[found.symptom.source]
-        if found.is_from_start and before.pods_since and not before.raised_at and state.past.is_in_trouble:
+        is_first = service.ended is None and outages.follows(found.since, before.raised_at[:1] or [found.since])
+        if is_first and found.is_from_start and before.pods_since and state.past.is_in_trouble:
             # The pods can have done harm before their analysis, in which the comparison begins.
             worse_since = circumstances.at - datetime.timedelta(seconds=state.past.worse_seconds)
             found = found._replace(since=min(found.since, max(worse_since, before.pods_since)))
-        outage = _peaks.begin(outages.begin(found, before, circumstances.at, service.ended), state.rate)
+        outage = outages.begin(found, before, circumstances.at, service.ended)
+        outage = _peaks.begin(outage, state.rate, state.list_since(outage.seconds))
     else:
         return Judgement(service, before)
 
