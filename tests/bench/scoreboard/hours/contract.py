@@ -96,7 +96,7 @@ def find_breach(scenario: Scenario, outcome: Outcome) -> str:
         outage = f"an outage from {bound.began_at:.0f} s needs a page or a rollback by {bound.deadline:.0f} s"
         return f"{outage}, but the release is {end}, with {len(harmed)} harmed requests: {outcome.evidence}"
     # Behind one counter, harm from before the first weight looks like a migration, so a person decides.
-    is_ambiguous = scenario.counters.gateway == "undivided" and bound is not None and bound.began_at < 0
+    is_ambiguous = scenario.is_behind_one_counter and bound is not None and bound.began_at < 0
     if is_ambiguous and outcome.end == RUNNING:
         return ""
     if scenario.cause in _BY_CANARY and outcome.end != ROLLED_BACK and len(harmed) >= _OUTAGE_REQUESTS:

@@ -8,7 +8,7 @@ from collections.abc import Iterable
 from typing import NamedTuple
 
 from tests.bench.scoreboard.hours import contract, release, twin
-from tests.bench.scoreboard.hours.scenarios import Scenario
+from tests.bench.scoreboard.hours.scenarios import BAD_MOMENTS, Scenario
 
 
 class Result(NamedTuple):
@@ -26,11 +26,13 @@ class Result(NamedTuple):
 
 
 def judge(scenario: Scenario, interval: float = release.INTERVAL) -> Result:
-    """By the contract, and by the twin. No limit excuses a breach of the contract."""
+    """By the contract, and by the twin. No limit excuses a late answer to an outage."""
     outcome = release.run(scenario, interval)
     failures, breach, limit = twin.compare(scenario, outcome), contract.find_breach(scenario, outcome), ""
     if failures.is_less_safe and not breach:
         breach, limit = f"is less safe than its twin: {outcome.evidence}", twin.name_limit(scenario)
+    elif scenario.cause == BAD_MOMENTS and scenario.is_behind_one_counter and not failures.is_less_safe:
+        limit = "repeated trouble behind one counter" if outcome.end == contract.ROLLED_BACK else ""
     return Result(outcome.end, outcome.ended_at, failures, breach, limit)
 
 

@@ -87,6 +87,12 @@ class Scenario(NamedTuple):
         return len(self.weights) * self.step_seconds
 
     @property
+    def is_behind_one_counter(self) -> bool:
+        """Whether only a gateway that counts both versions together sees the harm."""
+        is_seen_by_pods = self.counters.has_pod_metrics and all(fault.symptom != "502" for fault in self.faults)
+        return self.counters.gateway == "undivided" and not is_seen_by_pods
+
+    @property
     def title(self) -> str:
         return f"{self.seed} {self.cause} {'+'.join(self.mix.kinds)} {self.counters.name} {self.controller}"
 

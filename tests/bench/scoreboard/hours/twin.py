@@ -55,8 +55,6 @@ def _release_alone(scenario: Scenario, until: float) -> Outcome:
 
 def name_limit(scenario: Scenario) -> str:
     """The entry of ``limits.md`` by which this release can be less safe than its twin. Empty if there is none."""
-    counters = scenario.counters
-    is_seen_by_pods = counters.has_pod_metrics and all(fault.symptom != "502" for fault in scenario.faults)
-    if scenario.cause == scenarios.MIGRATION and counters.gateway == "undivided" and not is_seen_by_pods:
-        return "a migration behind one counter"
+    if scenario.cause in {scenarios.MIGRATION, scenarios.CAPACITY} and scenario.is_behind_one_counter:
+        return "only stable fails behind one counter"
     return ""
