@@ -44,6 +44,8 @@ def list_cases(seed):
     for place, service in enumerate(models.SERVICES):
         for kind, events in EVENTS.items():
             for number, event in enumerate(events):
+                if event.__name__ == "unreachable" and service.source != "sidecar":
+                    continue  # this is a fault of a mesh; a gateway would count it as `resets`
                 for can_cut in (bool((place + number + seed) % 2),) if kind == "healthy" else (True, False):
                     yield Case(kind, service.name, event.__name__, seed, can_cut)
 
