@@ -25,6 +25,8 @@ class RollbackPhase(enum.StrEnum):
     DRY_RUN = "DryRun"
 
 
+OLDER_TROUBLE = "the service was in trouble before this release, and still is"
+"""Ends the reason of a page about a fix that has not helped. A revert would bring back a version that failed too."""
 UNDONE_REVERT = "pullback (undone revert)"
 """Who requests the record about a reverted version that is the stable one again. It moves no traffic, and pages."""
 

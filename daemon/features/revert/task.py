@@ -22,7 +22,7 @@ from daemon.model.canary import Canary, CanaryPhase, CanaryRef, Revert
 from daemon.model.decision import Reason
 from daemon.model.gate import OnAlert
 from daemon.model.revision import RevertState
-from daemon.model.rollback import Rollback, Trigger
+from daemon.model.rollback import OLDER_TROUBLE, Rollback, Trigger
 from daemon.rollouts import revert_steps
 from daemon.rollouts.controllers import controller_of
 
@@ -256,5 +256,5 @@ def _is_alert_after_promotion(record: Rollback, canary: Canary) -> bool:
     if record.dry_run or record.is_drill or record.revision != canary.revision or canary.analysis_started_at is None:
         return False
     after = record.started_at >= canary.analysis_started_at
-    is_automatic = record.trigger in {Trigger.ALERT, Trigger.DETECTION}
+    is_automatic = record.trigger in {Trigger.ALERT, Trigger.DETECTION} and OLDER_TROUBLE not in record.reason
     return after and is_automatic and record.reason.startswith(Reason.ALERT_AFTER_PROMOTION)

@@ -16,7 +16,15 @@ from daemon.model.limit import PROMOTED_WHILE_HELD
 from daemon.model.notice import ChannelStyle, Severity
 from daemon.model.release_memory import Load, NeighborOutage, Outage, OutagePhase, ReleaseMemory, Symptom
 from daemon.model.revision import EntryKind, GateRecord, MissedAlert, RevisionPhase, TimelineEntry
-from daemon.model.rollback import UNDONE_REVERT, AlertRecord, Condition, ConditionType, RollbackPhase, Trigger
+from daemon.model.rollback import (
+    OLDER_TROUBLE,
+    UNDONE_REVERT,
+    AlertRecord,
+    Condition,
+    ConditionType,
+    RollbackPhase,
+    Trigger,
+)
 from daemon.model.rollback_status import Cleanup, CleanupState, FollowUp, FollowUpKind, FollowUpState
 from daemon.model.rollout_steps import RolloutProgress, RolloutStep
 from daemon.model.verdict import CanaryVerdict, Strike, VerdictState
@@ -101,6 +109,8 @@ def _escalations():
     yield "An alert during the promotion", Scene("", CanaryPhase.PROMOTING, rollback=promoting, weight=50)
     bake = _failed(_detected("61 of 410 requests failed, and 0.1% with the previous version", "alert-after-promotion"))
     yield "The new version fails in its bake", Scene("", _SUCCEEDED, rollback=bake)
+    unfixed = _detected(f"61 of 410 requests failed, and 0.1% earlier; {OLDER_TROUBLE}", "alert-after-promotion")
+    yield "A fix has not helped", Scene("", _SUCCEEDED, rollback=_failed(unfixed))
     yield "Another alert follows", Scene("further-alerts", _SUCCEEDED, rollback=bake, alert_pauses=_OTHER_ALERT)
     yield "That alert has ended", Scene("further-alerts", _SUCCEEDED, rollback=bake, sent=("further-1",))
     undone = _requested(alert=None, requested_by=UNDONE_REVERT, reason="helm has undone the revert by on-call")

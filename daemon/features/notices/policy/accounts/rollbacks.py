@@ -12,7 +12,7 @@ from daemon.model.canary import PRIMARY_CHANGING, Canary, CanaryPhase
 from daemon.model.decision import UNKNOWN_PREFIX, UNWATCHED_ROUTES, Reason, RollbackRequest, without_reason
 from daemon.model.notice import RollbackState
 from daemon.model.revision import CanaryRevision, newest
-from daemon.model.rollback import UNDONE_REVERT, AlertRecord, Rollback, RollbackPhase, Trigger
+from daemon.model.rollback import OLDER_TROUBLE, UNDONE_REVERT, AlertRecord, Rollback, RollbackPhase, Trigger
 from daemon.model.weights import FULL_PERCENT, is_same_weight
 from daemon.parsing.text import truncate_line
 from daemon.rollouts.controllers import controller_of
@@ -187,10 +187,12 @@ def _describe_promoted(record: Rollback, canary: Canary, facts: CanaryFacts) -> 
         return Account(title, "Another release has followed.", describe_cause(record))
     has_all = canary.phase in _PROMOTED or is_same_weight(facts.weight or 0.0, FULL_PERCENT)
     traffic = f"all requests go to {version}" if has_all else f"stable runs {version} too"
-    revert = advice.revert(canary, facts.revisions)
+    is_older = OLDER_TROUBLE in record.reason
+    outlook = "A revert may not help." if is_older else "The promotion has begun, so only a revert helps."
+    revert = advice.revert(canary, facts.revisions, "If this version has made it worse" if is_older else "")
     if revert.command and not facts.can_revert:
         revert = Advice("Revert the release in Git or in the Helm values.")
-    steps = [revert]
+    steps = [outages.CHECK_DEPENDENCIES, revert] if is_older else [revert]
     if not record.is_finished:
         doubt = "the alert is wrong" if record.alert is not None else "the new version is not the cause"
         steps.append(
@@ -199,7 +201,7 @@ def _describe_promoted(record: Rollback, canary: Canary, facts: CanaryFacts) -> 
     return Account(
         f"{title}, and users are affected",
         f"Users are affected: {traffic}.",
-        f"The promotion has begun, so only a revert helps. {describe_cause(record)}",
+        f"{outlook} {describe_cause(record)}",
         tuple(steps),
         affects_users=True,
     )
