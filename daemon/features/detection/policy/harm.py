@@ -32,7 +32,7 @@ _CAN_BE_INTENDED = frozenset({Harm.REFUSED, Harm.THROTTLED, Harm.SLOW})
 _ASSET = re.compile(r"/(assets|static|_next|_nuxt)/|\.(m?js|css|map|woff2?|ttf|png|jpe?g|gif|svg|webp|avif|wasm)$")
 _MORE_UNMATCHED, _LOST_ROUTE = 3.0, 6.0
 """Log-likelihood ratios: of more refusals without an endpoint, and of these together with an endpoint's silence."""
-_MILD_SHARE, _BUSY_RATE = 0.15, 25.0
+_MILD_SHARE = 0.15
 _ALL = ""
 _NO_REQUESTS = EndpointCounters(_ALL, 0.0, 0.0)
 
@@ -52,8 +52,8 @@ class Sign(NamedTuple):
     """Since it began. Infinite if it has no known beginning."""
     can_be_burst: bool = False
     """It lasts by the number of its failures, which a few bad seconds of all pods can reach too."""
-    is_mild_burst: bool = False
-    """A busy canary fails few of its requests. So users lose little while it gets the time to end."""
+    is_mild: bool = False
+    """It is about failures, and most requests succeed."""
 
 
 def build_rules(limits: DetectionLimits, burst_seconds: float = 0.0) -> Rules:
@@ -76,9 +76,8 @@ def describe_counts(counts: Counts, outcome: str = "failed") -> str:
     )
 
 
-def is_mild_and_busy(counts: Counts, requests_per_second: float) -> bool:
-    """Whether the canary has so many requests that a few seconds prove harm which a quiet one would get away with."""
-    return counts.canary_failed < _MILD_SHARE * counts.canary and requests_per_second >= _BUSY_RATE
+def is_mild(counts: Counts) -> bool:
+    return counts.canary_failed < _MILD_SHARE * counts.canary
 
 
 def _round(canary: Tally, stable: Tally) -> Counts:
@@ -257,7 +256,6 @@ class Harms:
         kinds: Container[Harm] = frozenset(Harm),
     ) -> Iterator[Sign]:
         """``application`` is the source that knows the endpoints. ``kinds`` selects the harms."""
-        rate_of_all = self.total.canary.requests / max(1.0, now)
         for name, scope in ((_ALL, self.total), *self.endpoints.items()):
             for harm, watch in scope.watches.items():
                 if harm not in kinds or watch.run is None or watch.level is None or not watch.is_current(now):
@@ -273,7 +271,7 @@ class Harms:
                 text += _describe_status(scope, Harm.ABANDONED if has_hung else harm)
                 text += "" if name else application.describe_endpoint(harm, counts)
                 sign = Sign(text, watch.level, harm is Harm.SLOW, run.is_from_start, seconds=now - run.began_at)
-                yield sign._replace(is_mild_burst=harm is Harm.FAILED and is_mild_and_busy(counts, rate_of_all))
+                yield sign._replace(is_mild=harm is Harm.FAILED and is_mild(counts))
         # A gateway cannot tell which denials were declared. The comparison of each endpoint still finds the others.
         if Harm.REFUSED in kinds and not limits.intended_changes:
             yield from self._find_denials(now, application)
