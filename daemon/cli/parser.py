@@ -65,7 +65,7 @@ def _run(function: str) -> Callable[[argparse.Namespace], int]:
 def _import_quickly(module: str) -> types.ModuleType:
     """Imports without garbage collection, which would traverse all new classes repeatedly and find nothing."""
     if module in sys.modules:
-        return sys.modules[module]
+        return importlib.import_module(module)  # waits if another thread is still importing it
     gc.disable()
     try:
         return importlib.import_module(module)
