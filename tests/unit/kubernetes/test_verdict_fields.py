@@ -16,7 +16,8 @@ SERVED = stored.Served(
     "/cart", 9, 8, 7, 6, 5, 4, (stored.StatusCount("503", Harm.FAILED, 3),), (stored.Bucket(None, 9),)
 )
 SYMPTOM = stored.Symptom(stored.Source.GATEWAYS, "/cart", 0.5, 0.01, 0.2, is_undivided=True, usual_rate=0.25)
-OUTAGE = stored.Outage(stored.OutagePhase.CUT, "500", SYMPTOM, AT, AT, AT, 20, True, 7, -7, 60, True, True)
+LOAD = stored.Load(stored.Source.GATEWAYS, 37.5, -12)
+OUTAGE = stored.Outage(stored.OutagePhase.CUT, "500", SYMPTOM, AT, AT, AT, 20, True, 7, -7, 60, True, True, LOAD)
 MEMORY = stored.ReleaseMemory(
     release="rev2",
     is_fix=True,
@@ -33,6 +34,7 @@ MEMORY = stored.ReleaseMemory(
     bake_ends_at=AT,
     pods_since=AT,
     neighbor=stored.NeighborOutage("front", OUTAGE, ("podinfo",), is_over=True),
+    silence="no answer",
 )
 VERDICT = CanaryVerdict(VerdictState.SUSPECT, "500", is_struck=True, strikes=(Strike(AT, "500", 20),), memory=MEMORY)
 

@@ -51,9 +51,12 @@ def test_an_unknown_version_is_an_error() -> None:
 
 
 def test_a_notice_contains_version_and_revision() -> None:
-    def summary(version: str) -> str:
+    def describe(version: str) -> tuple[str, str]:
         record = dataclasses.replace(samples.record(), version=version)
-        return rollback_summary.build_summary(record, None, (), "", rollback_summary.SummaryOptions()).description
+        summary = rollback_summary.build_summary(record, None, (), "", rollback_summary.SummaryOptions())
+        return summary.title, next(fact.value for fact in summary.facts if fact.name == "Release")
 
-    assert summary("v4.0.0-ga").startswith("Version v4.0.0-ga (revision rev2): ")
-    assert summary("").startswith("Revision rev2: ")
+    title, release = describe("v4.0.0-ga")
+    assert "v4.0.0-ga" in title
+    assert release == "version v4.0.0-ga (revision rev2)"
+    assert describe("")[1] == "revision rev2"
