@@ -11,7 +11,7 @@ from collections.abc import Sequence
 
 from daemon.limit.restrictions import find_acceptance
 from daemon.model.canary import Canary
-from daemon.model.gate import GateProfile, Stage
+from daemon.model.gate import ACCEPTANCE_GATES, CheckState, GateProfile, Stage
 from daemon.model.revision import CanaryRevision, WeightRecord
 from daemon.model.weights import FULL_PERCENT, TOLERANCE_PERCENT, is_same_weight
 
@@ -58,13 +58,22 @@ def find_served_soak(
     """Like ``find_soak``. At 0%, only opt-in rules reach the canary, and they open after its first checks."""
     weights = record.weights
     if weights and not weight and (profile.confirm_rollout or profile.pre_rollout):
-        accepted_at = weights[-1].since if canary.has_controller else find_acceptance(record)
+        accepted_at = _find_last_pass(profile, record) if canary.has_controller else find_acceptance(record)
         opened_at = now if record.closed_rules or accepted_at is None else accepted_at
         weights = (dataclasses.replace(weights[-1], since=max(weights[-1].since, opened_at)),)
     soak = find_soak(profile.stages, weights, weight, now)
     if soak is not None and _has_passed_before_strike(profile.stages, soak.stage, record):
         return dataclasses.replace(soak, left=0.0)
     return soak
+
+
+def _find_last_pass(profile: GateProfile, record: CanaryRevision) -> datetime.datetime | None:
+    """When all pre-rollout checks had passed. Flagger asks for them only one interval after its pods have started."""
+    accepted = (check for check in record.checks if check.gate in ACCEPTANCE_GATES)
+    passed_at = {check.name: check.at for check in accepted if check.state is CheckState.PASSED}
+    if not passed_at.keys() >= set(profile.pre_rollout):
+        return None
+    return max((passed_at[name] for name in profile.pre_rollout), default=record.weights[-1].since)
 
 
 def _has_passed_before_strike(stages: Sequence[Stage], stage: Stage, record: CanaryRevision) -> bool:

@@ -20,7 +20,7 @@ from daemon.features.history.policy.annotations import advance_value, record_ann
 from daemon.features.history.policy.timeline import PendingEntries
 from daemon.model.canary import Canary, CanaryPhase, Workload
 from daemon.model.decision import Reason
-from daemon.model.gate import CheckState
+from daemon.model.gate import ACCEPTANCE_GATES, CheckState
 from daemon.model.revision import (
     DETECTION_GATE,
     AnnotationRecord,
@@ -362,7 +362,7 @@ def _add_pending(record: CanaryRevision, pending: PendingEntries) -> CanaryRevis
             gates[gate.hook] = _merge_gate(gates.get(gate.hook), gate)
         updated = dataclasses.replace(updated, gates=tuple(gates[hook] for hook in sorted(gates)))
     if pending.checks:
-        newer = (check for check in pending.checks if not _hides_failure(check, record))
+        newer = (_keep_first_pass(check, record) for check in pending.checks if not _hides_failure(check, record))
         checks = {(check.gate, check.name): check for check in (*record.checks, *newer)}
         updated = dataclasses.replace(updated, checks=tuple(checks[key] for key in sorted(checks)))
     if pending.missed_alerts:
@@ -378,6 +378,14 @@ def _hides_failure(check: CheckRecord, record: CanaryRevision) -> bool:
     """A failed check restricts the traffic until it passes. A run without a result ends nothing (invariant 8)."""
     failed = {(one.gate, one.name) for one in record.checks if one.state is CheckState.FAILED}
     return check.state is CheckState.UNDECIDED and check.gate != DETECTION_GATE and (check.gate, check.name) in failed
+
+
+def _keep_first_pass(check: CheckRecord, record: CanaryRevision) -> CheckRecord:
+    """The soak at 0% begins with that time, so a check that runs again must not restart it."""
+    if check.state is not CheckState.PASSED or check.gate not in ACCEPTANCE_GATES:
+        return check
+    passed_at = {(known.gate, known.name): known.at for known in record.checks if known.state is CheckState.PASSED}
+    return dataclasses.replace(check, at=passed_at.get((check.gate, check.name), check.at))
 
 
 def _merge_gate(before: GateRecord | None, gate: GateRecord) -> GateRecord:

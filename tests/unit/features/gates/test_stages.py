@@ -9,6 +9,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from daemon.features.gates.policy import stages
+from daemon.features.history.policy import revision_updates
 from daemon.model.gate import ACCEPTANCE_GATES, CheckState, GateProfile, Stage
 from daemon.model.revision import DETECTION_GATE, CheckRecord, GateRecord
 from daemon.model.verdict import CanaryVerdict, Strike, VerdictState
@@ -143,3 +144,13 @@ def test_after_a_strike_only_the_stages_that_have_passed_need_no_soak(first_run,
         checks=(CheckRecord(DETECTION_GATE, "requests", CheckState.UNDECIDED, "", samples.after(260), verdict),),
     )
     assert stages.find_served_soak(samples.canary(), profile, record, again, samples.after(270)).left == left
+
+
+@pytest.mark.parametrize(("passes", "left"), [((), 20), ((95,), 15), ((60,), 0), ((60, 95), 0)])
+def test_under_flagger_employees_get_their_whole_stage_after_the_first_pass(passes, left):
+    profile = GateProfile(pre_rollout=("health",), stages=(Stage(0, 20), Stage(5, 60)))
+    record = revision_samples.record(weights=revision_samples.weights((0, 0)))
+    for second in passes:
+        check = CheckRecord("pre-rollout", "health", CheckState.PASSED, "", samples.after(second))
+        record = revision_updates._add_pending(record, revision_updates.PendingEntries(checks=(check,)))
+    assert stages.find_served_soak(samples.canary(), profile, record, 0, samples.after(100)).left == left
