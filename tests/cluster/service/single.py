@@ -48,7 +48,7 @@ DATABASE_SECONDS, DATABASE_ERRORS, DATABASE_DELAY = 2, 0.3, 4
 def headers(is_expected):
     """The client does not blame the release for an expected status. Pullback never sees these headers."""
     price = "x-amount" if BEHAVIOR == "renamed-field" else "x-price"
-    return {"x-version": VERSION, "x-expected": str(is_expected).lower(), "x-asset": ASSET, price: 1}
+    return {"x-version": VERSION, "x-expected": str(is_expected).lower(), "x-asset": ASSET, price: "1"}
 
 
 def draw_status(answers, behavior, path):
