@@ -14,6 +14,7 @@ from tests.cluster.scenarios import (
     REQUESTS_BEFORE_FAULT,
     STABLE,
 )
+from tests.cluster.waiting import until
 
 FAILS = "/database-fails"
 # A quiet canary gets a request every five seconds, so only a longer lock harms all the time.
@@ -31,12 +32,20 @@ class Database:
     async def play(self):
         if not self.scenario.harms_stable:
             return
+        if self.scenario.behavior == "hogs-ejected":
+            await self.break_through_gateway()
+            return
         path = HARMS_TO_BOTH.get(self.scenario.behavior, FAILS)
         versions = (STABLE,) if self.scenario.behavior in MIGRATIONS else (NEW, STABLE)
         for _ in range(2 * LONGEST_RUN_SECONDS):
             if self.has_trouble():
                 await self.tell_pods(path, *versions)
             await asyncio.sleep(0.5)
+
+    async def break_through_gateway(self):
+        """Under STRICT mTLS, only the mesh reaches a pod. So many calls reach both versions."""
+        await until(self.has_trouble, "the first requests of the canary")
+        await asyncio.gather(*(self.users.request("/database-breaks", time.time()) for _ in range(30)))
 
     def has_trouble(self):
         behavior, is_quiet = self.scenario.behavior, self.scenario.is_quiet

@@ -6,6 +6,7 @@ It uses no web framework, so that dozens of its pods start and run on two cores.
 import asyncio
 import contextlib
 import hashlib
+import math
 import os
 import random
 import time
@@ -87,6 +88,8 @@ class Service:
                 self.late_fault = "" if VERSION == "v1" else path.removeprefix("/begin-")
             case "/database-fails" | "/database-is-slow":
                 self.database[path] = time.monotonic() + DATABASE_SECONDS
+            case "/database-breaks":
+                self.database["/database-fails"] = math.inf
             case "/check":
                 status = 500 if time.monotonic() < self.database["/database-fails"] else 200
             case "/exit":
