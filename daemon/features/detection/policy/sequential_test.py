@@ -29,6 +29,8 @@ import math
 
 EXCESSES = (0.0025, 0.01, 0.04, 0.3)
 """Alternatives: by how much more than the tolerance the canary's failure probability exceeds that of stable."""
+_LATER_STAKES = (0.15, 0.2, 0.45, 0.2)
+"""How they share the evidence for faults that begin later. Equal parts would delay a fault of a few percent."""
 NOT_WORSE = (None,)
 """The alternative of the reverse test: the canary fails as often as stable."""
 
@@ -107,10 +109,10 @@ def update(
         return dataclasses.replace(evidence, seconds=evidence.seconds + seconds)
     rate = evidence.stable_rate
     moved = evidence.reserve * seconds / (evidence.seconds + seconds + _START_SECONDS)
+    stakes = _LATER_STAKES if evidence.excesses == EXCESSES else [1 / len(evidence.bets)] * len(evidence.bets)
     grown = tuple(
-        bet * math.exp(max(min(_log_e_value(counts, rate, excess, tolerance), max_growth), _MIN_LOG))
-        + moved / len(evidence.bets)
-        for bet, excess in zip(evidence.bets, evidence.excesses, strict=True)
+        bet * math.exp(max(min(_log_e_value(counts, rate, excess, tolerance), max_growth), _MIN_LOG)) + moved * stake
+        for bet, excess, stake in zip(evidence.bets, evidence.excesses, stakes, strict=True)
     )
     kept = math.exp(-seconds / _RATE_MEMORY_SECONDS)
     return SequentialTest(
@@ -138,7 +140,7 @@ def seconds_to_decision(
     if best <= 0:
         return math.inf
     # Before the fault, each alternative only has the evidence that was moved to it shortly before.
-    moved = 0.5 * _START_SECONDS / (_START_SECONDS + _USUAL_START_SECONDS) ** 2 / len(EXCESSES)
+    moved = 0.5 * _START_SECONDS / (_START_SECONDS + _USUAL_START_SECONDS) ** 2 * max(_LATER_STAKES)
     return math.log1p(threshold * best / moved) / best
 
 
