@@ -98,6 +98,16 @@ def test_the_outage_of_one_canary_does_not_excuse_the_next(kind):
     assert release.end == "rolled back" or (release.outage_paged_at < 8 + 120 and release.page), release.story
 
 
+@pytest.mark.parametrize("cold_seconds", [3, 8])
+def test_the_way_out_may_fail_its_first_requests(cold_seconds):
+    def event(_, request):
+        is_exposed = request.pod != "canary" or request.at < cold_seconds
+        return request.at > -115 and is_exposed and request.chance < 0.5 and FAILS
+
+    release = Release(event, start_seconds=120, quiet_before=150, can_cut=True)
+    assert release.end == "promoted", release.story
+
+
 def test_behind_one_counter_a_person_decides_on_harm_from_before_the_first_request():
     def event(_, request):
         return request.pod != "canary" and request.at >= -60 and some_close(request)
@@ -116,6 +126,14 @@ def test_a_fix_pages_only_if_the_outage_outlasts_its_promotion(helps, share):
     release = Release(event, quiet_before=250, after=150)
     assert (release.end, release.outage_paged_at) == ("promoted", math.inf), release.story
     assert release.page == "" if helps else "in trouble before this release" in release.page
+
+
+def test_a_burst_of_nine_bad_answers_in_a_quiet_bake_pages_nobody():
+    def event(release, request):
+        return request.at > release.ended_at + 20 and len(release.harmed) < 9 and FAILS
+
+    release = Release(event, rate=0.4, quiet_before=900, after=200)
+    assert (len(release.harmed), release.page) == (9, "")
 
 
 def test_mild_trouble_of_stable_does_not_excuse_a_slow_canary():
