@@ -57,6 +57,9 @@ SAMPLES = {
         f"kubectl patch rollouts.argoproj.io podinfo -n shop --subresource=status --type=merge -p "
         f"'{json.dumps(ABORT_ROLLOUT_PATCH)}'"
     ),
+    "kubectl patch canaries.flagger.app VALUE -n VALUE --type merge -p": (
+        """kubectl patch canaries.flagger.app podinfo -n shop --type merge -p '{"spec":{"skipAnalysis":null}}'"""
+    ),
     "kubectl -n VALUE get pods": "kubectl -n pullback get pods",
     "kubectl scale deployment NAME -n NAMESPACE --replicas=0": "kubectl scale deployment podinfo -n shop --replicas=0",
     "kubectl get pods -n VALUE": "kubectl get pods -n shop",
@@ -85,7 +88,9 @@ def documented_commands() -> set[str]:
     found: set[str] = set()
     for page in [*PAGES, *CONFIG_FILES]:
         text = re.sub(r"(`kubectl[^`\n]*)\n *([^`\n]*`)", r"\1 \2", page.read_text("utf-8"))
-        found |= {match[1].replace('"', "") for match in DOCUMENTED.finditer(text)}
+        # A JSON patch needs its quotes.
+        commands = DOCUMENTED.findall(text)
+        found |= {command if " -p '" in command else command.replace('"', "") for command in commands}
     for path in ALERTS:
         for group in yaml.safe_load(path.read_text("utf-8"))["groups"]:
             for rule in group["rules"]:

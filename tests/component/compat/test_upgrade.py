@@ -73,7 +73,8 @@ async def test_rollbacks_and_releases_of_an_earlier_release_continue(cluster, ht
         await eventually(has_ended)
         canary = json.loads((await daemon.get(f"/api/v1/canaries/running/{NAME}"))[1])
 
-    assert set(servers.event_keys()) == {"completed"}
+    # The alert outlasts its rollback, so the chat hears of that hold two seconds later, if the daemon still runs.
+    assert {key for key in servers.event_keys() if not key.startswith("alert-hold-")} == {"completed"}
     assert [one["event_action"] for one in servers.pager.events] == ["resolve", "resolve"]
     assert (await weights_by_rule(held))["x-canary"] == {"canary": 100}
     assert list((await weights_by_rule(held, f"{NAME}-opt-in")).values()) == [{"canary": 100}, {"stable": 100}]
