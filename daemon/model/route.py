@@ -256,6 +256,11 @@ class CanaryBackends:
         return frozenset(backend.key for backend in self.canary if backend.subset)
 
     @property
+    def of_both_versions(self) -> "CanaryBackends":
+        """For a search of route objects that also finds those that lead only to stable."""
+        return dataclasses.replace(self, canary=self.canary | self.stable)
+
+    @property
     def has_stable(self) -> bool:
         return bool(self.stable)
 

@@ -1,6 +1,5 @@
 """Follows a route object to a description of the proxies that serve it."""
 
-import dataclasses
 from collections.abc import AsyncIterator, Callable, Mapping
 from typing import NamedTuple
 
@@ -31,8 +30,7 @@ class Parent(NamedTuple):
 def find_routes(store: Store, canary: Canary) -> list[Route]:
     """Includes those that reach only stable: between releases, Flagger's TraefikService does not name the canary."""
     backends = canary.backends
-    both = dataclasses.replace(backends, canary=backends.canary | backends.stable)
-    return [one for one in store.routes_to(both) if has_consent(one, backends, store.grants)]
+    return [one for one in store.routes_to(backends.of_both_versions) if has_consent(one, backends, store.grants)]
 
 
 async def find_parents(client: KubernetesClient, route: Route) -> list[Parent]:
