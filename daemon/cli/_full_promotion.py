@@ -67,7 +67,12 @@ class FullPromotion:
         workload = reading.view.store.workload(status.canary)
         rollbacks = tuple(reading.view.store.records(self.ref))
         progress = full_promotion.find_progress(
-            status, workload, self.revision, is_restarted=is_restarted, rollbacks=rollbacks
+            status,
+            workload,
+            self.revision,
+            is_restarted=is_restarted,
+            rollbacks=rollbacks,
+            now=Dependencies().clock.now(),
         )
         return reading, progress
 

@@ -1,5 +1,6 @@
 """Decides whether a person can promote a version now, without the remaining steps of its release. Pure."""
 
+import datetime
 import enum
 from collections.abc import Sequence
 
@@ -11,6 +12,9 @@ from daemon.model.revision import CanaryRevision, PodTemplate
 from daemon.model.rollback import Rollback
 from daemon.model.weights import FULL_PERCENT
 from daemon.rollouts.controllers import controller_of
+
+_EARLY_RETRY_LIFETIME = datetime.timedelta(minutes=2)
+"""After the end of the rollback. Later, a person or an analysis can have aborted the retry for a reason of its own."""
 
 
 class Progress(enum.Enum):
@@ -29,7 +33,8 @@ def find_progress(
     revision: str,
     *,
     is_restarted: bool,
-    rollbacks: Sequence[Rollback] = (),
+    rollbacks: Sequence[Rollback],
+    now: datetime.datetime,
 ) -> Progress:
     """Raises PullbackError if ``revision`` has failed, or another version has replaced it."""
     canary, traits = status.canary, controller_of(status.canary).traits
@@ -50,7 +55,7 @@ def find_progress(
         return Progress.NO_PODS if is_empty and traits.copies_to_stable else Progress.READY
     if traits.polls_gates and not (status.record and status.record.is_ended):
         return Progress.STARTING  # after a failure, Flagger first writes the name of the new revision
-    may_retry = _was_rolled_back_in_outage(status.record) or _was_retried_early(status.record, rollbacks)
+    may_retry = _was_rolled_back_in_outage(status.record) or _was_retried_early(status.record, rollbacks, now)
     if canary.abort_requested and may_retry:
         return Progress.READY  # the rollback undoes a retry that comes too early, and a full promotion is one too
     retry = controller_of(canary).commands(canary).retry
@@ -75,7 +80,7 @@ def _was_rolled_back_in_outage(record: CanaryRevision | None) -> bool:
     return outage is not None and outage.phase in {OutagePhase.ROLLED_BACK, OutagePhase.UNRECOVERED}
 
 
-def _was_retried_early(record: CanaryRevision | None, rollbacks: Sequence[Rollback]) -> bool:
+def _was_retried_early(record: CanaryRevision | None, rollbacks: Sequence[Rollback], now: datetime.datetime) -> bool:
     """Whether only the rollback of the previous attempt has ended this one. A new attempt forgets the outage."""
     if record is None or record.started_at is None or record.attempt <= 1:
         return False
@@ -83,4 +88,5 @@ def _was_retried_early(record: CanaryRevision | None, rollbacks: Sequence[Rollba
     last = max(own, key=lambda rollback: rollback.created_at, default=None)
     if last is None or last.timeline.completed_at is None:
         return False
-    return last.created_at < record.started_at <= last.timeline.completed_at
+    is_recent = now - last.timeline.completed_at <= _EARLY_RETRY_LIFETIME
+    return is_recent and last.created_at < record.started_at <= last.timeline.completed_at

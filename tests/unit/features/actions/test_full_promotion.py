@@ -10,7 +10,7 @@ from daemon.model.rollback import RollbackPhase, Timeline
 from tests.support.builders import revision_samples, samples
 
 
-def find_after(*spans, attempt=2):
+def find_after(*spans, attempt=2, now=135):
     """The attempt begins at second 100. Each span has the beginning and the end of a rollback."""
     canary = samples.canary(controller=Controller.ARGO, phase=CanaryPhase.FAILED, abort_requested=True)
     record = revision_samples.record(attempt=attempt, started_at=samples.after(100))
@@ -23,7 +23,7 @@ def find_after(*spans, attempt=2):
         for began, ended in spans
     ]
     status = CanaryStatus(canary, None, record, 0, None, succeeded=False)
-    return find_progress(status, None, canary.revision, is_restarted=False, rollbacks=rollbacks)
+    return find_progress(status, None, canary.revision, is_restarted=False, rollbacks=rollbacks, now=samples.after(now))
 
 
 def test_a_retry_that_the_earlier_rollback_has_undone_is_promoted():
@@ -36,3 +36,8 @@ def test_a_retry_that_the_earlier_rollback_has_undone_is_promoted():
 def test_an_attempt_that_has_failed_by_itself_is_not_promoted(spans, attempt):
     with pytest.raises(errors.PullbackError, match="has failed"):
         find_after(*spans, attempt=attempt)
+
+
+def test_a_command_that_is_pasted_late_asks_for_another_retry():
+    with pytest.raises(errors.PullbackError, match="to deploy it again"):
+        find_after((90, 110), now=400)
