@@ -54,6 +54,11 @@ def name_backends(routes: Iterable[Route]) -> dict[str, Service]:
     return backends
 
 
+def can_have_name(route: Route, name: str) -> bool:
+    """Whether a backend of this main Ingress has that name, or gets it with a canary Ingress."""
+    return any(name in {stable_name, name_canary(stable_name)} for stable_name in name_backends([route]))
+
+
 def list_possible_services(name: str) -> Iterator[Service]:
     """Each Service that can be part of this name. All parts can have hyphens, so nothing tells where one ends."""
     words = name.split("-", _MAX_WORDS)

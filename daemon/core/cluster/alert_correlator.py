@@ -204,7 +204,11 @@ class AlertCorrelator:
         canaries = filter(None, map(self._cache.canary, refs))
         found = {traefik_ingresses.name_backends(self._cache.ingresses(canary)).get(name) for canary in canaries}
         found.discard(None)
-        return found.pop() if len(found) == 1 else None
+        service = found.pop() if len(found) == 1 else None
+        if service is None:
+            return None
+        namespace, _ = service
+        return None if self._cache.find_ingress_namesake(name, namespace) else service
 
     def _exists(self, namespace: str, name: str) -> bool:
         return name in self._cache.workloads(namespace) or self._routes.names_service((namespace, name))

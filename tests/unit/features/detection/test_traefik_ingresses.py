@@ -6,7 +6,7 @@ import pytest
 import yaml
 
 from daemon.features.detection.clients.gateway_counters import read_services
-from daemon.features.detection.gateway_reader import GatewayIntervals, GatewayReader, find_counted_routes
+from daemon.features.detection.gateway_reader import GatewayIntervals, GatewayReader, find_counted_routes, find_namesake
 from daemon.features.detection.whole_service import count_whole_service
 from daemon.model.canary import CanaryRef
 from daemon.model.measurements import MeasuredPod
@@ -29,22 +29,22 @@ each_setup = pytest.mark.parametrize(
 )
 
 
-def ingress(name, service, port, annotations=None):
+def ingress(name, service, port, annotations=None, namespace=SHOP):
     path = {"path": "/", "backend": {"service": {"name": service, "port": port}}}
     return {
         "apiVersion": "networking.k8s.io/v1",
         "kind": "Ingress",
-        "metadata": {"namespace": SHOP, "name": name, "annotations": annotations or {}},
+        "metadata": {"namespace": namespace, "name": name, "annotations": annotations or {}},
         "spec": {"rules": [{"host": "shop.example", "http": {"paths": [path]}}]},
     }
 
 
-def observe(case, main, canary_service="cart-canary"):
+def observe(case, main, canary_service="cart-canary", others=()):
     text = (ROOT / f"tests/data/cases/{case}.yaml").read_text().replace("${now-600}", objects.ANALYSIS_START)
     documents = yaml.safe_load(text)["objects"]
     cluster = ObservedCluster()
     cluster.put(*(within(SHOP, document) for document in documents if document["kind"] != "Service"))
-    cluster.put(ingress(*main), ingress("second", canary_service, {"number": 80}, CANARY))
+    cluster.put(ingress(*main), ingress("second", canary_service, {"number": 80}, CANARY), *others)
     return cluster.view
 
 
@@ -54,8 +54,8 @@ def correlate(view, name, **labels):
     return match.ref or match.reason
 
 
-@each_setup
-async def test_each_version_has_its_own_requests(case, main, name):
+async def count(store, name):
+    """The interval of both versions, and the counters of the whole service."""
     # The last is the Service "canary" of an Ingress "cart".
     rates = {(name, 200): 80, (f"{name}-canary", 200): 17, (f"{name}-canary", 502): 3, ("shop-cart-canary-80", 500): 9}
 
@@ -69,16 +69,23 @@ async def test_each_version_has_its_own_requests(case, main, name):
         )
         return read_services("".join(lines), by_workload=True)
 
-    store, reader = observe(case, main).store, GatewayReader(find, read)
+    reader = GatewayReader(find, read)
     canary, intervals = store.canary(CART), GatewayIntervals(reader)
     intervals.routes = find_counted_routes(store, canary)
+    intervals.namesake = find_namesake(store, canary)
     await reader.find()
     for second in (1, 2):
         await reader.read()
         interval = intervals.measure(canary, second, has_lost_pod=False)
         intervals.begin()
+    return interval, count_whole_service(store, canary, reader)
+
+
+@each_setup
+async def test_each_version_has_its_own_requests(case, main, name):
+    interval, whole_service = await count(observe(case, main).store, name)
     assert (interval.canary.requests, interval.canary.failed, interval.stable.requests) == (20, 3, 80)
-    assert count_whole_service(store, canary, reader)["traefik"].requests == 200
+    assert whole_service["traefik"].requests == 200
 
 
 @each_setup
@@ -93,3 +100,26 @@ def test_an_alert_means_the_version_whose_series_it_names(case, main, name):
 @each_setup
 def test_the_canary_ingress_of_another_service_does_not_count(case, main, name):
     assert correlate(observe(case, main, canary_service="preview"), f"{name}-canary") == "unmatched"
+
+
+@pytest.mark.parametrize(
+    ("case", "service", "foreign", "is_namesake"),
+    [
+        (FLAGGER, "cart", ("public", "cart", {"number": 80}), True),
+        (FLAGGER, "cart", ("public", "cart-80", {"name": "canary"}), True),
+        (ARGO, "cart-stable", ("public-cart", "stable", {"number": 80}), True),
+        # A copy of the application in a namespace with a longer name is usual, and has other counters.
+        (FLAGGER, "cart", ("web-public", "cart", {"number": 80}), False),
+        (ARGO, "cart-stable", ("public", "cart-stable", {"number": 81}), False),
+    ],
+)
+async def test_the_failures_of_another_namespace_never_count(case, service, foreign, is_namesake):
+    name = f"shop-web-public-{service}-80"
+    view = observe(case, ("web-public", service, {"number": 80}), others=[ingress(*foreign, namespace="shop-web")])
+    interval, whole_service = await count(view.store, name)
+    match = correlate(view, f"{name}-canary")
+    if is_namesake:
+        assert (interval, whole_service, match) == (None, {}, "unmatched")
+        assert "with the Ingress shop-web/public" in find_namesake(view.store, view.store.canary(CART))
+    else:
+        assert (interval.canary.failed, whole_service["traefik"].requests, match) == (3, 200, CART)
