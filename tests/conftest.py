@@ -19,6 +19,9 @@ collect_ignore = ["cluster", "controllers"]
 # tests need none of them.
 os.environ["SSL_CERT_FILE"] = os.devnull
 
+# kube-apiserver, Helm and promtool then collect their garbage less often, which saves CPU time.
+os.environ.setdefault("GOGC", "400")
+
 # The tests set no deadline for an example, because its duration depends on the machine. `make bench` measures
 # performance. The examples are seeded, so that a commit does not pass or fail by chance.
 hypothesis.settings.register_profile(
