@@ -6,6 +6,7 @@ import types
 
 from daemon import errors
 from daemon.core.rollback.reconcile_state import ReconcileStates
+from daemon.features.detection import request_monitor
 from daemon.features.detection.gateway_reader import GatewayReader
 from daemon.features.detection.request_monitor import MonitorTiming, RequestMonitor
 from daemon.model.canary import CanaryPhase, Controller
@@ -22,6 +23,10 @@ from tests.support.traffic.monitored_release import BAKE_SECONDS, MonitoredRelea
 
 INTERVAL = 2.0
 """``detection.interval``. The daemon's default of 0.33 reacts sooner, and needs several times the CPU time."""
+_CALM_INTERVAL = 10.0
+_FIND_CANARIES_SECONDS = request_monitor._FIND_CANARIES_SECONDS
+_BEFORE_EVENT_SECONDS, _AFTER_EVENT_SECONDS, _AFTER_STEP_SECONDS = 60, 420, 30
+"""The times that are not calm. They cover the longest job."""
 _CONTROLLERS = {
     scenarios.FLAGGER: Controller.FLAGGER,
     scenarios.ARGO: Controller.ARGO,
@@ -38,7 +43,7 @@ _WORKLOADS = [samples.workload(replicas=pods, ready_replicas=pods, resource_vers
 class LongRelease(MonitoredRelease):
     """The base class stands in for the cluster."""
 
-    def __init__(self, scenario: Scenario, interval: float) -> None:
+    def __init__(self, scenario: Scenario, interval: float, *, has_calm_pace: bool = False) -> None:
         counters = scenario.counters
         super().__init__(None, gateway=counters.gateway, has_pod_metrics=counters.has_pod_metrics)
         self.outcome, self._scenario, self._interval = Outcome(), scenario, interval
@@ -50,6 +55,7 @@ class LongRelease(MonitoredRelease):
         self._canary = dataclasses.replace(self._canary, revision="rev1")
         self._place, self._soak_left = 0, [scenario.step_seconds] * len(scenario.weights)
         self._stable_fails_for, self._paged_outage = 0, None
+        self._has_calm_pace = has_calm_pace
 
     async def _run(self):
         """The constructor of the base class would run a release of at most one hour. ``play`` replaces that."""
@@ -59,7 +65,10 @@ class LongRelease(MonitoredRelease):
         time.now = 0.0
         loop = time.loop()
         task = loop.start(self._follow_release())
-        time.run(self._began + self._scenario.planned_seconds + _LONGEST_DELAY_SECONDS + 2 * BAKE_SECONDS)
+        try:
+            time.run(self._began + self._scenario.planned_seconds + _LONGEST_DELAY_SECONDS + 2 * BAKE_SECONDS)
+        finally:
+            request_monitor._FIND_CANARIES_SECONDS = _FIND_CANARIES_SECONDS
         task.result()
         assert not loop.unhandled, loop.unhandled
         self._service.is_read = False
@@ -96,6 +105,21 @@ class LongRelease(MonitoredRelease):
         )
         return asyncio.create_task(self._monitor.run())
 
+    def _choose_pace(self) -> None:
+        """Most of the CPU time of a long release goes into samples in which nothing happens."""
+        if self._has_calm_pace:
+            is_calm = self._is_calm()
+            self._monitor._scheduler._interval = _CALM_INTERVAL if is_calm else self._interval
+            request_monitor._FIND_CANARIES_SECONDS = _CALM_INTERVAL if is_calm else _FIND_CANARIES_SECONDS
+
+    def _is_calm(self) -> bool:
+        now, verdict, (stepped_at, _) = self.now, self.verdict, self.weights[-1]
+        if verdict is None or verdict.state is VerdictState.SUSPECT or now - stepped_at < _AFTER_STEP_SECONDS:
+            return False
+        peak = self._scenario.mix.peak
+        events = [(peak, peak), *((fault.start, fault.start + fault.seconds) for fault in self._scenario.faults)]
+        return not any(start - _BEFORE_EVENT_SECONDS <= now < end + _AFTER_EVENT_SECONDS for start, end in events)
+
     # -- the controller, which acts once per second
 
     async def _follow_release(self) -> None:
@@ -107,6 +131,7 @@ class LongRelease(MonitoredRelease):
             await asyncio.sleep(1)
             self._advance()
             self._page_for_outage()
+            self._choose_pace()
         self._service.serve(self.now)
         outcome.ended_at, outcome.evidence = self.now, self.verdict.evidence if self.verdict else ""
         if outcome.end == contract.PROMOTED:
@@ -172,10 +197,11 @@ class LongRelease(MonitoredRelease):
         self._service.promote(self.now)
         for _ in range(BAKE_SECONDS):
             await asyncio.sleep(1)
+            self._choose_pace()
             if finding := self._monitor.bake.finding(self._canary):
                 self.outcome.pages.append((self.now, f"in the bake: {finding.text}"))
                 return
 
 
-def run(scenario: Scenario, interval: float = INTERVAL) -> Outcome:
-    return LongRelease(scenario, interval).play()
+def run(scenario: Scenario, interval: float = INTERVAL, *, has_calm_pace: bool = False) -> Outcome:
+    return LongRelease(scenario, interval, has_calm_pace=has_calm_pace).play()

@@ -38,9 +38,9 @@ class Result(NamedTuple):
         return bool(self.breach) and not self.limit
 
 
-def judge(scenario: Scenario, interval: float = release.INTERVAL) -> Result:
+def judge(scenario: Scenario, interval: float = release.INTERVAL, *, has_calm_pace: bool = False) -> Result:
     """By the contract, and by the twin. No limit excuses a late answer to an outage."""
-    outcome = release.run(scenario, interval)
+    outcome = release.run(scenario, interval, has_calm_pace=has_calm_pace)
     failures, breach, limit = twin.compare(scenario, outcome), contract.find_breach(scenario, outcome), ""
     if failures.is_less_safe and not breach:
         breach, limit = f"is less safe than its twin: {outcome.evidence}", twin.name_limit(scenario, outcome)

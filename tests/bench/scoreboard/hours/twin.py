@@ -41,6 +41,8 @@ def find_horizon(scenario: Scenario, outcome: Outcome) -> float:
 
 
 def compare(scenario: Scenario, protected: Outcome) -> Failures:
+    if scenario.cause == scenarios.NO_CAUSE:  # only a fault harms requests, so the twins have nothing to count
+        return Failures(len(protected.harmed), alone=0, checked=0, never_ends=False, never_ends_checked=False)
     horizon = find_horizon(scenario, protected)
     alone, checked = (release_alone(scenario, horizon, has_check=has_check) for has_check in (False, True))
 

@@ -4,6 +4,7 @@ import pytest
 
 from tests.bench.scoreboard.hours import contract, incidents, report, scenarios, traffic, twin
 from tests.bench.scoreboard.hours.contract import PROMOTED, ROLLED_BACK, RUNNING, Outcome
+from tests.support.seeds import nightly
 
 # These need little CPU time, and have each cause, mix, source of counters and controller.
 SCENARIOS = [scenarios.generate(seed) for seed in (2, 7, 12, 24, 25, 29, 51, 67, 73, 74, 76, 78, 85, 90)]
@@ -13,8 +14,9 @@ SECOND_FAULT = incidents.generate(3)
 
 @pytest.mark.slow
 @pytest.mark.parametrize("scenario", SCENARIOS + INCIDENTS, ids=lambda scenario: scenario.title.replace(" ", "_"))
-def test_a_release_keeps_the_contract_and_is_as_safe_as_its_twin(scenario):
-    result = report.judge(scenario)
+@pytest.mark.parametrize("pace", ["calm", *nightly("even")])
+def test_a_release_keeps_the_contract_and_is_as_safe_as_its_twin(scenario, pace):
+    result = report.judge(scenario, has_calm_pace=pace == "calm")
     assert not result.breach, f"{scenario}: {result.failures}: {result.breach}"
 
 
