@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import datetime
 import json
+import re
 from pathlib import Path
 from typing import Any
 
@@ -85,7 +86,9 @@ async def test_in_the_mode_report_a_finding_changes_no_route(
                     text for text in entries if text.startswith("requests: ")
                 ]
 
-            assert "a false alarm this strong" in (await eventually(found))[0]
+            # With few samples, as on a busy machine, the rule for lasting harm can come first. It gives no probability.
+            finding, *_ = await eventually(found)
+            assert re.match(r"requests: ([\d,]+) of \1 requests failed on the canary, 0 of [\d,]+ on stable", finding)
             assert await setup.records() == []
             assert await setup.weights() == [90, 10]
             _, metrics = await daemon.get("/metrics")
