@@ -88,7 +88,10 @@ async def test_in_the_mode_report_a_finding_changes_no_route(
 
             # With few samples, as on a busy machine, the rule for lasting harm can come first. It gives no probability.
             finding, *_ = await eventually(found)
-            assert re.match(r"requests: ([\d,]+) of \1 requests failed on the canary, 0 of [\d,]+ on stable", finding)
+            counts = re.match(r"requests: ([\d,]+) of \1 requests failed on the canary, 0 of [\d,]+ on stable", finding)
+            assert counts, finding
+            seconds_of_harm = int(counts[1].replace(",", "")) / canary[0].rate
+            assert "a false alarm this strong" in finding or seconds_of_harm > 12
             assert await setup.records() == []
             assert await setup.weights() == [90, 10]
             _, metrics = await daemon.get("/metrics")
