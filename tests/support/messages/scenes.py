@@ -130,6 +130,8 @@ def _escalations():
         f"61 of 410 requests failed, or 14.9%, against 0.1% earlier; {OLDER_TROUBLE}", "alert-after-promotion"
     )
     yield "A fix has not helped", Scene("", _SUCCEEDED, rollback=_failed(unfixed))
+    updating = {"earlier_pods": 1, "selector": {"app": "podinfo-primary"}}
+    yield "The update to a fix does not end", Scene("", _SUCCEEDED, rollback=_failed(unfixed), stable=updating)
     yield "Another alert follows", Scene("further-alerts", _SUCCEEDED, rollback=bake, alert_pauses=_OTHER_ALERT)
     yield "That alert has ended", Scene("further-alerts", _SUCCEEDED, rollback=bake, sent=("further-1",))
     undone = _requested(alert=None, requested_by=UNDONE_REVERT, reason="helm has undone the revert by on-call")

@@ -20,6 +20,7 @@ from daemon.model.limit import PROMOTED_WHILE_HELD, TrafficLimit
 from daemon.model.release_memory import OutagePhase
 from daemon.model.revision import CanaryRevision, RevisionPhase, newest
 from daemon.model.rollback import Rollback
+from daemon.model.stable_update import count_earlier_pods
 from daemon.model.verdict import VerdictState
 
 WATCH_SECONDS = 2.0
@@ -28,6 +29,8 @@ _CALM_SECONDS = 20.0
 """A verdict or an alert can come back at once."""
 _SYNC_TIME = datetime.timedelta(minutes=15)
 """A GitOps tool applies its manifests again within this time, with the usual intervals."""
+_DURING_OUTAGE = "outage-", "lasting-", "stable-fails-"
+_AFTER_ROLLBACK = "after-outage-", "staying-pods-"
 _CHECK_SERVICE = "Check whether the service is well."
 
 
@@ -50,6 +53,12 @@ class Moment(NamedTuple):
     def is_running(self) -> bool:
         is_stopped = any(rollback.is_active for rollback in self.rollbacks)
         return self.is_current and self.canary.is_under_analysis and not is_stopped
+
+    @property
+    def has_earlier_pods(self) -> bool:
+        """Whether users can still get the version that the last promotion replaces."""
+        stable = self.destinations(self.canary).workloads.get(self.canary.stable_workload)
+        return count_earlier_pods(self.canary, stable) > 0
 
     def find_successor(self, since: datetime.datetime) -> CanaryRevision | None:
         """Another revision that has become the stable version after that time."""
@@ -77,7 +86,7 @@ def _end_outage(moment: Moment) -> Account | None:
     """After a rollback, the report of its result follows instead."""
     record, ref = moment.record, moment.canary.ref
     if record.phase is RevisionPhase.PROMOTED:
-        return ends.describe_promotion_in_outage(record)
+        return None if moment.has_earlier_pods else ends.describe_promotion_in_outage(record)
     if outages.read_outage(record) is not None:
         return _end_by_successor(moment)
     if moment.is_running and not moment.canary.is_hold_ended:
@@ -94,7 +103,17 @@ def _end_by_successor(moment: Moment) -> Account | None:
     if outage is None or outage.phase is OutagePhase.RECOVERED or moment.is_current:
         return None
     successor = moment.find_successor(outage.changed_at)
-    return ends.describe_promotion_in_outage(successor) if successor is not None else None
+    if successor is None or moment.has_earlier_pods:
+        return None
+    # If an outage has lasted through several releases, the last one with an alarm tells its end.
+    if newest(filter(_has_had_outage_alarm, moment.revisions)) not in (None, moment.record):
+        return None
+    return ends.describe_promotion_in_outage(successor)
+
+
+def _has_had_outage_alarm(record: CanaryRevision) -> bool:
+    keys = (key for delivery in record.notices for key in delivery.delivered)
+    return any(key.startswith((*_DURING_OUTAGE, *_AFTER_ROLLBACK)) for key in keys)
 
 
 def _end_neighbor(moment: Moment) -> Account | None:
@@ -123,6 +142,8 @@ def _end_held_promotion(moment: Moment) -> Account | None:
 
 def _end_by_replacement(moment: Moment, since: datetime.datetime, version: str) -> Account | None:
     canary = moment.canary
+    if moment.has_earlier_pods:
+        return None
     if successor := moment.find_successor(since):
         return ends.describe_replacement(successor)
     if moment.record.phase is not RevisionPhase.REVERTED:
@@ -238,8 +259,8 @@ class End(NamedTuple):
 _ENDS: Mapping[tuple[str, ...], End] = {
     ("empty-route-",): End(_end_empty_route, WATCH_SECONDS),
     ("empty-rule-",): End(_end_empty_rule, WATCH_SECONDS),
-    ("outage-", "lasting-", "stable-fails-"): End(_end_outage),
-    ("after-outage-", "staying-pods-"): End(_end_by_successor),
+    _DURING_OUTAGE: End(_end_outage),
+    _AFTER_ROLLBACK: End(_end_by_successor),
     ("neighbor-",): End(_end_neighbor),
     ("firing-", "further-"): End(_end_noted_alerts),
     ("standstill-",): End(_end_standstill, WATCH_SECONDS),

@@ -59,7 +59,8 @@ def is_open(facts: ReleaseFacts, record: CanaryRevision, note: TimelineEntry) ->
 
 def find_ends_of_pages(facts: ReleaseFacts) -> Iterator[DueNotice]:
     """The record of a page after the promotion never changes again, so its revision keeps the delivery of its end."""
-    for page in facts.rollbacks:
+    replaced_revisions = set()
+    for page in sorted(facts.rollbacks, key=lambda rollback: rollback.started_at, reverse=True):
         is_open = page.phase is RollbackPhase.FAILED and find_state(page) is RollbackState.ACTION_REQUIRED
         if not is_open or facts.now - page.started_at > _MAX_PAGE_AGE:
             continue
@@ -69,7 +70,10 @@ def find_ends_of_pages(facts: ReleaseFacts) -> Iterator[DueNotice]:
         key = f"page-{zlib.crc32(page.name.encode())}"
         replacement = _alarm_ends.end_page_by_replacement(_read_moment(facts, record), page)
         if facts.style is not ChannelStyle.INCIDENT:
-            yield from _follow_page(facts, record, page, key, replacement)
+            if page.revision not in replaced_revisions:  # one message ends all pages about a version
+                yield from _follow_page(facts, record, page, key, replacement)
+            if replacement is not None:
+                replaced_revisions.add(page.revision)
         elif replacement is not None:
             for number, incident in enumerate(notice_plan.list_incidents(page, told)):
                 notice = _due.close(facts, record, f"{key}-{number}", "users no longer get the version that has failed")

@@ -222,3 +222,40 @@ def test_the_chat_hears_if_the_outage_outlasts_the_pods_that_had_stayed():
     assert chat.receive(gone, seconds=30) == []
     (notice,) = chat.receive(gone)
     assert "pods are gone" in notice.text
+
+
+@pytest.mark.parametrize("style", [ChannelStyle.CHAT, ChannelStyle.INCIDENT])
+def test_no_all_clear_comes_while_the_pods_of_the_paged_version_serve(style):
+    undone, channel = build_scenes()["A commit brings the last good version back"], Channel(style)
+    updated = undone.store.stable_workload(undone.canary)
+    undone.store.put_workload(dataclasses.replace(updated, earlier_pods=1))
+    assert channel.receive(undone) == []
+    undone.store.put_workload(updated)
+    assert len(channel.receive(undone)) == 1
+
+
+@pytest.mark.parametrize("style", [ChannelStyle.CHAT, ChannelStyle.INCIDENT])
+def test_a_promotion_ends_the_alarm_about_stable_only_with_its_last_pod(style):
+    channel = Channel(style)
+    assert channel.receive(SCENES["Only stable fails, under Flagger"])
+    assert channel.receive(Scene("", CanaryPhase.SUCCEEDED, stable={"earlier_pods": 1})) == []
+    assert len(channel.receive(Scene("", CanaryPhase.SUCCEEDED))) == 1
+
+
+def test_two_pages_about_one_version_share_the_message_about_its_replacement():
+    undone, chat = build_scenes()["A commit brings the last good version back"], Channel()
+    undone.store.put_record(dataclasses.replace(undone.rollback, name="second", uid="second"))
+    assert [len(chat.receive(undone)) for _ in range(2)] == [1, 0]
+
+
+def test_an_outage_through_two_releases_gets_one_message_about_the_replaced_pods():
+    chat, failed = Channel(), SCENES["The rollback has not helped"]
+    assert chat.receive(failed)
+    earlier = dataclasses.replace(
+        failed.record, name="earlier", revision="rev0", started_at=after(-600), notices=(chat.state,)
+    )
+    chat.state = DeliveryState("channel", "", delivered=("lasting-1",))
+    (end,) = chat.receive(
+        Scene("", CanaryPhase.SUCCEEDED, record={"promoted_at": after(1001)}, other_records=[earlier])
+    )
+    assert "has replaced the pods" in end.text

@@ -211,11 +211,15 @@ def begin_bake(service: Service, memory: ReleaseMemory) -> Judgement:
     return _set_baselines(service if repaired is memory.baselines else service.restart(), memory, repaired)
 
 
-def judge_promoted(service: Service, memory: ReleaseMemory, limits: DetectionLimits) -> Judgement:
+def judge_promoted(
+    service: Service, memory: ReleaseMemory, limits: DetectionLimits, at: datetime.datetime
+) -> Judgement:
     """Signs that last cause a page. A fix may be slower than stable, unless it was meant to end measured trouble."""
     signs = trouble.find_signs(service.sources, service.troubles, limits)
     if any(stored.is_broken for stored in memory.baselines):
-        signs = [blame_older_trouble(sign) for sign in signs]
+        age = outages.seconds_between(memory.pods_since or at, at)
+        is_new = bool(signs) and any(state.past.has_worsened_within(age) for state in service.sources.values())
+        signs = [blame_older_trouble(sign, has_recovered=is_new) for sign in signs]
     elif memory.is_fix:
         signs = [sign for sign in signs if not sign.is_latency]
     return Judgement(service, dataclasses.replace(memory, outage=None), tuple(signs))

@@ -6,7 +6,7 @@ from collections.abc import Sequence
 from typing import NamedTuple
 
 from daemon.compat import stored
-from daemon.core.cluster.policy.revisions import follows_broken_version
+from daemon.core.cluster.policy.revisions import follows_broken_version, is_recorded_undo
 from daemon.core.rollback.policy.messages import pullback_command
 from daemon.features.notices.policy.accounts import advice, canary_pods, controller_failures, outages, words
 from daemon.features.notices.policy.rollback_state import find_state, has_reason, is_after_promotion
@@ -16,6 +16,7 @@ from daemon.model.decision import UNKNOWN_PREFIX, UNWATCHED_ROUTES, Reason, Roll
 from daemon.model.notice import RollbackState
 from daemon.model.revision import CanaryRevision, newest
 from daemon.model.rollback import UNDONE_REVERT, AlertRecord, Rollback, RollbackPhase, Trigger
+from daemon.model.stable_update import count_earlier_pods
 from daemon.model.weights import FULL_PERCENT, is_same_weight
 from daemon.parsing.text import truncate_line
 from daemon.rollouts.controllers import controller_of
@@ -246,6 +247,10 @@ def _describe_promoted(record: Rollback, canary: Canary, facts: CanaryFacts) -> 
     has_all = canary.phase in _PROMOTED or is_same_weight(facts.weight or 0.0, FULL_PERCENT)
     traffic = f"all requests go to {version}" if has_all else f"stable runs {version} too"
     is_older = follows_broken_version(canary, facts.revisions) or stored.tells_of_older_trouble(record.reason)
+    if (is_older or is_recorded_undo(canary, facts.revisions)) and count_earlier_pods(canary, facts.stable):
+        return _describe_unfinished_update(record, canary, facts.stable)
+    # Only the detection knows whether the service has been well in between.
+    is_unended = stored.tells_of_older_trouble(record.reason) if record.trigger is Trigger.DETECTION else is_older
     outlook = "A revert may not help." if is_older else "The promotion has begun, so only a revert helps."
     revert = advice.revert(canary, facts.revisions, "If this version has made it worse" if is_older else "")
     if revert.command and not facts.can_revert:
@@ -257,10 +262,25 @@ def _describe_promoted(record: Rollback, canary: Canary, facts: CanaryFacts) -> 
             Advice(f"If {doubt}, end the rollback. No request moves.", pullback_command("release", canary.ref))
         )
     return Account(
-        f"{record.canary} still fails: {version} has not ended the earlier trouble" if is_older else title,
+        f"{record.canary} still fails: {version} has not ended the earlier trouble" if is_unended else title,
         f"Users are affected: {traffic}.",
         f"{outlook} {describe_cause(record)}",
         tuple(steps),
+        affects_users=True,
+    )
+
+
+def _describe_unfinished_update(record: Rollback, canary: Canary, stable: Workload | None) -> Account:
+    version = words.name_version(record)
+    return Account(
+        f"{record.canary} still fails: {version} has not replaced all earlier pods",
+        f"Users are affected: the version before {version} still gets requests.",
+        f"The update of {canary.stable_workload} has not ended. {describe_cause(record)}",
+        (
+            Advice(
+                "Find out why its new pods are not ready.", canary_pods.list_pods(canary_pods.select(stable), canary)
+            ),
+        ),
         affects_users=True,
     )
 

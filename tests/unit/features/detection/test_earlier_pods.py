@@ -1,0 +1,51 @@
+"""A fix answers only for its own pods. Flagger promotes it at second 70, and then updates the primary."""
+
+import math
+
+import pytest
+
+from daemon.model.rollback import OLDER_TROUBLE
+from daemon.model.stable_update import count_earlier_pods
+from tests.support.builders import samples
+from tests.support.traffic import monitored_release
+from tests.support.traffic.monitored_series import MonitoredSeries, Version
+
+BROKEN = Version("broken", 0, fails_at=0)
+
+
+def find_page(longest=300, leader_changes=(), **fix):
+    series = MonitoredSeries(BROKEN, Version("fix", 40, **fix), longest=longest, leader_changes=leader_changes)
+    return series.pages.get("fix")
+
+
+@pytest.mark.parametrize(("update_seconds", "leader_changes"), [((30, 60), ()), ((90, 180), ()), ((30, 60), (85,))])
+def test_a_fix_that_works_pages_nobody(update_seconds, leader_changes):
+    assert find_page(update_seconds=update_seconds, leader_changes=leader_changes) is None
+
+
+def test_an_update_that_never_ends_pages_two_minutes_after_its_last_progress():
+    assert 220 <= find_page(update_seconds=(30, math.inf)).at <= 230
+
+
+def test_it_pages_before_a_short_bake_ends(monkeypatch):
+    monkeypatch.setattr(monitored_release, "BAKE_SECONDS", 60)
+    assert find_page(update_seconds=(math.inf, math.inf), longest=130)
+
+
+def test_a_fix_that_fails_too_pages_once_it_runs_alone():
+    page = find_page(fails_at=0, longest=170)
+    assert (page.at > 130, OLDER_TROUBLE in page.text) == (True, True)
+
+
+def test_trouble_after_minutes_of_health_is_not_the_earlier_one():
+    assert "had recovered" in find_page(fails_at=310, longest=350).text
+
+
+def test_a_version_that_is_no_fix_does_not_wait_for_the_update():
+    faulty = Version("faulty", 40, fails_at=0, update_seconds=(10, math.inf))
+    assert "faulty" in MonitoredSeries(Version("good", 0), faulty, longest=115).pages
+
+
+def test_the_stable_replica_set_of_a_rollout_has_no_earlier_pods():
+    replica_set = samples.workload(earlier_pods=2)
+    assert count_earlier_pods(samples.canary(own_stable_workload=replica_set), replica_set) == 0
