@@ -351,3 +351,19 @@ async def test_the_fake_server_validates_messages() -> None:
     assert isinstance(
         await server.answer(notifier_servers.Request("POST", "/api/auth.test", {}, {}, b"")), web.Response
     )
+
+
+@pytest.mark.parametrize("mention", ["<!here>", "<@U0ANN> <!channel>"])
+async def test_a_call_for_the_whole_channel_is_posted_once_outside_the_thread(tmp_path, mention):
+    async with slack_channel(tmp_path, mention=mention) as (server, channel):
+        reference = await post(channel)
+        for uncertain in (False, True):
+            assert (
+                await reply(channel, reference, uncertain=uncertain, state=RollbackState.ACTION_REQUIRED) == reference
+            )
+        await reply(channel, reference, "an alert says <!here>")
+        assert await post(channel, uncertain=True) == reference
+
+        _, call, remark = server.messages
+        assert call["text"].startswith(mention)
+        assert server.thread(reference.partition(":")[2]) == [remark]
