@@ -237,7 +237,9 @@ class ConfigMapEvidenceStore:
         logs |= {shorten_name(key.removesuffix(".log"), ".kept.log"): (log, False) for key, log in kept.items()}
         missing += collected.missing
         diff = await summary.compare_templates(
-            _pod_template(collected.stable), _pod_template(collected.canary), self._redactor
+            _pod_template(collected.stable),
+            _pod_template(collected.canary_replica_set or collected.canary),
+            self._redactor,
         )
         now = self._clock.now()
         listed = limit_missing(sorted(map(self._redactor.redact, missing)))

@@ -289,6 +289,10 @@ class TestContent:
             await evidence_setup.add_pod(pod)
             await evidence_setup.setup.merge(PODS, pod, {"metadata": {"labels": labels}})
             evidence_setup.write_log(pod, f"{pod} speaks\n")
+        name = f"{argo_rollout_setup.NAME}-{argo_rollout_setup.OLD}"
+        stable = builders.deployment(evidence_setup.setup.namespace, name, version="v3") | {"kind": "ReplicaSet"}
+        stable["metadata"]["labels"] = {"rollouts-pod-template-hash": argo_rollout_setup.OLD}
+        await evidence_setup.setup.create("/apis/apps/v1/namespaces/{}/replicasets", stable)
         found = await evidence_setup.setup.get(argo_rollout_setup.ROLLOUTS, argo_rollout_setup.NAME)
         canary = read_rollout(found, lambda *_: None)
         assert canary is not None
@@ -299,6 +303,7 @@ class TestContent:
         assert {key for key in data if key.endswith(".log")} == {"summit-new.app.log"}
         assert f"app: {image}" in data["summary.txt"]
         assert f"image: {image}" in data["template.diff"]
+        assert f"{name}:v3" in data["template.diff"]
 
     async def test_the_evidence_of_a_deleted_rollback_of_the_same_name_is_replaced(
         self, evidence_setup: EvidenceSetup
