@@ -50,7 +50,7 @@ export function OverviewPage({ query }: { query: URLSearchParams }) {
       </form>
       {data === null ? !error && <Loading /> : <>
         {analysed.length > 0 && <div class={problem ? "canaries" : "canaries charted"}>
-          <div class="row head" aria-hidden="true"><span>State</span><span>Canary</span><span>Traffic</span><span>Errors</span><span>P95 latency</span></div>
+          <div class="row head" aria-hidden="true"><span>State</span><span>Canary</span><span>Traffic</span><span>Errors</span><span>{charts?.problem ? "Mean time" : "P95 latency"}</span></div>
           <ol aria-label="Canaries, the most urgent first">
             {analysed.map((one) => <Row key={`${one.namespace}/${one.name}`} canary={one} charts={charts} />)}
           </ol>
