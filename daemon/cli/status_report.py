@@ -296,9 +296,10 @@ def list_next_steps(canary: dict[str, Any]) -> Iterator[str]:
     yield health["nextStep"]
     if health["command"]:
         yield health["command"]
-    for case in filter(None, (health["alternative"], *health.get("furtherSteps", ()))):
+    cases = list(filter(None, (health["alternative"], *health.get("furtherSteps", ()))))
+    for case in cases:
         yield f"{case['condition']} {case['command']}"
-    if canary["next"] and canary["next"] != health["command"]:
+    if canary["next"] and canary["next"] not in {health["command"], *(case["command"] for case in cases)}:
         condition = "To finish the release" if canary["phase"] in _MOVING_PHASES else "If the new version harms users"
         yield f"{condition}: {canary['next']}"
 

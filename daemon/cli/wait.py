@@ -178,6 +178,8 @@ def _describe_unjudged(canary: Canary, record: CanaryRevision) -> str:
     verdict = record.detection.verdict if record.detection is not None else None
     if not _protection.is_expected(canary) or (verdict is not None and not verdict.is_unjudged):
         return ""
+    if record.milestones.is_undo:
+        return " again"  # a revert skips the analysis on purpose
     if canary.is_promoted_without_users:
         reason = "users first reach it now, so Pullback can only page or revert"
     else:

@@ -165,6 +165,8 @@ def evaluate(canary: Canary, now: datetime.datetime, *, is_running: bool = True)
     signals = {"requests": evidence.requests, "alerts": evidence.alerts}
     working = tuple(name for name, one in signals.items() if one.holds)
     detail = "; ".join(one.text for one in sorted(signals.values(), key=lambda one: not one.holds))
+    if working == ("requests",) and evidence.alerts.text:
+        detail = f"{evidence.requests.text}; it needs no alerts for that ({evidence.alerts.text})"
     if working:
         coverage = _combine(evidence.requests, evidence.alerts)
         blind_spots = _examine_strategy(canary) | (coverage.blind_spots if coverage is not None else frozenset())

@@ -365,7 +365,7 @@ class PromotionNoticeTask:
                 )
             else:
                 notice = revision_notices.build_promotion_notice(
-                    record, self._store.revisions(ref), canary, self._style, self._severity
+                    record, self._store.revisions(ref), canary, self._style, self._severity, self._store.records(ref)
                 )
                 if notice and unapproved.lacks_approval(
                     record, canary, self._profiles.get(canary.profile or "default")

@@ -126,6 +126,11 @@ def _escalations():
         )
     )
     yield "The new version fails in its bake", Scene("", _SUCCEEDED, rollback=bake)
+
+    def announce(scene, style):
+        return revision_notices.build_promotion_notice(scene.record, (), scene.canary, style, Severity.P1, [bake])
+
+    yield "Its promotion is announced after that page", Scene("", _SUCCEEDED, build=announce, rollback=bake)
     unfixed = _detected(
         f"61 of 410 requests failed, or 14.9%, against 0.1% earlier; {OLDER_TROUBLE}", "alert-after-promotion"
     )
@@ -243,7 +248,7 @@ def _findings():
     struck = CanaryVerdict(VerdictState.SUSPECT, _WORSE, is_struck=True, strikes=(Strike(NOW, _WORSE, 10),))
     yield "A strike under Flagger", Scene("differences", verdict=struck, **_FLAGGER)
     yield "A strike under Argo Rollouts", Scene("differences", verdict=struck, **_ARGO)
-    silence = "the canary completed 0 requests in 30 s, and its weight means about 90"
+    silence = "the canary completed 0 requests in 30 s, although at its weight it should have got about 90"
     silent = dataclasses.replace(struck, evidence=silence, memory=ReleaseMemory(weight=10, silence=silence))
     yield "A canary stays silent in a mesh", Scene("differences", verdict=silent, **_FLAGGER)
     yield "The same while it keeps its first step", Scene("silent-canaries", verdict=silent, **_ARGO)

@@ -13,6 +13,8 @@ from daemon.core.cluster.policy.revisions import has_changed_only_config
 from daemon.core.correlation import missed_alerts, versions
 from daemon.core.rollback.policy.messages import pullback_command
 from daemon.features.notices.policy.accounts import alerts, outages, releases
+from daemon.features.notices.policy.accounts.ends import describe_recovery
+from daemon.features.notices.policy.rollback_state import find_state
 from daemon.limit.traffic_limit import find_stored_limit
 from daemon.model.account import Account
 from daemon.model.canary import Canary, CanaryPhase
@@ -31,6 +33,7 @@ from daemon.model.notice import (
     Severity,
 )
 from daemon.model.revision import CanaryRevision, EntryKind, GateRecord, MissedAlert, RevisionPhase, TimelineEntry
+from daemon.model.rollback import Rollback
 from daemon.model.verdict import CanaryVerdict, VerdictState
 from daemon.model.weights import FULL_PERCENT, is_same_weight
 from daemon.parsing import formats
@@ -254,7 +257,12 @@ def is_recently_promoted(record: CanaryRevision, now: datetime.datetime) -> bool
 
 
 def build_promotion_notice(
-    record: CanaryRevision, records: Iterable[CanaryRevision], canary: Canary, style: ChannelStyle, severity: Severity
+    record: CanaryRevision,
+    records: Iterable[CanaryRevision],
+    canary: Canary,
+    style: ChannelStyle,
+    severity: Severity,
+    rollbacks: Iterable[Rollback] = (),
 ) -> Notice | None:
     """``None`` for an incident service."""
     promoted_at = record.promoted_at
@@ -269,18 +277,27 @@ def build_promotion_notice(
     can_revert = not (is_revert or record.milestones.is_undo or has_changed_only_config(canary, [record]))
     started_at = record.started_at or promoted_at
     duration = describe_duration(max(0.0, (promoted_at - started_at).total_seconds()))
+    account = releases.describe_promotion(canary.ref, new, old, promoted_at, is_revert=is_revert, can_revert=can_revert)
+    if any(_is_open_page(rollback, record, canary) for rollback in rollbacks):
+        account = releases.add_open_page(account)
     summary = summarize(
         record,
         canary,
         promotion_notice_key(record),
         severity,
-        releases.describe_promotion(canary.ref, new, old, promoted_at, is_revert=is_revert, can_revert=can_revert),
+        account,
         started_at,
         state=RollbackState.COMPLETED,
         facts=tuple(_promotion_facts(record, new, old, duration)),
         views=("timeline",),
     )
     return build_notice(promotion_notice_key(record), summary, style, promoted_at)
+
+
+def _is_open_page(rollback: Rollback, record: CanaryRevision, canary: Canary) -> bool:
+    is_own = rollback.revision == record.revision and rollback.started_at >= (record.started_at or record.created_at)
+    needs_person = find_state(rollback) is RollbackState.ACTION_REQUIRED
+    return is_own and needs_person and describe_recovery(rollback, record, canary) is None
 
 
 def summarize_stages(record: CanaryRevision, now: datetime.datetime | None = None) -> tuple[StageSummary, ...]:

@@ -10,6 +10,7 @@ import pytest
 
 from daemon import errors, protocols
 from daemon.features.notices import notifiers
+from daemon.model.account import Account
 from daemon.model.notice import NoticeAction, NoticeSummary, RollbackState
 from tests.support.cluster.api import Cluster
 from tests.support.servers import notifier_setup
@@ -140,3 +141,11 @@ async def test_a_message_has_at_most_1024_bytes(
 async def test_a_deleted_namespace_is_a_permanent_error(channel: protocols.Notifier) -> None:
     with pytest.raises(errors.Rejected):
         await channel.deliver(build_notice(NoticeAction.EVENT, summary=summary_in("nowhere")), "", uncertain=False)
+
+
+@pytest.mark.parametrize(("has_caveat", "kind"), [(False, "Normal"), (True, "Warning")])
+async def test_a_healthy_promotion_is_no_warning(channel, http, namespace, has_caveat, kind):
+    account = Account("was promoted", "", "", is_warning=has_caveat)
+    summary = summary_in(namespace, state=RollbackState.COMPLETED, record_uid="", account=account)
+    await channel.deliver(build_notice(NoticeAction.EVENT, "promoted-1", summary), "", uncertain=False)
+    assert [event["type"] for event in await events(http, namespace)] == [kind]

@@ -76,7 +76,7 @@ class Release(MonitoredRelease):
     async def replay(self):
         pager = Pager()
         for (since, verdict), (until, _) in itertools.pairwise([*self.history, (self._longest, None)]):
-            await pager.watch(Scene(verdict=verdict), range(since, until + 1))
+            await pager.watch(Scene(verdict=verdict), range(since, until + 1, 5))
         return pager
 
 

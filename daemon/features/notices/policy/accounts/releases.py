@@ -234,6 +234,12 @@ def describe_promotion(
     )
 
 
+def add_open_page(promotion: Account) -> Account:
+    why = "Pullback has paged for this version, and has not seen that trouble end."
+    title = f"{promotion.title}, and its alarm is still open"
+    return Account(title, promotion.story, why, promotion.advice, is_warning=True)
+
+
 def add_missing_approval(promotion: Account) -> Account:
     why = "A deployment has put this unapproved version into stable."
     return Account(f"{promotion.title} without an approval", promotion.story, why, promotion.advice)

@@ -13,10 +13,12 @@ from daemon.model import _protection
 from daemon.model.account import Account, Advice
 from daemon.model.decision import Reason
 from daemon.model.limit import Cause
+from daemon.model.stable_update import count_earlier_pods
 from daemon.model.weights import FULL_PERCENT, is_same_weight
 from daemon.rollouts.controllers import controller_of
 
 _AWAIT_REVERT = Advice("Wait for the end of the revert. Until then, users can get the version that it replaces.")
+_KEEP_REVERT = Advice("Make sure that Git or the Helm values have this version too, or a fix.")
 _CONTINUES = Advice(f"{NOTHING} The analysis continues by itself.")
 _NOTHING = Advice(NOTHING)
 
@@ -30,8 +32,12 @@ def describe(facts: StatusFacts) -> Account:
     if facts.is_promoting:
         step = _AWAIT_REVERT if is_revert(facts) else _NOTHING
         return tell("The revision becomes the stable version.", step)
+    if facts.bake_ends_at is not None and count_earlier_pods(facts.canary, facts.stable):
+        why = f"{facts.canary.stable_workload} still has pods of the previous version."
+        return tell(why, Advice("Wait until they are replaced. Until then, users can get that version."))
     if not facts.is_running:
-        return tell(_describe_bake(facts) or NO_ANALYSIS, _NOTHING)
+        is_reverted = facts.bake_ends_at is not None and facts.workload is not None and facts.workload.revert
+        return tell(_describe_bake(facts) or NO_ANALYSIS, _KEEP_REVERT if is_reverted else _NOTHING)
     account = _describe_analysis(facts)
     if pending := facts.limit.find(Cause.PENDING_CHECK):
         account = tell(account.why, Advice(f"Wait, because {pending.detail}. {releases.describe_outlook(facts.limit)}"))
@@ -100,4 +106,5 @@ def _describe_bake(facts: StatusFacts) -> str:
         bake = f"Pullback watches it until {end}."
     else:
         bake = f"Its bake lasts until {end}. Pullback does not compare its requests, so only an alert shows errors."
-    return f"The new version has all requests. {bake}"
+    is_undo = facts.record is not None and facts.record.milestones.is_undo
+    return f"The {'restored' if is_undo else 'new'} version has all requests. {bake}"
