@@ -9,7 +9,7 @@ from tests.support.cluster.api import ROOT
 
 DATA = ROOT / "tests/data/upgrade"
 COMMITS = ("66a7de6", "cb98a9e", "1588a0e", "0790167")
-STATES = (*COMMITS, "d49e397f", "b2e2537", "29e4866c", "36f1a0b5", "d2c85ae3", "dceaab74", "b162e0ac")
+STATES = (*COMMITS, "d49e397f", "b2e2537", "29e4866c", "36f1a0b5", "d2c85ae3", "dceaab74", "b162e0ac", "634e5f48")
 """The state of b2e2537 includes what `protect` has left."""
 HOLDS = "29e4866c-holds"
 """A state with a held release in each of the namespaces `flagger`, `argo` and `plain`."""
