@@ -14,6 +14,7 @@ from daemon.app.dependencies import Dependencies
 from daemon.cli import cluster
 from daemon.cli.cluster import AnnotationChange, CanaryReading
 from daemon.cli.terminal import ProgressLine
+from daemon.core.cluster.policy.standstill import awaits_release
 from daemon.features.actions import full_promotion, user_actions
 from daemon.features.actions.full_promotion import Progress
 from daemon.features.limit.policy import holds
@@ -22,7 +23,7 @@ from daemon.kubernetes import flagger
 from daemon.kubernetes.canary_client import KubernetesCanaryClient
 from daemon.kubernetes.client import KubernetesClient
 from daemon.model import annotations
-from daemon.model.canary import Canary, CanaryRef, SkippedAnalysis
+from daemon.model.canary import Canary, CanaryPhase, CanaryRef, SkippedAnalysis
 from daemon.model.resources import CANARIES, DEPLOYMENT
 from daemon.model.revision import PodTemplate
 from daemon.ownership import USER
@@ -42,8 +43,10 @@ class FullPromotion:
     client: KubernetesClient
     ref: CanaryRef
     revision: str | None
-    """None: the revision of the first read."""
+    """None: the version that the workload has at the first read."""
     reason: str
+    _awaited_template: str = dataclasses.field(default="", init=False)
+    """The pod template of that version, if the controller had no name for it then."""
 
     async def wait(self, *, until_promoted: bool = False) -> tuple[CanaryReading, Progress]:
         """Returns when the release is ready for its promotion, or promoted."""
@@ -62,6 +65,8 @@ class FullPromotion:
     async def _read(self) -> tuple[CanaryReading, Progress]:
         reading = await cluster.read_canary_status(self.settings, self.client, self.ref)
         status = reading.status
+        if self.revision is None and self._awaits_name(reading):
+            return reading, Progress.STARTING
         self.revision = self.revision or status.canary.revision
         is_restarted = not full_promotion.is_newest(status, self.revision) and await self._is_restarted(reading)
         workload = reading.view.store.workload(status.canary)
@@ -75,6 +80,18 @@ class FullPromotion:
             now=Dependencies().clock.now(),
         )
         return reading, progress
+
+    def _awaits_name(self, reading: CanaryReading) -> bool:
+        """Flagger notices a deployment only at its next interval, and names the previous version until then."""
+        canary, store = reading.status.canary, reading.view.store
+        workload = store.workload(canary)
+        if workload is None or not controller_of(canary).traits.polls_gates:
+            return False
+        if self._awaited_template not in {"", workload.template_hash}:
+            raise errors.PullbackError(f"{self.ref}: another version was deployed meanwhile, so nothing is promoted")
+        self._awaited_template = workload.template_hash
+        is_unnoticed = awaits_release(canary, workload, store.stable_workload(canary), store.revisions(self.ref))
+        return is_unnoticed or reading.status.succeeded or canary.phase is CanaryPhase.WAITING
 
     async def _is_restarted(self, reading: CanaryReading) -> bool:
         canary, store = reading.status.canary, reading.view.store
