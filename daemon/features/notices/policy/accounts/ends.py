@@ -1,10 +1,11 @@
 """The accounts that end an alarm."""
 
+from daemon.core.cluster.policy import bake_failures
 from daemon.core.rollback.policy.application_alerts import is_page_after_promotion
 from daemon.features.notices.policy.accounts import words
 from daemon.model.account import Account, Advice
 from daemon.model.canary import Canary, CanaryRef
-from daemon.model.revision import CanaryRevision, EntryKind
+from daemon.model.revision import CanaryRevision
 from daemon.model.rollback import UNDONE_REVERT, Rollback
 
 
@@ -36,16 +37,13 @@ def describe_recovery(page: Rollback, record: CanaryRevision, canary: Canary) ->
         return None
     if canary.noted_alerts or canary.promotion_failed:
         return None
+    ended_at = bake_failures.find_end(page, [record])
+    if ended_at is None:
+        return None
     if page.alert is not None:
-        resolved = f"{page.alert.fingerprint} False "
-        entries = (entry for entry in record.timeline if entry.kind is EntryKind.ALERT)
-        ended_at = max((entry.last_at or entry.at for entry in entries if entry.key.startswith(resolved)), default=None)
         news = f"The alert {page.alert.labels.get('alertname', '')} had ended"
     else:
-        ended_at = record.detection.verdict.memory.recovered_at if record.detection is not None else None
         news = "The finding of the detection had ended"
-    if ended_at is None or ended_at < page.started_at:
-        return None
     version = words.name_version(page)
     return Account(
         f"{page.canary}: the alarm after the promotion of {version} is over",
