@@ -168,7 +168,7 @@ async def metric_has_no_value(runner, name):
         await release.configure(strategy={"canary": {"steps": steps}})
         await release.deploy()
         page = await release.expect_failure("check smoke-test of Argo Rollouts could not be measured")
-        assert "404. The measurement failed, not the version" in page
+        assert "404. Either the check is broken, or the canary has answered no request successfully" in page
 
 
 async def deadline_aborts(runner, name):

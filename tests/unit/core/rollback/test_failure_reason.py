@@ -43,7 +43,10 @@ def explain(messages=None, canary=None, **fields):
         (f"{HALT} 404s percentage 6.20 > 5", "404s percentage of Flagger failed: 6.20 > 5"),
         ("Halt advancement no values found for custom metric: orders: no values found", "orders of Flagger could not"),
         ("Halt advancement no values found for istio metric request-duration probably", "request-duration of Flagger"),
-        ("Metric query failed for orders: timeout", "timeout. The measurement failed, not the version"),
+        (
+            "Metric query failed for orders: timeout",
+            "timeout. Either the check is broken, or the canary has answered no request successfully",
+        ),
         ("Prometheus query failed: no such host", "could not be measured: Prometheus query failed: no such host"),
     ],
 )
