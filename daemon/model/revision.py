@@ -36,7 +36,7 @@ class RevisionPhase(enum.StrEnum):
     SUPERSEDED = "Superseded"
     """Another revision has started before this one ended."""
     CANCELLED = "Cancelled"
-    """A release without a controller: the canary was removed, and the stable version has not changed."""
+    """The canary was removed or withdrawn, and the stable version has not changed."""
 
 
 ENDED_PHASES = frozenset(
@@ -276,7 +276,7 @@ class CanaryRevision:
     pod_start: PodStart | None = None
     """Why its pods are not ready, or were not when this analysis ended."""
     stable_content: str = dataclasses.field(default="", kw_only=True)
-    """Only without a controller: ``Workload.content_hash`` of the stable version at the start of this analysis."""
+    """``Workload.content_hash`` of the stable Deployment at the start of this analysis."""
 
     def __post_init__(self) -> None:
         if self.milestones == _NO_MILESTONES and (earlier := stored.read_milestones(self.timeline, self.attempt)):

@@ -38,6 +38,7 @@ from daemon.model.route import OriginalValue, RouteStatus
 from daemon.model.verdict import VerdictResult
 from daemon.model.webhook_silence import needs_sign
 from daemon.protocols import Observer
+from daemon.rollouts.controllers import controller_of
 
 _BATCH_SECONDS = 0.02
 """Changes within this time are written together."""
@@ -147,6 +148,7 @@ class RevisionRecorder:
         versions = [route.resource_version for route in self._store.routes(canary)]
         highest = max((version for version in versions if version.isdigit()), key=int, default="")
         stable = self._store.stable_workload(canary)
+        has_primary = controller_of(canary).traits.copies_to_stable
         return RevisionObservation(
             now=self._clock.now(),
             canary=canary,
@@ -158,6 +160,7 @@ class RevisionRecorder:
             opt_in_rules=self._find_opt_in_rules(canary),
             stable_pods=stable.replicas if stable is not None else 0,
             bake_seconds=self._snapshots.promotion_policy(canary).bake,
+            stable_content=stable.content_hash if stable is not None and has_primary else "",
         )
 
     def _find_opt_in_rules(self, canary: Canary) -> tuple[OriginalValue, ...] | None:

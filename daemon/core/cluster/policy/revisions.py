@@ -64,10 +64,13 @@ def is_new_run(record: CanaryRevision, canary: Canary) -> bool:
 
 
 def is_back_at_stable(canary: Canary, records: Iterable[CanaryRevision]) -> bool:
-    """Whether the workload has the stable pod template again after a failed release.
+    """Whether the workload has the stable pod template again after a failed or withdrawn release.
 
     Flagger then keeps the phase ``Failed``. It has the same status if only a ConfigMap or Secret has failed.
     """
+    if canary.phase is CanaryPhase.SUCCEEDED and canary.has_controller:
+        current = find_current(records, canary)
+        return current is not None and current.phase is RevisionPhase.CANCELLED
     if canary.phase is not CanaryPhase.FAILED or canary.promotion_failed:
         return False
     last = newest(one for one in records if one.attempt)

@@ -65,6 +65,8 @@ class RevisionObservation:
     stable_pods: int = 0
     """The replicas of stable, under every controller."""
     bake_seconds: float = dataclasses.field(default=0.0, kw_only=True)
+    stable_content: str = dataclasses.field(default="", kw_only=True)
+    """``Workload.content_hash`` of Flagger's primary."""
 
 
 # -- which record
@@ -168,7 +170,7 @@ def _start_analysis(
         stable_config_digests=canary.stable_config_digests,
         workload_revision=workload.revision_number,
         stable_template=stable_template,
-        stable_content=observed.stable.content_hash if observed.stable is not None else "",
+        stable_content=observed.stable.content_hash if observed.stable is not None else observed.stable_content,
         weights=(),
         pod_start=None,
         checks=() if record.attempt else record.checks,
@@ -229,6 +231,9 @@ def _end_revision(record: CanaryRevision, observed: RevisionObservation) -> Cana
     if record.is_ended or _is_outdated(record, canary):
         return record
     if record.phase is RevisionPhase.ANALYSING and record.revision == canary.revision:
+        if canary.phase is CanaryPhase.SUCCEEDED and _was_withdrawn(record, observed):
+            text = "withdrawn: a deployment has brought the stable version back during the analysis"
+            return _change_phase(record, RevisionPhase.CANCELLED, observed, text)
         if canary.phase is CanaryPhase.SUCCEEDED:
             promoted_at = canary.analysis_started_at or observed.now
             return _promote(record, observed, promoted_at, "promoted: it is the stable version now")
@@ -251,6 +256,14 @@ def _end_revision(record: CanaryRevision, observed: RevisionObservation) -> Cana
     if is_overtaken or is_replaced:
         return _change_phase(record, RevisionPhase.SUPERSEDED, observed, "replaced by another revision")
     return record
+
+
+def _was_withdrawn(record: CanaryRevision, observed: RevisionObservation) -> bool:
+    """Flagger ignores the return of the stable template, and promotes its pods under the name of the withdrawn one."""
+    workload = observed.workload
+    if workload is None or workload.template_hash == record.template_hash:
+        return False
+    return workload.content_hash == record.stable_content == observed.stable_content != ""
 
 
 def _end_release_by_deployment(record: CanaryRevision, observed: RevisionObservation) -> CanaryRevision:
