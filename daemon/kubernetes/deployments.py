@@ -12,6 +12,7 @@ from daemon.kubernetes.object_parser import object_parser
 from daemon.model.annotations import limit_text, read_declared_workloads
 from daemon.model.canary import CanaryRef, Revert, Workload
 from daemon.model.resources import DEPLOYMENTS
+from daemon.model.version import RESTARTED_AT, find_sources
 from daemon.ownership import Actor
 from daemon.parsing import formats
 from daemon.parsing.lenient import at, mapping, sequence, string_map
@@ -24,7 +25,6 @@ REVERTED = "pullback.dev/reverted"
 _MAX_TEXT_LENGTH = 253
 _MAX_MESSAGE_LENGTH = 4096
 _ROLE_NAMES = re.compile(r"-?(canary|stable|primary)")
-_RESTARTED_AT = "kubectl.kubernetes.io/restartedAt"
 _FLAGGER_ID = "flagger-id"
 """Flagger gives the stable pod template a new value with each promotion."""
 
@@ -63,6 +63,9 @@ def read_deployment(document: Mapping[str, Any]) -> Workload:
         declared_workloads=read_declared_workloads(string_map(metadata.get("annotations")), metadata["name"]),
         settled_at=max(filter(None, updates), default=None),
         creation_failure=_read_creation_failure(status),
+        config_sources=find_sources(pod_spec),
+        template_managers=tuple(str(entry.get("manager")) for entry in _list_template_owners(metadata)),
+        last_revert=revert,
     )
 
 
@@ -75,7 +78,7 @@ def _read_creation_failure(status: Mapping[str, Any]) -> str:
 
 def _hash_content(template: Mapping[str, Any]) -> str:
     """Without labels and the names of roles. Annotations count, because charts put checksums of ConfigMaps there."""
-    annotations = {**mapping(mapping(template.get("metadata")).get("annotations")), _RESTARTED_AT: "", _FLAGGER_ID: ""}
+    annotations = {**mapping(mapping(template.get("metadata")).get("annotations")), RESTARTED_AT: "", _FLAGGER_ID: ""}
     spec = mapping(template.get("spec"))
     # In the name of an image, such as app:stable, that word is a real difference.
     texts = _without_roles(spec) + " ".join(_read_images(spec, "containers")), _without_roles(annotations)
@@ -94,12 +97,16 @@ def template_hash(template: Mapping[str, Any]) -> str:
 
 def template_changed_at(metadata: Mapping[str, Any]) -> datetime.datetime | None:
     """The last write of a field manager that owns a part of the pod template, else the creation of the object."""
-    times = [
-        formats.parse_time(entry.get("time"))
+    times = [formats.parse_time(entry.get("time")) for entry in _list_template_owners(metadata)]
+    return max((time for time in times if time), default=formats.parse_time(metadata.get("creationTimestamp")))
+
+
+def _list_template_owners(metadata: Mapping[str, Any]) -> list[Mapping[str, Any]]:
+    return [
+        entry
         for entry in metadata.get("managedFields") or ()
         if not entry.get("subresource") and "f:template" in ((entry.get("fieldsV1") or {}).get("f:spec") or {})
     ]
-    return max((time for time in times if time), default=formats.parse_time(metadata.get("creationTimestamp")))
 
 
 def _rolled_out_at(document: Mapping[str, Any]) -> datetime.datetime | None:
@@ -158,6 +165,7 @@ def write_revert(revert: Revert) -> str:
         "by": revert.by,
         **({"reason": revert.reason} if revert.reason else {}),
         **({"deployed": True} if revert.was_deployed else {}),
+        **({"replacedContent": revert.replaced_content} if revert.replaced_content else {}),
         "at": formats.format_time(revert.at),
     })  # fmt: skip
 
@@ -186,6 +194,7 @@ def _read_revert(metadata: Mapping[str, Any]) -> Revert | None:
         at,
         limit_text(str(fields.get("reason") or "")),
         was_deployed=fields.get("deployed") is True,
+        replaced_content=str(fields.get("replacedContent") or "")[:_MAX_TEXT_LENGTH],
     )
 
 

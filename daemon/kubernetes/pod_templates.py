@@ -57,6 +57,7 @@ def _read_template(replica_set: Mapping[str, Any]) -> PodTemplate:
         content_hash=workload.content_hash,
         created_at=formats.parse_time(metadata.get("creationTimestamp")),
         earlier_numbers=_read_earlier_numbers(annotations),
+        has_pods=bool(replica_set["spec"].get("replicas")),
     )
 
 

@@ -18,6 +18,7 @@ from daemon.model.pod_start import PodStart
 from daemon.model.resources import FLAGGER_CANARY, ObjectKind
 from daemon.model.route import OriginalValue
 from daemon.model.verdict import CanaryVerdict, VerdictState, closes_gates, read_verdict
+from daemon.model.version import ConfigSources, Version, find_sources
 
 _OF_PERSON = re.compile(r"(paused|resumed|advance|approval)\b|.* clicked ")
 """The keys of entries. Pullback records its own actions under the same kind."""
@@ -363,6 +364,18 @@ class PodTemplate:
     created_at: datetime.datetime | None = None
     earlier_numbers: tuple[int, ...] = ()
     """A template gets a new number each time that the workload returns to it."""
+    recorded: Version | None = dataclasses.field(default=None, compare=False, kw_only=True)
+    """The configuration that it has run with, if that is known. One template can have run with several."""
+    has_pods: bool = dataclasses.field(default=False, compare=False, kw_only=True)
+
+    @property
+    def identity(self) -> Version:
+        known = self.recorded or Version((), "")
+        return Version(self.images, read_spec_hash(self.content_hash), known.config_maps, known.secrets)
+
+    @property
+    def config_sources(self) -> ConfigSources:
+        return find_sources(self.document.get("spec") or {})
 
     @property
     def numbers(self) -> tuple[int, ...]:
