@@ -1,0 +1,129 @@
+"""Gives the fields that a revert has restored to the tool that deploys their object.
+
+An apply removes only the fields that its tool knows as its own. A restored field without an owner would stay in the
+next version, where it can be invalid: for example, a second kind of probe.
+"""
+
+import contextlib
+import functools
+import json
+from collections.abc import Mapping, Sequence
+from typing import Any
+
+from daemon import errors
+from daemon.concurrency import _conflicts
+from daemon.kubernetes.client import KubernetesClient
+from daemon.model.annotations import json_pointer
+from daemon.model.resources import FIELD_MANAGER, Resource
+from daemon.model.route import PatchOperation
+from daemon.model.version import RESTARTED_AT
+from daemon.ownership import Actor
+from daemon.parsing import json_reader
+from daemon.parsing.lenient import at, mapping, sequence, text
+
+LAST_APPLIED = "kubectl.kubernetes.io/last-applied-configuration"
+_OWN_FIELDS = ("f:pullback.dev/", f"f:{RESTARTED_AT}", f"f:{LAST_APPLIED}")
+"""They must outlast the next apply. If it removed the annotation of a restart, it would start another release."""
+
+_Json = Mapping[str, Any]
+
+
+# -- server-side apply, as by Flux and Helm 4
+
+
+def find_appliers(document: _Json, *path: str) -> list[str]:
+    """The managers whose server-side apply has set fields below ``path``."""
+    fields = [f"f:{name}" for name in path]
+    applied = (entry for entry in _list_entries(document) if _is_apply(entry) and at(entry, "fieldsV1", *fields))
+    return [text(entry.get("manager")) for entry in applied]
+
+
+async def to_appliers(
+    client: KubernetesClient, actor: Actor, resource: Resource, written: _Json, appliers: Sequence[str]
+) -> None:
+    """``written`` is the answer to the write. That write is complete, so an error here must not repeat it."""
+    namespace, name = written["metadata"]["namespace"], written["metadata"]["name"]
+
+    async def attempt() -> None:
+        entries = _list_entries(await client.get(resource, namespace, name))
+        operations = (
+            PatchOperation("test", "/metadata/managedFields", entries),
+            PatchOperation("replace", "/metadata/managedFields", _transfer(entries, appliers[0])),
+        )
+        await client.patch(actor, resource, namespace, name, operations)
+
+    with contextlib.suppress(errors.ExternalError):
+        # With two owners, the one that changes the field next would have a conflict.
+        if len(appliers) == 1:
+            await _conflicts.retry(attempt)
+        else:
+            await client.release_fields(actor, resource, namespace, name, document=dict(written))
+
+
+def _transfer(entries: Sequence[_Json], manager: str) -> list[_Json]:
+    own = [entry for entry in entries if entry.get("manager") == FIELD_MANAGER]
+    restored = [entry for entry in own if not entry.get("subresource")]
+    if not restored:
+        return list(entries)
+    # The API server has dropped the entry of the tool if the write has taken its last field.
+    absent = {**restored[0], "manager": manager, "operation": "Apply", "fieldsV1": {}}
+    heir = next((entry for entry in entries if _is_apply(entry) and entry.get("manager") == manager), absent)
+    inherited = (_without_own(mapping(entry.get("fieldsV1"))) for entry in restored)
+    fields = functools.reduce(_unite, inherited, mapping(heir.get("fieldsV1")))
+    return [{**heir, "fieldsV1": fields}, *(entry for entry in entries if entry is not heir and entry not in own)]
+
+
+def _without_own(fields: _Json) -> _Json:
+    kept: dict[str, _Json] = {}
+    for name, children in fields.items():
+        remaining = _without_own(children)
+        # An apply would remove the whole map if its manager owned nothing but the map itself.
+        is_emptied = remaining != children and remaining.keys() <= {"."}
+        if not name.startswith(_OWN_FIELDS) and not is_emptied:
+            kept[name] = remaining
+    return kept
+
+
+def _unite(first: _Json, second: _Json) -> _Json:
+    return {name: _unite(first.get(name, {}), second.get(name, {})) for name in {**first, **second}}
+
+
+def _list_entries(document: _Json) -> list[_Json]:
+    return list(map(mapping, sequence(at(document, "metadata", "managedFields"))))
+
+
+def _is_apply(entry: _Json) -> bool:
+    return entry.get("operation") == "Apply" and not entry.get("subresource")
+
+
+# -- client-side apply, as by kubectl and Argo CD
+
+
+def plan_last_applied(document: _Json, restored: _Json) -> list[PatchOperation]:
+    """Adds the fields that ``restored`` brings back to the annotation in which such a tool remembers its own."""
+    try:
+        applied = json_reader.loads(text(at(document, "metadata", "annotations", LAST_APPLIED)))
+    except ValueError:
+        return []
+    extended = _add_restored(applied, document, restored)
+    return [] if extended == applied else [PatchOperation("add", json_pointer(LAST_APPLIED), json.dumps(extended))]
+
+
+def _add_restored(applied: Any, current: Any, restored: Any) -> Any:
+    if current is None:
+        return restored
+    if isinstance(applied, list) and (merge_key := _find_merge_key([*applied, *sequence(restored)])):
+        lists = applied, sequence(current), sequence(restored)
+        by_key = [{str(at(entry, merge_key)): entry for entry in entries} for entries in lists]
+        return list(_add_restored(*by_key).values())
+    if not isinstance(applied, dict):
+        return applied
+    fields = {
+        name: _add_restored(applied.get(name), at(current, name), at(restored, name)) for name in mapping(restored)
+    }
+    return applied | {name: value for name, value in fields.items() if value is not None}
+
+
+def _find_merge_key(entries: Sequence[Any]) -> str:
+    """The field by which Kubernetes merges this list of a pod. Empty if an apply replaces the whole list."""
+    return next((key for key in ("mountPath", "containerPort", "name") if all(at(entry, key) for entry in entries)), "")
