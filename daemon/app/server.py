@@ -2,6 +2,7 @@
 
 import contextlib
 import dataclasses
+import datetime
 import functools
 import ssl
 from collections import defaultdict
@@ -28,7 +29,7 @@ from daemon.features.status.dashboard_service import DashboardService
 from daemon.features.status.health_cache import ChangeFeed
 from daemon.features.status.query_service import QueryService
 from daemon.kubernetes.client import KubernetesClient
-from daemon.model.canary import Canary
+from daemon.model.canary import Canary, CanaryRef
 from daemon.model.gate import WebhookType
 from daemon.model.measurements import CriterionQuery
 from daemon.options import Secret
@@ -171,6 +172,7 @@ def build_dashboard(
     query_service: QueryService,
     session: aiohttp.ClientSession,
     client: KubernetesClient | None = None,
+    find_rejection: Callable[[CanaryRef], datetime.datetime | None] = lambda _: None,
 ) -> DashboardComponents:
     """Follows the changes of the store, so its event handlers must be there already."""
     changes = ChangeFeed()
@@ -190,6 +192,7 @@ def build_dashboard(
         queries=query_service,
         changes=changes,
         charts=charts,
+        find_rejection=find_rejection,
         list_pods=None if client is None else functools.partial(pod_states.list_pods, client),
         clock=dependencies.clock,
         summary_options=SummaryOptions(severity=settings.policy.severity, dashboard=settings.notices.dashboard_url),

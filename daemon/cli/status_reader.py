@@ -15,20 +15,15 @@ from daemon.core.cluster.policy.replica_canaries import ReplicaCanary, find_repl
 from daemon.core.rollback.rollback_tracking import track_rollback
 from daemon.features.status.health_cache import ChangeFeed, HealthCache, HealthReader, health_document
 from daemon.features.status.policy.canary_health import CanaryHealth, HealthState
+from daemon.features.status.policy.rejections import is_last_webhook
 from daemon.features.status.query_service import rollback_document
 from daemon.kubernetes.event_recorder import WebhookRejection
 from daemon.model import _protection
 from daemon.model.canary import Canary, CanaryRef
-from daemon.model.revision import EntryKind
 from daemon.model.rollback import Rollback, RollbackFilter
 from daemon.parsing import formats
 from daemon.settings import Settings
 from daemon.settings.analysis import DEFAULT_PROFILE, DetectionMode, ProfileDetectionSettings
-
-_FROM_WEBHOOKS = frozenset({EntryKind.HOOK, EntryKind.FLAGGER})
-"""Entries of the timeline that show an accepted webhook."""
-_EVENT_RESOLUTION = datetime.timedelta(seconds=1)
-"""Times of events have no fractions of a second."""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
@@ -160,11 +155,8 @@ class StatusReader:
         return self._health.read(canary, self._rejected_at.get(canary.ref))
 
     def _is_last(self, rejection: WebhookRejection) -> bool:
-        """Whether Pullback has not accepted a webhook of the canary since then."""
         rejected_at = formats.parse_time(rejection.at)
-        entries = (entry for one in self._view.store.revisions(rejection.canary) for entry in one.timeline)
-        accepted = (entry.last_at or entry.at for entry in entries if entry.kind in _FROM_WEBHOOKS)
-        return rejected_at is None or max(accepted, default=rejected_at) <= rejected_at + _EVENT_RESOLUTION
+        return rejected_at is None or is_last_webhook(rejected_at, self._view.store.revisions(rejection.canary))
 
     def _read_rollbacks(self) -> list[Rollback]:
         selected = RollbackFilter(namespace=self._selection.namespace, canary=self._selection.name)

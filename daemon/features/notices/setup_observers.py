@@ -128,6 +128,9 @@ class RejectedWebhookObserver(Observer):
             self._reported.popitem(last=False)
         self._pending.put_nowait(rejected)
 
+    def find_last_report(self, ref: CanaryRef) -> datetime.datetime | None:
+        return self._reported.get(ref)
+
     async def run(self) -> None:
         """Runs until cancelled."""
         while True:

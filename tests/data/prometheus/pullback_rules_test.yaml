@@ -172,6 +172,24 @@ tests:
               description: "Pullback cannot complete a rollback: the API server has rejected a write, or the traffic must not move (the canary is being promoted, or no stable pod is ready). `kubectl get rollbacks.pullback.dev -A` lists the rollback and the reason."
               runbook: "docs/runbook.md#pullbackrollbackescalated"
 
+  - name: a canary needs a person, while its cause changes
+    interval: 15s
+    input_series:
+      - {series: 'pullback_canary_status{job="pullback", instance="a", namespace="shop", canary="cart", health="action-required", first_cause="page"}', values: "1x3 stale"}
+      - {series: 'pullback_canary_status{job="pullback", instance="a", namespace="shop", canary="cart", health="action-required", first_cause="rollback"}', values: "_x4 1x3 stale"}
+      - {series: 'pullback_canary_status{job="pullback", instance="a", namespace="shop", canary="site", health="rolled-back", first_cause="rollback"}', values: "1x20"}
+    alert_rule_test:
+      - {eval_time: 15s, alertname: PullbackActionRequired, exp_alerts: []}
+      - eval_time: 1m
+        alertname: PullbackActionRequired
+        exp_alerts:
+          - exp_labels: {severity: page, job: pullback, namespace: shop, canary: cart}
+            exp_annotations:
+              summary: "Canary cart in shop needs a person"
+              description: "Pullback cannot protect the users of cart by itself. `pullback status cart -n shop` says why, and what to do."
+              runbook: "docs/runbook.md#pullbackactionrequired"
+      - {eval_time: 3m, alertname: PullbackActionRequired, exp_alerts: []}
+
   - name: a channel that takes nothing for ten minutes
     interval: 15s
     input_series:

@@ -24,6 +24,8 @@ from daemon.compat.renames import Renames
 from daemon.features.gates import checks
 from daemon.features.gates.checks.templates import VARIABLES
 from daemon.features.notices import notifiers
+from daemon.features.status.policy.canary_health import HealthState
+from daemon.features.status.policy.diagnosis import CAUSES
 from daemon.model.alert import AlertSource
 from daemon.model.canary import CanaryPhase
 from daemon.model.decision import Reason, Verdict
@@ -343,6 +345,8 @@ _LABELS: Mapping[str, str] = {
     "result": _code(VerdictState),
     "cause": "`none`, or the most important [restriction](../explanation/traffic-limit.md)",
     "signals": "the signals that work: `requests`, `alerts`, both, or none",
+    "health": _code(HealthState),
+    "first_cause": _code(("none", *CAUSES)),
     "stable_workload": "the workload of the stable pods",
     "canary_version": "the version label of the canary pods, else their image tag",
     "stable_version": "the version label of the stable pods, else their image tag",

@@ -153,6 +153,17 @@ groups:
           runbook: "docs/runbook.md#pullbackwebhooksrejected"
 
       # -- Releases -------------------------------------------------------------------------------------------------
+      # Without the label of the cause, so that one incident stays one alert while its cause changes.
+      - alert: PullbackActionRequired
+        expr: max by (job, namespace, canary) (pullback_canary_status{health="action-required"})
+        for: 30s
+        labels:
+          severity: page
+        annotations:
+          summary: "Canary {{ $labels.canary }} in {{ $labels.namespace }} needs a person"
+          description: "Pullback cannot protect the users of {{ $labels.canary }} by itself. `pullback status {{ $labels.canary }} -n {{ $labels.namespace }}` says why, and what to do."
+          runbook: "docs/runbook.md#pullbackactionrequired"
+
       # Only canaries that were protected, or for which `pullback protect` has run, have this metric.
       - alert: PullbackCanaryUnprotected
         expr: max by (job, namespace, canary) (pullback_canary_protection{state!="protected"})
