@@ -122,6 +122,11 @@ class DashboardComponents(NamedTuple):
     queries: Queries
     changes: ChangeFeed
     charts: ChartService
+    service: DashboardService | None = None
+
+    async def read_states(self, observer: protocols.Observer) -> Sequence[tuple[CanaryRef, str, str]]:
+        """The state and the first cause of each canary, for the metrics."""
+        return await self.service.exported_states.read(observer.reconcile_failed) if self.service else ()
 
     async def stop(self) -> None:
         self.changes.close()
@@ -197,7 +202,9 @@ def build_dashboard(
         clock=dependencies.clock,
         summary_options=SummaryOptions(severity=settings.policy.severity, dashboard=settings.notices.dashboard_url),
     )
-    return DashboardComponents(Queries(query_service, dashboard, charts, dependencies.clock), changes, charts)
+    return DashboardComponents(
+        Queries(query_service, dashboard, charts, dependencies.clock), changes, charts, dashboard
+    )
 
 
 # -- buttons in chat messages, for channels with ``buttons`` in their settings
