@@ -22,6 +22,8 @@ from daemon.features.cleanup.restore_tasks import (
     ServiceRestoreTask,
 )
 from daemon.features.cleanup.task import CleanupTask
+from daemon.features.configuration.clients import KubernetesConfigClient
+from daemon.features.configuration.task import ConfigurationTask
 from daemon.features.evidence.clients.collector import EvidenceLimits
 from daemon.features.evidence.clients.kept_pods import KeptPods
 from daemon.features.evidence.clients.store import ConfigMapEvidenceStore
@@ -50,7 +52,7 @@ from daemon.kubernetes.revision_client import KubernetesRevisionClient
 from daemon.kubernetes.rollback_client import KubernetesRollbackClient
 from daemon.kubernetes.transport.connection import read_own_namespace
 from daemon.kubernetes.workload_client import KubernetesFallbackClient, KubernetesWorkloadClient
-from daemon.model.canary import CanaryRef
+from daemon.model.canary import Canary, CanaryRef
 from daemon.model.channel_selector import EVERYTHING
 from daemon.model.notice import ChannelStyle
 from daemon.model.resources import LeaderElectionConfig
@@ -59,6 +61,7 @@ from daemon.model.steps import Fallback
 from daemon.ownership import Actor
 from daemon.rollouts.cleanup_steps import CleanupOptions
 from daemon.settings import Settings
+from daemon.settings.analysis import DetectionMode
 
 
 def build_leader_task_runner(
@@ -76,6 +79,7 @@ def build_leader_task_runner(
     recorder = RecordUpdater(store=view.store, rollback_client=KubernetesRollbackClient(client))
     tasks = [
         *release_tasks,
+        _build_configuration_task(settings, dependencies, view, client),
         *_build_cause_tasks(settings, dependencies, view, client, recorder, revision_recorder),
         *_build_rollback_tasks(settings, dependencies, view, client, recorder, notes),
         *_build_follow_up_tasks(settings, dependencies, view, client, recorder),
@@ -106,6 +110,23 @@ def build_leader_task_runner(
         retention_task=retention_task,
         observer=observer,
         random_source=dependencies.random_source,
+    )
+
+
+def _build_configuration_task(
+    settings: Settings, dependencies: Dependencies, view: ClusterView, client: KubernetesClient
+) -> LeaderTask:
+    acts = {name: detection.mode is DetectionMode.ACT for name, detection in settings.detections.items()}
+
+    def is_protected(canary: Canary) -> bool:
+        return bool(canary.protection) or canary.detection_acts or acts.get(canary.profile, acts["default"])
+
+    return ConfigurationTask(
+        store=view.store,
+        client=KubernetesConfigClient(client),
+        revisions=KubernetesRevisionClient(client),
+        is_protected=is_protected,
+        clock=dependencies.clock,
     )
 
 

@@ -12,6 +12,7 @@ from typing import Any
 
 from daemon.compat import stored
 from daemon.model.canary import Canary, CanaryRef, Workload, read_spec_hash
+from daemon.model.configuration import ConfigHistory
 from daemon.model.gate import CheckState, ImageDigest
 from daemon.model.notice import DeliveryState
 from daemon.model.pod_start import PodStart
@@ -38,6 +39,12 @@ class RevisionPhase(enum.StrEnum):
     """Another revision has started before this one ended."""
     CANCELLED = "Cancelled"
     """The canary was removed or withdrawn, and the stable version has not changed."""
+    CONFIGURATION = "Configuration"
+    """Not a revision: see ``model.configuration``."""
+
+
+CONFIGURATION_PREFIX = "configuration-"
+"""With a number, it is the ``template_hash`` of such a record, which identifies it before it has a status."""
 
 
 ENDED_PHASES = frozenset(
@@ -278,10 +285,20 @@ class CanaryRevision:
     """Why its pods are not ready, or were not when this analysis ended."""
     stable_content: str = dataclasses.field(default="", kw_only=True)
     """``Workload.content_hash`` of the stable Deployment at the start of this analysis."""
+    configuration: ConfigHistory | None = dataclasses.field(default=None, hash=False, kw_only=True)
+    """Only in the phase ``Configuration``."""
+    version_suffix: str = dataclasses.field(default="", kw_only=True)
+    """See ``RecordedVersion.suffix``."""
 
     def __post_init__(self) -> None:
         if self.milestones == _NO_MILESTONES and (earlier := stored.read_milestones(self.timeline, self.attempt)):
             object.__setattr__(self, "milestones", Milestones(**earlier))
+
+    @property
+    def generation(self) -> int:
+        """The number of a record of the configuration. 0 for that of a revision."""
+        number = re.fullmatch(rf"{CONFIGURATION_PREFIX}([0-9]{{1,9}})", self.template_hash)
+        return int(number[1]) if number else 0
 
     @property
     def is_ended(self) -> bool:

@@ -19,7 +19,7 @@ from daemon.core.cluster.burst import AlertBurst
 from daemon.core.cluster.cache import ClusterCache
 from daemon.core.cluster.canary_discovery import CanaryDiscovery
 from daemon.core.cluster.indexes import discard
-from daemon.core.cluster.policy import _way_back
+from daemon.core.cluster.policy import _earlier_versions, _way_back
 from daemon.core.cluster.policy.discovery import has_same_declaration
 from daemon.core.cluster.policy.empty_routes import (
     Destinations,
@@ -88,6 +88,7 @@ class Store(ClusterCache):
         self._istio_root_namespace = istio_root_namespace
         self._canaries_by_workload: defaultdict[tuple[str, str], set[CanaryRef]] = defaultdict(set)
         self._revision_canaries: dict[tuple[str, str], CanaryRef] = {}
+        self._configuration_canaries: dict[tuple[str, str], CanaryRef] = {}
         self._throttles = weakref.WeakValueDictionary[str, asyncio.Lock]()
         self._deleted: dict[object, set[tuple[type, str]]] = {}
         """For each request in progress, the kinds and UIDs of the objects that were dropped since it began."""
@@ -192,7 +193,9 @@ class Store(ClusterCache):
         revisions, stable = self.revisions(canary.ref), self.stable_workload(canary)
         images = stable.all_images if stable is not None else ()
         canary = restart_after_return(use_recorded_start(canary, revisions), self.workload(canary), revisions)
-        return _way_back.mark(canary, revisions, self.records(canary.ref), images)
+        rollbacks = self.records(canary.ref)
+        canary = _earlier_versions.add(canary, self.configuration_records(canary.ref), revisions, rollbacks)
+        return _way_back.mark(canary, revisions, rollbacks, images)
 
     def _update_history(self, ref: CanaryRef) -> None:
         if ref in self._canaries:
@@ -359,6 +362,9 @@ class Store(ClusterCache):
                 self.notify(ref)
 
     def put_revision(self, record: CanaryRevision) -> None:
+        if record.generation:
+            self._put_configuration(record)
+            return
         ref = record.canary
         known = self._revisions.get(ref, {}).get(record.name)
         if known is not None and _is_outdated(record, known):
@@ -377,7 +383,24 @@ class Store(ClusterCache):
                 self.discovery.routes_changed([RouteRef(record.canary_kind.kind, ref.namespace, ref.name)])
             self.notify(ref)
 
+    def _put_configuration(self, record: CanaryRevision) -> None:
+        records = self._configurations.setdefault(record.canary, {})
+        if record.name not in records or not _is_outdated(record, records[record.name]):
+            records[record.name] = record
+            self._configuration_canaries[record.namespace, record.name] = record.canary
+            self._update_history(record.canary)
+            self.notify(record.canary)
+
+    def _drop_configuration(self, namespace: str, name: str) -> None:
+        ref = self._configuration_canaries.pop((namespace, name), None)
+        if ref is not None:
+            self._note_deletion(self._configurations[ref].pop(name))
+            if not self._configurations[ref]:
+                del self._configurations[ref]
+            self._update_history(ref)
+
     def drop_revision(self, namespace: str, name: str) -> None:
+        self._drop_configuration(namespace, name)
         self._held_for_neighbors.pop((namespace, name), None)
         ref = self._revision_canaries.pop((namespace, name), None)
         if ref is not None:

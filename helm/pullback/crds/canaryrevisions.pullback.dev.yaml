@@ -49,7 +49,7 @@ spec:
           description: Time since the start of the analysis.
       schema:
         openAPIV3Schema:
-          description: The history of one revision of a canary. Only Pullback writes it. Schema version 10.
+          description: The history of one revision of a canary. Only Pullback writes it. Schema version 11.
           type: object
           required: [spec]
           properties:
@@ -110,9 +110,9 @@ spec:
                   description: The name that the controller gives the revision. Empty until the controller reports it.
                   type: string
                 phase:
-                  description: Phase of the revision.
+                  description: Phase of the revision. A record in the phase Configuration is no revision, and owns copies of ConfigMaps.
                   type: string
-                  enum: [Pending, Analysing, Promoted, Failed, Reverted, Superseded, Cancelled]
+                  enum: [Pending, Analysing, Promoted, Failed, Reverted, Superseded, Cancelled, Configuration]
                   default: Pending
                 run: {description: Deprecated name of attempt., type: integer}
                 attempt:
@@ -143,7 +143,7 @@ spec:
                   description: The pod template of the stable version at the start of the analysis. Empty with Flagger.
                   type: string
                 stableContentHash:
-                  description: The same pod template without its labels and restarts. Only without a controller.
+                  description: The same pod template without its labels and restarts. Not for a Rollout.
                   type: string
                 routeAnnotations:
                   description: The canary in annotations of Pullback, for the time after the release has removed it. Only without a controller.
@@ -873,6 +873,12 @@ spec:
                     x-kubernetes-preserve-unknown-fields: true
                 optInVersion:
                   description: The highest resource version of the routes when optInRules were read.
+                  type: string
+                configuration:
+                  description: The last versions of the service as JSON, with the digests and the changed keys of their ConfigMaps. Only in the phase Configuration.
+                  type: string
+                versionSuffix:
+                  description: Tells the version apart from an earlier one with the same images.
                   type: string
                 comparison:
                   description: The requests, statuses and latency of both versions as JSON, for the dashboard and for pullback wait.

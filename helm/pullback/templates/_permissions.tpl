@@ -68,6 +68,7 @@ There are no wildcards. A new kind of route, check or cleanup that sends a new r
 - apiGroups: [""]
   resources: [pods/log]
   verbs: [get]
+# Also the copies of a service's ConfigMaps, for a revert.
 - apiGroups: [""]
   resources: [configmaps]
   verbs: [get, create]

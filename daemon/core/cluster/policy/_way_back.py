@@ -3,7 +3,7 @@
 import dataclasses
 from collections.abc import Collection, Sequence
 
-from daemon.core.cluster.policy.revisions import find_by_template
+from daemon.core.cluster.policy.revisions import find_by_template, has_earlier_content
 from daemon.model.canary import Canary, CanaryPhase
 from daemon.model.revision import CanaryRevision, RevisionPhase, newest
 from daemon.model.rollback import Rollback
@@ -23,6 +23,7 @@ def mark(
     stable = canary.stable_config_digests if is_observed else _infer_stable_configs(canary, revisions, rollbacks)
     in_force = [one for one in rollbacks if not (one.dry_run or one.is_drill or one.released_by)]
     is_earlier = _was_replaced_last(canary, revisions, rollbacks) or _precedes_bad(canary, revisions, in_force, images)
+    is_earlier |= has_earlier_content(canary)
     is_way_back = is_earlier and not any(_is_about(one, canary) for one in in_force)
     if (is_way_back, stable) == (canary.is_way_back, canary.stable_config_digests):
         return canary

@@ -160,6 +160,14 @@ def is_recorded_undo(canary: Canary, records: Iterable[CanaryRevision]) -> bool:
     return record is not None and record.milestones.is_undo
 
 
+def has_earlier_content(canary: Canary) -> bool:
+    """Whether the content shows that the release is an undo. A new label or checksum gives it another name."""
+    candidate = canary.configuration.candidate
+    return (
+        canary.is_under_analysis and candidate is not None and candidate.release == canary.release and candidate.is_undo
+    )
+
+
 def follows_broken_version(canary: Canary, records: Iterable[CanaryRevision]) -> bool:
     """Whether the service was failing before this release. A revert would deploy a version that has failed too."""
     checks = (record.detection for record in records if record.revision == canary.revision)

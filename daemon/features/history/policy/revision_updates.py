@@ -12,6 +12,7 @@ from daemon.core.cluster.policy import _way_back, discovery
 from daemon.core.cluster.policy.revisions import (
     ANALYSED_PHASES,
     MIN_RUN_INTERVAL,
+    has_earlier_content,
     is_new_run,
 )
 from daemon.core.correlation import missed_alerts
@@ -112,6 +113,7 @@ def update_record(
     updated = _start_analysis(_return_to_pending(record, observed), tuple(records), observed)
     updated = _record_opt_in_rules(_record_weight(updated, observed), observed)
     updated = _record_failed_checks(updated, observed.canary)
+    updated = _record_configuration(updated, observed.canary)
     updated = _record_revert(_record_closing(_end_revision(updated, observed), observed), observed)
     updated = record_annotations(updated, observed.canary, observed.now)
     return _add_pending(updated, pending)
@@ -173,6 +175,7 @@ def _start_analysis(
         stable_content=observed.stable.content_hash if observed.stable is not None else observed.stable_content,
         weights=(),
         pod_start=None,
+        version_suffix="",
         checks=() if record.attempt else record.checks,
         gates=(),
         annotations=_reset_annotations(record, canary),
@@ -373,6 +376,17 @@ def _record_failed_checks(record: CanaryRevision, canary: Canary) -> CanaryRevis
     if record.phase is not RevisionPhase.ANALYSING or record.revision != canary.revision:
         return record
     return dataclasses.replace(record, milestones=dataclasses.replace(record.milestones, has_failed_checks=True))
+
+
+def _record_configuration(record: CanaryRevision, canary: Canary) -> CanaryRevision:
+    """The leader reads the ConfigMaps a moment after the start of the analysis."""
+    candidate = canary.configuration.candidate
+    is_current = (record.revision, record.config_hash) == (canary.revision, canary.config_hash)
+    if candidate is None or candidate.release != canary.release or record.is_ended or not is_current:
+        return record
+    if canary.is_way_back and has_earlier_content(canary):
+        record = dataclasses.replace(record, milestones=dataclasses.replace(record.milestones, is_undo=True))
+    return dataclasses.replace(record, version_suffix=record.version_suffix or candidate.suffix)
 
 
 def _record_closing(record: CanaryRevision, observed: RevisionObservation) -> CanaryRevision:

@@ -1,0 +1,24 @@
+"""Gives a canary what the records know of its earlier versions, so that every text and decision has the same facts."""
+
+import dataclasses
+from collections.abc import Sequence
+
+from daemon.core.cluster.policy import bake_failures
+from daemon.model.canary import Canary
+from daemon.model.configuration import NO_HISTORY
+from daemon.model.revision import CanaryRevision
+from daemon.model.rollback import Rollback
+
+
+def add(
+    canary: Canary,
+    configurations: Sequence[CanaryRevision],
+    revisions: Sequence[CanaryRevision],
+    rollbacks: Sequence[Rollback],
+) -> Canary:
+    histories = {record.generation: record.configuration for record in configurations if record.configuration}
+    history = histories[max(histories)] if histories else NO_HISTORY
+    failed = frozenset(page.revision for page in bake_failures.list_answered(rollbacks, revisions))
+    if (history, failed) == (canary.configuration, canary.failed_revisions):
+        return canary
+    return dataclasses.replace(canary, configuration=history, failed_revisions=failed)

@@ -1,0 +1,1 @@
+"""Decides which content belongs to which version. Pure."""

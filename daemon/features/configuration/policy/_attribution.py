@@ -1,0 +1,51 @@
+"""Decides which changes of a ConfigMap have come with a release, and which between two releases.
+
+A revert must not undo a feature flag or a certificate. The API server stores which client has last written a key, and
+when. So a key belongs to the release if it was written together with the pod template.
+"""
+
+import datetime
+
+from daemon.features.configuration.policy.content import ConfigMap, Write
+from daemon.features.configuration.policy.observation import Observation
+from daemon.model.canary import Workload
+from daemon.model.configuration import ConfigHistory
+
+SAME_TOOL = datetime.timedelta(minutes=2)
+"""One deployment can wait between its ConfigMaps and its workloads, for example for a migration."""
+OTHER_TOOL = datetime.timedelta(seconds=3)
+"""A controller that restarts pods for a new ConfigMap, or the next command of a script, follows within this time."""
+
+
+def find_before(
+    name: str, workload: Workload, history: ConfigHistory, observed: Observation, stable_digest: str
+) -> ConfigMap | None:
+    """What the ConfigMap had just before the release. None if that is the recorded content of stable."""
+    live, kept = observed.config_maps[name], observed.copies.get(stable_digest)
+    if not observed.is_shared(name) or _is_of_other_release(name, live.digest, workload, history):
+        return None
+    if kept is None:
+        return None if _is_with_template(live.find_write(()), workload) else live
+    changed = live.list_changed_keys(kept)
+    released = {key for key in changed if _is_with_template(live.find_write([key]), workload)}
+    return None if len(released) == len(changed) else live.take_keys(released, kept)
+
+
+def _is_of_other_release(name: str, digest: str, workload: Workload, history: ConfigHistory) -> bool:
+    """A stopped release leaves its content to the next one, and an undo brings earlier content back."""
+    is_left = any((change.name, change.after) == (name, digest) for change in history.list_changes())
+    same_spec = (recorded.version for recorded in history.stable if recorded.version.has_spec_of(workload.identity))
+    return is_left or any(version.config_maps.get(name) == digest for version in same_spec)
+
+
+def _is_with_template(write: Write | None, workload: Workload) -> bool:
+    deployed_at = workload.template_changed_at
+    if write is None or deployed_at is None:
+        return True
+    is_same_tool = _name_tool(write.manager) in map(_name_tool, workload.template_managers)
+    return abs(deployed_at - write.at) <= (SAME_TOOL if is_same_tool else OTHER_TOOL)
+
+
+def _name_tool(manager: str) -> str:
+    """kubectl has one manager for each of its commands."""
+    return "kubectl" if manager.startswith("kubectl") else manager

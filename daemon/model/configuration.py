@@ -1,0 +1,143 @@
+"""The last versions of a protected service, each with the digests of its ConfigMaps.
+
+The record of a release cannot hold them: the first stable version has none, and Flagger's releases of one pod template
+share theirs. So a ``CanaryRevision`` in the phase ``Configuration`` stores them as JSON text. It has no values.
+"""
+
+import datetime
+from collections.abc import Iterator, Sequence
+
+import msgspec
+
+from daemon.model.version import ABSENT, UNKNOWN, Version
+
+_MAX_NAMED = 3
+"""Of keys, ConfigMaps or pods in one sentence. The next step must still fit into a page."""
+
+
+class _Stored(msgspec.Struct, frozen=True, omit_defaults=True, rename="camel"):
+    """The names of the fields are a stored format."""
+
+
+class ConfigChange(_Stored, frozen=True):
+    """What a release has done to one ConfigMap. ``before`` and ``after`` are digests."""
+
+    name: str
+    before: str
+    after: str
+    written_at: datetime.datetime
+    keys: tuple[str, ...] = ()
+    is_shared: bool = False
+    """The stable pods read this very object, and not a copy or one with another name."""
+
+    def __str__(self) -> str:
+        keys = f" ({'key' if len(self.keys) == 1 else 'keys'} {join_names(self.keys)})" if self.keys else ""
+        return f"ConfigMap {self.name}{keys}"
+
+
+class RecordedVersion(_Stored, frozen=True):
+    """A change between releases belongs to no version, so it replaces the digest in all that had the old content."""
+
+    release: str
+    """``Canary.release``. For the stable Deployment of a canary without a controller, the hash of its template."""
+    template_hash: str
+    content_hash: str
+    version: Version
+    recorded_at: datetime.datetime
+    changes: tuple[ConfigChange, ...] = ()
+    """From the version that was stable before."""
+    changed_later: tuple[str, ...] = ()
+    """The ConfigMaps that have changed between releases since."""
+    suffix: str = ""
+    """Tells it apart from an earlier version with the same images."""
+    is_undo: bool = False
+    is_repeated: bool = False
+    """Its last release has only restarted or relabelled it."""
+
+    @property
+    def revision(self) -> str:
+        revision, _, _ = self.release.partition("/")
+        return revision
+
+
+class Leftover(_Stored, frozen=True):
+    """Content of a stopped or undone release, which the stable version can still get."""
+
+    changes: tuple[ConfigChange, ...]
+    since: datetime.datetime
+    replaced_at: datetime.datetime | None = None
+    """When the last of these ConfigMaps got other content."""
+    pods: tuple[str, ...] = ()
+    """The stable pods that have started with that content."""
+
+
+class ConfigHistory(_Stored, frozen=True):
+    stable: tuple[RecordedVersion, ...] = ()
+    """The version that serves, and then those before it."""
+    candidate: RecordedVersion | None = None
+    """That of the last release, until its promotion."""
+    is_stopped: bool = False
+    """The release of ``candidate`` has ended."""
+    leftover: Leftover | None = None
+    copies: dict[str, str] = msgspec.field(default_factory=dict)
+    """The names of the ConfigMaps in which Pullback keeps the content, by digest."""
+
+    @property
+    def serving(self) -> RecordedVersion | None:
+        return self.stable[0] if self.stable else None
+
+    @property
+    def previous(self) -> RecordedVersion | None:
+        return self.stable[1] if len(self.stable) > 1 else None
+
+    @property
+    def versions(self) -> tuple[RecordedVersion, ...]:
+        """The newest first."""
+        return self.stable if self.candidate is None else (self.candidate, *self.stable)
+
+    @property
+    def left_changes(self) -> tuple[ConfigChange, ...]:
+        return self.leftover.changes if self.leftover is not None else ()
+
+    @property
+    def digests(self) -> set[str]:
+        """Of all content that needs a copy."""
+        named = {digest for recorded in self.versions for digest in recorded.version.config_maps.values()}
+        return named.union(change.before for change in self.left_changes) - {UNKNOWN, ABSENT}
+
+    def find(self, release: str) -> RecordedVersion | None:
+        return next((recorded for recorded in self.versions if recorded.release == release), None)
+
+    def find_at(self, revision: str, at: datetime.datetime) -> RecordedVersion | None:
+        """The version that the controller's name stood for at that time."""
+        named = [recorded for recorded in self.versions if recorded.revision == revision]
+        return next((recorded for recorded in named if recorded.recorded_at <= at), named[-1] if named else None)
+
+    def list_changes(self) -> Iterator[ConfigChange]:
+        yield from self.left_changes
+        for recorded in self.versions:
+            yield from recorded.changes
+
+
+NO_HISTORY = ConfigHistory()
+
+
+def write_history(history: ConfigHistory | None) -> str | None:
+    return None if history is None else msgspec.json.encode(history).decode()
+
+
+def read_history(stored: str) -> ConfigHistory | None:
+    try:
+        return msgspec.json.decode(stored, type=ConfigHistory) if stored else None
+    except (ValueError, RecursionError, msgspec.DecodeError):
+        return None
+
+
+def add_suffix(name: str, recorded: RecordedVersion | None) -> str:
+    """``v2+3fa1c2`` for a version that has the images of ``v2``."""
+    return f"{name}+{recorded.suffix}" if name and recorded is not None and recorded.suffix else name
+
+
+def join_names(names: Sequence[object]) -> str:
+    omitted = f" and {len(names) - _MAX_NAMED} more" if len(names) > _MAX_NAMED else ""
+    return ", ".join(map(str, names[:_MAX_NAMED])) + omitted
