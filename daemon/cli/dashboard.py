@@ -196,6 +196,7 @@ class DashboardActions:
         images = {"before": list(workload.all_images), "after": list(template.images)}
         commits = await _gitops.find_revert_commits(self._settings, plan)
         effect = _owners.add_warnings(f"The last good version comes back: {plan.choice.evidence}.", commits)
+        effect += "".join(f" The revert {line}." for line in plan.restoration.describe())
         return Preview(effect, {f"pod template of {workload.name}": images}, command)
 
 

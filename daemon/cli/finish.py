@@ -18,7 +18,7 @@ from daemon.cli.terminal import ProgressLine
 from daemon.core.cluster.policy import revisions
 from daemon.features.revert.clients import KubernetesRevertClient
 from daemon.features.stage_driver import policy as stage_plan
-from daemon.kubernetes import _access_review
+from daemon.kubernetes import access_review
 from daemon.kubernetes.client import KubernetesClient
 from daemon.model import annotations, steps
 from daemon.model.canary import Canary, CanaryRef
@@ -129,7 +129,7 @@ async def _execute(settings: Settings, progress: FinishProgress, wait: float) ->
     async with cluster.connect(settings) as client:
         if stable is not None and not _runs_same_version(progress):
             route = ROUTE_KINDS[canary.object_kind.kind].resources[0]
-            await _access_review.require(client, "patch", route, canary.ref.namespace, canary.ref.name)
+            await access_review.require(client, "patch", route, canary.ref.namespace, canary.ref.name)
             canary = await _prepare_subsets(settings, client, canary)
             added = await KubernetesRevertClient(client, lambda _: USER).promote_to_stable(canary, stable.template_hash)
             if added:

@@ -6,7 +6,7 @@ from collections.abc import Sequence
 
 from daemon.cli import cluster, terminal
 from daemon.core.cluster.policy import empty_routes
-from daemon.kubernetes import _access_review, _version_subsets
+from daemon.kubernetes import _version_subsets, access_review
 from daemon.kubernetes.client import KubernetesClient
 from daemon.kubernetes.pod_selectors import read_service_selectors
 from daemon.model.canary import Canary, CanaryRef
@@ -40,7 +40,7 @@ async def find_route_problems(settings: Settings, ref: CanaryRef, images: Sequen
 async def _prepare_subsets(settings: Settings, client: KubernetesClient, canary: Canary) -> Canary:
     """Returns the canary with the labels that the stable pods must keep, and says what the next deployment does."""
     if not canary.has_controller:
-        await _access_review.require(client, "patch", DEPLOYMENTS, canary.workload_namespace, canary.stable_workload)
+        await access_review.require(client, "patch", DEPLOYMENTS, canary.workload_namespace, canary.stable_workload)
     names = ", ".join(sorted(_version_subsets.find_version_labels(canary)))
     freed = await _version_subsets.free_version_labels(client, canary, settings.kubernetes.cluster_domain)
     if _version_subsets.find_version_labels(freed):

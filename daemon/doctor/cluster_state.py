@@ -13,7 +13,7 @@ from daemon.doctor import _protection, mutual_tls
 from daemon.doctor.documents import Document
 from daemon.doctor.examination import Finding, fail, not_checked, ok, warn
 from daemon.kubernetes import event_recorder
-from daemon.kubernetes._access_review import is_allowed
+from daemon.kubernetes.access_review import is_allowed
 from daemon.kubernetes.client import KubernetesClient
 from daemon.kubernetes.transport.connection import POD_NAMESPACE_FILE, read_own_namespace
 from daemon.model.gate import OnAlert

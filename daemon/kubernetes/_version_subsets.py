@@ -10,7 +10,7 @@ from collections.abc import Collection, Iterator, Mapping
 from typing import Any
 
 from daemon import errors
-from daemon.kubernetes import _access_review, _gitops, pod_selectors
+from daemon.kubernetes import _gitops, access_review, pod_selectors
 from daemon.kubernetes.adapter import release_own_fields
 from daemon.kubernetes.client import KubernetesClient
 from daemon.model.canary import Canary, CanaryRef
@@ -46,7 +46,7 @@ async def free_version_labels(client: KubernetesClient, canary: Canary, cluster_
     """
     if canary.has_controller or not canary.stable_workload or not find_version_labels(canary):
         return canary
-    await _access_review.require(client, "list", SERVICES, canary.workload_namespace)
+    await access_review.require(client, "list", SERVICES, canary.workload_namespace)
     freed = await _change_subsets(client, canary, cluster_domain)
     return dataclasses.replace(canary, subset_label_names=canary.subset_label_names - freed)
 
@@ -73,7 +73,7 @@ async def _change_subsets(client: KubernetesClient, canary: Canary, cluster_doma
         if owner is not None and owner.may_undo:
             return frozenset()
     for name in (rule["metadata"]["name"] for rule, operations in patches if operations):
-        await _access_review.require(client, "patch", resource, namespace, name)
+        await access_review.require(client, "patch", resource, namespace, name)
     for rule, operations in patches:
         if operations:
             ref = CanaryRef(namespace, rule["metadata"]["name"])

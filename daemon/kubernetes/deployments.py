@@ -13,6 +13,7 @@ from daemon.model.annotations import limit_text, read_declared_workloads
 from daemon.model.canary import CanaryRef, Revert, Workload
 from daemon.model.resources import DEPLOYMENTS
 from daemon.model.version import RESTARTED_AT, find_sources
+from daemon.model.version import template_hash as template_hash  # noqa: PLC0414 - also importable from this module
 from daemon.ownership import Actor
 from daemon.parsing import formats
 from daemon.parsing.lenient import at, mapping, sequence, string_map
@@ -89,12 +90,6 @@ def _without_roles(fields: Mapping[str, Any]) -> str:
     return _ROLE_NAMES.sub("", json.dumps(fields, sort_keys=True))
 
 
-def template_hash(template: Mapping[str, Any]) -> str:
-    """A hash that identifies a pod template."""
-    text = json.dumps(template, sort_keys=True, separators=(",", ":"))
-    return hashlib.sha256(text.encode()).hexdigest()[:16]
-
-
 def template_changed_at(metadata: Mapping[str, Any]) -> datetime.datetime | None:
     """The last write of a field manager that owns a part of the pod template, else the creation of the object."""
     times = [formats.parse_time(entry.get("time")) for entry in _list_template_owners(metadata)]
@@ -128,7 +123,8 @@ def _is_undone(revert: Revert, current_hash: str, document: Mapping[str, Any]) -
     """An apply leaves the defaults that a revert has written into a Rollout. They do not change its revision."""
     revision = (document.get("status") or {}).get("currentPodHash") if _is_observed(document) else None
     is_replaced = current_hash == revert.replaced_template_hash or revision == revert.revision
-    return is_replaced and current_hash != revert.template_hash
+    # Without a replaced template, the revert has only given the same version new pods.
+    return is_replaced and bool(revert.replaced_template_hash) and current_hash != revert.template_hash
 
 
 def _count_earlier_pods(document: Mapping[str, Any]) -> int:

@@ -31,8 +31,7 @@ class ConfigChange(_Stored, frozen=True):
     """The stable pods read this very object, and not a copy or one with another name."""
 
     def __str__(self) -> str:
-        keys = f" ({'key' if len(self.keys) == 1 else 'keys'} {join_names(self.keys)})" if self.keys else ""
-        return f"ConfigMap {self.name}{keys}"
+        return f"ConfigMap {self.name} ({name_keys(self.keys)})" if self.keys else f"ConfigMap {self.name}"
 
 
 class RecordedVersion(_Stored, frozen=True):
@@ -53,6 +52,11 @@ class RecordedVersion(_Stored, frozen=True):
     is_undo: bool = False
     is_repeated: bool = False
     """Its last release has only restarted or relabelled it."""
+
+    @property
+    def has_new_content(self) -> bool:
+        """Whether its last release has changed a ConfigMap."""
+        return bool(self.changes) and not self.is_repeated
 
     @property
     def revision(self) -> str:
@@ -136,6 +140,10 @@ def read_history(stored: str) -> ConfigHistory | None:
 def add_suffix(name: str, recorded: RecordedVersion | None) -> str:
     """``v2+3fa1c2`` for a version that has the images of ``v2``."""
     return f"{name}+{recorded.suffix}" if name and recorded is not None and recorded.suffix else name
+
+
+def name_keys(keys: Sequence[str]) -> str:
+    return f"{'key' if len(keys) == 1 else 'keys'} {join_names(keys)}"
 
 
 def join_names(names: Sequence[object]) -> str:

@@ -12,14 +12,14 @@ from typing import Any
 
 from daemon.compat import stored
 from daemon.model.canary import Canary, CanaryRef, Workload, read_spec_hash
-from daemon.model.configuration import ConfigHistory
+from daemon.model.configuration import ConfigHistory, RecordedVersion
 from daemon.model.gate import CheckState, ImageDigest
 from daemon.model.notice import DeliveryState
 from daemon.model.pod_start import PodStart
 from daemon.model.resources import FLAGGER_CANARY, ObjectKind
 from daemon.model.route import OriginalValue
 from daemon.model.verdict import CanaryVerdict, VerdictState, closes_gates, read_verdict
-from daemon.model.version import ConfigSources, Version, find_sources
+from daemon.model.version import RESTARTED_AT, ConfigSources, Version, find_sources, template_hash
 
 _OF_PERSON = re.compile(r"(paused|resumed|advance|approval)\b|.* clicked ")
 """The keys of entries. Pullback records its own actions under the same kind."""
@@ -381,18 +381,25 @@ class PodTemplate:
     created_at: datetime.datetime | None = None
     earlier_numbers: tuple[int, ...] = ()
     """A template gets a new number each time that the workload returns to it."""
-    recorded: Version | None = dataclasses.field(default=None, compare=False, kw_only=True)
+    recorded: RecordedVersion | None = dataclasses.field(default=None, compare=False, kw_only=True)
     """The configuration that it has run with, if that is known. One template can have run with several."""
     has_pods: bool = dataclasses.field(default=False, compare=False, kw_only=True)
 
     @property
     def identity(self) -> Version:
-        known = self.recorded or Version((), "")
+        known = self.recorded.version if self.recorded is not None else Version((), "")
         return Version(self.images, read_spec_hash(self.content_hash), known.config_maps, known.secrets)
 
     @property
     def config_sources(self) -> ConfigSources:
         return find_sources(self.document.get("spec") or {})
+
+    def restart(self, at: datetime.datetime) -> "PodTemplate":
+        """The same version with new pods, as after ``kubectl rollout restart``."""
+        metadata = self.document.get("metadata") or {}
+        annotations = {**(metadata.get("annotations") or {}), RESTARTED_AT: at.isoformat()}
+        document = {**self.document, "metadata": {**metadata, "annotations": annotations}}
+        return dataclasses.replace(self, document=document, template_hash=template_hash(document))
 
     @property
     def numbers(self) -> tuple[int, ...]:

@@ -4,6 +4,8 @@ A restart, a label or an annotation makes no new version. A checksum in an annot
 the content is unknown, because it often covers the labels of the chart too.
 """
 
+import hashlib
+import json
 from collections.abc import Iterator, Mapping
 from typing import Any, NamedTuple
 
@@ -45,6 +47,12 @@ class Version(msgspec.Struct, frozen=True, omit_defaults=True, rename="camel"):
     def is_known(self) -> bool:
         """Whether all of its configuration is known, so that no checksum is needed."""
         return self.secrets is not None and UNKNOWN not in self.config_maps.values()
+
+
+def template_hash(template: Mapping[str, Any]) -> str:
+    """A hash that identifies a pod template. One version can have many."""
+    encoded = json.dumps(template, sort_keys=True, separators=(",", ":")).encode()
+    return hashlib.sha256(encoded).hexdigest()[:16]
 
 
 class ConfigSources(NamedTuple):

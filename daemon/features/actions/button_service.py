@@ -22,6 +22,7 @@ from daemon.features.actions import _owners, user_actions
 from daemon.features.actions.user_actions import ApprovalRequest, PlannedRevert
 from daemon.features.notices.notice_task import DeliveryQueue, RevisionNotices
 from daemon.features.notices.policy import notice_plan, revision_notices
+from daemon.features.revert import configuration
 from daemon.features.revert.task import Reverter, run_until_ended
 from daemon.features.status.query_service import QueryService
 from daemon.model.canary import Canary, CanaryRef
@@ -334,6 +335,10 @@ class ButtonService:
             return
         if isinstance(step, revert_steps.Failed):
             raise errors.PullbackError(f"{record.canary} is not reverted: {step.detail}")
+        result = await configuration.verify(self._connect(user).reverts, planned.canary, planned.restoration)
+        if left := "; ".join(map(str, result.suspects)):
+            yield Reply(f"{record.canary} has the pod template of {images} again, but the revert has left {left}")
+            return
         reminder = "" if planned.is_deployed else ". Revert the release in Git or Helm too"
         yield Reply(f"{record.canary} is reverted and serves {images}{reminder}")
 
@@ -368,7 +373,10 @@ def _require_active(record: Rollback) -> None:
 
 
 def _choice_of(planned: PlannedRevert) -> str:
-    return planned.choice.template.template_hash if planned.choice is not None else ""
+    if planned.choice is None:
+        return ""
+    contents = "".join(write.current.digest[:4] + write.wanted.digest[:4] for write in planned.restoration.writes)
+    return planned.choice.template.template_hash + contents
 
 
 def _describe_revert(planned: PlannedRevert) -> str:
@@ -379,8 +387,8 @@ def _describe_revert(planned: PlannedRevert) -> str:
         return f"{', '.join(template.images)} is on its way back. Its release skips the remaining steps."
     return (
         f"{workload.name} runs {', '.join(workload.all_images)}. It returns to revision {template.number}: "
-        f"{', '.join(template.images)} ({planned.choice.evidence})."
-    )
+        f"{planned.choice.name} ({planned.choice.evidence})."
+    ) + "".join(f" The revert {line}." for line in planned.restoration.describe())
 
 
 def _describe_command(click: Click, record: Rollback | CanaryRevision) -> str:

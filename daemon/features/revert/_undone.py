@@ -4,6 +4,7 @@ import datetime
 from collections.abc import Awaitable, Callable
 
 from daemon import protocols
+from daemon.core.cluster.policy.reverted_version import is_canary_again
 from daemon.core.cluster.store import Store
 from daemon.core.leader.election import Leadership
 from daemon.core.rollback.policy import returned_revision, rollback_plan
@@ -70,16 +71,21 @@ class UndoneRevertTask:
     def _find_unhandled(self, canary: Canary) -> tuple[Revert, str] | None:
         """The undone revert, and who requests its record. One record is enough, so a person can release it."""
         workload = self._store.workload(canary) if canary.has_controller else self._store.stable_workload(canary)
-        if workload is None or workload.undone_revert is None or canary.deleting:
+        revert = (workload.undone_revert or workload.last_revert) if workload is not None else None
+        if workload is None or revert is None or canary.deleting:
             return None
-        revert = workload.undone_revert
-        if controller_of(canary).traits.revision_label and canary.revision != revert.revision:
+        is_analysed = canary.has_controller and canary.phase is CanaryPhase.PROGRESSING
+        if workload.undone_revert is None:
+            if not (is_analysed and is_canary_again(canary, workload, self._store.revisions(canary.ref))):
+                return None
+            requested_by = returned_revision.REQUESTED_BY
+        elif controller_of(canary).traits.revision_label and canary.revision != revert.revision:
             return None  # the controller has not observed the template yet
-        if not canary.has_controller or canary.promoted_revision == revert.revision:
+        elif not canary.has_controller or canary.promoted_revision == revert.revision:
             if self._clock.now() - max(revert.at, workload.template_changed_at or revert.at) > _MAX_AGE:
                 return None
             requested_by = UNDONE_REVERT
-        elif canary.phase is CanaryPhase.PROGRESSING and canary.revision == revert.revision:
+        elif is_analysed and canary.revision == revert.revision:
             requested_by = returned_revision.REQUESTED_BY
         else:
             return None

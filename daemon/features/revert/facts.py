@@ -1,10 +1,28 @@
 """The inputs of the decision about a revert."""
 
 import dataclasses
+from collections.abc import Mapping
 
+from daemon.features.configuration.policy.content import ConfigMap
 from daemon.model.canary import Canary, Workload
+from daemon.model.configuration import ConfigHistory, RecordedVersion
 from daemon.model.revision import CanaryRevision, PodTemplate, RevertState
 from daemon.model.rollback import Rollback
+
+
+@dataclasses.dataclass(frozen=True, slots=True)
+class ConfigFacts:
+    """What is known of the ConfigMaps. Only a protected service has a history and copies."""
+
+    history: ConfigHistory = dataclasses.field(default_factory=ConfigHistory)
+    deployed: RecordedVersion | None = None
+    """The version of the workload that a revert writes."""
+    config_maps: Mapping[str, ConfigMap] = dataclasses.field(default_factory=dict)
+    """By name."""
+    copies: Mapping[str, ConfigMap] = dataclasses.field(default_factory=dict)
+    """By digest."""
+    obstacles: Mapping[str, str] = dataclasses.field(default_factory=dict)
+    """Why the caller must not write a ConfigMap, by its name."""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
@@ -23,6 +41,7 @@ class RevertFacts:
     weight: float | None = None
     canary_workload: Workload | None = None
     """These two count only without a controller, where a revert writes the stable Deployment."""
+    configuration: ConfigFacts = dataclasses.field(default_factory=ConfigFacts, kw_only=True)
 
     @property
     def canary(self) -> Canary:
@@ -31,3 +50,7 @@ class RevertFacts:
     @property
     def rollbacks_in_force(self) -> list[Rollback]:
         return [record for record in self.rollbacks if not (record.dry_run or record.is_drill or record.released_by)]
+
+    @property
+    def is_rolled_back(self) -> bool:
+        return any(record.is_active and record.revision == self.canary.revision for record in self.rollbacks_in_force)

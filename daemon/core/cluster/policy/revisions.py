@@ -2,6 +2,7 @@
 
 import datetime
 from collections.abc import Iterable
+from typing import NamedTuple
 
 from daemon.model.canary import Canary, CanaryPhase, Workload
 from daemon.model.gate import PromotionPolicy
@@ -147,8 +148,26 @@ def find_owner_weights(records: Iterable[CanaryRevision], canary: Canary) -> lis
     return [copy for record in current for copy in record.closed_rules if copy.is_weights]
 
 
+class TrackedChanges(NamedTuple):
+    config_maps: bool = False
+    secrets: bool = False
+
+
+def compare_tracked(canary: Canary, records: Iterable[CanaryRevision]) -> TrackedChanges:
+    """What the release has changed, by Flagger's digests."""
+    record = newest(record for record in records if record.revision == canary.revision)
+    if record is None or not (record.config_digests and record.stable_config_digests):
+        return TrackedChanges()
+    config_maps, _, secrets = record.config_digests.partition("/")
+    stable_config_maps, _, stable_secrets = record.stable_config_digests.partition("/")
+    return TrackedChanges(config_maps != stable_config_maps, secrets != stable_secrets)
+
+
 def has_changed_only_config(canary: Canary, records: Iterable[CanaryRevision]) -> bool:
-    """Whether the release has changed only ConfigMaps or Secrets. ``pullback revert`` cannot undo it."""
+    """Whether the release has changed only Secrets, or ConfigMaps without a copy. A revert cannot undo that."""
+    recorded = canary.configuration.find(canary.release)
+    if recorded is not None and recorded.has_new_content:
+        return False
     return bool(canary.tracked_configs) and any(
         one.revision == one.stable_template == canary.revision for one in records
     )
@@ -192,4 +211,4 @@ def can_revert(canary: Canary, workload: Workload | None, records: Iterable[Cana
     """
     records = tuple(records)
     is_refused = has_changed_only_config(canary, records) or (workload is not None and workload.undone_revert)
-    return not is_refused and not is_recorded_undo(canary, records)
+    return canary.configuration.leftover is not None or not (is_refused or is_recorded_undo(canary, records))

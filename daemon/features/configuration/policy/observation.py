@@ -5,7 +5,7 @@ import datetime
 from collections.abc import Mapping, Sequence
 
 from daemon.features.configuration.policy.content import ConfigMap
-from daemon.model.canary import PRIMARY_CHANGING, Canary, CanaryPhase, Workload
+from daemon.model.canary import PRIMARY_CHANGING, Canary, CanaryPhase, Workload, read_annotations_hash
 from daemon.model.revision import PodTemplate
 from daemon.rollouts.controllers import controller_of
 
@@ -53,9 +53,8 @@ class Observation:
         if self.stable is None or not controller_of(self.canary).traits.copies_to_stable:
             return self.workload
         # Other clients can change the spec of Flagger's primary, so only its images and its checksums must be equal.
-        _, _, annotations_hash = self.workload.content_hash.partition("/")
-        is_same = self.stable.all_images == self.workload.all_images
-        return self.workload if is_same and self.stable.content_hash.endswith(annotations_hash) else None
+        checksums = {read_annotations_hash(side.content_hash) for side in (self.workload, self.stable)}
+        return self.workload if self.stable.all_images == self.workload.all_images and len(checksums) == 1 else None
 
     def is_shared(self, name: str) -> bool:
         """Flagger gives the stable pods their own copy of each ConfigMap that it tracks."""

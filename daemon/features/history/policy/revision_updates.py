@@ -299,7 +299,7 @@ def _record_revert(record: CanaryRevision, observed: RevisionObservation) -> Can
     if (revert is None or revert.revision != record.revision) and _has_stable_returned(record, observed):
         text = "reverted by a deployment: the previous version is restored"
         return _change_phase(record, RevisionPhase.REVERTED, observed, text)
-    if revert is None:
+    if revert is None or not revert.replaced_template_hash:
         return record
     # The stable Deployment has other labels in its pod template than the canary's.
     is_replaced = (

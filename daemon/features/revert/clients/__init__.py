@@ -1,25 +1,30 @@
 """Writes earlier pod templates, and lets the controller promote them without an analysis."""
 
 import datetime
-from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
+from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, Sequence
 from typing import Any
 
 from daemon import errors
-from daemon.features.revert._versions import as_template
+from daemon.features.configuration.clients import KubernetesConfigClient
+from daemon.features.configuration.policy.content import ConfigMap
+from daemon.features.revert.clients import _config_maps, _primary
+from daemon.features.revert.restoration import ConfigWrite
 from daemon.kubernetes import deployments, hand_over, pod_selectors
 from daemon.kubernetes.adapter import ControllerAdapter, release_own_fields
 from daemon.kubernetes.adapters import ADAPTERS
 from daemon.kubernetes.client import KubernetesClient
 from daemon.model import annotations as model_annotations
-from daemon.model.canary import Canary, CanaryRef, Revert
+from daemon.model.canary import Canary, CanaryRef, Revert, read_spec_hash
 from daemon.model.resources import DEPLOYMENTS, Resource
 from daemon.model.revision import PodTemplate, RevertState
 from daemon.model.route import PatchOperation
+from daemon.model.version import RESTARTED_AT
 from daemon.ownership import Actor
+from daemon.parsing.lenient import at
 
 
 class KubernetesRevertClient:
-    """Implements ``protocols.RevertClient``."""
+    """Implements ``protocols.RevertClient`` and ``ConfigRestorer``."""
 
     def __init__(self, client: KubernetesClient, find_actor: Callable[[Canary], Actor]) -> None:
         """``find_actor`` returns the actor for which objects of a canary are written."""
@@ -69,12 +74,23 @@ class KubernetesRevertClient:
         stable, wanted = deployments.read_deployment(document), deployments.read_deployment(target)
         _, stable_history = await self.read_history(canary)
         same_images = [template for template in stable_history if template.images == images]
-        same_version = [template for template in same_images if template.version == as_template(wanted).version]
-        if stable.all_images == images and (stable.has_version_of(wanted) or not same_version):
+        same_version = [template for template in same_images if template.identity.matches(wanted.identity)]
+        revert, current = wanted.revert, document["spec"]["template"]
+        has_spec = stable.all_images == images and (stable.has_version_of(wanted) or not same_version)
+        # After a release of only ConfigMaps, the primary has the right spec all along. It needs new pods, once.
+        restart_at = (
+            revert.at if revert and read_spec_hash(revert.replaced_content) == wanted.identity.spec_hash else None
+        )
+        is_restarted = (
+            restart_at is None or at(current, "metadata", "annotations", RESTARTED_AT) == restart_at.isoformat()
+        )
+        if has_spec and is_restarted:
             return
         if not same_images:
             raise errors.Rejected(f"{name} has no earlier version with {', '.join(images)}")
-        operations = _replace_template(document["spec"]["template"], (same_version or same_images)[-1].document)
+        template = (same_version or same_images)[-1]
+        await _primary.copy_config_maps(self._client, self._find_actor(canary), canary, wanted, template)
+        operations = _replace_template(current, (template.restart(restart_at) if restart_at else template).document)
         await self._patch(canary, DEPLOYMENTS, namespace, name, operations)
 
     async def promote_to_stable(self, canary: Canary, expected_template_hash: str) -> tuple[str, ...]:
@@ -104,6 +120,23 @@ class KubernetesRevertClient:
         """Patches an object, then gives up the ownership of its fields: the next deployment changes them again."""
         document = await self._client.patch(self._find_actor(canary), resource, namespace, name, operations)
         await release_own_fields(self._client, self._find_actor(canary), resource, CanaryRef(namespace, name), document)
+
+    # ConfigMaps
+
+    async def read_config_maps(self, canary: Canary, names: Iterable[str]) -> dict[str, ConfigMap]:
+        if canary.workload_namespace != canary.ref.namespace and not self._find_actor(canary).is_user:
+            return {}  # invariant 11
+        return await KubernetesConfigClient(self._client).read(canary.workload_namespace, names)
+
+    async def read_copies(self, canary: Canary) -> dict[str, ConfigMap]:
+        return await KubernetesConfigClient(self._client).read_copies(canary.ref.namespace, canary.configuration.copies)
+
+    async def find_obstacles(self, canary: Canary, config_maps: Mapping[str, ConfigMap]) -> dict[str, str]:
+        return await _config_maps.find_obstacles(self._client, self._find_actor(canary), canary, config_maps)
+
+    async def write_config_map(self, canary: Canary, change: ConfigWrite) -> None:
+        _, workload = await self._adapter(canary).read_workload(canary)
+        await _config_maps.write(self._client, self._find_actor(canary), workload, change)
 
     # Analysis
 

@@ -1,0 +1,132 @@
+"""Decides which ConfigMaps a revert restores, and names what it leaves. Pure.
+
+It restores only what a release has changed, and what nobody else depends on (invariant 24).
+"""
+
+import dataclasses
+import itertools
+from collections.abc import Iterator
+from typing import NamedTuple
+
+from daemon.core.cluster.policy.revisions import compare_tracked
+from daemon.features.configuration.policy.content import ConfigMap
+from daemon.features.revert.facts import RevertFacts
+from daemon.model.canary import read_annotations_hash
+from daemon.model.configuration import ConfigChange, join_names, name_keys
+from daemon.model.revision import PodTemplate
+from daemon.model.version import ABSENT, UNKNOWN
+
+
+class ConfigWrite(NamedTuple):
+    name: str
+    current: ConfigMap
+    wanted: ConfigMap
+
+    def __str__(self) -> str:
+        if self.current.digest == ABSENT:
+            return f"ConfigMap {self.name} (it was deleted)"
+        return f"ConfigMap {self.name} ({name_keys(self.current.list_changed_keys(self.wanted))})"
+
+
+class Left(NamedTuple):
+    """An object that keeps its present content."""
+
+    name: str
+    why: str
+    is_suspect: bool = True
+    """Something shows that the release has changed it. So the revert does not bring the whole version back."""
+
+    def __str__(self) -> str:
+        return f"{self.name}, because {self.why}"
+
+
+@dataclasses.dataclass(frozen=True, slots=True)
+class Restoration:
+    writes: tuple[ConfigWrite, ...] = ()
+    left: tuple[Left, ...] = ()
+
+    @property
+    def suspects(self) -> list[Left]:
+        return [left for left in self.left if left.is_suspect]
+
+    def describe(self) -> list[str]:
+        """One line for each object, for a confirmation."""
+        return [*(f"restores {write}" for write in self.writes), *(f"leaves {left}" for left in self.left)]
+
+
+NOTHING = Restoration()
+
+
+def plan(facts: RevertFacts, wanted: PodTemplate, replaced: PodTemplate | None) -> Restoration:
+    """``wanted`` is the version to bring back, in place of ``replaced``."""
+    has_hint = replaced is not None and _has_other_checksum(facts, wanted, replaced)
+    steps = [_plan_config_map(facts, wanted, name, has_hint=has_hint) for name in wanted.config_sources.config_maps]
+    writes = tuple(step for step in steps if isinstance(step, ConfigWrite))
+    left = (step for step in steps if isinstance(step, Left))
+    return Restoration(writes, (*left, *_list_secrets(facts, wanted, replaced)))
+
+
+def list_missing(facts: RevertFacts, wanted: PodTemplate, restoration: Restoration) -> list[str]:
+    """The ConfigMaps without which the pods cannot start, and that would not exist."""
+    deleted = {name for name, found in facts.configuration.config_maps.items() if found.digest == ABSENT}
+    deleted -= {write.name for write in restoration.writes}
+    return [name for name in wanted.config_sources.required_config_maps if name in deleted]
+
+
+def _plan_config_map(
+    facts: RevertFacts, wanted: PodTemplate, name: str, *, has_hint: bool
+) -> ConfigWrite | Left | None:
+    known, label = facts.configuration, f"ConfigMap {name}"
+    current, history = known.config_maps.get(name), known.history
+    digest = wanted.identity.config_maps.get(name, UNKNOWN)
+    if digest == UNKNOWN:
+        return Left(label, "Pullback does not know its earlier content", has_hint)
+    released = {change.after for change in _list_later_changes(facts, wanted) if change.name == name}
+    if current is None:
+        return Left(label, "you may not get it, or it could not be read") if released else None
+    if current.digest == digest:
+        has_drifted = wanted.recorded is not None and name in wanted.recorded.changed_later
+        return Left(label, "it has changed between releases", is_suspect=False) if has_drifted else None
+    if current.digest != ABSENT and not released:
+        return Left(label, "it has changed between releases", is_suspect=False)
+    if digest == ABSENT:
+        return Left(label, "it did not exist before, and a revert deletes nothing")
+    if digest not in known.copies:
+        return Left(label, "its copy is missing, altered or unreadable")
+    if obstacle := _find_obstacle(facts, name, current, released):
+        source = f" (ConfigMap {history.copies[digest]} has the earlier content)" if digest in history.copies else ""
+        return Left(label, obstacle + source)
+    return ConfigWrite(name, current, known.copies[digest])
+
+
+def _list_later_changes(facts: RevertFacts, wanted: PodTemplate) -> list[ConfigChange]:
+    """Those of the releases after the wanted version."""
+    known = facts.configuration
+    promoted = itertools.takewhile(lambda recorded: not recorded.version.matches(wanted.identity), known.history.stable)
+    releases = filter(None, (known.deployed, known.history.candidate, *promoted))
+    return [*known.history.left_changes, *(change for recorded in releases for change in recorded.changes)]
+
+
+def _find_obstacle(facts: RevertFacts, name: str, current: ConfigMap, released: set[str]) -> str:
+    if current.digest not in {ABSENT, *released}:
+        return "it has changed again since the release"
+    if current.document.get("immutable"):
+        return "it is immutable"
+    return facts.configuration.obstacles.get(name, "")
+
+
+def _list_secrets(facts: RevertFacts, wanted: PodTemplate, replaced: PodTemplate | None) -> Iterator[Left]:
+    """Only Flagger's digest shows that one of them has changed, and not which one."""
+    names = wanted.config_sources.secrets
+    has_changed = compare_tracked(facts.canary, facts.revisions).secrets
+    has_changed |= replaced is not None and wanted.identity.has_other_secrets(replaced.identity)
+    if names and has_changed:
+        yield Left(f"Secret {join_names(names)}", "a Secret has changed, and Pullback keeps none")
+    elif names and wanted.identity.secrets is None:
+        yield Left(f"Secret {join_names(names)}", "Pullback reads no Secret", is_suspect=False)
+
+
+def _has_other_checksum(facts: RevertFacts, wanted: PodTemplate, replaced: PodTemplate) -> bool:
+    if facts.canary.tracked_configs:
+        return compare_tracked(facts.canary, facts.revisions).config_maps
+    return read_annotations_hash(wanted.content_hash) != read_annotations_hash(replaced.content_hash)
