@@ -289,7 +289,7 @@ async def _read_revisions(settings: Settings, ref: CanaryRef, revision: str | No
 
 
 def _format_revision(revision: dict[str, Any]) -> str:
-    version = versions.describe_revision(revision["version"] or "", revision["revision"] or "(unknown)")
+    version = versions.describe_revision(revision["versionName"] or "", revision["revision"] or "(unknown)")
     began = f", started {messages.describe_time(revision['started'])}" if revision["started"] else ""
     promoted = f", promoted {messages.describe_time(revision['promoted'])}" if revision["promoted"] else ""
     attempt = f", attempt {revision['attempt']}" if revision["attempt"] > 1 else ""

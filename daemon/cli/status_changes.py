@@ -24,14 +24,15 @@ class ChangeReader:
         self._client = client
         self._store = store
         self._patterns = (*redaction.DEFAULT_PATTERNS, *secret_patterns)
-        self._known: dict[tuple[CanaryRef, str, CanaryPhase], list[str] | None] = {}
+        self._known: dict[tuple[CanaryRef, str, CanaryPhase, bool], list[str] | None] = {}
 
     async def add_to(self, document: dict[str, Any]) -> None:
         """Gives each canary the field ``changes``. It is None if they are unknown."""
         for one in document["canaries"]:
             canary = self._store.canary(CanaryRef(one["namespace"], one["name"]))
             if canary is not None:
-                key = canary.ref, canary.release, canary.phase
+                is_recorded = canary.configuration.find(canary.release) is not None
+                key = canary.ref, canary.release, canary.phase, is_recorded
                 if key not in self._known:
                     self._known[key] = await self._describe(canary)
                 one["changes"] = self._known[key]
@@ -42,11 +43,13 @@ class ChangeReader:
         except errors.ExternalError:
             return None
         redacted = redact_templates(templates, redaction.Redactor(redaction.compile_patterns(self._patterns)))
-        if len(redacted) != 2:
-            return None
+        changes = describe_changes(*redacted) if len(redacted) == 2 else None
+        recorded = canary.configuration.find(canary.release)
+        if recorded is not None and recorded.has_new_content:
+            return [*map(str, recorded.changes), *(changes or ())]
+        is_compared = canary.is_under_analysis and canary.configuration.serving is not None
         has_new_config = canary.stable_config_digests not in {"", canary.config_digests}
-        changes = describe_changes(*redacted)
-        if canary.tracked_configs and (has_new_config or not changes):
+        if changes is not None and canary.tracked_configs and (has_new_config or not (changes or is_compared)):
             changes.append(f"possibly the content of {', '.join(canary.tracked_configs)}")
         return changes
 

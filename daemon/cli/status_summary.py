@@ -69,7 +69,7 @@ def _own(rollbacks: Sequence[_Json], canary: _Json) -> list[_Json]:
 def _format_canary(canary: _Json, rollbacks: Sequence[_Json], width: int) -> str:
     health, own = canary["health"], _own(rollbacks, canary)
     since = f" since {messages.describe_time(health['since'])}" if health["since"] else ""
-    version = f" {canary['version']}" if canary["version"] and not _is_idle(canary) else ""
+    version = f" {_name_version(canary)}" if canary["version"] and not _is_idle(canary) else ""
     title = terminal.wrap_words(f"{_ref(canary)}{version}: {_state(canary)}{since}", width)
     rows = [
         ("users", _describe_users(canary)),
@@ -91,7 +91,8 @@ def _format_canary(canary: _Json, rollbacks: Sequence[_Json], width: int) -> str
 
 def _describe_users(canary: _Json) -> str:
     weight = canary["weight"]
-    stable, new = (f" ({one})" if one else "" for one in (canary.get("stable"), canary["version"]))
+    names = canary.get("stableName") or canary.get("stable"), _name_version(canary)
+    stable, new = (f" ({name})" if name else "" for name in names)
     if not canary["isWeightKnown"] and not _is_idle(canary):
         return f"stable{stable}, and an unknown share for the canary{new}"
     if not weight:
@@ -104,6 +105,10 @@ def _split_why(health: _Json) -> list[str]:
     """Each cause gets its own lines, so that a long one does not push the next off the screen."""
     causes = [cause["text"] for cause in health.get("causes", ())]
     return list(filter(None, (*causes, health["course"]))) if len(causes) > 1 else [health["why"]]
+
+
+def _name_version(canary: _Json) -> str:
+    return str(canary.get("versionName") or canary["version"] or "")
 
 
 def _list_changes(canary: _Json) -> list[str]:

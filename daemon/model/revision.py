@@ -309,6 +309,9 @@ class CanaryRevision:
         """The result that has the verdict on the canary."""
         return next((one for one in self.checks if one.gate == DETECTION_GATE), None)
 
+    def add_suffix(self, name: str) -> str:
+        return f"{name}+{self.version_suffix}" if name and self.version_suffix else name
+
     def has_stable_changed(self, stable: Workload, canary: Workload | None = None) -> bool:
         """Whether a deployment since the start of this analysis can have given stable the canary's version.
 

@@ -18,6 +18,7 @@ from daemon.features.notices.policy import alarms, notice_plan, revision_notices
 from daemon.features.status.policy import _story, canary_health
 from daemon.model import _protection
 from daemon.model.canary import PRIMARY_CHANGING, UNDER_ANALYSIS, Canary, CanaryPhase, CanaryRef
+from daemon.model.configuration import add_suffix
 from daemon.model.gate import GateProfile, WebhookType
 from daemon.model.limit import TrafficLimit
 from daemon.model.notice import DeliveryState
@@ -109,6 +110,7 @@ class QueryService:
             "phase": canary.phase.value,
             "revision": canary.revision,
             "version": self.version(canary) or None,
+            **self._describe_configuration(canary),
             "weight": weight,
             "weightReason": weight_reason,
             "routes": [
@@ -145,6 +147,15 @@ class QueryService:
             "next": self._next_command(canary),
             "hooks": [_webhook_document(webhook) for webhook in state.hooks] if state else [],
         }  # fmt: skip
+
+    def _describe_configuration(self, canary: Canary) -> dict[str, Any]:
+        recorded = canary.configuration.find(canary.release)
+        changes = recorded.changes if recorded is not None and recorded.has_new_content else ()
+        return {
+            "versionName": add_suffix(self.version(canary), recorded) or None,
+            "stableName": add_suffix(self._store.stable_version(canary), canary.configuration.serving) or None,
+            "configChanges": list(map(str, changes)),
+        }
 
     def empty_routes(self, canary: Canary) -> list[str]:
         """A service that is scaled to 0 on purpose has none."""
@@ -349,6 +360,7 @@ def revision_document(record: CanaryRevision) -> dict[str, Any]:
         "canary": record.canary.name,
         "revision": record.revision or None,
         "version": record.version or None,
+        "versionName": record.add_suffix(record.version) or None,
         "phase": record.phase.value,
         "attempt": record.attempt,
         "started": timestamp(record.started_at),

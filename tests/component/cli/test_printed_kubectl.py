@@ -60,6 +60,12 @@ SAMPLES = {
     "kubectl patch canaries.flagger.app VALUE -n VALUE --type merge -p": (
         """kubectl patch canaries.flagger.app podinfo -n shop --type merge -p '{"spec":{"skipAnalysis":null}}'"""
     ),
+    "kubectl patch rollouts.argoproj.io VALUE -n VALUE --type merge -p VALUE": (
+        """kubectl patch rollouts.argoproj.io podinfo -n shop --type merge -p """
+        """'{"spec":{"restartAt":"2027-01-01T10:00:00Z"}}'"""
+    ),
+    "kubectl delete pod VALUE -n VALUE --ignore-not-found": "kubectl delete pod podinfo-a -n shop --ignore-not-found",
+    "kubectl rollout restart VALUE -n VALUE": "kubectl rollout restart deployment/podinfo-primary -n shop",
     "kubectl -n VALUE get pods": "kubectl -n pullback get pods",
     "kubectl scale deployment NAME -n NAMESPACE --replicas=0": "kubectl scale deployment podinfo -n shop --replicas=0",
     "kubectl get pods -l VALUE -n VALUE": "kubectl get pods -l app=podinfo -n shop",

@@ -16,6 +16,7 @@ from daemon.settings import Settings
 from tests.support.builders import samples
 from tests.support.builders.conditions import with_condition
 from tests.support.builders.samples import after
+from tests.support.messages import configurations
 from tests.support.messages.scene import NOW, Scene
 
 _SETTINGS = Settings(
@@ -94,6 +95,12 @@ EXAMPLES = {
     "page": Example("podinfo-primary, which has no ready pod", outlasts_release=True, stable_pods=0),
     "page-of-neighbor": Example("80 of 300", outlasts_release=True, neighbor=_release_that_breaks_podinfo()),
     "missed-alert": Example("CanaryVague", record={"missed_alerts": (_MISSED,)}),
+    "left-configuration": Example(
+        "podinfo-x2k4q",
+        ends_release=True,
+        phase=CanaryPhase.INITIALIZED,
+        other_records=configurations.left(pods=("podinfo-x2k4q",)),
+    ),
     "rollback": Example("HighErrorRate", ends_release=True, rollback=_zeroed(), weight=0),
     "failure": Example(
         "the revision failed",

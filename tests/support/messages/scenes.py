@@ -39,6 +39,7 @@ from daemon.settings import Settings
 from tests.support.builders import revision_samples, samples
 from tests.support.builders.conditions import with_condition
 from tests.support.builders.samples import after
+from tests.support.messages import configurations
 from tests.support.messages.scene import NOW, Scene
 
 _FAILED, _SUCCEEDED = CanaryPhase.FAILED, CanaryPhase.SUCCEEDED
@@ -475,7 +476,18 @@ def _ends():
     yield "No deployment raises the weight again", ended(f"{ENFORCED_STAGE}-1", record=old_attempt)
 
 
+def _settings():
+    page, rollback = _failed(_detected(reason="alert-after-promotion")), _completed(_detected())
+    yield "A setting fails in its bake", Scene("", _SUCCEEDED, rollback=page, other_records=configurations.promoted())
+    yield "The setting outlasts a revert", Scene("", _SUCCEEDED, rollback=page, other_records=configurations.left())
+    tracked = {"tracked_configs": ("configmap/podinfo", "secret/database")}
+    digests = {"config_digests": "a/new", "stable_config_digests": "a/old"}
+    yield "A release with a new Secret fails", Scene("", _SUCCEEDED, rollback=page, record=digests, **tracked)
+    shared = Scene("", _FAILED, rollback=rollback, other_records=configurations.stopped(), **_ARGO)
+    yield "Stable shares the ConfigMap of a rolled-back setting", shared
+
+
 def build_scenes():
     groups = _rollbacks, _replies, _escalations, _outages, _findings, _alerts, _setup, _causes, _gates, _promotions
-    groups += _standstills, _staying_pods, _ends
+    groups += _standstills, _staying_pods, _ends, _settings
     return {heading: scene for group in groups for heading, scene in group()}

@@ -41,13 +41,14 @@ export function CanaryPage({ namespace, name, session }: { namespace: string; na
       </header>
       {error && <Problem error={error} what="canary" hasData />}
       <Summary tone={toneOf(data.health)} headline={headline} why={why} since={data.health.since}
-        traffic={<Traffic canary={data} />} next={<>
+        traffic={<Traffic canary={{ ...data, version: data.versionName, stable: data.stableName }} />} next={<>
           <NextStep health={data.health} actions={session?.actions} />
           {rollback && data.health.state !== "idle" &&
             <p><a href={rollbackLink(namespace, rollback.name)}>Show the rollback</a></p>}
         </>}>
         {session !== null && <Actions canary={data} session={session} done={reload} />}
       </Summary>
+      {data.configChanges.length > 0 && <p>The release has changed {data.configChanges.join(", ")}.</p>}
       <Stages canary={data} />
       <Comparison rows={data.comparison} />
       <Charts canary={data} path={path} />
@@ -294,7 +295,7 @@ function Timeline({ canary }: { canary: Canary }) {
       <header>
         <h2 id="timeline">Timeline <span class="quiet">Times in {timeZone(canary.now)}</span></h2>
         {revisions.length > 1 && <label>Revision <select value={shown.name} onChange={(event) => setName(event.currentTarget.value)}>
-          {revisions.map((one) => <option key={one.name} value={one.name}>{one.version ?? one.revision ?? one.name}: {phaseOf(one, canary)}</option>)}
+          {revisions.map((one) => <option key={one.name} value={one.name}>{one.versionName ?? one.revision ?? one.name}: {phaseOf(one, canary)}</option>)}
         </select></label>}
       </header>
       <ol class="timeline">
@@ -328,7 +329,7 @@ function Versions({ canary }: { canary: Canary }) {
       <h2 id="versions">Versions</h2>
       <Table head={["Version", "State", "Began", "Images"]} rows={revisions.map((one) => ({
         key: one.name,
-        cells: [<>{one.version ?? "unknown"}<br /><code class="quiet">{one.revision}</code></>, phaseOf(one, canary),
+        cells: [<>{one.versionName ?? "unknown"}<br /><code class="quiet">{one.revision}</code></>, phaseOf(one, canary),
           one.started ? <Clock time={one.started} /> : "–",
           one.images.map((image) => <div key={image.image}><code>{image.image}</code>
             {image.digest && <><br /><code class="quiet">{image.digest}</code></>}</div>)],

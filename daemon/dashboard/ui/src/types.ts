@@ -71,6 +71,7 @@ export interface Revision {
   name: string;
   revision: string | null;
   version: string | null;
+  versionName: string | null;
   phase: string;
   started: string | null;
   promoted: string | null;
@@ -93,6 +94,9 @@ export interface Marker {
 export interface Canary extends CanaryRow {
   now: string;
   kind: string;
+  versionName: string | null;
+  stableName: string | null;
+  configChanges: string[];
   next: string | null;
   protection: { state: string; signals: string[]; detail: string; fix: string | null;
     coverage: { protocol: string; sees: string[]; misses: string[]; remedy: string | null; text: string } | null;

@@ -12,7 +12,7 @@ from collections.abc import Callable, Iterable, Iterator
 from daemon.core.cluster.policy.revisions import has_changed_only_config
 from daemon.core.correlation import missed_alerts, versions
 from daemon.core.rollback.policy.messages import pullback_command
-from daemon.features.notices.policy.accounts import alerts, outages, releases
+from daemon.features.notices.policy.accounts import alerts, config_maps, outages, releases
 from daemon.features.notices.policy.accounts.ends import describe_recovery
 from daemon.features.notices.policy.rollback_state import find_state
 from daemon.limit.traffic_limit import find_stored_limit
@@ -278,6 +278,8 @@ def build_promotion_notice(
     started_at = record.started_at or promoted_at
     duration = describe_duration(max(0.0, (promoted_at - started_at).total_seconds()))
     account = releases.describe_promotion(canary.ref, new, old, promoted_at, is_revert=is_revert, can_revert=can_revert)
+    if is_revert or record.milestones.is_undo:
+        account = config_maps.add_left(account, canary)
     if any(_is_open_page(rollback, record, canary) for rollback in rollbacks):
         account = releases.add_open_page(account)
     summary = summarize(
@@ -333,7 +335,7 @@ def _last_results(entries: Iterable[TimelineEntry]) -> Iterator[str]:
 def image_versions(record: CanaryRevision) -> str:
     """The tags of the images."""
     tags = dict.fromkeys(versions.image_tag(image) or image for image in record.images)
-    return ", ".join(tags) or record.revision
+    return record.add_suffix(", ".join(tags)) or record.revision
 
 
 def _find_previous(

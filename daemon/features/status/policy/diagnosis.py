@@ -7,6 +7,7 @@ from collections.abc import Callable, Iterator, Mapping, Sequence
 
 from daemon.features.status.policy._causes import (
     alerts,
+    configuration,
     controller,
     detection,
     failures,
@@ -23,6 +24,7 @@ from daemon.model.account import Advice
 
 CAUSES: Mapping[str, Callable[[StatusFacts], Iterator[Finding]]] = {
     "undone-revert": failures.find_undone_revert,
+    "left-configuration": configuration.find_leftover,
     "rollback": failures.find_rollback,
     "dry-run": failures.find_dry_run,
     "failure": failures.find_failure,

@@ -1,11 +1,18 @@
 """No text advises a revert that cannot help."""
 
+import datetime
+
+import pytest
+
 from daemon.core.cluster.policy.revisions import can_revert
+from daemon.features.notices.policy.accounts import advice
 from daemon.features.status.policy import canary_health, revert_health
-from daemon.model.canary import CanaryPhase, Revert
+from daemon.model.canary import CanaryPhase, Controller, Revert
 from daemon.model.revision import Milestones, RevisionPhase
-from daemon.model.rollback import UNDONE_REVERT, Trigger
+from daemon.model.rollback import UNDONE_REVERT, RollbackPhase, Trigger
 from tests.support.builders import revision_samples, samples
+from tests.support.messages import configurations
+from tests.support.messages.scene import Scene
 
 
 def test_after_an_undone_revert_the_next_step_is_the_commit():
@@ -52,3 +59,28 @@ def test_a_revert_does_not_hide_the_rollback_of_the_version_that_has_returned():
 
     assert revert_health.find_current_rollbacks(samples.canary(), records, [reverted]) == [returned]
     assert revert_health.find_current_rollbacks(samples.canary(), records, []) == records
+
+
+def test_the_page_about_a_fix_names_the_last_version_that_has_not_failed():
+    page = samples.record(RollbackPhase.FAILED, revision="rev1", reason="alert-after-promotion")
+    earlier = [revision_samples.promoted(number, at=number - 900) for number in range(2)]
+    fix = {"started_at": page.started_at + datetime.timedelta(minutes=5)}
+    store = Scene("", CanaryPhase.SUCCEEDED, rollback=page, record=fix, other_records=earlier).store
+
+    assert advice.revert(store.canary(samples.REF), store.revisions(samples.REF)).text == "Bring v0 back."
+
+
+@pytest.mark.parametrize(
+    ("phase", "pods", "command"),
+    [
+        (CanaryPhase.FAILED, ("a",), "kubectl delete pod a -n shop"),
+        (CanaryPhase.FAILED, ("a", "b"), "kubectl patch rollouts.argoproj.io podinfo"),
+        (CanaryPhase.PROGRESSING, ("a",), "none"),
+    ],
+    ids=["half of the pods", "all pods", "during another release"],
+)
+def test_the_restart_of_pods_with_a_bad_setting_never_stops_most_of_stable(phase, pods, command):
+    records = configurations.left(pods=pods, replaced_at=samples.after(990))
+    health = Scene("", phase, other_records=records, controller=Controller.ARGO).read_status()["canaries"][0]["health"]
+    assert "These stable pods have started with that content: a" in health["why"]
+    assert (health["command"] or "none").startswith(command)

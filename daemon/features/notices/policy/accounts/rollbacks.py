@@ -8,10 +8,18 @@ from typing import NamedTuple
 from daemon.compat import stored
 from daemon.core.cluster.policy.revisions import follows_broken_version, is_recorded_undo
 from daemon.core.rollback.policy.messages import pullback_command
-from daemon.features.notices.policy.accounts import advice, canary_pods, controller_failures, outages, words
+from daemon.features.notices.policy.accounts import (
+    advice,
+    canary_pods,
+    config_maps,
+    controller_failures,
+    outages,
+    words,
+)
 from daemon.features.notices.policy.rollback_state import find_state, has_reason, is_after_promotion
 from daemon.model.account import Account, Advice
 from daemon.model.canary import PRIMARY_CHANGING, Canary, CanaryPhase, Workload
+from daemon.model.configuration import add_suffix
 from daemon.model.decision import UNKNOWN_PREFIX, UNWATCHED_ROUTES, Reason, RollbackRequest, without_reason
 from daemon.model.notice import RollbackState
 from daemon.model.revision import CanaryRevision, newest
@@ -53,11 +61,16 @@ def describe(record: Rollback, canary: Canary | None, facts: CanaryFacts) -> Acc
     elif _is_past(record, canary, facts.weight):
         return _describe_past(record)
     else:
-        account = _describe_progress(record, canary, facts)
+        account = config_maps.add_to_rollback(_describe_progress(record, canary, facts), record, canary)
     will_skip = canary.is_under_analysis and canary.skips_analysis and canary.analysis_skipped is None
     if record.is_finished or not will_skip:
         return account
     return _warn_of_skipped_analysis(account, record, canary)
+
+
+def _name(record: Rollback, canary: Canary) -> str:
+    recorded = canary.configuration.find_at(record.revision, record.started_at)
+    return add_suffix(words.shorten_version(record.version), recorded) or words.name_version(record)
 
 
 def _warn_of_skipped_analysis(account: Account, record: Rollback, canary: Canary) -> Account:
@@ -151,7 +164,7 @@ def _describe_past(record: Rollback) -> Account:
 
 def _describe_progress(record: Rollback, canary: Canary, facts: CanaryFacts) -> Account:
     """A rollback that needs no help."""
-    version, weight = words.name_version(record), facts.weight
+    version, weight = _name(record, canary), facts.weight
     if record.is_active and facts.is_live:
         if_wrong = advice.end_rollback(canary, _IF_WRONG)
     else:
@@ -166,8 +179,8 @@ def _describe_progress(record: Rollback, canary: Canary, facts: CanaryFacts) -> 
     elif weight:
         users = f"The canary still has {weight:g}% of the requests."
     else:
-        # After a change of the configuration alone, both have the same version.
-        stable = words.shorten_version(facts.stable_version)
+        # After a change of the configuration alone, both can have the same name.
+        stable = add_suffix(words.shorten_version(facts.stable_version), canary.configuration.serving)
         state = "was rolled back" if record.is_finished else "is rolled back to 0%"
         if record.failure is not None:
             state = controller_failures.name_outcome(record.failure, analysis)
@@ -240,12 +253,16 @@ def set_to_zero(canary: Canary) -> Advice:
 
 
 def _describe_promoted(record: Rollback, canary: Canary, facts: CanaryFacts) -> Account:
-    version = words.name_version(record)
+    version = _name(record, canary)
     title = f"{record.canary}: {version} fails after its promotion"
     if record.is_finished and canary.revision != record.revision:
         return Account(title, "Another release has followed.", describe_cause(record))
     has_all = canary.phase in _PROMOTED or is_same_weight(facts.weight or 0.0, FULL_PERCENT)
     traffic = f"all requests go to {version}" if has_all else f"stable runs {version} too"
+    if left := config_maps.describe_left(canary):
+        why = f"{left} {describe_cause(record)}"
+        step = advice.revert(canary, facts.revisions)
+        return Account(title, f"Users are affected: {traffic}.", why, (step,), affects_users=True)
     is_older = follows_broken_version(canary, facts.revisions) or stored.tells_of_older_trouble(record.reason)
     if (is_older or is_recorded_undo(canary, facts.revisions)) and count_earlier_pods(canary, facts.stable):
         return _describe_unfinished_update(record, canary, facts.stable)
@@ -264,7 +281,7 @@ def _describe_promoted(record: Rollback, canary: Canary, facts: CanaryFacts) -> 
     return Account(
         f"{record.canary} still fails: {version} has not ended the earlier trouble" if is_unended else title,
         f"Users are affected: {traffic}.",
-        f"{outlook} {describe_cause(record)}",
+        f"{outlook} {describe_cause(record)} {config_maps.describe_promoted(canary, facts.revisions)}".strip(),
         tuple(steps),
         affects_users=True,
     )

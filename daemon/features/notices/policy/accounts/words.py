@@ -42,4 +42,5 @@ def shorten_version(version: str) -> str:
 
 
 def name_version(record: CanaryRevision | Rollback) -> str:
-    return shorten_version(record.version) or "the new version"
+    name = shorten_version(record.version)
+    return (record.add_suffix(name) if isinstance(record, CanaryRevision) else name) or "the new version"

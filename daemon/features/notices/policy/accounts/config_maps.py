@@ -1,0 +1,65 @@
+"""What to say about the ConfigMaps of a release. It names their keys, and never their values."""
+
+import dataclasses
+from collections.abc import Sequence
+
+from daemon.core.cluster.policy.revisions import compare_tracked
+from daemon.core.rollback.policy.messages import pullback_command
+from daemon.model.account import Account, Advice
+from daemon.model.canary import Canary
+from daemon.model.configuration import join_names
+from daemon.model.revision import CanaryRevision
+from daemon.model.rollback import Rollback
+
+
+def add_to_rollback(account: Account, record: Rollback, canary: Canary) -> Account:
+    """A rollback takes the requests from the canary, but not its ConfigMaps from stable."""
+    history = canary.configuration
+    stopped = history.find_at(record.revision, record.started_at)
+    if stopped is None or not stopped.has_new_content:
+        return account
+    why = f"{account.why} The release has changed {join_names(stopped.changes)}."
+    is_replaced = history.is_stopped and (history.leftover is None or history.leftover.replaced_at is not None)
+    if is_replaced or not any(change.is_shared for change in stopped.changes):
+        return dataclasses.replace(account, why=why)
+    why += " Stable reads it too, so each stable pod that starts gets the new content."
+    return dataclasses.replace(account, why=why, advice=(advise_restore(canary), *account.advice), is_warning=True)
+
+
+def describe_promoted(canary: Canary, revisions: Sequence[CanaryRevision]) -> str:
+    """For a version that fails after its promotion. Empty if nothing shows a change of its configuration."""
+    promoted, tracked = canary.configuration.find(canary.release), compare_tracked(canary, revisions)
+    sentences = []
+    if promoted is not None and promoted.has_new_content:
+        sentences.append(f"The release has changed {join_names(promoted.changes)}. Only a person can revert that.")
+    elif tracked.config_maps:
+        sentences.append(f"The release has changed {_name_tracked(canary, 'configmap')}, which no revert restores.")
+    if tracked.secrets:
+        sentences.append(f"The release has changed {_name_tracked(canary, 'secret')}, which no revert restores.")
+    return " ".join(sentences)
+
+
+def _name_tracked(canary: Canary, kind: str) -> str:
+    names = [name for name in canary.tracked_configs if name.startswith(f"{kind}/")]
+    return f"one of {join_names(names)}" if len(names) > 1 else join_names(names) or f"a {kind}"
+
+
+def describe_left(canary: Canary) -> str:
+    """Empty unless a ConfigMap still has the content of a stopped or undone release."""
+    leftover = canary.configuration.leftover
+    if leftover is None or leftover.replaced_at is not None:
+        return ""
+    return f"The content of the release that was taken back is still in {join_names(leftover.changes)}."
+
+
+def add_left(account: Account, canary: Canary) -> Account:
+    """For the news that the earlier pod template is back."""
+    if not (left := describe_left(canary)):
+        return account
+    title = f"{account.title}, without its configuration"
+    return Account(title, account.story, left, (advise_restore(canary),), is_warning=True)
+
+
+def advise_restore(canary: Canary) -> Advice:
+    text = "Restore the earlier content, and replace the stable pods."
+    return Advice(text, pullback_command("revert", canary.ref))
