@@ -16,6 +16,7 @@ from daemon.features.revert.task import Reverter
 from daemon.kubernetes import deployments, pod_templates
 from daemon.model.canary import CanaryPhase, Controller
 from daemon.model.revision import CanaryRevision, RevertState
+from daemon.model.rollback import RollbackPhase
 from tests.support.builders import samples
 
 _REVISION = "deployment.kubernetes.io/revision"
@@ -78,6 +79,7 @@ class ReleaseHistory:
     """It is also the clock and the ``RevertClient`` of the revert."""
 
     def __init__(self, controller, version):
+        self._pages = ()
         self._seconds, self._records, self._git, self.log = 0, (), version, []
         template = {"metadata": {"labels": {"app": "app"}, "annotations": {}}, "spec": _build_spec(version)}
         self._target = _Workload(template, self, names_revisions=controller is Controller.ARGO)
@@ -121,7 +123,8 @@ class ReleaseHistory:
         self._observe("relabel")
 
     async def plan_revert(self, number=None):
-        return await plan_revert(self._canary, self._weight, self._records, self, number, workload=self._target.read())
+        known = {"rollbacks": self._pages, "workload": self._target.read()}
+        return await plan_revert(self._canary, self._weight, self._records, self, number, **known)
 
     async def revert(self, number=None):
         try:
@@ -183,11 +186,18 @@ class ReleaseHistory:
 
     # -- what the daemon records
 
+    def page(self):
+        """The stable version fails after its promotion."""
+        page = samples.record(RollbackPhase.FAILED, revision=self._canary.revision, reason="alert-after-promotion")
+        timeline = dataclasses.replace(page.timeline, started_at=self.now())
+        self._pages += (dataclasses.replace(page, created_at=self.now(), timeline=timeline),)
+        self._observe("page")
+
     def _observe(self, event):
         self.log.append(str(event))
         if self._canary.controller is not Controller.FLAGGER:
             self.notice()  # only Flagger waits for an interval
-        self._canary = _way_back.mark(self._canary, self._records, (), self._stable.read().all_images)
+        self._mark()
         stable = None if self._has_controller else self._stable.read()
         observed = revision_updates.RevisionObservation(
             self.now(), self._canary, self._target.read(), self._weight, stable=stable
@@ -200,6 +210,9 @@ class ReleaseHistory:
             for record in self._records
         )
         self._seconds += 30
+
+    def _mark(self):
+        self._canary = _way_back.mark(self._canary, self._records, (), self._stable.read().all_images)
 
     # -- what the revert uses
 

@@ -34,7 +34,9 @@ class Observation:
 
     @property
     def has_candidate(self) -> bool:
-        """After a failure, Flagger's status follows each change of the workload, so it no longer names the release."""
+        if not self.canary.has_controller:
+            return bool(self.canary.revision) and self.workload is not self.stable  # it can wait at 0% for hours
+        # After a failure, Flagger's status follows each change of the workload, so it no longer names the release.
         is_aborted = self.canary.phase is CanaryPhase.FAILED and not controller_of(self.canary).traits.polls_gates
         return self.canary.phase in _ANALYSED or is_aborted
 

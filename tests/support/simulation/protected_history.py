@@ -1,0 +1,58 @@
+"""A ``ConfiguredHistory`` of a protected service: the leader's update runs after each event, and a revert restores."""
+
+import dataclasses
+
+from daemon.features.configuration.policy.content import ConfigMap
+from daemon.features.configuration.policy.observation import Observation
+from daemon.features.configuration.policy.updates import HistoryUpdate
+from daemon.model import configuration
+from daemon.model.canary import Controller
+from tests.support.simulation.configured_history import ConfiguredHistory
+
+
+class ProtectedHistory(ConfiguredHistory):
+    def __init__(self, *arguments, **options):
+        self.copies, self.obstacles, self.unreadable, self._pod_starts = {}, {}, set(), {}
+        super().__init__(*arguments, **options)
+
+    @property
+    def recorded(self):
+        return self._canary.configuration
+
+    def evict(self):
+        self._pod_starts[f"pod-{len(self._pod_starts)}"] = self.now()
+        super().evict()
+
+    def _promote(self):
+        self._pod_starts = {"pod-0": self._canary.analysis_started_at}
+        super()._promote()
+
+    def _mark(self):
+        super()._mark()
+        workload = self._target.read()
+        names = (*workload.config_sources.config_maps, *(change.name for change in self.recorded.left_changes))
+        stable = None if self._canary.controller is Controller.ARGO else self._stable.read()
+        reads = {"config_maps": self._read(names), "copies": self.copies, "pod_starts": self._pod_starts}
+        update = HistoryUpdate(self.recorded, Observation(self.now(), self._canary, workload, stable, **reads))
+        stored = configuration.read_history(configuration.write_history(update.run()))
+        self.copies = {digest: content for digest, content in update.contents.items() if digest in stored.digests}
+        self._canary = dataclasses.replace(self._canary, configuration=stored)
+        super()._mark()
+
+    def _read(self, names):
+        return {name: ConfigMap(self.config_maps.get(name, {})) for name in names if name not in self.unreadable}
+
+    # -- what the revert uses
+
+    async def read_config_maps(self, _canary, names):
+        return self._read(names)
+
+    async def read_copies(self, _canary):
+        return self.copies
+
+    async def find_obstacles(self, _canary, _config_maps):
+        return self.obstacles
+
+    async def write_config_map(self, _canary, change):
+        metadata = self.config_maps.get(change.name, {}).get("metadata", {"managedFields": []})
+        self.config_maps[change.name] = {"metadata": metadata, "data": change.wanted.content["data"]}

@@ -1,0 +1,85 @@
+"""Seeded incidents for a ``ConfiguredHistory``. Each returns the pair of an image and a setting that must serve."""
+
+import inspect
+import itertools
+
+from tests.support.simulation.configured_history import DAY
+
+FIRST = (0, 0)
+
+
+async def _run_in_any_order(actions, chance):
+    chance.shuffle(actions)
+    for action in actions:
+        if inspect.isawaitable(result := action()):
+            await result
+
+
+async def _live_through_past(history, chance):
+    """Returns the good version that serves after it, and a new one."""
+    numbers, good = itertools.count(1), FIRST
+
+    def invent():
+        image, setting = good
+        return chance.choice([(next(numbers), setting), (image, next(numbers)), (next(numbers), next(numbers))])
+
+    for end in chance.choices(["promoted", "restarted", "failed", "undone", "reverted"], k=chance.randrange(4)):
+        version = invent()
+        history.commit(version)
+        history.notice()
+        if end == "failed":
+            history.fail()
+        history.settle()
+        if end in {"promoted", "restarted"}:
+            good = version
+        if end == "restarted":
+            history.wait(chance.choice([60, 30 * DAY]))
+            history.restart()
+        if end == "reverted":
+            await history.revert()
+            history.settle()
+        history.commit(good)
+        history.settle()
+        history.wait(chance.choice([600, 21 * DAY]))
+    return good, invent()
+
+
+async def promote_fault(history, chance):
+    good, bad = await _live_through_past(history, chance)
+    history.commit(bad)
+    history.settle()
+    if chance.random() < 0.3:
+        history.restart()
+        history.settle()
+    actions = [history.revert, *chance.choices([history.revert, history.tick, history.evict], k=3)]
+    if chance.random() < 0.6:
+        # A sync undoes a revert, so only a commit ends such an incident for good.
+        actions += [history.sync, lambda: history.commit(good), *chance.choices([history.restart, history.tick], k=2)]
+    await _run_in_any_order(actions, chance)
+    return good
+
+
+async def fail_canary(history, chance):
+    good, bad = await _live_through_past(history, chance)
+    history.commit(bad)
+    history.notice()
+    others = [history.revert, history.fail, history.evict, lambda: history.commit(good)]
+    await _run_in_any_order([history.revert, *chance.choices(others, k=4)], chance)
+    await history.revert()  # as the page of the rollback advises
+    return good
+
+
+async def restart_healthy(history, chance):
+    """A person pastes the command of an old page."""
+    _, new = await _live_through_past(history, chance)
+    history.commit(new)
+    history.settle()
+    history.wait(21 * DAY)
+    for _ in range(chance.randint(1, 3)):
+        history.restart()
+        history.settle()
+    await history.revert()
+    return new
+
+
+INCIDENTS = (promote_fault, fail_canary, restart_healthy)

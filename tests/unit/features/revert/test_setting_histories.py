@@ -1,0 +1,24 @@
+"""Generated histories with ConfigMaps. Only the image and the setting that serve at the end count."""
+
+import random
+
+import pytest
+
+from daemon.model.canary import Controller
+from tests.support.simulation.configured_history import STYLES
+from tests.support.simulation.protected_history import ProtectedHistory
+from tests.support.simulation.setting_incidents import FIRST, INCIDENTS
+
+FURTHER_SEEDS = pytest.param(range(6, 100), marks=[pytest.mark.slow, pytest.mark.nightly], id="further")
+
+
+@pytest.mark.parametrize("seeds", [pytest.param(range(6), id="first"), FURTHER_SEEDS])
+@pytest.mark.parametrize("incident", INCIDENTS)
+@pytest.mark.parametrize("style", STYLES)
+@pytest.mark.parametrize("controller", [Controller.FLAGGER, Controller.ARGO])
+async def test_the_good_pair_serves_at_the_end(controller, style, incident, seeds):
+    for seed in seeds:
+        history = ProtectedHistory(controller, FIRST, style, history_limit=2 if seed % 2 else 10)
+        good = await incident(history, random.Random(f"{seed} {style}"))
+        history.settle()
+        assert history.served == {good}, "\n".join([f"seed {seed}", *history.log])
