@@ -19,6 +19,7 @@ NEED_TRAEFIK = [
         "neighbors",
         "quick_starts",
         "reverts",
+        "settings",
         "stories",
         "teams",
         "tutorial",

@@ -87,6 +87,8 @@ class Service:
             case "/begin-errors" | "/begin-slowness" | "/begin-checkout":
                 # After a rollback, this request reaches stable.
                 self.late_fault = "" if VERSION == "v1" else path.removeprefix("/begin-")
+            case "/begin-fragile":
+                self.late_fault = "errors" if BEHAVIOR == "fragile" else ""
             case "/database-fails" | "/database-is-slow" | "/database-is-full":
                 self.database[path] = time.monotonic() + DATABASE_SECONDS
             case "/database-breaks":

@@ -17,6 +17,7 @@ from tests.support.cluster.daemon_runner import eventually, running
 from tests.support.cluster.daemon_with_flagger import stays_false
 from tests.support.cluster.discovered_canary import NAME, routes, weights_by_rule
 from tests.support.cluster.scripted_verdicts import HEALTHY, STRUCK, ScriptedVerdicts
+from tests.support.cluster.settings_setup import read_histories
 from tests.support.servers.notice_setup import notice_servers
 
 __all__ = ["pullback"]
@@ -172,6 +173,19 @@ async def test_a_revert_of_an_earlier_release_ends_and_restores_the_analysis(clu
         promoted = {"phase": "Succeeded", "lastPromotedSpec": revision}
         await reverted.merge(CANARIES, "podinfo/status", {"status": promoted})
         await eventually(is_restored)
+
+
+@pytest.mark.parametrize("mode", ["report", "act"], ids=["without copies", "with a copy of the bad setting"])
+async def test_a_promotion_of_an_earlier_release_is_reverted(cluster, http, tmp_path, pullback, mode):
+    await released.load_state(http, released.PROMOTED)
+    async with running(cluster, tmp_path, detection={"mode": mode}):
+        if mode == "act":
+            await eventually(lambda: read_histories(CanarySetup(http, "flagger")))
+        code, out, err = await pullback("revert", "podinfo", "-n", "flagger", "--yes", "--wait", "0", "-o", "json")
+    assert code == 0, err
+    result = json.loads(out)
+    assert (result["images"], result["partial"]) == (["podinfo:3"], True)
+    assert result["left"] == ["ConfigMap settings, because Pullback does not know its earlier content"]
 
 
 async def test_unprotect_removes_what_an_earlier_protect_has_left(http, pullback):

@@ -21,6 +21,8 @@ BOUNDED_OUTAGES = "dceaab74-outages"
 """An outage holds in `held`, has a strike in `flagger`, and is tolerated in `plain`. In `gateway`, a caller fails."""
 REVERT = "b162e0ac-revert"
 """In `flagger`, a revert has shortened the interval from 1m, and Flagger has begun to promote its version."""
+PROMOTED = "634e5f48-promoted"
+"""In `flagger`, podinfo:4 has replaced podinfo:3 together with the content of ConfigMap settings."""
 
 
 def read(name):
@@ -36,10 +38,15 @@ async def load_state(http, commit):
         lambda time: (datetime.datetime.fromisoformat(time[0]) + age).isoformat(timespec="seconds"),
         (DATA / name).read_text("utf-8"),
     )
+    new_uids = {}
     for entry in yaml.load(text, yaml.CSafeLoader)["objects"]:
+        if entry["object"]["kind"] == "ReplicaSet":
+            for owner in entry["object"]["metadata"].get("ownerReferences", ()):
+                owner["uid"] = new_uids.get(owner["uid"], owner["uid"])
         async with http.post(entry["collection"], json=entry["object"], params={"fieldValidation": "Strict"}) as answer:
             assert answer.status == 201, await answer.text()
             created = await answer.json()
+        new_uids[entry["object"]["metadata"].get("uid")] = created["metadata"]["uid"]
         if status := entry["object"].get("status"):
             path = f"{entry['collection']}/{created['metadata']['name']}/status"
             async with http.put(
