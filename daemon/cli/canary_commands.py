@@ -41,7 +41,7 @@ _PAUSE = (annotations.PAUSED, annotations.PAUSED_BY, annotations.PAUSED_REASON, 
 
 
 def run_pause(options: argparse.Namespace) -> int:
-    settings = cluster.load_daemon_settings(options)
+    settings = cluster.load_daemon_settings(options, checks_access=False)
     ref = arguments.read_canary_ref(options, settings)
     document, controller, owner = asyncio.run(_pause(settings, ref, options.reason))
     state = "paused" if document["changed"] else "already paused"
@@ -179,7 +179,14 @@ async def _promote_fully(settings: Settings, ref: CanaryRef, revision: str | Non
         if canary.has_controller:
             await promotion.instruct_controller()
             return f"{canary.controller} promotes revision {canary.revision} without its remaining steps; {follow}"
-        await _promote(settings, ref, FULL_PERCENT, canary.revision, reason)
+        try:
+            await _promote(settings, ref, FULL_PERCENT, canary.revision, reason)
+        except errors.PullbackError:
+            # An earlier paste of this command can have taken effect since the first read.
+            _, progress = await promotion.wait()
+            if progress is not Progress.PROMOTED:
+                raise
+            return f"revision {canary.revision} is already promoted"
         if canary.stage_driven and (missing := await promotion.approve()):
             return f"100% is requested, but {missing} more must approve it, for example with the same command"
         return f"Pullback sets revision {canary.revision} to 100% when its checks pass and no alert holds it; {follow}"

@@ -5,7 +5,7 @@ import asyncio
 import contextlib
 import dataclasses
 import getpass
-from collections.abc import AsyncIterator, Awaitable, Callable, Iterable, Mapping
+from collections.abc import AsyncIterator, Awaitable, Callable, Iterable, Mapping, Sequence
 from typing import Any
 
 from daemon import errors
@@ -17,32 +17,36 @@ from daemon.cli import arguments, terminal
 from daemon.features.actions import user_actions
 from daemon.features.gates.gate_service import GateService
 from daemon.features.status.query_service import CanaryStatus, QueryService
-from daemon.kubernetes import flagger
+from daemon.kubernetes import flagger, listing
 from daemon.kubernetes.canary_client import KubernetesCanaryClient
 from daemon.kubernetes.client import KubernetesClient
 from daemon.model import annotations
 from daemon.model.canary import Canary, CanaryRef
-from daemon.model.resources import CANARIES, CANARY_REVISIONS, CONFIG_MAPS, DEPLOYMENTS, ROLLBACKS, Resource
+from daemon.model.resources import CANARIES, CANARY_REVISIONS, CONFIG_MAPS, DEPLOYMENTS, ROLLBACKS, ROLLOUTS, Resource
+from daemon.model.rollback import Rollback
 from daemon.parsing.lenient import mapping
 from daemon.protocols import Observer
 from daemon.settings import Settings, shared
 
 _MAX_NAME_LENGTH = 253
+_PARALLEL_CHECKS = 16
+"""Each check of a namespace has two requests."""
 _ANONYMOUS = "system:anonymous"
 DAEMON_NAMESPACE, _DAEMON_CONFIG_MAP, _CONFIG_KEY = "pullback", "pullback", "pullback.yaml"
 """The names that the chart uses if the release and its namespace are called pullback."""
 
 
-def load_daemon_settings(options: argparse.Namespace) -> Settings:
+def load_daemon_settings(options: argparse.Namespace, *, checks_access: bool = True) -> Settings:
     """The settings of the daemon, with the cluster that the arguments select.
 
     Without a file, they come from the daemon's ConfigMap, so that stages, rules and gates are those of the cluster.
+    ``checks_access`` leaves out the namespaces that the user may not read, which can take requests for each of them.
     Raises ConfigurationError and ExternalError.
     """
-    return asyncio.run(_complete_settings(arguments.load_settings(options), options))
+    return asyncio.run(_complete_settings(arguments.load_settings(options), options, checks_access=checks_access))
 
 
-async def _complete_settings(loaded: Settings, options: argparse.Namespace) -> Settings:
+async def _complete_settings(loaded: Settings, options: argparse.Namespace, *, checks_access: bool = True) -> Settings:
     given = getattr(options, "namespace", None)
     namespace = given if isinstance(given, str) else None
     async with connect(loaded) as client:
@@ -52,9 +56,9 @@ async def _complete_settings(loaded: Settings, options: argparse.Namespace) -> S
         except (errors.Rejected, errors.ConfigurationError) as error:  # for example a setting of another version
             _warn_about_defaults(error)
             loaded._are_assumed = True
-        if not hasattr(options, "namespace") or getattr(options, "all_namespaces", False):
+        if not (checks_access and hasattr(options, "namespace")) or getattr(options, "all_namespaces", False):
             return loaded
-        return await _limit_to_permitted(loaded, client, namespace)
+        return await limit_to_permitted(loaded, client, namespace)
 
 
 async def _read_settings(client: KubernetesClient, options: argparse.Namespace, own: Settings) -> Settings | None:
@@ -100,14 +104,20 @@ def parse_installation(config_map: Mapping[str, Any]) -> Settings:
     })  # fmt: skip
 
 
-async def _limit_to_permitted(settings: Settings, client: KubernetesClient, namespace: str | None) -> Settings:
+async def limit_to_permitted(settings: Settings, client: KubernetesClient, namespace: str | None) -> Settings:
     """The settings with only those namespaces that the user may read."""
+
+    turns = asyncio.Semaphore(_PARALLEL_CHECKS)
 
     async def may_read(scope: str | None) -> bool:
         lists = (client.list(resource, scope, limit=1) for resource in (ROLLBACKS, DEPLOYMENTS))
-        return not any(isinstance(one, errors.Rejected) for one in await asyncio.gather(*lists, return_exceptions=True))
+        async with turns:
+            answers = await asyncio.gather(*lists, return_exceptions=True)
+        return not any(isinstance(answer, errors.Rejected) for answer in answers)
 
     scopes = settings.kubernetes.namespaces or (None,)
+    if len(scopes) > 1 and await may_read(None):
+        return settings
     answers = await asyncio.gather(*map(may_read, scopes))
     if all(answers):
         return settings
@@ -155,9 +165,11 @@ async def read_cluster(
         for problem in annotations.describe_unreadable(mapping(metadata.get("annotations"))):
             warn(f"{metadata.get('namespace')}/{metadata.get('name')}: {problem}")
 
-    for resource, error in (await load_objects(view, settings, client, permitted=False, inspect=inspect)).items():
-        # The API server refuses a request before it checks whether the resource exists.
-        if await is_installed(client, resource):
+    refused = await load_objects(view, settings, client, permitted=False, inspect=inspect)
+    # The API server refuses a request before it checks whether the resource exists.
+    installed = await listing.gather(is_installed(client, resource) for resource in refused)
+    for (resource, error), exists in zip(refused.items(), installed, strict=True):
+        if exists:
             if resource in {ROLLBACKS, CANARY_REVISIONS, DEPLOYMENTS}:
                 raise error
             on_refusal(resource)
@@ -216,13 +228,43 @@ async def read_canary_status(settings: Settings, client: KubernetesClient, ref: 
     return CanaryReading(view, queries, status)
 
 
+async def read_for_rollback(
+    settings: Settings, client: KubernetesClient, ref: CanaryRef
+) -> tuple[Canary, Sequence[Rollback]]:
+    """The canary's revision and its earlier rollbacks. Routes and pods can be missing. Raises PullbackError."""
+    if _is_watched(settings, ref):
+        own = with_namespaces(settings, [ref.namespace])
+        view = build_cluster_view(own, client, Dependencies())
+        refused = await load_objects(view, own, client, permitted=False, only=(ROLLBACKS, CANARIES, ROLLOUTS))
+        canary = view.store.canary(ref)
+        if canary is not None and canary.has_controller and ROLLBACKS not in refused:
+            return canary, view.store.records(ref)
+    canary, view = await _find_by_routes(settings, client, ref)
+    return canary, view.store.records(ref)
+
+
+async def _find_by_routes(settings: Settings, client: KubernetesClient, ref: CanaryRef) -> tuple[Canary, ClusterView]:
+    """Without a controller, the routes define a canary, and they can be in any namespace."""
+    view = await read_cluster(await limit_to_permitted(settings, client, ref.namespace), client)
+    if (canary := view.store.canary(ref)) is None:
+        raise no_canary(ref)
+    return canary, view
+
+
+def _is_watched(settings: Settings, ref: CanaryRef) -> bool:
+    return not settings.kubernetes.namespaces or ref.namespace in settings.kubernetes.namespaces
+
+
 async def read_canary(settings: Settings, client: KubernetesClient, ref: CanaryRef) -> Canary:
     """Reads only the ``Canary`` object if there is one, else the cluster. Raises PullbackError."""
     with contextlib.suppress(errors.NotFound, errors.Rejected):
         return flagger.read_canary(await client.get(CANARIES, ref.namespace, ref.name))
-    canary = (await read_cluster(settings, client)).store.canary(ref)
-    if canary is None:
-        raise no_canary(ref)
+    if _is_watched(settings, ref) and len(settings.kubernetes.namespaces) != 1:
+        # A Rollout needs its ReplicaSets and subsets, but nothing of other namespaces.
+        own = await read_cluster(with_namespaces(settings, [ref.namespace]), client, warn=lambda _: None)
+        if (canary := own.store.canary(ref)) is not None and canary.has_controller:
+            return canary
+    canary, _ = await _find_by_routes(settings, client, ref)
     return canary
 
 

@@ -15,9 +15,11 @@ from daemon.core.rollback.policy import evaluation, messages, preconditions
 from daemon.model.alert import Alert, AlertGroup, MalformedAlert, PolicyRule, find_rule
 from daemon.model.canary import CanaryRef
 from daemon.model.decision import Decision, Reason, Verdict
+from daemon.model.resources import Resource
 from daemon.model.rollback import RollbackFilter, RollbackPhase, Trigger
 from daemon.parsing import text
 from daemon.rollouts.controllers import controller_of
+from daemon.routing.kinds import ROUTE_KINDS
 from daemon.settings import Settings
 
 # -- explain
@@ -136,9 +138,9 @@ def _format_explanation(group: AlertGroup, results: list[dict[str, Any]]) -> str
 
 
 def run_plan(options: argparse.Namespace) -> int:
-    settings = cluster.load_daemon_settings(options)
+    settings = cluster.load_daemon_settings(options, checks_access=False)
     ref = arguments.read_canary_ref(options, settings)
-    view = asyncio.run(_read_cluster(settings))
+    view, is_complete = asyncio.run(_read_permitted(settings, ref.namespace))
     canary = view.store.canary(ref)
     if canary is None:
         raise cluster.no_canary(ref)
@@ -168,8 +170,19 @@ def run_plan(options: argparse.Namespace) -> int:
         table = f"{ref} is at 0% on every route: " + ", ".join(str(route.ref) for route in routes)
     else:
         table = f"no route sends requests to {ref}"
+    if not is_complete:
+        table += "\n# This covers only the routes that you may read. Others can send requests to the canary too."
     terminal.print_document(document, options.output, table=table)
     return 0
+
+
+async def _read_permitted(settings: Settings, namespace: str) -> tuple[ClusterView, bool]:
+    """Also returns whether the user may read all routes that the daemon watches."""
+    refused: list[Resource] = []
+    async with cluster.connect(settings) as client:
+        permitted = await cluster.limit_to_permitted(settings, client, namespace)
+        view = await cluster.read_cluster(permitted, client, on_refusal=refused.append)
+    return view, permitted is settings and not any(resource.kind in ROUTE_KINDS for resource in refused)
 
 
 async def _read_cluster(settings: Settings) -> ClusterView:

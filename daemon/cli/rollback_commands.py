@@ -37,7 +37,7 @@ _UNSUCCESSFUL = frozenset({RollbackPhase.FAILED, RollbackPhase.ESCALATED})
 
 
 def run_rollback(options: argparse.Namespace) -> int:
-    settings = cluster.load_daemon_settings(options)
+    settings = cluster.load_daemon_settings(options, checks_access=False)
     ref = arguments.read_canary_ref(options, settings)
     return request_rollback(
         settings, ref, reason=options.reason, dry_run=options.dry_run, wait=options.wait, output=options.output
@@ -63,11 +63,7 @@ async def start_rollback(
 ) -> tuple[Rollback, bool]:
     """The rollback, and whether it is new. An active rollback of the same revision is used again."""
     async with cluster.connect(settings) as client:
-        view = await cluster.read_cluster(settings, client)
-        canary = view.store.canary(ref)
-        if canary is None:
-            raise cluster.no_canary(ref)
-        rollbacks = view.store.records(ref)
+        canary, rollbacks = await cluster.read_for_rollback(settings, client, ref)
         rollback = next(
             (one for one in rollbacks
              if not one.is_finished and one.revision == canary.revision and (dry_run or not one.dry_run)),

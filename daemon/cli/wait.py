@@ -76,6 +76,7 @@ async def _wait(settings: Settings, ref: CanaryRef, timeout: float) -> tuple[Res
     loop = asyncio.get_running_loop()
     started, printed, template, has_started = loop.time(), "", "", False
     failed_after: float | None = None
+    namespaces: set[str] = set()
     async with cluster.connect(settings) as client:
         view = await cluster.read_cluster(settings, client)
         is_running = not await read_downtime(settings, client)
@@ -104,7 +105,8 @@ async def _wait(settings: Settings, ref: CanaryRef, timeout: float) -> tuple[Res
                 if ended[0] is Result.FAILED:
                     record = await _read_last_counts(KubernetesRevisionClient(client), record, timeout - waited)
                 return *ended, None if ended[0] is Result.UNCHANGED else record
-            progress = f"{view.snapshots.weight(canary) or 0:g}%  {status_report.label_health(health)}"
+            weight = view.snapshots.weight(canary)
+            progress = f"{'?' if weight is None else format(weight, 'g')}%  {status_report.label_health(health)}"
             if (news := progress + _NUMBERS.sub("", health.why)) != printed:
                 terminal.print_text(f"{waited:5.0f} s  {progress}  {health.why}", sys.stderr)
                 printed = news
@@ -112,7 +114,9 @@ async def _wait(settings: Settings, ref: CanaryRef, timeout: float) -> tuple[Res
                 return Result.TIMEOUT, health.why, record
             await asyncio.sleep(min(_POLL_SECONDS, timeout - waited))
             try:
-                narrow = cluster.with_namespaces(settings, {ref.namespace, canary.workload_namespace})
+                of_routes = {status.ref.namespace for status in view.snapshots.route_statuses(canary)}
+                namespaces |= {ref.namespace, canary.workload_namespace, *of_routes}
+                narrow = cluster.with_namespaces(settings, namespaces)
                 view = await cluster.read_cluster(narrow, client, warn=lambda _: None)
                 is_running = not await read_downtime(settings, client)
             except (errors.Unavailable, errors.RateLimited) as error:

@@ -2,6 +2,7 @@
 
 import asyncio
 import dataclasses
+from collections import Counter
 from collections.abc import Collection, Iterator, Mapping, Sequence
 from typing import Any
 
@@ -15,6 +16,7 @@ from daemon.doctor.examination import Finding, fail, not_checked, ok, warn
 from daemon.kubernetes import event_recorder
 from daemon.kubernetes.access_review import is_allowed
 from daemon.kubernetes.client import KubernetesClient
+from daemon.kubernetes.listing import Lister, gather
 from daemon.kubernetes.transport.connection import POD_NAMESPACE_FILE, read_own_namespace
 from daemon.model.gate import OnAlert
 from daemon.model.resources import (
@@ -165,10 +167,17 @@ async def examine_permissions(
         async with semaphore:
             return [verb for verb in permission.verbs if not await _is_allowed(client, permission, verb, namespace)]
 
-    missing = await asyncio.gather(*(find_missing_verbs(*one) for one in required))
+    # What is allowed in the whole cluster needs no question for each namespace.
+    repeated = [
+        permission for permission, times in Counter(permission for permission, _ in required).items() if times > 1
+    ]
+    answers = await gather(find_missing_verbs(permission, "") for permission in repeated)
+    everywhere = {permission for permission, verbs in zip(repeated, answers, strict=True) if not verbs}
+    doubtful = [(permission, namespace) for permission, namespace in required if permission not in everywhere]
+    missing = await gather(find_missing_verbs(permission, namespace) for permission, namespace in doubtful)
     findings = [
         _report_missing(user, permission, namespace, verbs)
-        for (permission, namespace), verbs in zip(required, missing, strict=True) if verbs
+        for (permission, namespace), verbs in zip(doubtful, missing, strict=True) if verbs
     ]  # fmt: skip
     if not findings:
         count = sum(len(permission.verbs) for permission, _ in required)
@@ -255,42 +264,29 @@ async def read_cluster(settings: Settings, client: KubernetesClient) -> ClusterS
     documents: list[Document] = []
     findings: list[Finding] = []
     served: set[str] = set()
-    for kind, versions in versions_by_kind.items():
-        version, listing = await _list_first_version(settings, client, versions)
+    lister = Lister(client, settings.kubernetes.namespaces)
+    kinds = (*versions_by_kind.values(), (SERVICES,))
+    *listings, (_, of_services) = await gather(_list_first_version(lister, versions) for versions in kinds)
+    for (kind, versions), (version, listing) in zip(versions_by_kind.items(), listings, strict=True):
         if listing.items is not None:
             served.add(f"{versions[0].plural}.{versions[0].group}")
         if version is not None and kind in _EXAMINED_KINDS:
             documents += [Document(_SOURCE, {"apiVersion": version.api_version, "kind": kind, **item})
                           for item in listing.items or ()]  # fmt: skip
         findings.append(_examine_resource(versions[0], version, listing))
-    services = (await _list_objects(settings, client, SERVICES)).items or ()
+    services = of_services.items or ()
     documents += [Document(_SOURCE, {"apiVersion": "v1", "kind": SERVICES.kind, **item}) for item in services]
     return ClusterState(tuple(documents), tuple(findings), frozenset(served))
 
 
-async def _list_first_version(
-    settings: Settings, client: KubernetesClient, versions: Sequence[Resource]
-) -> tuple[Resource | None, _Listing]:
+async def _list_first_version(lister: Lister, versions: Sequence[Resource]) -> tuple[Resource | None, _Listing]:
     """The first version that the API server serves, with its objects."""
-    for version in versions:
-        listing = await _list_objects(settings, client, version)
-        if listing.items is not None:
-            return version, listing
-    return None, _Listing(None)
-
-
-async def _list_objects(settings: Settings, client: KubernetesClient, resource: Resource) -> _Listing:
-    limit = None if resource.kind in _EXAMINED_KINDS else 1
-    items: list[Mapping[str, Any]] = []
-    for namespace in settings.kubernetes.namespaces or (None,):
-        try:
-            found, _ = await client.list(resource, namespace, limit=limit)
-        except errors.NotFound:
-            return _Listing(None)
-        except errors.Rejected as error:
-            return _Listing((), str(error))
-        items += found
-    return _Listing(items)
+    version, objects, refusal = await lister.list_kind(versions)
+    if version is None:
+        return None, _Listing(None)
+    if refusal is not None:
+        return version, _Listing((), str(refusal))
+    return version, _Listing([received.document for received in objects if not received.problem])
 
 
 def _examine_resource(resource: Resource, version: Resource | None, listing: _Listing) -> Finding:

@@ -8,6 +8,7 @@ from typing import Any
 
 from daemon import errors
 from daemon.kubernetes.client import KubernetesClient
+from daemon.kubernetes.listing import Lister
 from daemon.model.alert import DRILL_ID_LABEL, Alert
 from daemon.model.canary import Canary, CanaryRef
 from daemon.model.decision import Decision
@@ -136,13 +137,21 @@ async def list_rejections(client: KubernetesClient, namespaces: Iterable[str | N
     A namespace of None means all namespaces.
     """
     newest: dict[CanaryRef, WebhookRejection] = {}
-    for namespace in namespaces:
-        events, _ = await client.list(EVENTS, namespace, fields=f"reason={REJECTED_WEBHOOK}", limit=_MAX_EVENTS)
-        for rejection in map(read_rejection, events):
-            known = newest.get(rejection.canary)
-            if known is None or known.at < rejection.at:
-                newest[rejection.canary] = rejection
+    for rejection in map(read_rejection, await _list_rejection_events(client, list(namespaces))):
+        known = newest.get(rejection.canary)
+        if known is None or known.at < rejection.at:
+            newest[rejection.canary] = rejection
     return sorted(newest.values(), key=lambda rejection: rejection.canary)
+
+
+async def _list_rejection_events(client: KubernetesClient, scopes: list[str | None]) -> Iterable[Mapping[str, Any]]:
+    if not scopes:
+        return ()
+    lister = Lister(client, () if None in scopes else list(filter(None, scopes)), limit=_MAX_EVENTS)
+    _, events, refusal = await lister.list_kind((EVENTS,), fields=f"reason={REJECTED_WEBHOOK}")
+    if refusal is not None:
+        raise refusal
+    return [event.document for event in events if not event.problem]
 
 
 def read_rejection(event: Mapping[str, Any]) -> WebhookRejection:

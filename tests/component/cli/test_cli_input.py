@@ -86,7 +86,7 @@ async def test_permissions_in_one_namespace_are_enough(cluster, setup, pullback)
     await setup.add_canary()
     cluster.emulator.faults.fail(403, verb="list", namespace="", times=None)
     cluster.emulator.faults.fail(403, verb="list", resource="ingresses", times=None)
-    for command in (["status"], ["pause"], ["rollback", "--reason", "x", "--wait", "0"]):
+    for command in (["pause"], ["rollback", "--reason", "x", "--wait", "0"], ["status"]):
         code, _, err = await pullback(*command, f"{setup.namespace}/podinfo")
         assert code == 0, err
     assert "you may not list ingresses" in err
