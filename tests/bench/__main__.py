@@ -20,6 +20,7 @@ from pathlib import Path
 
 from tests.bench import (
     bench_api_server,
+    bench_commands,
     bench_dead_channels,
     bench_detection,
     bench_event_loop,
@@ -47,6 +48,7 @@ BENCHES: dict[str, Callable[[Path], Awaitable[list[Figure]]]] = {
     "pod-cost": bench_pod_cost.measure,
     "event-loop": bench_event_loop.measure,
     "scale": bench_scale.measure,
+    "commands": bench_commands.measure,
     "api-server": bench_api_server.measure,
     "api-server-start": bench_api_server.measure_start,
     "api-server-storm": bench_storm.measure_small,
