@@ -4,6 +4,7 @@ import json
 
 import pytest
 
+from tests.support.cluster import kubectl
 from tests.support.cluster.canary_setup import DEPLOYMENTS
 from tests.support.cluster.daemon_runner import eventually
 from tests.support.cluster.rollback_steps import CONFIG_MAPS

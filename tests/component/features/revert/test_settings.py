@@ -8,7 +8,7 @@ from daemon.features.revert.clients import KubernetesRevertClient
 from tests.support.cluster.canary_setup import CANARIES, DEPLOYMENTS, ROUTES
 from tests.support.cluster.daemon_runner import eventually, running
 from tests.support.cluster.daemon_with_flagger import stays_false
-from tests.support.cluster.discovered_canary import NAME, create_release
+from tests.support.cluster.discovered_canary import NAME, create_release, routes
 from tests.support.cluster.finish_setup import CANARY, STABLE, kubelet
 from tests.support.cluster.revert_setup import image, ticking
 from tests.support.cluster.rollback_steps import CONFIG_MAPS
@@ -124,6 +124,9 @@ async def test_without_a_controller_a_revert_takes_a_stopped_setting_from_stable
     async def has(field):
         return any(getattr(history, field) for history in (await read_histories(setup)).values())
 
+    async def is_running():
+        return "Analysing" in str(await setup.get(REVISIONS, ""))
+
     canary = NAME, "-n", setup.namespace
     await create_release(setup, weight=0, detection="act")
     await setup.delete(ROUTES, f"{NAME}-opt-in")
@@ -132,12 +135,13 @@ async def test_without_a_controller_a_revert_takes_a_stopped_setting_from_stable
     await setup.create(CONFIG_MAPS, config_map("files", GOOD))
     await deploy(STABLE, "good")
     async with kubelet(cluster, setup), running(cluster, tmp_path):
-        await eventually(lambda: has("copies"), within=20)
+        await eventually(lambda: has("copies"))
         await setup.merge(CONFIG_MAPS, "files", config_map("files", BAD))
         await deploy(CANARY, "bad")
-        await pullback("promote", *canary, "--weight", "5")
+        await setup.merge(ROUTES, NAME, {"spec": routes(setup.namespace, 5)["spec"]})
+        await eventually(is_running)
         await pullback("rollback", *canary, "--reason", "errors")
-        await eventually(lambda: has("leftover"), within=20)
+        await eventually(lambda: has("leftover"))
         before = (await setup.get(DEPLOYMENTS, STABLE))["spec"]["template"]
 
         code, out, err = await pullback("revert", *canary, "--yes")
