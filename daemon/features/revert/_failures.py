@@ -1,0 +1,70 @@
+"""Finds the evidence against the stable version, and against those before it. Pure."""
+
+from daemon.core.cluster.policy import bake_failures
+from daemon.core.cluster.policy.revisions import (
+    find_baking_stable,
+)
+from daemon.core.rollback.policy.application_alerts import is_page_after_promotion
+from daemon.features.revert._progress import find_last_release
+from daemon.features.revert._versions import (
+    Versions,
+    find_named,
+    is_older,
+    is_same_version,
+)
+from daemon.features.revert.facts import RevertFacts
+from daemon.model.release_memory import OutagePhase
+from daemon.model.revision import PodTemplate
+from daemon.model.rollback import Rollback
+
+
+def still_fails(facts: RevertFacts, revision: str) -> bool:
+    """Whether the revision has failed after its promotion, and nothing shows that it has recovered."""
+    pages = (page for page in list_recent_pages(facts) if page.revision == revision)
+    return any(facts.canary.noted_alerts or not bake_failures.find_end(page, facts.revisions) for page in pages)
+
+
+def list_recent_pages(facts: RevertFacts) -> list[Rollback]:
+    """Those after a promotion, since shortly before the last release."""
+    last = find_last_release(facts)
+    began_at = last.started_at if last is not None else None
+    pages = filter(is_page_after_promotion, facts.rollbacks_in_force)
+    return [page for page in pages if began_at is None or began_at - page.started_at < bake_failures.INCIDENT]
+
+
+def has_outage_outlasted(facts: RevertFacts) -> bool:
+    """Whether users still fail after the rollback of the last release, since a time in the bake of stable."""
+    last = find_last_release(facts)
+    outage = last.detection.verdict.memory.outage if last is not None and last.detection is not None else None
+    if outage is None or outage.phase is not OutagePhase.UNRECOVERED:
+        return False
+    return find_baking_stable(facts.revisions, outage.since) is not None
+
+
+def find_unfailed(facts: RevertFacts, versions: Versions) -> PodTemplate | None:
+    """The last good version, past those that still failed when their fix began. None if the history has none."""
+    pages = bake_failures.list_answered(facts.rollbacks, facts.revisions)
+    failed = None
+    for template in versions.way_back:
+        if template is None or template not in facts.history or is_older(facts, failed, template):
+            return None  # in the last case, people have undone this one
+        if not any(_is_about(page, template, facts, versions) for page in pages):
+            return template
+        if template.recorded is not None and template.recorded.is_undo:
+            return None
+        failed = template
+    return None
+
+
+def has_failed_too(facts: RevertFacts, versions: Versions, template: PodTemplate) -> bool:
+    return any(_is_about(page, template, facts, versions) for page in list_recent_pages(facts))
+
+
+def _is_about(page: Rollback, template: PodTemplate, facts: RevertFacts, versions: Versions) -> bool:
+    """Flagger has one name for all releases of a template, so the time tells which content has paged."""
+    is_named = template.recorded is not None and template.recorded.revision == page.revision
+    if not is_named and not is_same_version(template, find_named(facts, page.revision, versions.deployed)):
+        return False
+    earlier = (known for known in facts.configuration.history.stable if known.recorded_at <= page.started_at)
+    paged = next(earlier, None)
+    return paged is None or paged.version.matches(template.identity) or not paged.version.has_spec_of(template.identity)
