@@ -47,7 +47,8 @@ def is_possible(facts: RevertFacts, versions: Versions, incoming: PodTemplate | 
         return facts.is_way_back
     if has_same_spec(incoming, serving) and not is_same_version(incoming, serving):
         earlier = filter(None, (versions.predecessor, *versions.earlier))
-        return not versions.is_undo and any(_has_content_of(incoming, template, serving) for template in earlier)
+        is_earlier = any(_has_content_of(incoming, template, serving) for template in earlier)
+        return facts.is_way_back or (is_earlier and not versions.is_undo)
     if is_same_version(incoming, serving):
         # Both releases can have changed a ConfigMap. Its checksum need not return, because it often covers labels.
         before = versions.predecessor

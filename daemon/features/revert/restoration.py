@@ -102,8 +102,16 @@ def _plan_config_map(
 def _list_later_changes(facts: RevertFacts, wanted: PodTemplate) -> list[ConfigChange]:
     """Those of the releases after the wanted version."""
     known = facts.configuration
-    promoted = itertools.takewhile(lambda recorded: not recorded.version.matches(wanted.identity), known.history.stable)
-    releases = filter(None, (known.deployed, known.history.candidate, *promoted))
+    promoted = []
+    for recorded, earlier in itertools.pairwise(known.history.stable):
+        if recorded.version.matches(wanted.identity):
+            break
+        # Flagger also releases each new flag or certificate. The way back to another image does not undo those.
+        has_own_template = recorded.content_hash != earlier.content_hash
+        if has_own_template or recorded.version.has_spec_of(wanted.identity):
+            promoted.append(recorded)
+    unpromoted = known.deployed if known.deployed != known.history.serving else None
+    releases = filter(None, (unpromoted, known.history.candidate, *promoted))
     return [*known.history.left_changes, *(change for recorded in releases for change in recorded.changes)]
 
 

@@ -13,7 +13,7 @@ from daemon.model.configuration import ConfigHistory
 
 SAME_TOOL = datetime.timedelta(minutes=2)
 """One deployment can wait between its ConfigMaps and its workloads, for example for a migration."""
-OTHER_TOOL = datetime.timedelta(seconds=3)
+_OTHER_TOOL = datetime.timedelta(seconds=3)
 """A controller that restarts pods for a new ConfigMap, or the next command of a script, follows within this time."""
 
 
@@ -22,12 +22,16 @@ def find_before(
 ) -> ConfigMap | None:
     """What the ConfigMap had just before the release. None if that is the recorded content of stable."""
     live, kept = observed.config_maps[name], observed.copies.get(stable_digest)
-    if not observed.is_shared(name) or _is_of_other_release(name, live.digest, workload, history):
+    is_tracked = not observed.is_shared(name)
+    has_same_template = history.serving is not None and history.serving.content_hash == workload.content_hash
+    if (is_tracked and has_same_template) or _is_of_other_release(name, live.digest, workload, history):
         return None
+    # Flagger begins its analysis anew with each commit, also with one that changes only the ConfigMap.
+    window = datetime.timedelta.max if is_tracked else SAME_TOOL
     if kept is None:
-        return None if _is_with_template(live.find_write(()), workload) else live
+        return None if _is_with_template(live.find_write(()), workload, window) else live
     changed = live.list_changed_keys(kept)
-    released = {key for key in changed if _is_with_template(live.find_write([key]), workload)}
+    released = {key for key in changed if _is_with_template(live.find_write([key]), workload, window)}
     return None if len(released) == len(changed) else live.take_keys(released, kept)
 
 
@@ -38,12 +42,12 @@ def _is_of_other_release(name: str, digest: str, workload: Workload, history: Co
     return is_left or any(version.config_maps.get(name) == digest for version in same_spec)
 
 
-def _is_with_template(write: Write | None, workload: Workload) -> bool:
+def _is_with_template(write: Write | None, workload: Workload, window: datetime.timedelta) -> bool:
     deployed_at = workload.template_changed_at
     if write is None or deployed_at is None:
         return True
     is_same_tool = _name_tool(write.manager) in map(_name_tool, workload.template_managers)
-    return abs(deployed_at - write.at) <= (SAME_TOOL if is_same_tool else OTHER_TOOL)
+    return abs(deployed_at - write.at) <= (window if is_same_tool else _OTHER_TOOL)
 
 
 def _name_tool(manager: str) -> str:

@@ -246,3 +246,17 @@ async def test_a_late_paste_does_not_stop_the_commit_that_follows_a_revert(contr
     history.commit(GOOD)
     history.notice()
     assert (await history.plan_revert() is None) is is_rolled_back
+
+
+@pytest.mark.parametrize("is_promoted", [False, True], ids=["during the analysis", "as a release of its own"])
+async def test_a_certificate_that_flagger_has_released_stays_with_the_earlier_image(is_promoted):
+    history = promote(FLAGGER)
+    history.commit((2, 1))
+    history.notice()
+    if is_promoted:
+        history.settle()
+        history.page()
+    history.edit("settings", "trust-manager", certificate="renewed")
+    history.settle()
+    assert await revert(history) == {GOOD}
+    assert read_data(history)["certificate"] == "renewed"
