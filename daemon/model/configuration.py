@@ -31,6 +31,8 @@ class ConfigChange(_Stored, frozen=True):
     """The stable pods read this very object, and not a copy or one with another name."""
 
     def __str__(self) -> str:
+        if self.after == ABSENT:
+            return f"ConfigMap {self.name} (deleted)"
         return f"ConfigMap {self.name} ({name_keys(self.keys)})" if self.keys else f"ConfigMap {self.name}"
 
 
@@ -102,6 +104,12 @@ class ConfigHistory(_Stored, frozen=True):
     @property
     def left_changes(self) -> tuple[ConfigChange, ...]:
         return self.leftover.changes if self.leftover is not None else ()
+
+    @property
+    def stable_names(self) -> list[str]:
+        """The ConfigMaps of the version that serves."""
+        own = self.serving.version.config_maps if self.serving is not None else {}
+        return [*own, *(change.name for change in self.left_changes)]
 
     @property
     def digests(self) -> set[str]:

@@ -116,7 +116,7 @@ class ConfigurationTask:
         canary, stable = observed.canary, observed.stable
         history, namespace = canary.configuration, canary.ref.namespace
         workload = as_replica_set_has_it(observed.workload, canary, templates)
-        names = [*workload.config_sources.config_maps, *(change.name for change in history.left_changes)]
+        names = [*workload.config_sources.config_maps, *history.stable_names]
         if stable is not None and not canary.has_controller:
             names += stable.config_sources.config_maps
         config_maps = await self.client.read(namespace, names)

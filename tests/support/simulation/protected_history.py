@@ -30,7 +30,7 @@ class ProtectedHistory(ConfiguredHistory):
     def _mark(self):
         super()._mark()
         workload = self._target.read()
-        names = (*workload.config_sources.config_maps, *(change.name for change in self.recorded.left_changes))
+        names = (*workload.config_sources.config_maps, *self.recorded.stable_names)
         stable = None if self._canary.controller is Controller.ARGO else self._stable.read()
         reads = {"config_maps": self._read(names), "copies": self.copies, "pod_starts": self._pod_starts}
         update = HistoryUpdate(self.recorded, Observation(self.now(), self._canary, workload, stable, **reads))

@@ -8,6 +8,7 @@ from msgspec.structs import replace
 from daemon.features.configuration.policy.observation import Observation
 from daemon.model.canary import CanaryPhase
 from daemon.model.configuration import ConfigChange, ConfigHistory, Leftover, RecordedVersion
+from daemon.model.version import ABSENT
 
 _ACCEPTED_AFTER = datetime.timedelta(days=1)
 """A team that has undone the rest of the release, and keeps the content for so long, wants it."""
@@ -52,6 +53,8 @@ def follow(leftover: Leftover, observed: Observation) -> Leftover | None:
     # Flagger's primary has the content in its own copy until the next promotion.
     if observed.pod_starts is None or not all(change.is_shared for change in leftover.changes):
         return replace(leftover, replaced_at=replaced_at)
+    if all(change.after == ABSENT for change in leftover.changes):
+        return leftover if replaced_at is None else None  # a pod waits for a deleted ConfigMap, and then starts
     written_at = min(change.written_at for change in leftover.changes)
     pods = sorted(
         name

@@ -260,3 +260,12 @@ async def test_a_certificate_that_flagger_has_released_stays_with_the_earlier_im
     history.settle()
     assert await revert(history) == {GOOD}
     assert read_data(history)["certificate"] == "renewed"
+
+
+async def test_stable_gets_the_config_map_back_that_a_stopped_release_has_pruned():
+    history = promote(ARGO, style="hashed")
+    history.commit(BAD_PAIR)
+    history.fail()
+    assert str(*history.recorded.left_changes) == "ConfigMap settings-1 (deleted)"
+    assert await revert(history) == {GOOD}
+    assert (history.config_maps["settings-1"]["data"], history.recorded.leftover) == ({"mode": "1"}, None)

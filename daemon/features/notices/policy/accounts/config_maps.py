@@ -7,9 +7,10 @@ from daemon.core.cluster.policy.revisions import compare_tracked
 from daemon.core.rollback.policy.messages import pullback_command
 from daemon.model.account import Account, Advice
 from daemon.model.canary import Canary
-from daemon.model.configuration import join_names
+from daemon.model.configuration import ConfigChange, join_names
 from daemon.model.revision import CanaryRevision
 from daemon.model.rollback import Rollback
+from daemon.model.version import ABSENT
 
 
 def add_to_rollback(account: Account, record: Rollback, canary: Canary) -> Account:
@@ -22,7 +23,11 @@ def add_to_rollback(account: Account, record: Rollback, canary: Canary) -> Accou
     is_replaced = history.is_stopped and (history.leftover is None or history.leftover.replaced_at is not None)
     if is_replaced or not any(change.is_shared for change in stopped.changes):
         return dataclasses.replace(account, why=why)
-    why += " Stable reads it too, so each stable pod that starts gets the new content."
+    effect = (
+        _describe_deleted(stopped.changes)
+        or "Stable reads it too, so each stable pod that starts gets the new content."
+    )
+    why += f" {effect}"
     return dataclasses.replace(account, why=why, advice=(advise_restore(canary), *account.advice), is_warning=True)
 
 
@@ -49,7 +54,14 @@ def describe_left(canary: Canary) -> str:
     leftover = canary.configuration.leftover
     if leftover is None or leftover.replaced_at is not None:
         return ""
+    if deleted := _describe_deleted(leftover.changes):
+        return deleted
     return f"The content of the release that was taken back is still in {join_names(leftover.changes)}."
+
+
+def _describe_deleted(changes: Sequence[ConfigChange]) -> str:
+    names = [change.name for change in changes if change.is_shared and change.after == ABSENT]
+    return f"Each stable pod that starts lacks the deleted ConfigMap {join_names(names)}." if names else ""
 
 
 def add_left(account: Account, canary: Canary) -> Account:

@@ -58,6 +58,8 @@ def describe(record: Rollback, canary: Canary | None, facts: CanaryFacts) -> Acc
         return _describe_past(record)
     if find_state(record) is RollbackState.ACTION_REQUIRED:
         account = _describe_escalation(record, canary, facts)
+        if has_reason(record, Reason.STABLE_NOT_READY):
+            account = config_maps.add_to_rollback(account, record, canary)
     elif _is_past(record, canary, facts.weight):
         return _describe_past(record)
     else:
