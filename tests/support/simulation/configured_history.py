@@ -114,9 +114,10 @@ class ConfiguredHistory(ReleaseHistory):
             super()._promote()
 
     def _track(self):
-        name, setting = _name_config_map(self._target), self._read_setting(self._target)
-        tracked = {"tracked_configs": (f"configmap/{name}",), "config_hash": f"c{setting}"}
-        return tracked | {"config_digests": f"c{setting}/"} if self._is_flagger else {}
+        name = _name_config_map(self._target)
+        digest = str(sorted(self.config_maps.get(name, {}).get("data", {}).items()))
+        tracked = {"tracked_configs": (f"configmap/{name}",), "config_hash": digest, "config_digests": f"{digest}/"}
+        return tracked if self._is_flagger else {}
 
     def _read_setting(self, workload):
         document = self.config_maps.get(_name_config_map(workload))

@@ -1,5 +1,7 @@
 """The daemon keeps the ConfigMaps of a protected service, and the command restores them."""
 
+import asyncio
+
 import pytest
 
 from daemon import errors
@@ -93,6 +95,27 @@ async def test_a_refused_write_is_not_called_a_revert(release, monkeypatch, refu
     code, output = await release.revert()
     assert (code, await image(release.system, "podinfo"), await release.read_mode()) == (1, f"podinfo:{tag}", BAD)
     assert words in output
+
+
+@pytest.mark.parametrize("is_hotfix", [False, True], ids=["Reloader", "a hotfix"])
+async def test_another_client_writes_the_template_right_after_the_config_map(release, setup, monkeypatch, is_hotfix):
+    loop = asyncio.get_running_loop()
+
+    async def write_and_react(*arguments, write=KubernetesRevertClient.write_config_map):
+        await write(*arguments)
+        await asyncio.wrap_future(asyncio.run_coroutine_threadsafe(react(), loop))  # the command has its own loop
+
+    async def react():
+        template = (await release.system.simulator.target())["spec"]["template"]
+        reloaded = {"env": [{"name": "STAKATER_SETTINGS_CONFIGMAP", "value": "1a2b"}]}
+        template["spec"]["containers"][0] |= {"image": "podinfo:5"} if is_hotfix else reloaded
+        await setup.merge(DEPLOYMENTS, "podinfo", {"spec": {"template": template}})
+
+    await release.promote(4, BAD)
+    monkeypatch.setattr(KubernetesRevertClient, "write_config_map", write_and_react)
+    code, output = await release.command("revert", "--yes", "--wait", "0")
+    assert (code, await image(release.system, "podinfo")) == ((1, "podinfo:5") if is_hotfix else (0, "podinfo:3"))
+    assert await release.read_mode() == (BAD if is_hotfix else GOOD), output
 
 
 async def test_old_copies_go_with_their_records_and_all_with_the_protection(release, setup):
