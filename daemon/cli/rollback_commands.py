@@ -5,6 +5,7 @@ The daemon does the work. RBAC on ``Rollback`` objects decides who may request i
 
 import argparse
 import asyncio
+import dataclasses
 import datetime
 from collections import defaultdict
 from collections.abc import Callable
@@ -15,14 +16,17 @@ from daemon.app.cluster_view import ClusterView
 from daemon.app.dependencies import Dependencies
 from daemon.cli import _gitops, arguments, cluster, terminal
 from daemon.cli.terminal import ProgressLine
+from daemon.core.cluster.policy import overrules
 from daemon.core.rollback.policy import preconditions, rollback_plan
 from daemon.features.actions import clients as user_client
 from daemon.features.actions import user_actions
+from daemon.features.notices.policy.rollback_state import has_reason
 from daemon.features.status import query_service
 from daemon.kubernetes import rollback_client
 from daemon.kubernetes.client import KubernetesClient
 from daemon.model.canary import Canary, CanaryPhase, CanaryRef
-from daemon.model.decision import without_reason
+from daemon.model.decision import Reason, without_reason
+from daemon.model.overrule import JudgedVersion
 from daemon.model.rollback import NewRollback, Rollback, RollbackPhase, Trigger
 from daemon.parsing import text
 from daemon.rollouts.controllers import controller_of
@@ -163,6 +167,7 @@ async def _release(settings: Settings, ref: CanaryRef, reason: str, wait: float)
         "weight": after.snapshots.weight(canary) if canary else None,
         "gitopsOwner": owner or None,
         "retry": _retry_command(canary) or None,
+        "overruled": canary is not None and canary.overrule is not None,
     }  # fmt: skip
 
 
@@ -177,7 +182,10 @@ def _list_replaced(view: ClusterView, rollback: Rollback) -> list[str]:
 async def _request_release(
     settings: Settings, client: KubernetesClient, ref: CanaryRef, user: str, reason: str
 ) -> tuple[Rollback, ClusterView, str]:
-    """Annotates the active rollback. Also returns the cluster before that, and the GitOps owner of the weight."""
+    """Annotates the active rollback, or else those of the detection.
+
+    Also returns the cluster before the daemon has acted, and the GitOps owner of the weight.
+    """
 
     async def attempt() -> tuple[Rollback, ClusterView, str]:
         view = await cluster.read_cluster(settings, client)
@@ -185,19 +193,50 @@ async def _request_release(
         active = [one for one in view.store.records(ref) if not one.is_finished]
         if canary is None and not active:
             raise cluster.no_canary(ref)
-        if not active:
+        findings = _list_findings(view, canary)
+        if not (active or findings):
             raise errors.PullbackError(f"{ref}: no rollback is active{_retry_advice(_retry_command(canary))}")
-        rollback = min(active, key=lambda one: one.dry_run)
+        rollback = min(active, key=lambda one: one.dry_run) if active else findings[-1]
         owner = await _gitops.warn_about_release(_gitops.build_owners(settings, client), view, canary)
-        # The daemon writes a new record so often that it can change during each of the reads above.
-        latest = await rollback_client.KubernetesRollbackClient(client).read(rollback.namespace, rollback.name)
-        if latest is None or latest.is_finished:
-            raise errors.Conflict("the rollback has ended")
-        if latest.released_by:
-            return latest, view, owner
-        return await user_client.request_release(client, latest, user, reason), view, owner
+        # An earlier rollback of this version would still stop its own revision, and count against it in a revert.
+        for record in findings if rollback in findings else [rollback]:
+            view.store.put_record(await _mark_released(client, record, view, user, reason))
+        return view.store.record(ref, rollback.name) or rollback, view, owner
 
     return await user_actions.retry_conflicts(attempt, "Rollback")
+
+
+def _list_findings(view: ClusterView, canary: Canary | None) -> list[Rollback]:
+    """After the promotion, nothing is left to ship."""
+    if canary is None or canary.phase is CanaryPhase.SUCCEEDED:
+        return []
+    store = view.store
+    return overrules.list_findings(
+        canary, store.workload(canary), store.records(canary.ref), store.revisions(canary.ref)
+    )
+
+
+async def _mark_released(
+    client: KubernetesClient, known: Rollback, view: ClusterView, user: str, reason: str
+) -> Rollback:
+    # The daemon writes a new record so often that it can change during each of the earlier reads.
+    latest = await rollback_client.KubernetesRollbackClient(client).read(known.namespace, known.name)
+    if latest is None or latest.is_finished != known.is_finished:
+        raise errors.Conflict("the rollback has ended")
+    if latest.released_by:
+        return latest
+    if latest.trigger is Trigger.DETECTION and latest.judged is None:
+        latest = dataclasses.replace(latest, judged=_identify(view, latest))
+    return await user_client.request_release(client, latest, user, reason)
+
+
+def _identify(view: ClusterView, rollback: Rollback) -> JudgedVersion | None:
+    """For a record of an earlier release of Pullback. None if the workload has another pod template by now."""
+    canary = view.store.canary(rollback.canary)
+    record = view.snapshots.template_record(canary) if canary is not None else None
+    if canary is None or record is None or record.revision != rollback.revision:
+        return None
+    return overrules.identify(canary, view.store.workload(canary))
 
 
 def _retry_command(canary: Canary | None) -> str:
@@ -212,11 +251,17 @@ def _retry_advice(command: str) -> str:
 
 
 def _format_release(rollback: Rollback, document: dict[str, Any], *, has_waited: bool) -> str:
-    is_described = bool(rollback.message) and rollback.is_finished
+    is_described = bool(rollback.message) and has_reason(rollback, Reason.RELEASED)
     lines = [
         f"Rollback {rollback.namespace}/{rollback.name}: {rollback.phase}",
         f"  {without_reason(rollback.message) if is_described else f'released by {rollback.released_by}'}",
     ]
+    if document["overruled"]:
+        version = text.to_single_line(rollback.version or rollback.revision)
+        lines += [
+            f"  the detection is overruled for {version}: until its bake ends, it does not hold, roll back or page",
+            "  alerts, approvals and checks still act, and the next version is judged as usual",
+        ]
     lines += [f"  restored: {one}" for one in document["restored"]]
     lines += [f"  not restored: {one}" for one in document["notRestored"]]
     if document["waitsForPods"]:
@@ -225,6 +270,8 @@ def _format_release(rollback: Rollback, document: dict[str, Any], *, has_waited:
         lines.append("  not processed yet: is `pullback serve` running?")
     if document["weight"]:
         lines.append(f"  the canary is at {document['weight']:g}%")
+    elif document["weight"] is None:
+        lines.append(f"  the weight of the canary is unknown{_retry_advice(document['retry'] or '')}")
     elif document["gitopsOwner"]:
         lines.append(f"  the canary is at 0% until {document['gitopsOwner']} applies the weight in Git")
     elif document["retry"]:

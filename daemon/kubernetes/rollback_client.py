@@ -16,6 +16,7 @@ from daemon.kubernetes.object_parser import object_parser
 from daemon.model.canary import CanaryRef
 from daemon.model.controller_failure import ControllerFailure, FailureKind
 from daemon.model.notice import Severity
+from daemon.model.overrule import read_judged_version
 from daemon.model.resources import ROLLBACKS
 from daemon.model.rollback import (
     AlertRecord,
@@ -40,6 +41,7 @@ DECIDED_AT = "pullback.dev/decided-at"
 RELEASED_BY = "pullback.dev/released-by"
 """Set by a person to release the rollback. Pullback then restores the replaced fields of routes."""
 RELEASED_REASON = "pullback.dev/released-reason"
+JUDGED_VERSION = "pullback.dev/judged-version"
 
 _MAX_LABEL_LENGTH = 2048
 """Characters of a label, annotation or URL of an alert."""
@@ -121,6 +123,7 @@ def as_document(record: NewRollback) -> dict[str, Any]:
             "annotations": {
                 RECEIVED_AT: formats.format_time(record.started_at),
                 DECIDED_AT: formats.format_time(record.decided_at),
+                **({JUDGED_VERSION: record.judged.dump()} if record.judged is not None else {}),
             },
             "labels": {"app.kubernetes.io/managed-by": "pullback"},
         },
@@ -270,6 +273,7 @@ def read_rollback(document: Mapping[str, Any]) -> Rollback:
         drill_result=_read_drill_result(status.get("drill")),
         released_by=status_fields.read_text(annotations, RELEASED_BY).strip(),
         released_reason=status_fields.read_text(annotations, RELEASED_REASON).strip(),
+        judged=read_judged_version(annotations.get(JUDGED_VERSION, "")),
     )
 
 

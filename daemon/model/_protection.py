@@ -98,6 +98,7 @@ class ProtectionState:
     blind_spots: frozenset[BlindSpot] = frozenset()
     has_replica: bool = True
     """False if it is missing because no replica of the daemon is active."""
+    is_overruled: bool = False
 
     @property
     def limits(self) -> list[str]:
@@ -114,6 +115,7 @@ class ProtectionState:
             return self.state.value
         missed = self.coverage.describe_missed() if self.coverage is not None else ""
         caveats = [] if self.can_roll_back else ["cannot roll back"]
+        caveats += ["the detection only reports for this version"] if self.is_overruled else []
         caveats += [f"can miss {missed}"] if missed else []
         return f"{self.state} by {' and '.join(self.signals)}" + (f", but {', and '.join(caveats)}" if caveats else "")
 
@@ -170,8 +172,15 @@ def evaluate(canary: Canary, now: datetime.datetime, *, is_running: bool = True)
     if working:
         coverage = _combine(evidence.requests, evidence.alerts)
         blind_spots = _examine_strategy(canary) | (coverage.blind_spots if coverage is not None else frozenset())
+        is_overruled = canary.overrule is not None and now <= (canary.overrule.ends_at or now)
         return ProtectionState(
-            State.PROTECTED, detail, signals=working, was_protected=True, coverage=coverage, blind_spots=blind_spots
+            State.PROTECTED,
+            detail,
+            signals=working,
+            was_protected=True,
+            coverage=coverage,
+            blind_spots=blind_spots,
+            is_overruled=is_overruled,
         )
     is_unknown = any(one.holds is None for one in signals.values())
     fix = evidence.requests.fix or evidence.alerts.fix

@@ -9,6 +9,7 @@ from typing import Any
 from daemon.model.canary import CanaryRef
 from daemon.model.controller_failure import ControllerFailure, FailureKind
 from daemon.model.notice import DeliveryState, Severity
+from daemon.model.overrule import JudgedVersion
 from daemon.model.resources import FLAGGER_CANARY, ObjectKind
 from daemon.model.rollback_status import Cleanup, DrillResult, EvidenceRecord, FollowUp, FollowUpKind
 from daemon.model.route import OriginalValue, WeightChange
@@ -26,6 +27,8 @@ class RollbackPhase(enum.StrEnum):
     DRY_RUN = "DryRun"
 
 
+_OWN_ENDS = frozenset({"FailureAccepted", "NewRevisionBegan"})
+"""The reasons of the condition ``Completed`` for which no person is needed."""
 OLDER_TROUBLE = "the service was in trouble before this release, and still is"
 """Ends the reason of a page about a fix that has not helped. A revert would bring back a version that failed too."""
 UNDONE_REVERT = "pullback (undone revert)"
@@ -156,6 +159,8 @@ class Rollback:
     """``Canary.config_digests`` of what was rolled back."""
     failure: ControllerFailure | None = None
     """Only with the trigger ``Controller``. Its quote is part of ``reason``."""
+    judged: JudgedVersion | None = dataclasses.field(default=None, hash=False, kw_only=True)
+    """Only with the trigger ``Detection``. Records of earlier releases get it when a person releases them."""
 
     @property
     def is_manual(self) -> bool:
@@ -178,7 +183,11 @@ class Rollback:
         They return to the owner's values when the next revision starts, or when a person releases the rollback.
         """
         reached = {condition.type for condition in self.conditions}
-        is_released = self.is_finished and self.released_by and ConditionType.RESTORE_PENDING not in reached
+        # A release after the end of the rollback has restored nothing.
+        had_ended = any(condition.reason in _OWN_ENDS for condition in self.conditions)
+        is_released = (
+            self.is_finished and self.released_by and not (had_ended or ConditionType.RESTORE_PENDING in reached)
+        )
         return bool(self.originals) and not (self.dry_run or is_released or ConditionType.ROUTES_RESTORED in reached)
 
     @property
@@ -227,6 +236,7 @@ class NewRollback:
     is_drill: bool = False
     canary_kind: ObjectKind = FLAGGER_CANARY
     failure: ControllerFailure | None = None
+    judged: JudgedVersion | None = dataclasses.field(default=None, hash=False, kw_only=True)
 
 
 @dataclasses.dataclass(frozen=True, slots=True)

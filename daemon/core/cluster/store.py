@@ -19,7 +19,7 @@ from daemon.core.cluster.burst import AlertBurst
 from daemon.core.cluster.cache import ClusterCache
 from daemon.core.cluster.canary_discovery import CanaryDiscovery
 from daemon.core.cluster.indexes import discard
-from daemon.core.cluster.policy import _earlier_versions, _way_back
+from daemon.core.cluster.policy import _earlier_versions, _way_back, overrules
 from daemon.core.cluster.policy.discovery import has_same_declaration
 from daemon.core.cluster.policy.empty_routes import (
     Destinations,
@@ -195,6 +195,7 @@ class Store(ClusterCache):
         canary = restart_after_return(use_recorded_start(canary, revisions), self.workload(canary), revisions)
         rollbacks = self.records(canary.ref)
         canary = _earlier_versions.add(canary, self.configuration_records(canary.ref), revisions, rollbacks)
+        canary = overrules.mark(canary, self.workload(canary), rollbacks, revisions)
         return _way_back.mark(canary, revisions, rollbacks, images)
 
     def _update_history(self, ref: CanaryRef) -> None:
@@ -356,6 +357,7 @@ class Store(ClusterCache):
         if ref is not None:
             for listener in self.listeners:
                 listener.handle_deleted_record(ref, name)
+            self._update_history(ref)
             with self.updates.change(namespace):
                 self.discovery.routes_changed(routes)
                 self.discovery.record_changed(ref)
@@ -498,6 +500,9 @@ class Store(ClusterCache):
 
     def _workload_changed(self, key: tuple[str, str]) -> Iterator[None]:
         for canary in filter(None, map(self.canary, tuple(self._canaries_by_workload.get(key, ())))):
+            # After a start, the workload can arrive last. Only it shows that a retry has the overruled version.
+            records = self.records(canary.ref), self.revisions(canary.ref)
+            self._canaries[canary.ref] = overrules.mark(canary, self.workload(canary), *records)
             self._update_index(canary)
             self.notify(canary.ref)
             yield

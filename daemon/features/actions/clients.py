@@ -20,6 +20,8 @@ async def request_release(client: KubernetesClient, record: Rollback, by: str, r
         rollback_client.RELEASED_BY: annotations.limit_text(by),
         rollback_client.RELEASED_REASON: annotations.limit_text(reason) or None,
     }
+    if record.judged is not None:
+        written[rollback_client.JUDGED_VERSION] = record.judged.dump()
     body = {"metadata": {"resourceVersion": record.resource_version, "annotations": written}}
     return rollback_client.read_rollback(await client.merge(USER, ROLLBACKS, record.namespace, record.name, body))
 

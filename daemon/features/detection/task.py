@@ -5,6 +5,7 @@ After a promotion, the same record moves no traffic. It pages a person, or start
 
 from daemon import protocols
 from daemon.compat import _old_calls
+from daemon.core.cluster.policy import overrules
 from daemon.core.cluster.store import Store
 from daemon.core.leader.election import Leadership
 from daemon.core.rollback.policy import rollback_plan
@@ -73,6 +74,7 @@ class DetectionTask:
             decided_at=now,
             is_drill=canary.is_drill,
             canary_kind=canary.object_kind,
+            judged=overrules.identify(canary, self._store.workload(canary)),
         )
         await start_rollback(record, self._rollback_client, self._store, self._states)
         return None
@@ -94,8 +96,10 @@ class DetectionTask:
     def _due(self, canary: Canary) -> RequestFinding | None:
         """The finding, unless it has already led to a rollback or a dry run of this revision.
 
-        If a person releases a rollback of a finding, later findings about the same revision do not act.
+        If a person releases a rollback of a finding, later findings about the same version do not act.
         """
+        if canary.overrule is not None:
+            return None
         if not canary.is_under_analysis:
             return self._due_after_analysis(canary)
         if (finding := self._monitor.finding(canary)) is None:
@@ -105,5 +109,6 @@ class DetectionTask:
         records = [record for record in self._store.records(canary.ref) if record.revision == canary.revision]
         active = any(not record.is_finished for record in records)
         earlier = [record for record in records if record.trigger is Trigger.DETECTION]
-        is_released = any(record.released_by for record in earlier)
+        # A record that does not name its version stands for its whole revision.
+        is_released = any(record.released_by and record.judged is None for record in earlier)
         return None if active or is_released or (self._dry_run and earlier) else finding

@@ -19,6 +19,7 @@ def read_summary(record: Rollback, store: Store, snapshots: SnapshotBuilder, opt
             store.stable_version(canary),
             workload=store.workload(canary),
             stable=store.stable_workload(canary),
+            rollbacks=store.records(canary.ref),
         )
     # With an empty state, because building a snapshot changes the state.
     snapshot = snapshots.build(record.canary, ReconcileState(record.canary))

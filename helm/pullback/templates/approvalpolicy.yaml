@@ -65,7 +65,7 @@ spec:
     - name: releases
       expression: >-
         "pullback.dev/released-by" in variables.after && variables.after["pullback.dev/released-by"] != "" &&
-        ["pullback.dev/released-by", "pullback.dev/released-reason"].exists(key,
+        ["pullback.dev/released-by", "pullback.dev/released-reason", "pullback.dev/judged-version"].exists(key,
         (key in variables.before ? variables.before[key] : "") != (key in variables.after ? variables.after[key] : ""))
     - name: records
       expression: >-

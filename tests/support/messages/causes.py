@@ -10,7 +10,7 @@ from daemon.model.limit import Cause
 from daemon.model.pod_start import PodStart, StartCause
 from daemon.model.release_memory import NeighborOutage, Outage, OutagePhase, ReleaseMemory, StoredBaseline, Sums
 from daemon.model.revision import CheckRecord, MissedAlert
-from daemon.model.rollback import UNDONE_REVERT, ConditionType, RollbackPhase
+from daemon.model.rollback import UNDONE_REVERT, ConditionType, RollbackPhase, Trigger
 from daemon.model.verdict import CanaryVerdict, Strike, VerdictState
 from daemon.settings import Settings
 from tests.support.builders import samples
@@ -90,7 +90,12 @@ EXAMPLES = {
         workload={"undone_revert": Revert("t1", "t2", "rev2", "on-call", after(0))},
     ),
     "dry-run": Example("Dry run", rollback=samples.record(RollbackPhase.DRY_RUN, dry_run=True), weight=10),
-    "failing-canary": Example("canary fails", verdict={"state": VerdictState.FAILING, "evidence": _WORSE}, weight=10),
+    "failing-canary": Example(
+        "canary fails",
+        outdated_by=["overruled"],
+        verdict={"state": VerdictState.FAILING, "evidence": _WORSE},
+        weight=10,
+    ),
     "unready-canary": Example("0 of 2 pods", hold=Hold("rev2", NOW, "0 of 2 pods are ready", True), weight=10),
     "page": Example("podinfo-primary, which has no ready pod", outlasts_release=True, stable_pods=0),
     "page-of-neighbor": Example("80 of 300", outlasts_release=True, neighbor=_release_that_breaks_podinfo()),
@@ -105,7 +110,7 @@ EXAMPLES = {
     "failure": Example(
         "the revision failed",
         ends_release=True,
-        outdated_by=["rollback"],
+        outdated_by=["rollback", "overruled"],
         phase=CanaryPhase.FAILED,
         weight=0,
         controller=Controller.FLAGGER,
@@ -180,6 +185,10 @@ EXAMPLES = {
         profile="checked",
         record={"checks": (CheckRecord("rollout", "smoke", CheckState.FAILED, "HTTP 500", NOW),)},
         weight=10,
+    ),
+    "overruled": Example(
+        "overruled for this version by ann",
+        rollback=with_condition(_zeroed(trigger=Trigger.DETECTION, released_by="ann"), ConditionType.COMPLETED, 960),
     ),
     "common-failures": Example(
         "270 of 900",

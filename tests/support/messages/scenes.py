@@ -97,6 +97,9 @@ def _rollbacks():
     yield "The canary is at 0%", Scene(rollback=_zeroed(_requested()), weight=0, **_ARGO)
     yield "The detection has rolled a Rollout back", Scene("", _FAILED, rollback=_completed(_detected()), **_ARGO)
     yield "The same under Flagger", Scene("", _FAILED, rollback=_completed(_detected()))
+    again = Scene("", _FAILED, rollback=_completed(_detected()))
+    again.store.put_record(dataclasses.replace(again.rollback, name="first", uid="first", created_at=after(-600)))
+    yield "The detection has rolled the retry back too", again
     by_hand = _requested(trigger=Trigger.MANUAL, alert=None, reason="prices are wrong", requested_by="on-call")
     yield "A person rolls back, without a controller", Scene(rollback=_zeroed(by_hand), weight=0, **_DRIVEN)
     yield "Flagger skips its analysis", Scene(rollback=_zeroed(_requested()), weight=0, skips_analysis=True)

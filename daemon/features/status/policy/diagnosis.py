@@ -54,6 +54,7 @@ CAUSES: Mapping[str, Callable[[StatusFacts], Iterator[Finding]]] = {
     "left-out-alert": alerts.find_left_out_alert,
     "unheld-suspicion": detection.find_unheld_suspicion,
     "failed-check": gates.find_failed_check,
+    "overruled": detection.find_overrule,
     "common-failures": service.find_common_failures,
     "failing-analysis": gates.find_failing_analysis,
     "older-alert": alerts.find_older_alert,

@@ -6,6 +6,7 @@ from collections.abc import Sequence
 from typing import NamedTuple
 
 from daemon.compat import stored
+from daemon.core.cluster.policy import overrules
 from daemon.core.cluster.policy.revisions import follows_broken_version, is_recorded_undo
 from daemon.core.rollback.policy.messages import pullback_command
 from daemon.features.notices.policy.accounts import (
@@ -49,6 +50,7 @@ class CanaryFacts(NamedTuple):
     """The reader sees the present state. A message can be minutes old when a person pastes its command."""
     workload: Workload | None = None
     stable: Workload | None = None
+    rollbacks: Sequence[Rollback] = ()
 
 
 def describe(record: Rollback, canary: Canary | None, facts: CanaryFacts) -> Account:
@@ -64,10 +66,22 @@ def describe(record: Rollback, canary: Canary | None, facts: CanaryFacts) -> Acc
         return _describe_past(record)
     else:
         account = config_maps.add_to_rollback(_describe_progress(record, canary, facts), record, canary)
+        account = dataclasses.replace(account, advice=_offer_overrule(account.advice, record, canary, facts))
     will_skip = canary.is_under_analysis and canary.skips_analysis and canary.analysis_skipped is None
     if record.is_finished or not will_skip:
         return account
     return _warn_of_skipped_analysis(account, record, canary)
+
+
+def _offer_overrule(
+    steps: tuple[Advice, ...], record: Rollback, canary: Canary, facts: CanaryFacts
+) -> tuple[Advice, ...]:
+    """After a second rollback, a plain retry would end the same way. Without a controller, each retry overrules."""
+    findings = overrules.list_findings(canary, facts.workload, facts.rollbacks, facts.revisions)
+    if not canary.has_controller or record.name not in [finding.name for finding in findings[1:]]:
+        return steps
+    retry = controller_of(canary).commands(canary).retry
+    return tuple(advice.overrule(canary) if retry and step.command == retry else step for step in steps)
 
 
 def _name(record: Rollback, canary: Canary) -> str:
@@ -167,7 +181,8 @@ def _describe_past(record: Rollback) -> Account:
 def _describe_progress(record: Rollback, canary: Canary, facts: CanaryFacts) -> Account:
     """A rollback that needs no help."""
     version, weight = _name(record, canary), facts.weight
-    if record.is_active and facts.is_live:
+    would_overrule = record.trigger is Trigger.DETECTION and canary.has_controller
+    if record.is_active and facts.is_live and not would_overrule:
         if_wrong = advice.end_rollback(canary, _IF_WRONG)
     else:
         if_wrong = advice.retry(canary, _IF_WRONG, is_rollback_active=not record.is_finished)

@@ -13,13 +13,29 @@ from daemon.model.limit import Cause, Restriction
 from daemon.model.release_memory import OutagePhase
 from daemon.model.revision import CheckRecord
 from daemon.model.verdict import VerdictState
+from daemon.parsing.text import truncate_line
 from daemon.rollouts.controllers import controller_of
 
+_MAX_REASON_LENGTH = 120
 _EXPIRING = "Nobody renews its hold, so the weight can rise."
 
 
+def find_overrule(facts: StatusFacts) -> Iterator[Finding]:
+    """A finding that a person has accepted needs no action, and fails no pipeline."""
+    overrule, check = facts.canary.overrule, facts.detection
+    is_past_bake = facts.record is not None and facts.record.promoted_at is not None and facts.bake_ends_at is None
+    if overrule is None or facts.is_withdrawn or (is_past_bake and not facts.is_promoting):
+        return
+    reason = f" ({truncate_line(overrule.reason, _MAX_REASON_LENGTH)})" if overrule.reason else ""
+    why = f"The detection is overruled for this version by {overrule.by}{reason}, until the end of its bake."
+    if check is not None and facts.is_running and check.verdict.state is VerdictState.FAILING:
+        yield Finding(None, tell(f"{why} It reports: {_quote(check)}.", advice.roll_back(facts.canary.ref)))
+    else:
+        yield Finding(None, tell(why))
+
+
 def find_failing_canary(facts: StatusFacts) -> Iterator[Finding]:
-    check = facts.detection
+    check = facts.detection if facts.canary.overrule is None else None
     if check is not None and facts.is_running and facts.weight and check.verdict.state is VerdictState.FAILING:
         why = f"The canary fails, and has {facts.weight:g}% of the requests: {_quote(check)}."
         step = advice.roll_back(facts.canary.ref, "Roll it back to protect the users.")

@@ -68,7 +68,11 @@ def find_failure(facts: StatusFacts) -> Iterator[Finding]:
         why = "Pullback has aborted the release."
         if facts.detection is not None and facts.detection.verdict.state is VerdictState.FAILING:
             why += f" {sentence(without_statistics(facts.detection.verdict.evidence))}"
-    yield Finding(HealthState.ROLLED_BACK, tell(why, advice.DEPLOY_FIX), since)
+    step = advice.DEPLOY_FIX
+    if canary.overrule is not None and facts.rollback is not None and facts.rollback.released_by:
+        why = f"The version was rolled back. {rollbacks.describe_cause(facts.rollback)}"
+        step = advice.retry(canary, "To ship this version", is_rollback_active=False)
+    yield Finding(HealthState.ROLLED_BACK, tell(why, step), since)
 
 
 def find_held_fix(facts: StatusFacts) -> Iterator[Finding]:
@@ -91,7 +95,12 @@ def _describe_rollback(record: Rollback, facts: StatusFacts) -> Finding:
         return facts.find_entry_time(EntryKind.ROLLBACK, [f"{record.name} {phase}"])
 
     present = rollbacks.CanaryFacts(
-        facts.weight, facts.revisions, is_live=True, workload=facts.workload, stable=facts.stable
+        facts.weight,
+        facts.revisions,
+        is_live=True,
+        workload=facts.workload,
+        stable=facts.stable,
+        rollbacks=facts.rollbacks,
     )
     state, account = find_state(record), rollbacks.describe(record, facts.canary, present)
     if state is RollbackState.ACTION_REQUIRED:

@@ -1,0 +1,41 @@
+"""A person can overrule the detection for one version (invariant 24), by releasing a rollback of the detection."""
+
+import datetime
+from typing import NamedTuple
+
+import msgspec
+
+from daemon.model.version import Version
+
+
+class Overrule(NamedTuple):
+    by: str
+    reason: str = ""
+    ends_at: datetime.datetime | None = None
+    """The end of the bake. None before the promotion."""
+
+
+class JudgedVersion(msgspec.Struct, frozen=True, omit_defaults=True, rename="camel"):
+    """What the detection has rolled back. The revision cannot tell, because Flagger gives each retry a new one."""
+
+    version: Version
+    content_hash: str
+    """Of the workload. It also covers the annotations in which charts put the checksums of their configuration."""
+    config_digests: str = ""
+    """Flagger's digests of the ConfigMaps and Secrets."""
+
+    def is_same(self, other: "JudgedVersion") -> bool:
+        """In doubt it is another version, which the detection judges as usual."""
+        if not self.version.matches(other.version) or self.config_digests != other.config_digests:
+            return False
+        return self.content_hash == other.content_hash or (self.version.is_known and other.version.is_known)
+
+    def dump(self) -> str:
+        return msgspec.json.encode(self).decode()
+
+
+def read_judged_version(stored: str) -> JudgedVersion | None:
+    try:
+        return msgspec.json.decode(stored, type=JudgedVersion) if stored else None
+    except (ValueError, RecursionError, msgspec.DecodeError):
+        return None
