@@ -1,0 +1,242 @@
+"""The rarer cases in which a revert must hold back. Each test fails without one guard."""
+
+import dataclasses
+import re
+
+import pytest
+
+from daemon import errors
+from daemon.model.canary import CanaryPhase, Controller
+from daemon.model.hold import Hold
+from tests.support.builders import samples
+from tests.support.simulation.configured_history import DAY, ConfiguredHistory
+from tests.support.simulation.protected_history import ProtectedHistory
+from tests.support.simulation.release_history import ReleaseHistory
+
+V1, V2, V3, SETTING = (1, 1), (2, 1), (3, 1), (1, 2)
+FLAGGER, ARGO = Controller.FLAGGER, Controller.ARGO
+
+
+def promote(history, *versions):
+    for version in versions:
+        history.commit(version)
+        history.settle()
+    return history
+
+
+def begin(history, version):
+    history.commit(version)
+    history.notice()
+    return history
+
+
+def change_canary(history, **fields):
+    history._canary = dataclasses.replace(history._canary, **fields)
+
+
+async def read_refusal(history, number=None):
+    with pytest.raises(errors.PullbackError) as refusal:
+        await history.plan_revert(number)
+    return str(refusal.value)
+
+
+# -- which version
+
+
+async def test_a_version_that_flagger_has_not_noticed_is_not_rolled_back():
+    history = ReleaseHistory(FLAGGER, V1)
+    history.commit(V2)
+    assert "has not begun to release app:2" in await read_refusal(history)
+
+
+async def test_a_fix_is_not_rolled_back():
+    history = promote(ReleaseHistory(ARGO, V1), V2)
+    history.page()
+    assert "can be its fix" in await read_refusal(begin(history, V3))
+
+
+async def test_a_held_undo_does_not_skip_its_steps():
+    history = begin(promote(ReleaseHistory(ARGO, V1), V2), V1)
+    change_canary(history, hold=Hold(history._canary.release, history.now(), "it fails"))
+    assert "suspects it too" in await read_refusal(history)
+
+
+async def test_a_number_that_the_history_lacks_is_refused():
+    assert "no earlier revision 9" in await read_refusal(ReleaseHistory(ARGO, V1), 9)
+
+
+async def test_a_second_call_joins_the_active_rollback():
+    history = begin(ReleaseHistory(ARGO, V1), V2)
+    history._pages = (samples.record(revision=history._canary.revision),)
+    assert await history.plan_revert() is None
+
+
+async def test_the_daemon_trusts_no_replica_set():
+    assert "no record shows" in (await promote(ReleaseHistory(FLAGGER, V1), V2).plan_revert()).choice.doubt
+
+
+async def test_a_failed_promotion_is_reverted():
+    history = begin(promote(ReleaseHistory(FLAGGER, V1), V2), V3)
+    change_canary(history, phase=CanaryPhase.FAILED, status_weight=100)
+    assert (await history.plan_revert()).choice.name == "app:2"
+
+
+@pytest.mark.parametrize("is_recorded", [True, False])
+async def test_the_canary_of_an_undone_version_is_rolled_back(is_recorded):
+    history = begin(promote(ReleaseHistory(FLAGGER, V1), V2, V1), V2)
+    history._records = history._records if is_recorded else ()
+    assert await history.plan_revert() is None
+
+
+async def test_without_records_nothing_dates_an_undo():
+    history = promote(ReleaseHistory(FLAGGER, V1), V2, V1)
+    history.relabel()
+    history.notice()
+    history._records = ()
+    assert await history.plan_revert() is None
+
+
+async def test_a_version_that_was_stable_stays_a_choice_after_its_undo_has_failed():
+    history = begin(promote(ReleaseHistory(ARGO, V1), V2), V1)
+    history.fail()
+    begin(history, V3).fail()
+    assert re.search(r"\(app:1\), which was stable before", await read_refusal(history))
+
+
+async def test_a_failed_canary_is_no_choice():
+    history = begin(promote(ReleaseHistory(ARGO, V1), V2), V3)
+    history.fail()
+    history.commit(V2)
+    assert "app:3" not in await read_refusal(history)
+
+
+async def test_without_a_controller_a_canary_that_has_no_deployment_is_only_rolled_back():
+    history = begin(ReleaseHistory(Controller.NONE, V1), V2)
+    history._target.read = lambda: None
+    assert await history.plan_revert() is None
+
+
+async def test_without_a_controller_a_second_call_continues_the_revert():
+    history = begin(promote(ReleaseHistory(Controller.NONE, V1), V2, V3), (4, 1))
+    await history.revert(1)
+    history._records = ()
+    assert (await history.plan_revert()).choice is None
+
+
+async def test_without_a_controller_a_canary_with_its_own_setting_is_promoted_only_by_its_image():
+    history = begin(ReleaseHistory(Controller.NONE, V1), (2, 9))
+    history.commit(SETTING, to_stable=True)
+    assert await history.plan_revert() is None
+    history.commit(V2, to_stable=True)
+    assert (await history.plan_revert()).choice.name == "app:1"
+
+
+@pytest.mark.parametrize("record", ["none", "current", "before schema 10"])
+async def test_without_a_controller_a_promotion_counts_also_if_the_canary_was_written_later(record):
+    history = promote(ReleaseHistory(Controller.NONE, V1), V2)
+    later = dataclasses.replace(history._target.read(), template_changed_at=history.now())
+    history._target.read = lambda: later
+    older = tuple(dataclasses.replace(stored, stable_content="") for stored in history._records)
+    history._records = {"none": (), "current": history._records, "before schema 10": older}[record]
+    assert (await history.plan_revert()).choice.name == "app:1"
+
+
+async def test_without_a_controller_a_promotion_counts_before_it_has_a_replica_set():
+    history = begin(ReleaseHistory(Controller.NONE, V1), V2)
+    history._stable.template, history._records = history._target.template, ()
+    assert (await history.plan_revert()).choice.name == "app:1"
+
+
+async def test_a_setting_that_flagger_has_not_noticed_does_not_put_stable_under_suspicion():
+    history = promote(ProtectedHistory(FLAGGER, V1, "plain"), V2)
+    history.commit((2, 2))
+    assert "has not begun" in await read_refusal(history)
+
+
+# -- without copies
+
+
+async def test_a_setting_without_a_copy_is_named_and_its_undo_is_left_alone():
+    history = promote(ConfiguredHistory(FLAGGER, V1, "plain"), V2, (2, 2))
+    assert "restore the earlier content of configmap/settings" in await read_refusal(history)
+    assert (await promote(history, V2).plan_revert()).is_undone
+
+
+@pytest.mark.parametrize(("controller", "style"), [(FLAGGER, "plain"), (ARGO, "checksum")])
+@pytest.mark.parametrize(("release", "is_partial"), [(V2, False), ((2, 2), True)])
+async def test_a_digest_or_a_checksum_shows_whether_the_revert_is_whole(controller, style, release, is_partial):
+    plan = await promote(ConfiguredHistory(controller, V1, style), release).plan_revert()
+    assert [left.is_suspect for left in plan.restoration.left] == [is_partial]
+
+
+async def test_the_annotation_of_an_earlier_revert_does_not_promote_the_next_setting():
+    history = promote(ConfiguredHistory(FLAGGER, V1, "plain"), V2)
+    await history.revert()
+    history.settle()
+    history._records = ()
+    assert await begin(history, SETTING).plan_revert() is None
+
+
+# -- with copies
+
+
+async def test_a_leftover_does_not_make_the_command_overwrite_the_next_release():
+    history = begin(ProtectedHistory(ARGO, V1), SETTING)
+    history.fail()
+    assert await begin(history, (2, 2)).plan_revert() is None
+
+
+async def test_a_second_call_does_not_restart_stable_again():
+    history = promote(ProtectedHistory(FLAGGER, V1), (2, 2))
+    history.obstacles["settings"] = "only a person may"
+    await history.revert()
+    history.notice()
+    history.commit(V1)
+    assert (await history.plan_revert()).choice is None
+
+
+async def test_a_restart_in_the_incident_does_not_hide_a_setting_of_an_old_image():
+    history = ProtectedHistory(ARGO, V1)
+    history.wait(30 * DAY)
+    promote(history, SETTING).restart()
+    history.settle()
+    assert (await history.plan_revert()).restoration.writes
+
+
+async def test_the_guard_knows_the_bad_template_but_not_a_restarted_good_one():
+    history = begin(ProtectedHistory(ARGO, V1), SETTING)
+    history.fail()
+    history.evict()
+    assert (await history.plan_revert()).choice.replaced_content
+    history.commit(V1)
+    choice = (await history.plan_revert()).choice
+    assert (choice.replaced_content, choice.replaced_template_hash) == ("", "")
+
+
+async def test_an_undo_skips_its_steps_also_while_its_config_map_is_missing():
+    history = begin(promote(ProtectedHistory(ARGO, V1), V2), V1)
+    history.config_maps.clear()
+    history.copies.clear()
+    assert (await history.plan_revert()).choice.is_deployed
+
+
+async def test_a_config_map_that_the_release_has_created_is_not_deleted():
+    history = ProtectedHistory(ARGO, V1)
+    history.recorded.serving.version.config_maps["settings"] = "absent"
+    (left,) = (await promote(history, (2, 2)).plan_revert()).restoration.suspects
+    assert "deletes nothing" in left.why
+
+
+async def test_an_earlier_release_of_the_config_map_does_not_make_a_flag_suspect():
+    history = promote(ProtectedHistory(ARGO, V1), SETTING, (2, 2))
+    history.edit("settings", "flag-service", checkout="on")
+    assert not (await history.plan_revert()).restoration.suspects
+
+
+async def test_the_good_setting_stays_the_way_back_after_a_sync_has_undone_its_revert():
+    history = promote(ProtectedHistory(FLAGGER, V1), V2, (2, 2))
+    await history.revert()
+    history.sync()
+    await history.revert()
+    history.settle()
+    assert history.served == {V2}
