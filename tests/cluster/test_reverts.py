@@ -9,12 +9,12 @@ from functools import partial
 
 import pytest
 
-from tests.cluster import channels, controllers
-from tests.cluster.commands import run
+from tests.cluster import controllers
 from tests.cluster.database import FAILS, Database
 from tests.cluster.load import LONGEST_RUN_SECONDS
 from tests.cluster.runner import prepared, unique_name
 from tests.cluster.scenarios import NEW, STABLE, Scenario
+from tests.cluster.transcript import OnCall
 from tests.cluster.waiting import background, until
 
 pytestmark = [pytest.mark.cluster, pytest.mark.timeout(1800)]
@@ -23,11 +23,7 @@ NEXT = "v3"
 REVERTED_WITHIN_SECONDS = 90
 
 
-class Incident:
-    def __init__(self, runner, controller, users):
-        self.runner, self.controller, self.users = runner, controller, users
-        self.api, self.name, self.transcript = runner.api, controller.name, []
-
+class Incident(OnCall):
     async def commit(self, version):
         controller = self.controller
         await self.api.patch(*controller.workload_kind, controller.workload, template=controller.template(version))
@@ -47,21 +43,6 @@ class Incident:
         for _ in range(2 * LONGEST_RUN_SECONDS):
             await Database(self.controller, self.users).tell_pods(FAILS, NEW, NEXT)
             await asyncio.sleep(0.5)
-
-    async def pullback(self, *arguments, **options):
-        output = await run(self.runner.target, "pullback", *arguments, **options)
-        self.transcript.append(f"$ pullback {shlex.join(arguments)}\n{output}")
-        return output
-
-    async def status(self):
-        return await self.pullback("status", self.name, "-n", self.api.namespace, check=False)
-
-    async def read_chat(self, words):
-        for _ in range(150):
-            if found := [message for message in await channels.messages(self.api, self.name) if words in message]:
-                return found[0]
-            await asyncio.sleep(2)
-        raise AssertionError(f"no message says: {words}")
 
     async def paste_revert(self, message):
         _, *arguments = shlex.split(re.search(r"`(pullback revert .*?)`", message)[1])
@@ -88,9 +69,7 @@ async def promoted(shared_runner, name, controller_name):
                 await incident.lengthen_steps()
                 yield incident
             finally:
-                chat = [f"chat: {message}" for message in await channels.messages(runner.api, name)]
-                pager = [f"page: {page}" for page in await channels.pages(runner.api, name)]
-                runner.keep(name, {"transcript.txt": "\n".join([*incident.transcript, *chat, *pager, ""])})
+                await incident.keep_transcript()
                 for body in reversed(controller.objects()):
                     await runner.api.delete(body)
 
