@@ -227,7 +227,11 @@ def test_the_policy_covers_every_annotation_that_can_raise_the_weight() -> None:
         discovery.WORKLOAD_ANNOTATION, discovery.STABLE_WORKLOAD_ANNOTATION,
     }  # fmt: skip
     assert guarded["gates"] == naming | {model_annotations.PROFILE, discovery.STAGE_DRIVER_ANNOTATION}
-    assert guarded["releases"] == {rollback_client.RELEASED_BY, rollback_client.RELEASED_REASON}
+    assert guarded["releases"] == {
+        rollback_client.RELEASED_BY,
+        rollback_client.RELEASED_REASON,
+        rollback_client.JUDGED_VERSION,
+    }
 
 
 def test_the_policy_applies_to_canaries_and_records_and_fails_closed() -> None:
