@@ -49,7 +49,6 @@ class Team:
         await eventually(has_completed)
 
 
-@pytest.mark.long
 @pytest.mark.parametrize("is_of_earlier_release", [False, True])
 async def test_only_the_overruled_version_keeps_its_traffic(cluster, setup, tmp_path, pullback, is_of_earlier_release):
     async def is_reported():
