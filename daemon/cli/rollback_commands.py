@@ -262,6 +262,8 @@ def _format_release(rollback: Rollback, document: dict[str, Any], *, has_waited:
             f"  the detection is overruled for {version}: until its bake ends, it does not hold, roll back or page",
             "  alerts, approvals and checks still act, and the next version is judged as usual",
         ]
+        if rollback.judged is None:
+            lines.append("  Pullback does not know the pod template of this version, so a restart ends the overrule")
     lines += [f"  restored: {one}" for one in document["restored"]]
     lines += [f"  not restored: {one}" for one in document["notRestored"]]
     if document["waitsForPods"]:
