@@ -17,6 +17,7 @@ NEED_TRAEFIK = [
         "causes",
         "coverage",
         "neighbors",
+        "on_call",
         "quick_starts",
         "reverts",
         "settings",
