@@ -103,7 +103,10 @@ class ProtectionState:
     @property
     def limits(self) -> list[str]:
         """The blind spots in sentences, the most important first."""
-        return [spot.describe() for spot in BlindSpot if spot in self.blind_spots]
+        overrule = (
+            ["The detection is overruled, so it neither stops this version nor pages."] if self.is_overruled else []
+        )
+        return overrule + [spot.describe() for spot in BlindSpot if spot in self.blind_spots]
 
     @property
     def can_roll_back(self) -> bool:

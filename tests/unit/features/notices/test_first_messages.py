@@ -1,5 +1,7 @@
 """Texts that a new user meets in the first releases."""
 
+import dataclasses
+
 import pytest
 
 from daemon.cli import status_report
@@ -7,10 +9,12 @@ from daemon.cli.parser import build_parser
 from daemon.features.detection.clients.gateway_counters import read_services
 from daemon.features.detection.policy import sight
 from daemon.features.notices.policy.accounts import advice, outages
+from daemon.model._protection import Evidence, Link
 from daemon.model.account import Account
 from daemon.model.canary import CanaryPhase, Controller, Revert
-from daemon.model.release_memory import Outage, OutagePhase, Symptom
+from daemon.model.release_memory import Outage, OutagePhase, ReleaseMemory, StoredBaseline, Symptom
 from daemon.model.revision import Milestones
+from daemon.model.verdict import CanaryVerdict, VerdictState
 from tests.support.builders import samples
 from tests.support.messages.scene import NOW, Scene
 from tests.support.messages.scenes import build_scenes
@@ -65,3 +69,17 @@ def test_the_status_after_a_revert(earlier_pods, why, step):
     health = scene.read_status()["canaries"][0]["health"]
     assert why in health["why"]
     assert step in health["nextStep"]
+
+
+@pytest.mark.parametrize("released_by", ["", "ann"])
+def test_nothing_claims_to_watch_the_bake_of_an_overruled_version(released_by):
+    works = Link(True, "")
+    scene = baking(
+        rollback=dataclasses.replace(build_scenes()["The same under Flagger"].rollback, released_by=released_by),
+        verdict=CanaryVerdict(VerdictState.FAILING, memory=ReleaseMemory(baselines=(StoredBaseline(),))),
+        protection=Evidence(NOW, works, works, works, was_protected=True).dump(),
+        webhook_types=frozenset({"rollback"}),
+    )
+    (canary,) = scene.read_status()["canaries"]
+    assert ("Pullback watches it" in canary["health"]["why"]) is not bool(released_by)
+    assert ("overruled" in " ".join(canary["protection"]["limits"])) is bool(released_by)

@@ -102,7 +102,8 @@ def _describe_bake(facts: StatusFacts) -> str:
     if facts.bake_ends_at is None:
         return ""
     end = f"{facts.bake_ends_at:%Y-%m-%d %H:%M:%SZ}"
-    if facts.detection is not None and facts.detection.verdict.memory.baselines:
+    has_baseline = facts.detection is not None and facts.detection.verdict.memory.baselines
+    if has_baseline and facts.canary.overrule is None:
         bake = f"Pullback watches it until {end}."
     else:
         bake = f"Its bake lasts until {end}. Pullback does not compare its requests, so only an alert shows errors."
