@@ -1,9 +1,11 @@
 """A fix answers only for its own pods. Flagger promotes it at second 70, and then updates the primary."""
 
+import dataclasses
 import math
 
 import pytest
 
+from daemon.model.overrule import Overrule
 from daemon.model.rollback import OLDER_TROUBLE
 from daemon.model.stable_update import count_earlier_pods
 from tests.support.builders import samples
@@ -49,3 +51,15 @@ def test_a_version_that_is_no_fix_does_not_wait_for_the_update():
 def test_the_stable_replica_set_of_a_rollout_has_no_earlier_pods():
     replica_set = samples.workload(earlier_pods=2)
     assert count_earlier_pods(samples.canary(own_stable_workload=replica_set), replica_set) == 0
+
+
+def test_what_a_person_has_accepted_is_the_past_of_the_next_version():
+    class OverruledSeries(MonitoredSeries):
+        def _control(self):
+            super()._control()
+            overrule = Overrule("ann") if self._canary.revision == "accepted" else None
+            self._canary = dataclasses.replace(self._canary, overrule=overrule)
+
+    accepted = Version("accepted", 40, fails_at=0, update_seconds=(0, 0))
+    series = OverruledSeries(Version("good", 0), accepted, Version("next", 110), longest=139)
+    assert (series.pages, series.phases) == ({}, [])
