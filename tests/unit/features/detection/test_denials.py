@@ -22,7 +22,7 @@ def _count_at_gateway(statuses):
     return counters
 
 
-def release(answer, seed, *, takes_turns=True, scans=0, weights=(20, 30, 50), can_cut=True, limits=None):
+def release(answer, seed, *, takes_turns=True, scans=0, weights=(20, 30, 50), can_cut=True, limits=None, rate=_RATE):
     """``answer`` gets a random number, whether the canary serves the request, and the weight. It returns a status, or
     nothing for 200. Both versions give 2% of the requests 404. Returns the controller and the changed answers."""
     source, controller = random.Random(seed), Controller(weights, 30, can_cut=can_cut, limits=limits)
@@ -31,7 +31,7 @@ def release(answer, seed, *, takes_turns=True, scans=0, weights=(20, 30, 50), ca
     def add_second(weight):
         nonlocal turn, harmed
         canary, stable = [403] * scans if weight else [], []
-        for _ in range(_RATE):
+        for _ in range(rate):
             turns, turn = divmod(turn + weight, 100)
             is_canary, chance = bool(turns) if takes_turns else source.random() < weight / 100, source.random()
             status = answer(chance, is_canary, weight)
@@ -83,6 +83,19 @@ def test_random_routing_does_not_hide_them():
 
 def test_a_denial_in_place_of_the_redirect_after_a_form_is_harm():
     assert "(status 403)" in release(_changes(0.1, 403, old=302), seed=1)[0].finding
+
+
+@pytest.mark.parametrize(("status", "rate", "share"), [(403, 5, 0.1), (401, 3, 0.2)])
+def test_the_promotion_of_a_quiet_site_waits_for_a_decision_about_denials(status, rate, share):
+    releases = [release(_changes(share, status), seed, rate=rate) for seed in range(10)]
+    assert sum(controller.is_promoted for controller, _ in releases) <= 1
+
+
+@pytest.mark.parametrize("seed", range(3))
+def test_a_quiet_site_ships_with_the_denials_that_stable_has_too(seed):
+    controller, _ = release(_changes(0.03, 401, old=401), seed, rate=5)
+    assert controller.is_promoted
+    assert not controller.verdict.awaits_evidence
 
 
 HARMLESS = {
