@@ -22,12 +22,12 @@ def both(**fields):
     return [pod("a", **fields), pod("b", **fields)]
 
 
-def find_changes(canary, stable=lambda _: both(), has_traffic=lambda _: True):
+def find_changes(canary, stable=lambda _: both(), has_traffic=lambda _: True, unlisted=()):
     """The seconds at which the verdict changes, up to a failure. The arguments are functions of the second."""
     history, changes, last = PodHistory(), {}, VerdictState.UNKNOWN
     for second in range(700):
         seen = observe_pods(CANARY, (None, None), (canary(second), stable(second)))
-        history = history.add(seen, second, has_traffic=has_traffic(second))
+        history = history.add(seen._replace(is_outdated=second in unlisted), second, has_traffic=has_traffic(second))
         state = judge(Sources(history, Comparison()), DetectionLimits(), second).state
         if state is not last:
             changes[second] = last = state
@@ -60,6 +60,19 @@ def test_after_one_crash_the_canary_gets_its_weight_back_and_is_held_there():
         history = history.add(seen, second, has_traffic=True)
     sources = (Sources(history, Comparison(), awaits_weight=one) for one in (True, False))
     assert [judge(one, DetectionLimits(), 2).state for one in sources] == ["unknown", "suspect"]
+
+
+@pytest.mark.parametrize(
+    ("pods", "fails_at"),
+    [
+        pytest.param(lambda at: [pod(unready=at >= 10)], 50, id="unready"),
+        pytest.param(lambda at: [pod(unready=10 <= at < 19, crashes=at >= 18)], 30, id="stuck until a restart"),
+        pytest.param(lambda at: [pod(crashes=(at >= 10) + (at >= 40))], 40, id="two crashes"),
+        pytest.param(lambda at: [pod("a" if at < 10 else "b", unready=at >= 10)], 620, id="no start"),
+    ],
+)
+def test_failed_lists_of_pods_neither_erase_evidence_nor_add_to_it(pods, fails_at):
+    assert find_changes(pods, unlisted=range(20, 30)) == {10: "suspect", fails_at: "failing"}
 
 
 def test_one_unready_pod_of_two_only_holds():
