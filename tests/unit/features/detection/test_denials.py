@@ -87,7 +87,7 @@ def test_a_denial_in_place_of_the_redirect_after_a_form_is_harm():
 
 @pytest.mark.parametrize(("status", "rate", "share"), [(403, 5, 0.1), (401, 3, 0.2)])
 def test_the_promotion_of_a_quiet_site_waits_for_a_decision_about_denials(status, rate, share):
-    releases = [release(_changes(share, status), seed, rate=rate) for seed in range(10)]
+    releases = [release(_changes(share, status), seed, rate=rate, weights=(10, 20, 30, 40, 50)) for seed in range(10)]
     assert sum(controller.is_promoted for controller, _ in releases) <= 1
 
 
