@@ -168,3 +168,29 @@ def test_an_external_label_names_no_object(label, value):
     assert find(canaries, labels | {"version": "cart-v2"}) == "shop/cart"
     assert find(canaries, labels | {"alertname": "DiskFull"}) == "unmatched"
     assert find(canaries, labels, f'errors{{{label}="payments"}}') == "unmatched"
+
+
+@pytest.mark.parametrize(
+    ("service", "expression", "expected"),
+    [
+        ("cart", 'sum(errors{service="cart-canary"}) > 1', "shop/cart"),
+        ("cart", 'sum(errors{service=~"cart-canary.*"}) > 1', "shop/cart"),
+        ("cart", 'sum(errors{service="cart-canary"}) > 2 * sum(errors{service="cart"})', "shop/cart"),
+        ("storefront", '1 < sum(errors{service="cart-canary"})', "shop/cart"),
+        ("cart", 'errors{service="cart"} > 1', "names-stable"),
+        ("cart", 'errors{service=~"cart|cart-canary"} > 1', "names-stable"),
+        ("cart", 'errors{service="cart-canary"} > 1 or errors{service="cart"} > 1', "names-stable"),
+        ("cart", 'sum(errors{service="database"}) > 1', "names-stable"),
+        ("search", 'sum(errors{service=~".*-canary"}) > 1', "unmatched"),
+    ],
+)
+def test_a_constant_of_the_rule_hides_no_matcher(service, expression, expected):
+    canaries = CanaryIndex(LabelNames(), DefaultMode.AUTO)
+    services = {"services": frozenset({"cart-canary"}), "stable_services": frozenset({"cart"})}
+    canaries.put(dataclasses.replace(identity(CART), **services))
+    assert find(canaries, {"namespace": "shop", "service": service}, expression) == expected
+
+
+def test_a_constant_does_not_turn_the_errors_of_stable_into_those_of_the_application():
+    assert find(build_index(), APP, 'sum(errors{app="cart-primary"})') == "names-stable"
+    assert find(build_index(), APP, 'sum(errors{app="gateway"})') == "shop/cart"
