@@ -481,3 +481,16 @@ def test_no_traffic_is_moved_during_a_promotion(snapshot: CanarySnapshot, alert:
     ):
         assert not rollback_plan.is_zero_required(request, decision)
         assert decision.verdict is not Verdict.ESCALATE or decision.reason in NO_TRAFFIC_CHANGE_REASONS
+
+
+def test_the_hold_of_a_silenced_alert_outlasts_further_commits():
+    canary = samples.canary()
+    for commit in range(1, 4):
+        snapshot = samples.snapshot(canary=canary, now=samples.after(100 * commit))
+        decision = evaluation.evaluate_alert(snapshot, SILENCED, samples.ROLLBACK, LABELS)
+        assert verdict_and_reason(decision) == ("PAUSE", "alert-suppressed")
+
+        pauses = (evaluation.build_pause(canary, SILENCED, decision),)
+        canary = samples.canary(revision=f"commit{commit}", analysis_started_at=snapshot.now, alert_pauses=pauses)
+        assert canary.active_alert_pauses == pauses
+    assert not dataclasses.replace(canary, is_way_back=True).active_alert_pauses
