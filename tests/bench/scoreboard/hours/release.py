@@ -43,7 +43,9 @@ _WORKLOADS = [samples.workload(replicas=pods, ready_replicas=pods, resource_vers
 class LongRelease(MonitoredRelease):
     """The base class stands in for the cluster."""
 
-    def __init__(self, scenario: Scenario, interval: float, *, has_calm_pace: bool = False) -> None:
+    def __init__(
+        self, scenario: Scenario, interval: float, *, has_calm_pace: bool = False, has_check: bool = False
+    ) -> None:
         counters = scenario.counters
         super().__init__(None, gateway=counters.gateway, has_pod_metrics=counters.has_pod_metrics)
         self.outcome, self._scenario, self._interval = Outcome(), scenario, interval
@@ -56,6 +58,8 @@ class LongRelease(MonitoredRelease):
         self._place, self._soak_left = 0, [scenario.step_seconds] * len(scenario.weights)
         self._stable_fails_for, self._paged_outage = 0, None
         self._has_calm_pace = has_calm_pace
+        self._has_check, self._success_check, self._unchecked_seconds = has_check, twin.Check(self._service), 0
+        self.has_check_acted = False
 
     async def _run(self):
         """The constructor of the base class would run a release of at most one hour. ``play`` replaces that."""
@@ -151,13 +155,16 @@ class LongRelease(MonitoredRelease):
 
     def _advance(self) -> None:
         verdict, weights = self.verdict, self._scenario.weights
-        if verdict and verdict.state is VerdictState.FAILING:
+        self._run_check()
+        if self._success_check.ends_release or (verdict and verdict.state is VerdictState.FAILING):
             self.outcome.end = contract.ROLLED_BACK
             self._service.roll_back(self.now)
         elif self.now == self._scenario.second_commit_at:
             self._canary, self._check = dataclasses.replace(self._canary, revision="rev3"), None
             self._place, self._soak_left = 0, [self._scenario.step_seconds] * len(weights)
             self._route(0)
+            self._service.take_success_rate(self.now)  # these requests do not count for the next commit
+            self._success_check, self._unchecked_seconds = twin.Check(self._service), 0
         elif self.now < 0 or self._scenario.second_commit_at < self.now < self._scenario.last_start:
             return
         elif verdict and verdict.is_struck:
@@ -167,6 +174,16 @@ class LongRelease(MonitoredRelease):
             self._soak_left[self._place] -= self.percent > 0
             if not verdict or verdict.state is not VerdictState.SUSPECT:
                 self._rise(awaits_evidence=bool(verdict and verdict.awaits_evidence))
+
+    def _run_check(self) -> None:
+        """As under Flagger, the check rests at 0%, goes on during a hold, and delays the next step if it fails."""
+        self._unchecked_seconds += self._has_check and self.percent > 0
+        if self._unchecked_seconds < twin.CHECK_SECONDS:
+            return
+        self._unchecked_seconds = 0
+        if not self._success_check.passes(self.now):
+            self._soak_left[self._place] = max(1, self._soak_left[self._place]) + twin.CHECK_SECONDS
+            self.has_check_acted = True
 
     def _rise(self, *, awaits_evidence: bool) -> None:
         weights, overdue = self._scenario.weights, -self._soak_left[self._place]
@@ -205,3 +222,11 @@ class LongRelease(MonitoredRelease):
 
 def run(scenario: Scenario, interval: float = INTERVAL, *, has_calm_pace: bool = False) -> Outcome:
     return LongRelease(scenario, interval, has_calm_pace=has_calm_pace).play()
+
+
+def run_both(scenario: Scenario, interval: float, *, has_calm_pace: bool) -> tuple[Outcome, Outcome]:
+    """Without the controller's check, and with it. A check that always passes changes nothing, which saves one run."""
+    checked = LongRelease(scenario, interval, has_calm_pace=has_calm_pace, has_check=True)
+    checked.play()
+    unchecked = run(scenario, interval, has_calm_pace=has_calm_pace) if checked.has_check_acted else checked.outcome
+    return unchecked, checked.outcome

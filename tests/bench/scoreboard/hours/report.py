@@ -17,10 +17,11 @@ _COLUMNS = (
     "Stated limits",
     "Rolled back",
     "Failed requests",
-    "With the controller alone",
-    "With its check",
-    "Outages without an end",
-    "The same with the check alone",
+    "The same without Pullback",
+    "Failed requests with the check",
+    "The same without Pullback",
+    "Outages without an end, with the check",
+    "The same without Pullback",
 )
 
 
@@ -39,9 +40,12 @@ class Result(NamedTuple):
 
 
 def judge(scenario: Scenario, interval: float = release.INTERVAL, *, has_calm_pace: bool = False) -> Result:
-    """By the contract, and by the twin. No limit excuses a late answer to an outage."""
-    outcome = release.run(scenario, interval, has_calm_pace=has_calm_pace)
-    failures, breach, limit = twin.compare(scenario, outcome), contract.find_breach(scenario, outcome), ""
+    """By the contract, which Pullback must keep without a check, and by the twins.
+
+    No limit excuses a late answer to an outage.
+    """
+    outcome, checked = release.run_both(scenario, interval, has_calm_pace=has_calm_pace)
+    failures, breach, limit = twin.compare(scenario, outcome, checked), contract.find_breach(scenario, outcome), ""
     if failures.is_less_safe and not breach:
         breach, limit = f"is less safe than its twin: {outcome.evidence}", twin.name_limit(scenario, outcome)
     elif scenario.cause == BAD_MOMENTS and scenario.is_behind_one_counter and not failures.is_less_safe:

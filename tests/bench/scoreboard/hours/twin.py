@@ -1,7 +1,8 @@
 """Compares a release with the same release under the controller alone. It knows no rule of the detection.
 
-There are two twins. One has Flagger's usual check of the success rate, so it stops a bad version, but also a fix during
-an outage. The other has no check, so it ships every way out at once. The better one counts. Nobody answers a page.
+There are two pairs of twins. In one, the controller has Flagger's usual check of the success rate, so it stops a bad
+version, but also a fix during an outage. In the other, it has no check, so it ships every way out at once. Pullback
+must be as safe as its twin in both pairs. Nobody answers a page.
 """
 
 from typing import NamedTuple
@@ -13,7 +14,7 @@ from tests.bench.scoreboard.hours.service import Service
 
 AFTERMATH_SECONDS = 1800
 _TIMES, _FEW_DOZEN = 1.5, 48
-_CHECK_SECONDS, _MIN_SUCCESS_RATE, _THRESHOLD = 60, 0.99, 5
+CHECK_SECONDS, _MIN_SUCCESS_RATE, _THRESHOLD = 60, 0.99, 5
 _LAST_SECONDS = 300
 """An outage never ends if it still harms requests in this time before the count ends."""
 
@@ -23,28 +24,51 @@ class Failures(NamedTuple):
 
     protected: int
     alone: int
+    protected_checked: int
     checked: int
     never_ends: bool
+    """With Pullback and the check."""
     never_ends_checked: bool
 
     @property
     def is_less_safe(self) -> bool:
-        return self.protected > _TIMES * min(self.alone, self.checked) + _FEW_DOZEN
+        pairs = (self.protected, self.alone), (self.protected_checked, self.checked)
+        return any(with_pullback > _TIMES * without + _FEW_DOZEN for with_pullback, without in pairs)
 
     def __str__(self) -> str:
-        own = f"{self.protected} failed requests{' and no end' if self.never_ends else ''}"
-        return f"{own}; the controller alone has {self.alone}, and {self.checked} with its check"
+        checked = f"{self.protected_checked}{' and no end' if self.never_ends else ''} against {self.checked}"
+        return f"{self.protected} failed requests against {self.alone} without Pullback; with the check, {checked}"
+
+
+class Check:
+    """Flagger's check of the success rate, for one commit."""
+
+    def __init__(self, service: Service) -> None:
+        self._service = service
+        self.failures = 0
+
+    def passes(self, now: float) -> bool:
+        has_passed = self._service.take_success_rate(now) >= _MIN_SUCCESS_RATE
+        self.failures += not has_passed
+        return has_passed
+
+    @property
+    def ends_release(self) -> bool:
+        return self.failures >= _THRESHOLD
 
 
 def find_horizon(scenario: Scenario, outcome: Outcome) -> float:
     return max(outcome.ended_at, scenario.last_start + scenario.planned_seconds) + AFTERMATH_SECONDS
 
 
-def compare(scenario: Scenario, protected: Outcome) -> Failures:
+def compare(scenario: Scenario, protected: Outcome, protected_checked: Outcome) -> Failures:
     if scenario.cause == scenarios.NO_CAUSE:  # only a fault harms requests, so the twins have nothing to count
-        return Failures(len(protected.harmed), alone=0, checked=0, never_ends=False, never_ends_checked=False)
-    horizon = find_horizon(scenario, protected)
-    alone, checked = (release_alone(scenario, horizon, has_check=has_check) for has_check in (False, True))
+        return Failures(
+            len(protected.harmed), 0, len(protected_checked.harmed), 0, never_ends=False, never_ends_checked=False
+        )
+    alone = release_alone(scenario, find_horizon(scenario, protected), has_check=False)
+    horizon = find_horizon(scenario, protected_checked)
+    checked = release_alone(scenario, horizon, has_check=True)
 
     def count(outcome: Outcome, since: float = -scenario.pod_lead) -> int:
         return sum(at >= since for at in outcome.harmed)
@@ -52,8 +76,9 @@ def compare(scenario: Scenario, protected: Outcome) -> Failures:
     return Failures(
         protected=count(protected),
         alone=count(alone),
+        protected_checked=count(protected_checked),
         checked=count(checked),
-        never_ends=count(protected, horizon - _LAST_SECONDS) > 0,
+        never_ends=count(protected_checked, horizon - _LAST_SECONDS) > 0,
         never_ends_checked=count(checked, horizon - _LAST_SECONDS) > 0,
     )
 
@@ -74,21 +99,19 @@ def _analyze(
     scenario: Scenario, service: Service, now: float, replaced_at: float, *, has_check: bool
 ) -> tuple[str, float]:
     """The end of one commit's release, and its time. As under Flagger, a failed check delays the next step."""
-    failed_checks = 0
+    check = Check(service)
     for weight in scenario.weights:
         service.route(weight, now)
         passed_seconds = 0
         while passed_seconds < scenario.step_seconds:
-            now += _CHECK_SECONDS
+            now += CHECK_SECONDS
             if now >= replaced_at:
                 service.route(0, replaced_at)
                 service.take_success_rate(replaced_at)  # these requests do not count for the next commit
                 return RUNNING, replaced_at
-            if has_check and service.take_success_rate(now) < _MIN_SUCCESS_RATE:
-                failed_checks += 1
-            else:
-                passed_seconds += _CHECK_SECONDS
-            if failed_checks == _THRESHOLD:
+            if not has_check or check.passes(now):
+                passed_seconds += CHECK_SECONDS
+            if check.ends_release:
                 service.roll_back(now)
                 return ROLLED_BACK, now
     service.promote(now)
@@ -101,8 +124,6 @@ def name_limit(scenario: Scenario, outcome: Outcome) -> str:
         return "only stable fails behind one counter"
     if not outcome.pages:
         return ""
-    if scenario.cause == scenarios.SECOND_FAULT:
-        return "a second commit with the same fault"
     if scenario.cause == scenarios.CANARY_PODS and scenario.is_behind_one_counter and scenario.faults[0].start < 0:
         return "harmful pods behind one counter"
     return ""

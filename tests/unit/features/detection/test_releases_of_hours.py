@@ -28,21 +28,22 @@ def test_two_bad_moments_minutes_apart_are_no_long_outage():
 
 
 @pytest.mark.slow
-def test_a_second_commit_with_the_same_fault_pages_and_ships_as_the_limits_say():
+def test_a_second_commit_with_the_same_fault_ships_unless_the_controller_has_a_check():
     result = report.judge(SECOND_FAULT)
-    assert (result.end, result.limit) == (PROMOTED, "a second commit with the same fault")
+    assert (result.end, result.breach, result.failures.never_ends) == (PROMOTED, "", False)
 
 
 def test_doing_nothing_is_less_safe_than_the_check_of_the_twin():
     idle = twin.release_alone(SECOND_FAULT, until=3000, has_check=False)
-    failures = twin.compare(SECOND_FAULT, idle)
+    failures = twin.compare(SECOND_FAULT, idle, idle)
     assert (failures.is_less_safe, failures.never_ends, failures.never_ends_checked) == (True, True, False)
 
 
 @pytest.mark.slow
 def test_the_twin_counts_the_failures_after_a_wrong_rollback():
     migration = incidents.generate(8)
-    failures = twin.compare(migration, Outcome([every(1, seconds=1800)], end=ROLLED_BACK, ended_at=0))
+    rolled_back = Outcome([every(1, seconds=1800)], end=ROLLED_BACK, ended_at=0)
+    failures = twin.compare(migration, rolled_back, rolled_back)
     assert failures.is_less_safe
     assert failures.alone > 0
 
