@@ -82,16 +82,17 @@ def is_final(history: PodHistory, serving: ServingPods, now: float, *, struck_at
     def has_died(pod: MeasuredPod) -> bool:
         if pod.name not in crashes.times or pod.is_node_lost or not serving.has_served_before_exit(pod):
             return False
+        if pod.last_exit == OUT_OF_MEMORY:
+            return True  # no outage of another system explains it
         crashed_at = crashes.times[pod.name][0]
-        return now - crashed_at >= _seconds_for_stable(pod, strike_lead=crashed_at - struck_at)
+        has_waited = now - crashed_at >= _seconds_for_stable(pod, strike_lead=crashed_at - struck_at)
+        return has_waited and seen.stable_listed_at > crashed_at
 
     return 2 * sum(map(has_died, seen.canary)) > len(seen.canary)
 
 
 def _seconds_for_stable(pod: MeasuredPod, *, strike_lead: float) -> float:
     """How much later a shared cause can end the pods of stable. ``strike_lead``: from the strike to the crash."""
-    if pod.last_exit == OUT_OF_MEMORY:
-        return 0.0
     if pod.last_exit_code not in _STOPPED_BY_PROBE:
         return _REPORT_SECONDS
     # A liveness probe can depend on another system, so such a restart counts only if it comes with harm to users.
