@@ -42,6 +42,8 @@ OUTAGE_SECONDS = START_SECONDS = 15
 COLD_SECONDS = 30
 STALL_SECONDS, STALL_PERIOD_SECONDS = 5, 20
 CACHE_KEYS, MISS_SECONDS = 400, 0.5
+EMPTY_CACHE_REQUESTS = 300
+EMPTY_CACHE_SECONDS = 1.5
 EXPORT_SECONDS = 3.5
 DATABASE_SECONDS, DATABASE_ERRORS, DATABASE_DELAY = 2, 0.3, 4
 FULL_DATABASE_ERRORS = 0.7
@@ -160,6 +162,8 @@ class Service:
             case "cold-cache" if (key := random.randrange(CACHE_KEYS)) not in self.cached:
                 self.cached.add(key)
                 return MISS_SECONDS
+        if BEHAVIOR == "empty-cache" and self.served <= EMPTY_CACHE_REQUESTS:
+            return EMPTY_CACHE_SECONDS
         return DELAYS.get(self.fault, 0)
 
 
