@@ -219,3 +219,15 @@ async def test_employees_get_stable_between_two_releases_of_flagger(start):
     assert not leads_to_canary()
     await release.patch(release.driver.scaled, spec={"template": template("v3")})
     await release.until(leads_to_canary)
+
+
+@pytest.mark.parametrize("driver", [Argo(steps=steps(25, TIMED)), Flagger()], ids=["argo", "flagger"])
+async def test_resume_ends_a_hold_of_the_detection(start, judge, driver):
+    release = await start(driver)
+    await release.deploy("v2")
+    judge(SUSPECT)
+    await assert_stays(release, 25)
+
+    await release.command("resume")
+
+    await release.until(lambda: is_promoted(release))
