@@ -72,7 +72,7 @@ async def both_at_once(runner, name, *, controller):
 async def both_at_once_with_bad_backend(runner, name, *, controller):
     """Both versions of the frontend fail until the person who gets the page rolls the backend back.
 
-    As limits.md says of callers, this outage rolls the healthy release of the frontend back.
+    As outages.md says of callers, this outage rolls the healthy release of the frontend back.
     """
     async with frontend_and_backend(runner, name, controller, "undisturbed", "renamed-field") as (frontend, backend):
         await asyncio.gather(frontend.controller.deploy(), backend.controller.deploy())

@@ -343,7 +343,7 @@ _LABELS: Mapping[str, str] = {
     "workload": "the workload of the canary pods",
     "state": "`protected`, `not protected` or `unknown`",
     "result": _code(VerdictState),
-    "cause": "`none`, or the most important [restriction](../explanation/traffic-limit.md)",
+    "cause": "`none`, or the most important [restriction](../explanation/rollback.md#the-traffic-limit)",
     "signals": "the signals that work: `requests`, `alerts`, both, or none",
     "health": _code(HealthState),
     "first_cause": _code(("none", *CAUSES)),

@@ -119,7 +119,7 @@ def _analyze(
 
 
 def name_limit(scenario: Scenario, outcome: Outcome) -> str:
-    """The entry of ``limits.md`` by which this release can be less safe than its twin. Empty if there is none."""
+    """The entry of ``outages.md`` by which this release can be less safe than its twin. Empty if there is none."""
     if scenario.cause in {scenarios.MIGRATION, scenarios.CAPACITY} and scenario.is_behind_one_counter:
         return "only stable fails behind one counter"
     if not outcome.pages:
