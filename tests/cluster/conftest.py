@@ -19,6 +19,7 @@ NEED_TRAEFIK = [
         "neighbors",
         "on_call",
         "quick_starts",
+        "recipes",
         "reverts",
         "settings",
         "stories",
