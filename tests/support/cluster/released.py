@@ -40,7 +40,7 @@ async def load_state(http, commit):
     )
     new_uids = {}
     for entry in yaml.load(text, yaml.CSafeLoader)["objects"]:
-        if entry["object"]["kind"] == "ReplicaSet":
+        if entry["object"].get("kind") == "ReplicaSet":
             for owner in entry["object"]["metadata"].get("ownerReferences", ()):
                 owner["uid"] = new_uids.get(owner["uid"], owner["uid"])
         async with http.post(entry["collection"], json=entry["object"], params={"fieldValidation": "Strict"}) as answer:

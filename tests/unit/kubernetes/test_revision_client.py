@@ -32,6 +32,7 @@ from daemon.model.revision import (
 )
 from daemon.model.route import OriginalValue
 from tests.support.builders import revision_samples, samples
+from tests.support.messages import configurations
 
 NEW = NewRevision("shop", "podinfo-t2", samples.REF, "c-1", "t2", ("registry.example:5000/podinfo:v2",))
 EMPTY = revision_samples.record(
@@ -82,6 +83,8 @@ FULL = dataclasses.replace(
     opt_in_rules=(OriginalValue(samples.ROUTE, "http", 1, "", "backend", 0, {"c": 1}, {"d": 2}),),
     opt_in_version="17",
     comparison="{}",
+    configuration=configurations.stopped()[0].configuration,
+    version_suffix="3fa1c2",
     closed_rules=(OriginalValue(samples.ROUTE, "http", 0, "", "backend", 0, {"c": 3}, {"d": 4}),),
     finish=Finish(
         samples.after(8), (OriginalValue(samples.ROUTE, "http", 0, "", "backend", 0, {"a": 1}, {"b": 2}),), 3

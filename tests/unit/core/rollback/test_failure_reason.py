@@ -109,7 +109,7 @@ def test_the_answer_of_a_webhook_is_redacted_and_limited():
                 '"Error Message: received non 2xx response code: 404"'
             ),
             "",
-            "smoke-test of Argo Rollouts could not be measured: received non 2xx response code: 404. The measurement",
+            "smoke-test of Argo Rollouts could not be measured: received non 2xx response code: 404. Either the check",
         ),
         (f"{ABORTED}: Step Plugin 2 (scan) failed: no", "", "Step Plugin 2 (scan) failed: no"),
         ("", "", "its reason is unknown"),
