@@ -118,12 +118,12 @@ async def test_a_critical_alert_older_than_the_revision_stops_increases(
         assert await setup.records() == []
 
 
-async def test_the_command_in_the_runbook_starts_another_analysis_of_the_same_revision(
+async def test_the_command_in_the_manual_starts_another_analysis_of_the_same_revision(
     cluster: Cluster, setup: CanarySetup, tmp_path: Path, pullback: Pullback
 ) -> None:
     """Flagger does not analyse a failed template again, also if the record is deleted."""
-    runbook = (kubectl.CHECKOUT / "docs/runbook.md").read_text("utf-8")
-    found = re.search(r"\| Flagger \| `([^`]+)`", runbook)
+    page = (kubectl.CHECKOUT / "docs/how-to/tune.md").read_text("utf-8")
+    found = re.search(r"\| Flagger \| `([^`]+)`", page)
     assert found is not None
     async with run_with_flagger(cluster, setup, tmp_path) as system:
         started_at = ago(minutes=1)
@@ -136,7 +136,7 @@ async def test_the_command_in_the_runbook_starts_another_analysis_of_the_same_re
         await system.tick(2)
         assert (await system.phase(), await system.simulator.weights()) == ("Failed", ZERO)
 
-        command = found[1].replace("WORKLOAD", "podinfo").replace("NAMESPACE", setup.namespace)
+        command = found[1].replace("checkout", "podinfo").replace("shop", setup.namespace)
         _, _, problem = await pullback("release", "podinfo", "-n", setup.namespace)
         assert problem.endswith(f"to start another analysis of the same version: {command}\n")
         assert await kubectl.run(cluster, command) == (0, "deployment.apps/podinfo restarted\n")
