@@ -18,6 +18,12 @@ from tests.support.cluster.api import ROOT
 EVIDENCE: Permissions = {"configmaps": {"get"}}
 """The ClusterRole `view` of Kubernetes contains it. People who click on "Show evidence" need it."""
 
+ONLY_BY_PEOPLE = {
+    ("features/revert/clients/_config_maps.py", "configmaps", "patch"),
+    ("features/revert/clients/_primary.py", "configmaps", "patch"),
+}
+"""The chart must not allow these calls (invariant 24). `test_config_map_writers.py` tests their guards."""
+
 ANNOTATED = ROUTES | {"rollouts.argoproj.io"}
 """The objects with annotations of people if there is no Canary."""
 
@@ -233,6 +239,9 @@ def test_every_call_of_the_daemon_is_allowed() -> None:
     for path in (path for name in clients for path in (ROOT / "daemon" / name).rglob("*.py")):
         for resource, verb in calls(path):
             made.setdefault(resource, set()).add(verb)
+            if (path.relative_to(ROOT / "daemon").as_posix(), resource, verb) in ONLY_BY_PEOPLE:
+                assert verb not in may[resource]
+                continue
             permissions = PEOPLE["approver"] | EVIDENCE if path.parent.name == "actions" else may
             assert verb in permissions.get(resource, set()), f"{path.name}: {verb} {resource}"
     # Verify that the function above still finds these calls.
