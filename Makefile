@@ -16,10 +16,15 @@ $(BIN)/python:
 	$(PYTHON) -c 'import sys; sys.exit("Pullback needs Python 3.11 or newer, this is " + sys.version.split()[0] if sys.version_info < (3, 11) else 0)'
 	$(PYTHON) -m venv $(VENV)
 
+# A new release of a package must not break unchanged code. With `CONSTRAINTS=`, a new .venv gets the newest versions.
+CONSTRAINTS := constraints.lock
+# Unlike flags, these variables also pin the build backend in every version of pip.
+INSTALL := PIP_CONSTRAINT=$(CONSTRAINTS) PIP_BUILD_CONSTRAINT=$(CONSTRAINTS) $(BIN)/python -m pip install --quiet --disable-pip-version-check
+
 $(VENV)/installed: EXTRA := test
 $(VENV)/installed-demo: EXTRA := demo
-$(VENV)/installed $(VENV)/installed-demo: pyproject.toml | $(BIN)/python
-	$(BIN)/python -m pip install --quiet --disable-pip-version-check -e '.[$(EXTRA)]'
+$(VENV)/installed $(VENV)/installed-demo: pyproject.toml $(CONSTRAINTS) | $(BIN)/python
+	$(INSTALL) -e '.[$(EXTRA)]'
 	@touch $@
 
 demo: $(VENV)/installed-demo  ## a rollback of a failing canary with real traffic
@@ -118,17 +123,21 @@ ui:                     ## the built files of the dashboard; needs Node.js 20 or
 
 # Zensical keeps its cache in the files of .cache. Its flag --clean would also delete the programs in the folders there.
 docs: $(VENV)/installed  ## the documentation as a website in site/
-	$(BIN)/python -m pip install --quiet --disable-pip-version-check -e '.[docs]'
+	$(INSTALL) -e '.[docs]'
 	mkdir -p .cache && find .cache -maxdepth 1 -type f -delete
 	$(BIN)/zensical build --strict
 
-COMPILE := $(BIN)/uv pip compile --quiet --generate-hashes --no-emit-index-url --no-header --universal --python-version 3.11
+COMPILE := $(BIN)/uv pip compile --quiet --no-emit-index-url --no-header --universal --python-version 3.11 $(or $(ARGS),--upgrade)
 BUILD_REQUIRES := import tomllib; print(*tomllib.load(open("pyproject.toml", "rb"))["build-system"]["requires"], sep="\n")
 
-lock: $(VENV)/installed  ## requirements*.lock of the image, from pyproject.toml
+# This target installs none of the locked packages, so it also works when they contradict pyproject.toml.
+# The tests get the versions of the image. Hatchling needs `editables` only for `pip install -e`.
+lock: | $(BIN)/python   ## renew the versions in *.lock; ARGS='--upgrade-package NAME' renews only one
 	$(BIN)/python -m pip install --quiet --disable-pip-version-check uv
-	$(COMPILE) pyproject.toml --output-file requirements.lock
-	$(BIN)/python -c '$(BUILD_REQUIRES)' | $(COMPILE) - --output-file requirements-build.lock
+	$(COMPILE) pyproject.toml --generate-hashes --output-file requirements.lock
+	$(BIN)/python -c '$(BUILD_REQUIRES)' | $(COMPILE) - --generate-hashes --output-file requirements-build.lock
+	echo editables | $(COMPILE) - pyproject.toml requirements.lock requirements-build.lock tests/exporters/requirements.txt \
+	  --all-extras --no-annotate --output-file constraints.lock
 
 clean:                  ## remove everything that these targets have created
 	rm -rf $(VENV) .cache site daemon/dashboard/ui/node_modules .coverage coverage.xml .mypy_cache .ruff_cache .pytest_cache .hypothesis .import_linter_cache bench-results

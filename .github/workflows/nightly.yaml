@@ -5,6 +5,18 @@ on:
 permissions: {contents: read}
 concurrency: {group: nightly}
 jobs:
+  # Users of the wheel get the newest packages that pyproject.toml allows, not those of constraints.lock.
+  newest:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 40
+    strategy:
+      fail-fast: false
+      matrix: {python: ["3.11", "3.14"]}
+    steps:
+      - uses: actions/checkout@11d5960a326750d5838078e36cf38b85af677262 # v4.4.0
+      - uses: actions/setup-python@a26af69be951a213d495a4c3e4e4022e16d87065 # v5.6.0
+        with: {python-version: "${{ matrix.python }}"}
+      - run: make --keep-going demo test CONSTRAINTS=
   seeds:
     runs-on: ubuntu-24.04
     timeout-minutes: 120

@@ -12,11 +12,13 @@ from daemon.sandbox.programs.packages import default_cache
 from daemon.sandbox.programs.processes import free_port, wait_until_ready
 
 HERE = Path(__file__).parent
+CONSTRAINTS = HERE.parents[1] / "constraints.lock"
 
 
 def install():
     """Returns the directory with the packages."""
-    digest = hashlib.sha256((HERE / "requirements.txt").read_bytes() + (HERE / "package.json").read_bytes())
+    version_files = HERE / "requirements.txt", HERE / "package.json", CONSTRAINTS
+    digest = hashlib.sha256(b"".join(path.read_bytes() for path in version_files))
     folder = default_cache(os.environ, HERE.parents[1], Path.home()).resolve() / f"exporters-{digest.hexdigest()[:12]}"
     folder.mkdir(parents=True, exist_ok=True)
     with (folder / "lock").open("w") as lock:
@@ -24,6 +26,7 @@ def install():
         if not (folder / "installed").exists():
             shutil.copy(HERE / "package.json", folder)
             pip = [sys.executable, "-m", "pip", "install", "-qU", "--target=python", "-r", HERE / "requirements.txt"]
+            pip += ["-c", CONSTRAINTS]
             for command in (pip, ["npm", "install", "--ignore-scripts", "--no-audit", "--no-fund"]):
                 subprocess.run(command, cwd=folder, check=True, timeout=240)
             (folder / "installed").touch()
