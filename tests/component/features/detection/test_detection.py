@@ -66,8 +66,8 @@ async def test_a_canary_that_fails_more_requests_is_set_to_zero(
             assert record["spec"]["requestedBy"] == "pullback detection"
             reason = record["spec"]["reason"]
             assert reason.startswith("canary-is-worse: ")
-            assert "requests failed on the canary, 0 of " in reason
-            assert "a false alarm this strong happens once in " in reason
+            # The timing of the reads decides which rule is first. A unit test checks what only one of them says.
+            assert re.search(r"[\d,]+ of [\d,]+ requests failed on the canary, 0 of [\d,]+ on stable", reason)
 
 
 async def test_in_the_mode_report_a_finding_changes_no_route(

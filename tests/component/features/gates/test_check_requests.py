@@ -46,7 +46,7 @@ async def test_the_gate_opens_when_the_canary_is_not_worse_and_closes_when_it_is
 
             async def closed() -> str:
                 status, text = await _answer(daemon, setup)
-                return text if status == 403 and "a false alarm this strong" in text else ""
+                return text if status == 403 and text.startswith("check-failed: no-worse: ") else ""
 
             assert "requests failed on the canary" in await eventually(closed)
 

@@ -85,6 +85,13 @@ def test_one_second_of_failures_on_the_only_canary_pod_is_no_finding(second: int
         assert seconds_to_finding(release, second + 6.0)[0] == math.inf
 
 
+@pytest.mark.parametrize(("seed", "canary_rate", "fault"), [(0, 50, 0.2), (1, 100, 0.5), (2, 20, 0.1)])
+def test_a_finding_about_independent_failures_says_how_rare_a_false_alarm_is(seed, canary_rate, fault):
+    release = Release(random.Random(seed), canary_rate, 9 * canary_rate, fault=fault, fault_begins=20.0)
+    _, evidence = seconds_to_finding(release, 80.0)
+    assert "a false alarm this strong happens once in 1,000 revisions at most" in evidence
+
+
 def test_a_broken_pod_among_healthy_ones_takes_longer() -> None:
     release = Release(random.Random(1), canary_pods=4)
     release.disturbances = [Disturbance(30.0, 90.0, 1.0, "canary-0")]
