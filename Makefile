@@ -7,7 +7,7 @@ PYTEST := $(BIN)/python -m pytest
 # The tests start many Python processes. Without the bytecode, each of them compiles all modules.
 export PYTHONDONTWRITEBYTECODE :=
 
-.PHONY: help demo test _test-component _test-others test-slow-waiting test-slow-computing test-quick test-e2e coverage test-slow test-real test-apiserver test-controllers test-cluster bench-cluster simulate fuzz lint types bench image generate ui docs lock clean
+.PHONY: help demo test _test-component _test-others test-slow-waiting test-slow-computing test-quick test-e2e coverage test-slow test-nightly test-real test-apiserver test-controllers test-cluster bench-cluster simulate fuzz lint types bench image generate ui docs lock clean
 
 help:                   ## this list
 	@grep -hE '^[a-z-]+: .*##' $(MAKEFILE_LIST) | sed -E 's/: .*## /\t/' | expand -t 18
@@ -72,6 +72,9 @@ test-slow-waiting: $(VENV)/installed
 
 test-slow-computing: $(VENV)/installed
 	nice -n 19 env $(SLOW) -n 2 $(WAITING:%=--ignore %) -m '(slow or long) and not real and not $(WITHOUT)' $(ARGS) $(OR_NONE)
+
+test-nightly: $(VENV)/installed  ## only the seeds of the simulations that CI leaves out; a step of every release
+	$(SLOW) -n 2 -m nightly $(ARGS)
 
 WITH_API_SERVER := assets=$$($(BIN)/python -m tests.support.cluster.real_programs) && KUBEBUILDER_ASSETS=$$assets
 
