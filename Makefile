@@ -44,9 +44,9 @@ $(VENV)/compiled: $(VENV)/installed
 _test-component: $(VENV)/compiled
 	$(QUICK) -n 6 tests/component $(ARGS)
 
-# The others only compute. They use the time that the component tests leave.
+# The others only compute. They give way to the component tests, but a lower priority would starve them on a busy machine.
 _test-others: $(VENV)/compiled
-	nice -n 15 $(QUICK) -n 2 --ignore tests/component $(ARGS)
+	nice -n 5 $(QUICK) -n 2 --ignore tests/component $(ARGS)
 
 test-quick: $(VENV)/installed  ## the same tests in one run; ARGS selects some
 	$(QUICK) -n 6 $(ARGS)
