@@ -14,6 +14,8 @@ from tests.support.cluster.canary_setup import DEPLOYMENTS
 from tests.support.cluster.daemon_runner import eventually, running
 from tests.support.servers.request_pods import RequestPod, add_pods, served
 
+pytestmark = pytest.mark.usefixtures("prompt_reads")
+
 FIRST, SECOND, THIRD = "5cdfc66d4d", "7b8cb8dc5d", "6f9d7c5b8c"
 
 
@@ -46,7 +48,7 @@ async def read_again(pod, times):
     async def is_read():
         return pod.reads >= reads
 
-    await eventually(is_read, within=30)
+    await eventually(is_read)
 
 
 @pytest.mark.parametrize("is_undo", [True, False])

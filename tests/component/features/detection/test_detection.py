@@ -25,6 +25,8 @@ from tests.support.cluster.daemon_runner import Daemon, configuration, eventuall
 from tests.support.servers.handler_server import HandlerServer
 from tests.support.servers.request_pods import PODS, RequestPod, add_pods, served
 
+pytestmark = pytest.mark.usefixtures("prompt_reads")
+
 _REVISIONS = "/apis/pullback.dev/v1alpha1/namespaces/{}/canaryrevisions"
 _QUICK = {"warm_up": 0.1, "interval": 0.2, "strike_duration": 0}
 

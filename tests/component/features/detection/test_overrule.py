@@ -50,6 +50,7 @@ class Team:
 
 
 @pytest.mark.parametrize("is_of_earlier_release", [False, True])
+@pytest.mark.usefixtures("prompt_reads")
 async def test_only_the_overruled_version_keeps_its_traffic(cluster, setup, tmp_path, pullback, is_of_earlier_release):
     async def is_reported():
         return "It reports" in (await team.read_health())["why"]

@@ -15,6 +15,8 @@ from tests.support.cluster.daemon_runner import Daemon, eventually, running
 from tests.support.servers.check_setup import check_dependencies
 from tests.support.servers.request_pods import RequestPod, add_pods, served
 
+pytestmark = pytest.mark.usefixtures("prompt_reads")
+
 _DETECTION = {"warm_up": 0.1, "interval": 0.2}
 _GATES = {
     "checks": {"no-worse": {"kind": "requests", "margin": 0.05, "certainty": 0.99}},
