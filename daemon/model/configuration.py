@@ -54,6 +54,8 @@ class RecordedVersion(_Stored, frozen=True):
     is_undo: bool = False
     is_repeated: bool = False
     """Its last release has only restarted or relabelled it."""
+    is_restored: bool = False
+    """Such a release has removed what a stopped one had left. Unlike an undo, it blames no earlier stable version."""
 
     @property
     def has_new_content(self) -> bool:

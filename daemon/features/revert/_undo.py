@@ -30,7 +30,8 @@ def is_certain(facts: RevertFacts, versions: Versions, incoming: PodTemplate | N
 
 def is_repeated(facts: RevertFacts, versions: Versions, incoming: PodTemplate | None) -> bool:
     """The commit that follows a revert has the same version. With a new label or checksum, it is one more release."""
-    if not (facts.canary.has_controller and versions.is_undo and is_same_version(incoming, versions.serving)):
+    has_returned = versions.is_undo or versions.is_restored
+    if not (facts.canary.has_controller and has_returned and is_same_version(incoming, versions.serving)):
         return False
     last = find_last_release(facts)
     undone_at = max((record.promoted_at for record in facts.revisions if record.promoted_at), default=None)
