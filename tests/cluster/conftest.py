@@ -1,7 +1,10 @@
 """Runs the releases of all selected tests together. Each test then judges one of them."""
 
 import asyncio
+import dataclasses
+import os
 import time
+from pathlib import Path
 
 import pytest
 
@@ -26,6 +29,7 @@ NEED_TRAEFIK = [
         "teams",
         "tutorial",
         "upgrade",
+        "upgrade_in_incidents",
     )
 ]
 collect_ignore_glob = {
@@ -82,6 +86,14 @@ def target():
         return named_target()
     except ClusterError as error:
         pytest.exit(str(error), returncode=2)
+
+
+@pytest.fixture(scope="session")
+def previous(target):
+    checkout, image = os.environ.get("CLUSTER_PREVIOUS_CHECKOUT"), os.environ.get("CLUSTER_PREVIOUS_IMAGE")
+    if not (checkout and image):
+        pytest.skip("needs CLUSTER_PREVIOUS_CHECKOUT and CLUSTER_PREVIOUS_IMAGE")
+    return dataclasses.replace(target, checkout=Path(checkout), image=image)
 
 
 @pytest.fixture(scope="session")

@@ -69,6 +69,12 @@ class Installation:
         options = IN_NAMESPACE, "--wait", "--timeout=2m", image_values(self.target), *documents
         await run(self.target, "helm", "install", "pullback", "helm/pullback", *options)
 
+    async def upgrade(self):
+        """Replace an earlier version with the one under test."""
+        self.target = self.api.target
+        options = IN_NAMESPACE, "--reuse-values", "--wait", image_values(self.target)
+        await run(self.target, "helm", "upgrade", "pullback", "helm/pullback", *options)
+
     async def command(self, verb, name, *options):
         return await run(self.target, "pullback", verb, f"{self.api.namespace}/{name}", *options)
 

@@ -2,12 +2,9 @@
 
 import asyncio
 import contextlib
-import dataclasses
 import itertools
 import json
-import os
 import time
-from pathlib import Path
 
 import pytest
 
@@ -15,7 +12,6 @@ from tests.cluster import channels, controllers, manifests
 from tests.cluster.commands import run
 from tests.cluster.database import Database
 from tests.cluster.expectations import OUTAGE_SECONDS, REMOVAL_SECONDS
-from tests.cluster.installation import IN_NAMESPACE, image_values
 from tests.cluster.runner import prepared, unique_name
 from tests.cluster.scenarios import LATE_FAULTS, NEW, PAST_SECONDS, STABLE, STEPS, Scenario
 from tests.cluster.stories import unexplained_failures
@@ -24,14 +20,6 @@ from tests.support.cluster.daemon_runner import eventually
 
 pytestmark = [pytest.mark.cluster, pytest.mark.timeout(1800)]
 STRIKE_SECONDS = 60
-
-
-@pytest.fixture
-def previous(target):
-    checkout, image = os.environ.get("CLUSTER_PREVIOUS_CHECKOUT"), os.environ.get("CLUSTER_PREVIOUS_IMAGE")
-    if not (checkout and image):
-        pytest.skip("needs CLUSTER_PREVIOUS_CHECKOUT and CLUSTER_PREVIOUS_IMAGE")
-    return dataclasses.replace(target, checkout=Path(checkout), image=image)
 
 
 def read_hold(release):
@@ -106,9 +94,8 @@ async def test_an_upgrade_loses_nothing_and_fails_no_request(target, previous, r
         users[rolled_back].answers.clear()
 
         report("helm upgrade")
-        options = IN_NAMESPACE, "--reuse-values", "--wait", image_values(target)
         end_of_wait = asyncio.create_task(expect_end_of_wait(waiting, users.pop(waiting), report))
-        await run(target, "helm", "upgrade", "pullback", "helm/pullback", *options)
+        await runner.installation.upgrade()
         report(f"upgraded; holds: {[read_hold(release) for release in (*held, *struck)]}")
 
         # A hold is bounded, so it can have ended by now. It must not have begun again.
