@@ -67,7 +67,11 @@ def clear_leftover(facts: RevertFacts, good: PodTemplate | None, *, is_settled: 
         is_in_pods = bool(leftover.pods) or not all(change.is_shared for change in leftover.changes)
         if not (is_in_pods and is_settled):
             return None
-    earlier = {change.name: change.before for change in leftover.changes}
+    # An undo that a sync has interrupted leaves content too. When that undo runs again, the content is its own.
+    own = good.recorded.version.config_maps if good.recorded.is_undo else {}
+    earlier = {change.name: change.before for change in leftover.changes if change.after != own.get(change.name)}
+    if not earlier:
+        return None
     version = replace(good.recorded.version, config_maps=good.recorded.version.config_maps | earlier)
     template = dataclasses.replace(good, recorded=replace(good.recorded, version=version))
     evidence = "it is the last good version, but its pods can have the ConfigMaps of a later one"

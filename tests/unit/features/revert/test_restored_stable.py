@@ -78,3 +78,13 @@ async def test_a_restart_after_an_interrupted_revert_keeps_the_way_back(stable, 
     if has_commit:
         history.commit(EARLIER)
     assert await revert(history) == {EARLIER}
+
+
+async def test_the_content_of_an_interrupted_revert_is_still_the_good_one(stable, style):
+    history = promote(stable, style)
+    await history.revert()
+    history.evict()
+    history.sync()
+    history.commit(EARLIER)
+    await history.revert()
+    assert await revert(history) == {EARLIER}
