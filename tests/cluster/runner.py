@@ -61,6 +61,10 @@ class Runner:
         finally:
             self.spare_namespaces.put_nowait(api.namespace)
 
+    def share_limits(self, other):
+        """The releases of both runners then wait in one queue, and count towards one limit."""
+        self.existing, self.releasing, self.turn = other.existing, other.releasing, other.turn
+
     async def take_turn(self):
         """Many pods and commands that start together would overload a small node."""
         async with self.turn:
