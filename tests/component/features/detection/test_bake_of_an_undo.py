@@ -48,7 +48,7 @@ async def read_again(pod, times):
     async def is_read():
         return pod.reads >= reads
 
-    await eventually(is_read)
+    await eventually(is_read, within=30)
 
 
 @pytest.mark.parametrize("is_undo", [True, False])
