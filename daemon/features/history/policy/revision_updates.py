@@ -181,6 +181,11 @@ def _start_analysis(
         annotations=_reset_annotations(record, canary),
         opt_in_rules=() if record.promoted_at else record.opt_in_rules,  # the promotion has closed them
     )
+    if record.phase is RevisionPhase.ANALYSING and record.stable_template and _is_taken_over(record, observed):
+        # The promotion has already begun, so only the open attempt knows which version it replaces.
+        started = dataclasses.replace(
+            started, stable_template=record.stable_template, stable_content=record.stable_content
+        )
     if canary.is_way_back:
         entry = TimelineEntry(observed.now, EntryKind.PHASE, _way_back.TIMELINE_KEY, "returns to the last good version")
         started = timeline.add_entry(started, entry)

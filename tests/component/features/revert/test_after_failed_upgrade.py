@@ -66,6 +66,25 @@ async def test_the_promoted_version_is_reverted(cluster, setup, tmp_path, pullba
     assert (code, await image(setup, STABLE)) == (0, good_image), out + err
 
 
+async def test_a_daemon_that_starts_during_the_promotion_records_it(cluster, setup, tmp_path, pullback):
+    await create_release(setup, weight=50)
+    good_image = await image(setup, STABLE)
+    async with kubelet(cluster, setup):
+        await fail_upgrade(cluster, setup, tmp_path)
+        await deploy(setup, STABLE, "v4")
+        async with running(cluster, tmp_path):
+
+            async def has_second_attempt():
+                return (await read_records(setup))["v4"]["status"]["attempt"] == 2
+
+            await eventually(has_second_attempt)
+            await promote(setup)
+            await wait_for_phases(setup, v4="Promoted", v5="Superseded")
+            code, out, err = await pullback("revert", NAME, "-n", setup.namespace, "--yes")
+
+    assert (code, await image(setup, STABLE)) == (0, good_image), out + err
+
+
 @pytest.mark.parametrize("is_stable_too", [True, False])
 async def test_a_canary_with_a_weight_is_rolled_back_and_leaves_stable(
     cluster, setup, tmp_path, pullback, is_stable_too
