@@ -43,6 +43,12 @@ class Database:
                 await self.tell_pods(path, *versions)
             await asyncio.sleep(0.5)
 
+    async def break_versions(self, *versions):
+        """A pod recovers soon after the last call, and further pods can start."""
+        for _ in range(2 * LONGEST_RUN_SECONDS):
+            await self.tell_pods(FAILS, *versions)
+            await asyncio.sleep(0.5)
+
     async def break_through_gateway(self):
         """Under STRICT mTLS, only the mesh reaches a pod. So many calls reach both versions."""
         await until(self.has_trouble, "the first requests of the canary")

@@ -10,8 +10,7 @@ import pytest
 
 from tests.cluster import channels, controllers
 from tests.cluster.commands import run
-from tests.cluster.database import FAILS, Database
-from tests.cluster.load import LONGEST_RUN_SECONDS
+from tests.cluster.database import Database
 from tests.cluster.runner import run_stories
 from tests.cluster.scenarios import NEW, STABLE, Scenario
 from tests.cluster.waiting import background, until
@@ -63,11 +62,6 @@ class Shift:
     async def wait_for_promotion(self):
         await self.wait_for(self.messages, "was promoted")
 
-    async def break_new_version(self):
-        for _ in range(2 * LONGEST_RUN_SECONDS):
-            await Database(self.controller, self.users).tell_pods(FAILS, NEW)
-            await asyncio.sleep(0.5)
-
 
 @contextlib.asynccontextmanager
 async def on_call(shared_runner, name, scenario):
@@ -97,7 +91,7 @@ async def on_call(shared_runner, name, scenario):
 async def late_fault_is_reverted(runner, name, *, controller):
     async with on_call(runner, name, Scenario("undisturbed", controller)) as shift:
         await shift.wait_for_promotion()
-        async with background(shift.break_new_version()):
+        async with background(Database(shift.controller, shift.users).break_versions(NEW)):
             await shift.wait_for(shift.pages, "fails after its promotion")
             await asyncio.sleep(QUIET_SECONDS)  # the trouble becomes the past that the revert is compared with
             reverting = asyncio.create_task(shift.pullback("revert --yes"))

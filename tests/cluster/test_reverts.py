@@ -10,8 +10,7 @@ from functools import partial
 import pytest
 
 from tests.cluster import controllers
-from tests.cluster.database import FAILS, Database
-from tests.cluster.load import LONGEST_RUN_SECONDS
+from tests.cluster.database import Database
 from tests.cluster.runner import run_stories
 from tests.cluster.scenarios import NEW, STABLE, Scenario
 from tests.cluster.transcript import OnCall
@@ -40,9 +39,7 @@ class Incident(OnCall):
             await self.api.patch(controllers.FLAGGER, "Canary", self.name, analysis=analysis)
 
     async def break_new_versions(self):
-        for _ in range(2 * LONGEST_RUN_SECONDS):
-            await Database(self.controller, self.users).tell_pods(FAILS, NEW, NEXT)
-            await asyncio.sleep(0.5)
+        await Database(self.controller, self.users).break_versions(NEW, NEXT)
 
     async def paste_revert(self, message):
         _, *arguments = shlex.split(re.search(r"`(pullback revert .*?)`", message)[1])

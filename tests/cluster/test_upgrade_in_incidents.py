@@ -10,9 +10,8 @@ from functools import partial
 import pytest
 
 from tests.cluster import channels, controllers
-from tests.cluster.database import FAILS, Database
+from tests.cluster.database import Database
 from tests.cluster.helm_incident import FAILS_AT_ONCE, FAILS_LATE, GOOD, GOOD_PAIR, find_revert, installed
-from tests.cluster.load import LONGEST_RUN_SECONDS
 from tests.cluster.runner import prepared, unique_name
 from tests.cluster.scenarios import NEW, STABLE
 from tests.cluster.waiting import background, until
@@ -47,17 +46,11 @@ async def promote(incident, setting):
     await until(lambda: incident.users.get_only(pair, 5) and release.has_promoted(), "the promotion", 400)
 
 
-async def break_new_image(incident):
-    for _ in range(2 * LONGEST_RUN_SECONDS):
-        await Database(incident.controller, incident.users).tell_pods(FAILS, NEW)
-        await asyncio.sleep(0.5)
-
-
 async def revert_image(runner, name, *, controller, upgrade):
     """The command in a page of the previous version still works, and nobody is paged twice."""
     async with installed(runner, name, controller, "checksum") as incident:
         await promote(incident, GOOD)
-        async with background(break_new_image(incident)):
+        async with background(Database(incident.controller, incident.users).break_versions(NEW)):
             page = await incident.read_chat("fails after its promotion")
             await upgrade.wait()
             assert "pullback revert" in await incident.status()
