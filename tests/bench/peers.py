@@ -25,6 +25,8 @@ class Setting:
     """A tuned check fails at this many more failures than twice the share of stable explains."""
     slow_seconds: float = 2
     """A tuned check fails if the mean of the last five seconds is this much above that of stable."""
+    checks_unready_canary: bool = False
+    """By default, Flagger runs no check while the canary has no ready pod, and so misses a deadlock."""
 
     @property
     def tuned(self):
@@ -79,6 +81,11 @@ class FlaggerAlone(controllers.Flagger):
                 for check, (_, limit) in self.checks.items()
             ],
         }
+        if self.setting.checks_unready_canary:
+            # Without the threshold, only this webhook keeps requests from a canary that still starts.
+            url = f"http://{self.name}-canary.{self.api.namespace}/readyz"
+            gate = {"name": "ready", "type": "confirm-traffic-increase", "url": url, "timeout": "1s"}
+            spec["analysis"] |= {"canaryReadyThreshold": 0, "webhooks": [gate]}
         return spec
 
     def objects(self):
@@ -130,7 +137,7 @@ def controller_type(controller, setting, prometheus):
 # Flagger checks at most every 10 seconds. The deadlines outlast the outage of 15 seconds. With
 # 0.3% errors, healthy releases often have two failures in one window, so an excess of 3 is the lowest.
 SETTINGS = {
-    "flagger-fastest": Setting(10, 10, 1, 20, excess=3),
+    "flagger-fastest": Setting(10, 10, 1, 20, excess=3, checks_unready_canary=True),
     "argo-fastest": Setting(1, 10, 1, 20, excess=3),
     # "Traefik Canary Deployments" in the documentation of Flagger, with its built-in queries.
     "flagger-tutorial": Setting(10, 60, 10, 60),
