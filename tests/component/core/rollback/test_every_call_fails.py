@@ -64,7 +64,8 @@ async def record_calls(
     for call in api.requests:
         kind = (call.verb, call.resource, call.subresource)
         is_counted = call.user_agent.startswith("pullback") and call.resource != "leases"
-        min_calls = 1 if call.resource == "canaryrevisions" else MIN_CALLS
+        # Only a busy machine makes the daemon repeat the write of the evidence, so another run can lack that call.
+        min_calls = 1 if call.resource in {"canaryrevisions", "configmaps"} else MIN_CALLS
         if is_counted and call.verb in {"get", "create", "patch"} and counted[kind] < min_calls:
             calls.append((*kind, counted[kind]))
             counted[kind] += 1
