@@ -19,7 +19,7 @@ class Setting:
     failed_checks: int
     """This number of failed checks ends the release."""
     deadline: int | None
-    """How long the canary can be without ready pods (Flagger) or without answers (Argo Rollouts)."""
+    """How long the canary can be without answers (a tuned check), or without ready pods if Flagger waits for them."""
     min_success: float = 0.99
     excess: int | None = None
     """A tuned check fails at this many more failures than twice the share of stable explains."""
