@@ -181,11 +181,12 @@ def _start_analysis(
         annotations=_reset_annotations(record, canary),
         opt_in_rules=() if record.promoted_at else record.opt_in_rules,  # the promotion has closed them
     )
-    if record.phase is RevisionPhase.ANALYSING and record.stable_template and _is_taken_over(record, observed):
-        # The promotion has already begun, so only the open attempt knows which version it replaces.
-        started = dataclasses.replace(
-            started, stable_template=record.stable_template, stable_content=record.stable_content
-        )
+    return _record_start(_keep_replaced_version(started, record, observed), record, observed)
+
+
+def _record_start(started: CanaryRevision, record: CanaryRevision, observed: RevisionObservation) -> CanaryRevision:
+    """Gives a new attempt its timeline entries and milestones. ``record`` is the state before it."""
+    canary = observed.canary
     if canary.is_way_back:
         entry = TimelineEntry(observed.now, EntryKind.PHASE, _way_back.TIMELINE_KEY, "returns to the last good version")
         started = timeline.add_entry(started, entry)
@@ -196,6 +197,16 @@ def _start_analysis(
         record.milestones, closed_at=None, is_undo=canary.is_way_back, has_failed_checks=False
     )
     return dataclasses.replace(started, milestones=milestones)
+
+
+def _keep_replaced_version(
+    started: CanaryRevision, earlier: CanaryRevision, observed: RevisionObservation
+) -> CanaryRevision:
+    """If the promotion has already begun, only the earlier, open attempt knows which version it replaces."""
+    is_open = earlier.phase is RevisionPhase.ANALYSING
+    if not (is_open and earlier.stable_template and _is_taken_over(earlier, observed)):
+        return started
+    return dataclasses.replace(started, stable_template=earlier.stable_template, stable_content=earlier.stable_content)
 
 
 def _find_start(
