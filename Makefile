@@ -6,6 +6,8 @@ BIN := $(VENV)/bin
 PYTEST := $(BIN)/python -m pytest
 # The tests start many Python processes. Without the bytecode, each of them compiles all modules.
 export PYTHONDONTWRITEBYTECODE :=
+# Some systems configure pip to install into the home directory, which fails in a virtual environment.
+export PIP_USER := false
 
 .PHONY: help demo test _test-component _test-others test-slow-waiting test-slow-computing test-quick test-e2e coverage test-slow test-nightly test-real test-apiserver test-controllers test-cluster bench-cluster simulate fuzz lint types bench image generate ui docs lock clean
 
