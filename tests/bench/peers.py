@@ -26,7 +26,7 @@ class Setting:
     slow_seconds: float = 2
     """A tuned check fails if the mean of the last five seconds is this much above that of stable."""
     checks_unready_canary: bool = False
-    """By default, Flagger runs no check while the canary has no ready pod, and so misses a deadlock."""
+    """By default, Flagger runs no check while the canary has no ready pod, and so finds a deadlock late."""
 
     @property
     def tuned(self):
