@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import ast
+import functools
 import re
 import subprocess
 import sys
@@ -22,6 +23,16 @@ def sources() -> list[Path]:
     found = [path for path in sorted(DAEMON.rglob("*.py")) if "sandbox" not in path.parts]
     assert len(found) > 50
     return found
+
+
+@functools.cache
+def read_nodes(path):
+    """Several rules examine every module, and parsing takes most of their time."""
+    return tuple(ast.walk(ast.parse(path.read_text("utf-8"))))
+
+
+def teardown_module():
+    read_nodes.cache_clear()  # the nodes would slow down each later garbage collection
 
 
 def test_modules_import_only_from_lower_layers() -> None:
@@ -52,8 +63,8 @@ def test_kinds_of_checks_and_channels_do_not_import_each_other(package: str) -> 
     assert {(name, other) for name, other in imported if other in kinds} <= {("jira_service_management", "opsgenie")}
 
 
-def system_calls(tree: ast.AST) -> Iterator[str]:
-    for node in ast.walk(tree):
+def system_calls(path: Path) -> Iterator[str]:
+    for node in read_nodes(path):
         if isinstance(node, ast.Attribute):
             owner = node.value.attr if isinstance(node.value, ast.Attribute) else getattr(node.value, "id", "")
             if (owner, node.attr) in FORBIDDEN:
@@ -62,7 +73,7 @@ def system_calls(tree: ast.AST) -> Iterator[str]:
 
 @pytest.mark.parametrize("path", [path for path in sources() if path != CLOCK], ids=lambda path: str(path.name))
 def test_only_the_dependencies_module_uses_system_time_and_randomness(path: Path) -> None:
-    assert list(system_calls(ast.parse(path.read_text("utf-8")))) == []
+    assert list(system_calls(path)) == []
 
 
 def test_the_example_configuration_contains_the_defaults() -> None:
@@ -82,7 +93,7 @@ def test_only_the_dependencies_module_imports_time_and_random() -> None:
         f"{path.relative_to(DAEMON)}: {alias.name}"
         for path in sources()
         if path != CLOCK
-        for node in ast.walk(ast.parse(path.read_text("utf-8")))
+        for node in read_nodes(path)
         if isinstance(node, ast.Import | ast.ImportFrom)
         for alias in node.names
         if (isinstance(node, ast.ImportFrom) and node.module in MODULES) or alias.name in MODULES
@@ -94,7 +105,7 @@ def test_no_function_has_over_60_lines() -> None:
     too_long = {
         node.name
         for path in sources()
-        for node in ast.walk(ast.parse(path.read_text("utf-8")))
+        for node in read_nodes(path)
         if isinstance(node, ast.FunctionDef | ast.AsyncFunctionDef) and (node.end_lineno or 0) - node.lineno + 1 > 60
     }
     assert not too_long, "split the function"
