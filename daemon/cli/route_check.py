@@ -18,20 +18,28 @@ _MAX_SECONDS = 60.0
 """The daemon needs less to close routes and to remove the pods of a canary."""
 
 
-async def find_route_problems(settings: Settings, ref: CanaryRef, images: Sequence[str] | None, wait: float) -> str:
-    """Empty as soon as every route with traffic leads to ready pods with these images. ``None``: with any images."""
+async def find_route_problems(
+    settings: Settings, ref: CanaryRef, images: Sequence[str] | None, wait: float, *, known: Canary | None = None
+) -> str:
+    """Empty as soon as every route with traffic leads to ready pods with these images. ``None``: with any images.
+
+    ``known`` is the canary from the start of the command. Its release can end meanwhile, so that no route names it.
+    """
     loop = asyncio.get_running_loop()
     deadline = loop.time() + min(wait, _MAX_SECONDS)
     async with cluster.connect(settings) as client:
         while True:
             store = (await cluster.read_cluster(settings, client)).store
-            canary = store.canary(ref)
+            current = store.canary(ref)
+            canary = current or known
             if canary is None:
                 raise cluster.no_canary(ref)
             selectors = await read_service_selectors(client, canary.workload_namespace)
             state = dataclasses.replace(store.destinations(canary), selectors=selectors or {})
             problems = empty_routes.find_empty(state)
             problems += [] if images is None else empty_routes.find_other_versions(state, images)
+            if current is None and not state.routes:
+                problems.append("no route leads to its pods")
             if not problems or loop.time() >= deadline:
                 return "; ".join(problems)
             await asyncio.sleep(_POLL_SECONDS)

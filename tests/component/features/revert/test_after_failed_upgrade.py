@@ -5,27 +5,10 @@ import pytest
 from tests.support.builders import objects as builders
 from tests.support.cluster.canary_setup import DEPLOYMENTS, ROUTES
 from tests.support.cluster.daemon_runner import eventually, running
-from tests.support.cluster.discovered_canary import NAME, create_release, to, weights_by_rule, workload
+from tests.support.cluster.discovered_canary import NAME, create_release, to, weights_by_rule
 from tests.support.cluster.finish_setup import CANARY, STABLE, image, kubelet
+from tests.support.cluster.pipeline import deploy, read_records, wait_for_phases
 from tests.support.cluster.staged_release_setup import REVISIONS
-
-
-async def read_records(setup):
-    return {record["spec"]["version"]: record for record in (await setup.get(REVISIONS, ""))["items"]}
-
-
-async def wait_for_phases(setup, **expected):
-    async def have_phases():
-        records = await read_records(setup)
-        return {version: record.get("status", {}).get("phase") for version, record in records.items()} == expected
-
-    await eventually(have_phases, within=20)
-
-
-async def deploy(setup, name, version):
-    pod = workload(setup.namespace, "canary", version)["spec"]["template"]["spec"]
-    template = {"metadata": {"labels": {"version": version}}, "spec": pod}
-    await setup.merge(DEPLOYMENTS, name, {"spec": {"template": template}})
 
 
 async def fail_upgrade(cluster, setup, folder):
