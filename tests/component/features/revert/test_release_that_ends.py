@@ -65,3 +65,15 @@ async def test_the_routes_decide_the_result(
 
     assert code == expected_code, out + err
     assert expected_text in out, out + err
+
+
+async def test_a_revert_after_the_end_names_other_commands(cluster, setup, tmp_path, pullback):
+    await create_release(setup, weight=50)
+    async with running(cluster, tmp_path):
+        await replace_release_with_hotfix(setup)
+        await end_release(setup)
+
+    code, _, err = await pullback("revert", NAME, "-n", setup.namespace, "--yes")
+
+    assert code == 1
+    assert "if no route names it any more and the stable Deployment still has the bad version, use `helm" in err
