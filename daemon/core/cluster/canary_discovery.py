@@ -459,6 +459,8 @@ class CanaryDiscovery:
             canary = dataclasses.replace(canary, phase=CanaryPhase.PROGRESSING)  # a hold at 0% does not end a release
         if canary.detection_acts and at_zero and workload is None:
             canary = dataclasses.replace(canary, workload=primary.workload)  # alert rules need its future name
+        if known is not None and discovery.is_behind_records(canary, known, self._store.revisions(canary.ref)):
+            known = None
         return discovery.keep_known_revision(canary, known, recorded)
 
     def _awaits_weight(self, canary: Canary) -> bool:

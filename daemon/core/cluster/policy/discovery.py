@@ -398,6 +398,23 @@ def is_annotated(route: Route) -> bool:
     return any(route.annotations.get(name, "").strip() for name in _RELEASE_ANNOTATIONS)
 
 
+def is_behind_records(canary: Canary, known: Canary, records: Iterable[CanaryRevision]) -> bool:
+    """Whether the records say more than ``known`` about the revision of a canary that has no Deployment.
+
+    A start reads objects in any order. So ``known`` can come from no record, or from that of an earlier release.
+    """
+    latest = None if canary.revision else newest(record for record in records if record.started_at)
+    if latest is None or latest.started_at is None:
+        return False
+    if not known.revision:
+        # After the end of a release, a route that names the canary belongs to the next one.
+        return canary.is_removed or not latest.is_ended
+    if known.revision == latest.revision:
+        # The canary can have seemed removed only because some of its routes were not read yet.
+        return known.is_removed and not canary.is_removed and not latest.is_ended
+    return known.analysis_started_at is not None and known.analysis_started_at < latest.started_at
+
+
 def keep_known_revision(canary: Canary, known: Canary | None, recorded: CanaryRevision | None) -> Canary:
     """Keeps the first observed start of a revision, and the revision itself while its Deployment is gone.
 
