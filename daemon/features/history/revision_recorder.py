@@ -233,7 +233,7 @@ class RevisionRecorder:
             await self._store.put_answer(self._revisions.create(new))
             return None
         current = find_current(records, canary)
-        for record in records:
+        for record in _order_writes(records, canary):
             is_current = current is not None and current.name == record.name
             if await self._update(record, records, observation, is_current=is_current, skip_counts=skip_counts):
                 return None
@@ -294,6 +294,17 @@ class RevisionRecorder:
         for record in self._store.revisions(ref):
             if await self._store.put_answer(self._revisions.read(record.namespace, record.name)) is None:
                 self._store.drop_revision(record.namespace, record.name)
+
+
+def _order_writes(records: tuple[CanaryRevision, ...], canary: Canary) -> tuple[CanaryRevision, ...]:
+    """A revision that returns starts its attempt before the record of the replaced one ends.
+
+    Without a controller, only the newest record still describes the canary once a promotion has removed it from the
+    routes. If that record were superseded, Pullback would lose the canary, and never record the promotion.
+    """
+    if canary.has_controller:
+        return records
+    return tuple(sorted(records, key=lambda record: record.revision != canary.revision))
 
 
 # -- events of this replica as timeline entries

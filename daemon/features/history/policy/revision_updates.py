@@ -34,6 +34,7 @@ from daemon.model.revision import (
     RevisionPhase,
     TimelineEntry,
     WeightRecord,
+    newest,
 )
 from daemon.model.rollback_status import shorten_name
 from daemon.model.route import OriginalValue
@@ -110,11 +111,12 @@ def plan_new_record(
 def update_record(
     record: CanaryRevision, records: Iterable[CanaryRevision], observed: RevisionObservation, pending: PendingEntries
 ) -> CanaryRevision:
-    updated = _start_analysis(_return_to_pending(record, observed), tuple(records), observed)
+    known = tuple(records)
+    updated = _start_analysis(_return_to_pending(record, observed), known, observed)
     updated = _record_opt_in_rules(_record_weight(updated, observed), observed)
     updated = _record_failed_checks(updated, observed.canary)
     updated = _record_configuration(updated, observed.canary)
-    updated = _record_revert(_record_closing(_end_revision(updated, observed), observed), observed)
+    updated = _record_revert(_record_closing(_end_revision(updated, known, observed), observed), observed)
     updated = record_annotations(updated, observed.canary, observed.now)
     return _add_pending(updated, pending)
 
@@ -245,7 +247,9 @@ def _reset_annotations(record: CanaryRevision, canary: Canary) -> AnnotationReco
     )
 
 
-def _end_revision(record: CanaryRevision, observed: RevisionObservation) -> CanaryRevision:
+def _end_revision(
+    record: CanaryRevision, records: tuple[CanaryRevision, ...], observed: RevisionObservation
+) -> CanaryRevision:
     canary, workload = observed.canary, observed.workload
     if record.is_ended or _is_outdated(record, canary):
         return record
@@ -262,7 +266,7 @@ def _end_revision(record: CanaryRevision, observed: RevisionObservation) -> Cana
             return _promote(record, observed, record.finish.at, "promoted: the stable Deployment runs it now")
         return _end_release_by_deployment(record, observed)
     has_successor = record.phase is RevisionPhase.ANALYSING and bool(canary.revision)
-    is_overtaken = has_successor and canary.phase in ANALYSED_PHASES
+    is_overtaken = has_successor and _has_successor_started(records, canary)
     is_replaced = (
         record.phase is RevisionPhase.PENDING
         and workload is not None
@@ -275,6 +279,14 @@ def _end_revision(record: CanaryRevision, observed: RevisionObservation) -> Cana
     if is_overtaken or is_replaced:
         return _change_phase(record, RevisionPhase.SUPERSEDED, observed, "replaced by another revision")
     return record
+
+
+def _has_successor_started(records: Iterable[CanaryRevision], canary: Canary) -> bool:
+    """Without a controller, one deployment can end the successor's release before the earlier record is written."""
+    if canary.phase in ANALYSED_PHASES:
+        return True
+    latest = newest(records)
+    return not canary.has_controller and latest is not None and latest.revision == canary.revision
 
 
 def _was_withdrawn(record: CanaryRevision, observed: RevisionObservation) -> bool:

@@ -68,6 +68,37 @@ async def test_a_daemon_that_starts_during_the_promotion_records_it(cluster, set
     assert (code, await image(setup, STABLE)) == (0, good_image), out + err
 
 
+async def test_a_slow_write_of_the_returning_record_loses_no_promotion(cluster, setup, tmp_path):
+    api = cluster.emulator or pytest.skip("only the embedded API server has faults")
+    await create_release(setup, weight=50)
+    async with kubelet(cluster, setup):
+        await fail_upgrade(cluster, setup, tmp_path)
+        returning = (await read_records(setup))["v4"]
+        api.faults.slow(1, verb="patch", name=returning["metadata"]["name"])
+        async with running(cluster, tmp_path):
+            await wait_for_phases(setup, v4="Analysing", v5="Superseded")
+            await promote(setup)
+            await wait_for_phases(setup, v4="Promoted", v5="Superseded")
+
+            async def is_opt_in_closed():
+                return (await weights_by_rule(setup, f"{NAME}-opt-in"))["x-canary-opt-in"] == {"stable": 100}
+
+            await eventually(is_opt_in_closed)
+
+
+async def test_the_replaced_record_ends_also_after_the_promotion(cluster, setup, tmp_path):
+    """The daemon has stopped between its two writes: v4 has its second attempt, and v5 is still open."""
+    await create_release(setup, weight=50)
+    async with kubelet(cluster, setup):
+        await fail_upgrade(cluster, setup, tmp_path)
+        returning = (await read_records(setup))["v4"]
+        status = {"attempt": 2, "startedAt": builders.ago(minutes=0)}
+        await setup.merge(REVISIONS, f"{returning['metadata']['name']}/status", {"status": status})
+        await promote(setup)
+        async with running(cluster, tmp_path):
+            await wait_for_phases(setup, v4="Promoted", v5="Superseded")
+
+
 @pytest.mark.parametrize("is_stable_too", [True, False])
 async def test_a_canary_with_a_weight_is_rolled_back_and_leaves_stable(
     cluster, setup, tmp_path, pullback, is_stable_too
