@@ -121,8 +121,13 @@ async def test_a_rollback_shows_its_patch_and_sets_the_weight_to_0(release: Rele
         dashboard_setup.open_dashboard(release, ANN) as http,
     ):
         await ready(http)
-        _, preview = await post(http, "rollback/preview")
-        assert preview["weights"] == ["VirtualService shop/podinfo http[0]: 10% → 0%"]
+
+        async def read_weights():
+            """The dashboard can know the canary before its routes."""
+            _, preview = await post(http, "rollback/preview")
+            return preview["weights"]
+
+        assert await eventually(read_weights) == ["VirtualService shop/podinfo http[0]: 10% → 0%"]
         status, result = await post(http, "rollback")
         assert (status, result["succeeded"]) == (200, True), result
     assert await release.setup.weights() == [100, 0]

@@ -171,7 +171,13 @@ async def test_a_flagger_canary_can_be_released(
         release = {"metadata": {"annotations": {"pullback.dev/released-by": "alice"}}}
         await setup.merge(ROLLBACKS, record["metadata"]["name"], release)
         await setup.record("Completed")
-        assert (await daemon.hook("rollback", builders.hook(setup.namespace)))[0] == 403
+
+        async def lets_flagger_continue():
+            """The test can see the record before the daemon has the answer to its own write."""
+            status, _ = await daemon.hook("rollback", builders.hook(setup.namespace))
+            return status == 403
+
+        await eventually(lets_flagger_continue, within=5)
         await setup.set_weight(20)
         await asyncio.sleep(0.5)
         assert await setup.weights() == [80, 20]

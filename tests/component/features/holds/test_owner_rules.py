@@ -197,6 +197,7 @@ async def test_no_rule_returns_without_a_live_read(cluster, setup, tmp_path, ver
         await wait_for_end_of_strike(setup)
         where = {"verb": "get", "resource": "deployments", "namespace": setup.namespace}
         failure = cluster.emulator.faults.fail(503, times=None, **where)
+        await stays_false(has_traffic, within=1)  # a read that began before the fault still succeeds
         await set_ready(setup, f"{NAME}-canary", 2)
         await stays_false(has_traffic, within=1.5)
         cluster.emulator.faults.remove(failure)
