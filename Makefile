@@ -61,6 +61,7 @@ coverage: $(VENV)/installed  ## which lines the unit and component tests run
 
 WITHOUT ?= real
 SLOW := $(PYTEST) --dist worksteal
+SLOW_OR_LONG := (slow or long) and not real and not $(WITHOUT)
 WAITING := tests/e2e tests/component tests/unit/test_image.py
 # ARGS can select no test of one part.
 OR_NONE := || test $$? = 5
@@ -71,9 +72,12 @@ test-slow: $(VENV)/installed   ## tests that are marked slow or listed in tests/
 test-slow-waiting: $(VENV)/installed
 	$(SLOW) -n 2 $(WAITING) -m 'slow and not real and not $(WITHOUT)' $(ARGS) $(OR_NONE)
 	$(SLOW) -n 6 tests/component -m 'long and not slow and not real' $(ARGS) $(OR_NONE)
+	$(PYTEST) $(WAITING:%=--ignore %) -m 'asyncio and $(SLOW_OR_LONG)' $(ARGS) $(OR_NONE)
 
+# With the lowest priority, a process can stand still for seconds. An `async def` test has timeouts on the real clock, so
+# it belongs to the waiting tests. pytest-asyncio gives it the marker.
 test-slow-computing: $(VENV)/installed
-	nice -n 19 env $(SLOW) -n 2 $(WAITING:%=--ignore %) -m '(slow or long) and not real and not $(WITHOUT)' $(ARGS) $(OR_NONE)
+	nice -n 19 env $(SLOW) -n 2 $(WAITING:%=--ignore %) -m 'not asyncio and $(SLOW_OR_LONG)' $(ARGS) $(OR_NONE)
 
 test-nightly: $(VENV)/installed  ## only the seeds of the simulations that CI leaves out; a step of every release
 	$(SLOW) -n 2 -m nightly $(ARGS)
