@@ -127,12 +127,13 @@ async def test_a_drill_needs_only_the_permissions_of_its_role(
     configured = configuration(cluster.kubeconfig, tmp_path)
     calls: set[tuple[str, str, str]] = set()
     async with FakeAlertmanager() as alertmanager, running(cluster, tmp_path) as daemon:
-        for receiver in (daemon, None):
+        # Only the drill without a webhook waits for its timeout.
+        for receiver, timeout in ((daemon, 20.0), (None, 4.0)):
             alertmanager.daemon = receiver
             client = await Watched.connect(kubeconfig=cluster.kubeconfig, context=None, timeout=5)
             assert isinstance(client, Watched)
             client.calls = calls
-            options = DrillOptions(setup.namespace, "", (alertmanager.url,), 4.0, keep=False)
+            options = DrillOptions(setup.namespace, "", (alertmanager.url,), timeout, keep=False)
             async with client, aiohttp.ClientSession() as session:
                 run = await asyncio.wait_for(Drill(configured, options, client, session, SystemClock()).run(), 30)
             assert run.has_passed is (receiver is not None), run.failure
