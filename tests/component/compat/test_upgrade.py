@@ -16,8 +16,9 @@ from tests.support.cluster.cli_runner import pullback
 from tests.support.cluster.daemon_runner import eventually, running
 from tests.support.cluster.daemon_with_flagger import stays_false
 from tests.support.cluster.discovered_canary import NAME, routes, weights_by_rule
+from tests.support.cluster.rollback_steps import CONFIG_MAPS
 from tests.support.cluster.scripted_verdicts import HEALTHY, STRUCK, ScriptedVerdicts
-from tests.support.cluster.settings_setup import read_histories
+from tests.support.cluster.settings_setup import GOOD, read_histories
 from tests.support.servers.notice_setup import notice_servers
 
 __all__ = ["pullback"]
@@ -186,6 +187,16 @@ async def test_a_promotion_of_an_earlier_release_is_reverted(cluster, http, tmp_
     result = json.loads(out)
     assert (result["images"], result["partial"]) == (["podinfo:3"], True)
     assert result["left"] == ["ConfigMap settings, because Pullback does not know its earlier content"]
+
+
+async def test_a_setting_returns_from_the_copy_of_an_earlier_release(cluster, http, tmp_path, pullback):
+    await released.load_state(http, released.PROMOTED_WITH_COPIES)
+    async with running(cluster, tmp_path):
+        code, out, err = await pullback("revert", "podinfo", "-n", "flagger", "--yes", "--wait", "0", "-o", "json")
+    assert code == 0, err
+    result = json.loads(out)
+    assert (result["images"], result["partial"]) == (["podinfo:3"], False)
+    assert (await CanarySetup(http, "flagger").get(CONFIG_MAPS, "settings"))["data"] == {"mode": GOOD}
 
 
 async def test_unprotect_removes_what_an_earlier_protect_has_left(http, pullback):

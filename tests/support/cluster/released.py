@@ -9,7 +9,18 @@ from tests.support.cluster.api import ROOT
 
 DATA = ROOT / "tests/data/upgrade"
 COMMITS = ("66a7de6", "cb98a9e", "1588a0e", "0790167")
-STATES = (*COMMITS, "d49e397f", "b2e2537", "29e4866c", "36f1a0b5", "d2c85ae3", "dceaab74", "b162e0ac", "634e5f48")
+STATES = (
+    *COMMITS,
+    "d49e397f",
+    "b2e2537",
+    "29e4866c",
+    "36f1a0b5",
+    "d2c85ae3",
+    "dceaab74",
+    "b162e0ac",
+    "634e5f48",
+    "a5eb7e5a",
+)
 """The state of b2e2537 includes what `protect` has left."""
 HOLDS = "29e4866c-holds"
 """A state with a held release in each of the namespaces `flagger`, `argo` and `plain`."""
@@ -23,6 +34,8 @@ REVERT = "b162e0ac-revert"
 """In `flagger`, a revert has shortened the interval from 1m, and Flagger has begun to promote its version."""
 PROMOTED = "634e5f48-promoted"
 """In `flagger`, podinfo:4 has replaced podinfo:3 together with the content of ConfigMap settings."""
+PROMOTED_WITH_COPIES = "a5eb7e5a-promoted"
+"""The same release of a protected service: a record has its history, and both contents have copies."""
 
 
 def read(name):
