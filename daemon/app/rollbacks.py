@@ -259,6 +259,7 @@ def build_work_queues(
     observer: protocols.Observer,
     leader: protocols.LeaderStatus,
     pod_session: aiohttp.ClientSession | None = None,
+    monitor: RequestMonitor | None = None,
 ) -> tuple[WorkQueues, ZeroProver]:
     """``background`` reads the routes for the proof, so that these reads do not delay the writes of ``client``."""
     reconciler = _build_reconciler(settings, dependencies, view, client, observer)
@@ -271,7 +272,7 @@ def build_work_queues(
     queues = WorkQueues(
         reconcile=reconcile, observer=observer, capacity=settings.rollback.queue_size, burst=view.store.burst
     )
-    quiet_pods = _build_quiet_pods(settings, view, background, pod_session)
+    quiet_pods = _build_quiet_pods(settings, view, background, pod_session, monitor)
     prover = ZeroProver(
         store=view.store,
         states=view.states,
@@ -292,12 +293,18 @@ def build_work_queues(
 
 
 def _build_quiet_pods(
-    settings: Settings, view: ClusterView, client: KubernetesClient, session: aiohttp.ClientSession | None
+    settings: Settings,
+    view: ClusterView,
+    client: KubernetesClient,
+    session: aiohttp.ClientSession | None,
+    monitor: RequestMonitor | None,
 ) -> QuietPods | None:
     """None if the detection reads no pods, because Pullback may then not connect to them."""
     if session is None or settings.detection.mode is DetectionMode.OFF:
         return None
-    pods, metrics, _ = build_sources(settings, client, session)
+    pods, own_metrics, _ = build_sources(settings, client, session)
+    # Only the detection's client can tell its reads from the requests of users.
+    metrics = monitor.sources[1] if monitor is not None else own_metrics
     return QuietPods(view.store, pods, metrics) if pods is not None else None
 
 

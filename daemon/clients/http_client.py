@@ -53,6 +53,7 @@ async def send(
     data: Mapping[str, str] | None = None,
     max_bytes: int,
     tls: ssl.SSLContext | bool = True,
+    keep: http_responses.ChunkFilter = aiter,
 ) -> HttpResponse:
     """Sends a request without following redirects. The caller sets a time limit.
 
@@ -64,7 +65,7 @@ async def send(
             allow_redirects=False,
         ) as response:  # fmt: skip
             headers_at = asyncio.get_running_loop().time()
-            body, is_truncated = await http_responses.read_body(response, max_bytes)
+            body, is_truncated = await http_responses.read_body(response, max_bytes, keep)
             return HttpResponse(url, response.status, response.headers, body, not is_truncated, headers_at)
     except (aiohttp.ClientError, OSError) as error:
         raise errors.Unavailable(f"{service}: {http_responses.describe(error)}") from error

@@ -10,7 +10,7 @@ import json
 import os
 import socket
 import ssl
-from collections.abc import Collection, Mapping
+from collections.abc import AsyncIterable, Callable, Collection, Mapping
 
 import aiohttp
 
@@ -69,10 +69,13 @@ def hide(text: str, secrets: Collection[str]) -> str:
     return text
 
 
-async def read_body(response: aiohttp.ClientResponse, max_bytes: int) -> tuple[bytes, bool]:
-    """The first ``max_bytes`` of the body, and whether there is more."""
+ChunkFilter = Callable[[AsyncIterable[bytes]], AsyncIterable[bytes]]
+
+
+async def read_body(response: aiohttp.ClientResponse, max_bytes: int, keep: ChunkFilter = aiter) -> tuple[bytes, bool]:
+    """The first ``max_bytes`` of the body, and whether there is more. Only what passes ``keep`` counts."""
     body = bytearray()
-    async for chunk in response.content.iter_any():
+    async for chunk in keep(response.content.iter_any()):
         body += chunk
         if len(body) > max_bytes:
             # To close the connection is cheaper than to read the rest.

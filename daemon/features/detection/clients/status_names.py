@@ -3,7 +3,7 @@
 import re
 from collections.abc import Mapping
 
-from daemon.model.measurements import GIVEN_UP, Harm, Status
+from daemon.model.measurements import GIVEN_UP, INCOMPLETE, Harm, Status
 from daemon.request_metrics import families
 from daemon.request_metrics.families import Outcome
 
@@ -22,6 +22,8 @@ def name_status(labels: Mapping[str, str], names: tuple[str, ...], outcome: Outc
         name = code[0]
     elif name and (is_grpc or "grpc" in label):
         name = f"gRPC {name}"
+    if (label, outcome) == ("classification", Outcome.FAILED):
+        return INCOMPLETE  # Linkerd has found no bad status, so the connection has closed
     if outcome is Outcome.FAILED:
         return Status(name or "error", Harm.FAILED)
     if outcome is Outcome.REJECTED and families.is_abandoned(labels, names):
