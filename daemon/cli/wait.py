@@ -18,6 +18,7 @@ from daemon.cli.comparison_table import format_comparison
 from daemon.core.cluster.policy import revisions, standstill
 from daemon.core.rollback.policy import evaluation
 from daemon.core.rollback.policy.messages import describe_time
+from daemon.features.notices.policy.accounts.sight import explain_unjudged
 from daemon.features.status.health_cache import HealthReader
 from daemon.features.status.policy.canary_health import CanaryHealth, HealthState
 from daemon.features.status.policy.comparison_views import list_rows
@@ -179,15 +180,10 @@ def _find_result(
 
 def _describe_unjudged(canary: Canary, record: CanaryRevision) -> str:
     """A pipeline must not take every promotion for a good verdict. Empty if there was one, or none was asked for."""
-    verdict = record.detection.verdict if record.detection is not None else None
-    if not _protection.is_expected(canary) or (verdict is not None and not verdict.is_unjudged):
+    if not (reason := explain_unjudged(canary, record)):
         return ""
     if record.milestones.is_undo:
         return " again"  # a revert skips the analysis on purpose
-    if canary.is_promoted_without_users:
-        reason = "users first reach it now, so Pullback can only page or revert"
-    else:
-        reason = (verdict.evidence if verdict is not None else "") or "no requests were compared"
     return f", but the release was not judged: {reason}"
 
 

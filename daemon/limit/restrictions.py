@@ -15,6 +15,7 @@ _HOLD_ENDS = {
     Cause.NO_READY_POD: "when a pod is ready, and is rolled back if the pods stay unready",
     Cause.STRIKE: "from its first step after a minute, if the service is well. More harm rolls it back",
     Cause.SUSPICION: "by itself, or is rolled back if the canary harms users",
+    Cause.LOST_SIGHT: "when Pullback can read the canary again",
     Cause.FEW_REQUESTS: "after more requests, or after five minutes at this weight",
     Cause.NO_SAMPLE: "when Pullback has read its requests, or after two minutes",
     Cause.RETURN: "after a minute without harm",

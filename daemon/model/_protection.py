@@ -14,6 +14,7 @@ from typing import Any, NamedTuple
 from daemon.model.blind_spots import WITHOUT_ROLLBACK, BlindSpot
 from daemon.model.canary import Canary
 from daemon.model.coverage import Coverage, read_coverage
+from daemon.model.release_memory import Source
 from daemon.model.resources import FLAGGER_CANARY
 from daemon.parsing import formats, json_reader, lenient
 from daemon.parsing.text import truncate_line
@@ -52,12 +53,18 @@ class Evidence:
     alerts: Link
     write: Link
     was_protected: bool = False
+    measured: frozenset[Source] = frozenset()
+    """The sources that have measured the service. A new leader holds a release if they fail."""
 
     def dump(self) -> str:
         links = {"requests": self.requests, "alerts": self.alerts, "write": self.write}
         fields = {name: [one.holds, _limit(one.text), _limit(one.fix)] for name, one in links.items()}
         coverage = {name: link.coverage.as_json() for name, link in links.items() if link.coverage is not None}
-        known = {"wasProtected": self.was_protected, **({"coverage": coverage} if coverage else {})}
+        known = {
+            "wasProtected": self.was_protected,
+            "measured": sorted(self.measured),
+            **({"coverage": coverage} if coverage else {}),
+        }
         return json.dumps({"at": formats.format_time(self.at), **fields, **known})
 
 
@@ -70,7 +77,13 @@ def read_evidence(value: str) -> Evidence | None:
         at = formats.parse_time(fields["at"])
     except (LookupError, RecursionError, TypeError, ValueError):
         return None
-    return None if at is None else Evidence(at, requests, alerts, write, fields.get("wasProtected") is True)
+    measured = frozenset(source for source in Source if source in lenient.sequence(fields.get("measured")))
+    return None if at is None else Evidence(at, requests, alerts, write, fields.get("wasProtected") is True, measured)
+
+
+def read_measured(canary: Canary) -> frozenset[Source]:
+    evidence = read_evidence(canary.protection)
+    return evidence.measured if evidence is not None else frozenset()
 
 
 def _read_link(fields: Any, name: str) -> Link:

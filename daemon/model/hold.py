@@ -9,7 +9,7 @@ from daemon.model.weights import FULL_PERCENT
 from daemon.parsing import formats, json_reader
 from daemon.parsing.text import truncate_line
 
-OVERRULABLE = (Cause.SUSPICION, Cause.STRIKE, Cause.FEW_REQUESTS, Cause.NO_SAMPLE, Cause.RETURN)
+OVERRULABLE = (Cause.SUSPICION, Cause.STRIKE, Cause.FEW_REQUESTS, Cause.NO_SAMPLE, Cause.RETURN, Cause.LOST_SIGHT)
 """The causes of a hold. A person can end each of them, but not a lack of ready pods."""
 _MAX_TEXT_LENGTH = 400
 
@@ -28,7 +28,7 @@ class Hold:
     requested: float | None = None
     """The weight to ask the gates for after the hold: the stage that a canary had before it lost its pods."""
     ended_by: str = ""
-    """The person who has let the release continue. Only a lack of ready pods or a strike holds it again."""
+    """The person who has let the release continue. Only a lack of ready pods, a strike or lost sight holds it again."""
     cause: Cause = Cause.SUSPICION
     keeps_weight: bool = False
     """The strike moves no requests, because stable lacked the pods for them when it began."""

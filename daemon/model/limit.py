@@ -15,6 +15,8 @@ class Cause(enum.StrEnum):
     STRIKE = "strike"
     PERSON = "person"
     ALERT = "alert"
+    LOST_SIGHT = "lost-sight"
+    """Pullback has measured the service, and cannot read the canary now."""
     SUSPICION = "suspicion"
     FEW_REQUESTS = "few-requests"
     """The promotion waits for evidence."""

@@ -14,6 +14,9 @@ OUTAGE_REQUESTS = 50
 """An outage harms at least so many more requests than usual."""
 OUTAGE_SECONDS = 90.0
 """Then an outage gets a rollback or a page. The rest of the two minutes is for the first evidence and the writes."""
+LOST_SIGHT_PAGE_TIME = datetime.timedelta(minutes=5)
+_LASTING_BLIND_SECONDS = 15.0
+"""Longer than one read that times out, with the pause after it."""
 _DRAIN_SECONDS = 10.0
 """So long after a rollback, the counters can still show requests from before it."""
 _LONG_AGO = datetime.datetime.fromtimestamp(0, datetime.UTC)
@@ -246,6 +249,52 @@ class Sums:
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
+class SourceSight:
+    """What a source that has measured the service shows of the canary."""
+
+    source: Source = Source.PODS
+    """Who counts."""
+    problem: str = ""
+    """Why its reads fail."""
+    compares: bool = False
+    """It shows the results of each version."""
+
+
+@dataclasses.dataclass(frozen=True, slots=True)
+class Sight:
+    """Whether Pullback can still read the canary."""
+
+    sources: tuple[SourceSight, ...] = ()
+    """Empty if the service was never measured."""
+    expected_requests: float | None = None
+    """While the canary's pods answer without counters: the requests that they should have had."""
+    lost_since: datetime.datetime | None = None
+    """Set while lost sight holds the release."""
+    owed_seconds: float = 0.0
+    """How long the reads must work until that hold ends."""
+    is_overdue: bool = False
+    """That hold has lasted five minutes, and pages."""
+
+    @property
+    def problem(self) -> str:
+        return "; ".join(known.problem for known in self.sources if known.problem)
+
+    @property
+    def is_blind(self) -> bool:
+        return bool(self.problem) and not any(known.compares for known in self.sources)
+
+    @property
+    def is_lasting(self) -> bool:
+        """Whether more than one read has failed, so that people must hear of the hold."""
+        return self.owed_seconds >= _LASTING_BLIND_SECONDS
+
+    @property
+    def evidence(self) -> str:
+        """The reason for the hold."""
+        return self.problem if self.is_blind else "its reads work again, but only for a few seconds so far"
+
+
+@dataclasses.dataclass(frozen=True, slots=True)
 class ReleaseMemory:
     """What the next leader needs to continue."""
 
@@ -283,6 +332,8 @@ class ReleaseMemory:
     """The evidence, while a strike lasts because the canary answers none of the requests that sidecars route to it."""
     recovered_at: datetime.datetime | None = None
     """When harm in the bake had been over for a minute. It is removed if the harm returns."""
+    sight: Sight = Sight()
+    """Whether Pullback can still read the canary."""
 
     @property
     def milestones(self) -> tuple[object, ...]:
@@ -292,4 +343,5 @@ class ReleaseMemory:
         traffic = self.weight, self.has_traffic, self.has_answered, self.untested, self.has_hung, self.silence
         neighbor = self.neighbor and (self.neighbor.outage.since, self.neighbor.releases, self.neighbor.is_over)
         times = self.bake_ends_at, self.pods_since, self.recovered_at
-        return self.is_fix, traffic, self.baselines, outage, aftermath, self.recoveries, times, neighbor
+        sight = self.sight.lost_since, self.sight.is_lasting, self.sight.is_overdue
+        return self.is_fix, traffic, self.baselines, outage, aftermath, self.recoveries, times, neighbor, sight

@@ -78,7 +78,8 @@ class CanaryVerdict:
     def effect(self) -> tuple[object, ...]:
         """What does not change with the numbers of requests."""
         waits = self.awaits_evidence, self.awaits_sample
-        return self.state, self.is_lasting, self.has_no_ready_pod, self.is_struck, *waits
+        has_failed_reads = bool(self.memory.sight.problem)
+        return self.state, self.is_lasting, self.has_no_ready_pod, self.is_struck, *waits, has_failed_reads
 
     @property
     def milestones(self) -> tuple[object, ...]:
@@ -87,8 +88,9 @@ class CanaryVerdict:
 
     @property
     def is_unjudged(self) -> bool:
-        """Whether Pullback knows the outcome of too few requests to say anything about the canary."""
-        return self.state is VerdictState.UNKNOWN and self.memory.sums.canary_clear < JUDGED_REQUESTS
+        """Whether Pullback knows the outcome of too few requests to say anything about the canary, or none lately."""
+        has_too_few = self.state is VerdictState.UNKNOWN and self.memory.sums.canary_clear < JUDGED_REQUESTS
+        return has_too_few or self.memory.sight.is_blind
 
     def describe(self) -> str:
         return (_LASTING if self.is_lasting else "") + self.evidence

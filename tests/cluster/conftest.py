@@ -19,6 +19,7 @@ NEED_TRAEFIK = [
     for name in (
         "causes",
         "coverage",
+        "lost_sight",
         "neighbors",
         "on_call",
         "quick_starts",

@@ -7,11 +7,14 @@ from collections.abc import Collection, Mapping
 from typing import NamedTuple
 
 from daemon.core.cluster.store import Store
+from daemon.features.detection._looks import look_at_gateways, look_at_pods
 from daemon.features.detection.policy import read_cost
+from daemon.features.detection.policy._lost_sight import Looks
 from daemon.features.detection.policy._pace import FEW_PODS
 from daemon.features.detection.policy._release import Interval, Sample
 from daemon.features.detection.policy._sample_time import ROUTE_SECONDS, SourceProgress, Span, Steps
 from daemon.features.detection.policy._service import Reading
+from daemon.features.detection.policy.sight import is_mostly_unclear
 from daemon.features.detection.request_readers import GatewayReader, Measurement, PodReader
 from daemon.features.detection.version_reader import VersionReader
 from daemon.features.detection.whole_service import count_whole_service
@@ -78,6 +81,10 @@ class Sampler:
         """The gateways have counted requests of this service. During the analysis, they tell its versions apart."""
         self.services: frozenset[str] = frozenset()
         """The names of the Services of both versions, from the analysis on."""
+        self._counts_whole = False
+        """The gateways have counted requests of this service, perhaps of both versions together."""
+        self._hides_results = False
+        """They cannot tell whether the canary's requests succeed."""
         self._store = store
         self._gateways = gateways
         self._canary, self._stable, self._whole = _Counters(), _Counters(), _Counters()
@@ -168,6 +175,20 @@ class Sampler:
         _, stable = self.reader.versions
         return stable if _now() - self._pods_at <= max_age else None
 
+    def look(self, canary: Canary) -> Looks:
+        """Workers that each keep their own counters only seem to measure the service."""
+        looks, (_, stable) = {}, self.reader.versions
+        if self.reader.reads_pods and not stable.split_counter:
+            looks[Source.PODS] = look_at_pods(self.reader)
+        if self._gateways is not None:
+            looks[Source.GATEWAYS] = look_at_gateways(
+                self._gateways,
+                canary,
+                has_counted=self.is_behind_gateway or self._counts_whole,
+                compares=self.is_behind_gateway and not self._hides_results,
+            )
+        return looks
+
     def list_progress(self, interval: float, *, is_by_gateway: bool) -> tuple[SourceProgress, ...]:
         """A read that fails counts too: it says what is wrong, and the verdict has rules for that."""
         sources = []
@@ -245,6 +266,8 @@ class Sampler:
     def _read_divided(self, canary: Canary, found: Measurement | None) -> Reading | None:
         if self._gateways is None or found is None or (sent := found.gateway) is None or not sent.seconds:
             return None
+        if sent.canary.requests:
+            self._hides_results = is_mostly_unclear(sent.canary)
         self._whole = _Counters()  # after the analysis, it must not count these requests again
         lifetime = tuple(self._count_whole(canary, _LIFETIME_SECONDS).values())
         return Reading(Source.GATEWAYS, sent.seconds, sent.stable, sent.canary, lifetime, sent.coverage)
@@ -263,7 +286,9 @@ class Sampler:
         if gateways is None or not gateways.counters or gateways.round_began_at - self._whole_at < pause:
             return {}
         self._whole_at = gateways.round_began_at
-        return count_whole_service(self._store, canary, gateways)
+        by_gateway = count_whole_service(self._store, canary, gateways)
+        self._counts_whole = any(counters.requests for counters in by_gateway.values())
+        return by_gateway
 
 
 def _now() -> float:

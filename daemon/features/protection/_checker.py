@@ -14,6 +14,7 @@ from daemon.core.rollback.snapshot import SnapshotBuilder
 from daemon.model import _protection, annotations
 from daemon.model._protection import Evidence, Link, State
 from daemon.model.canary import Canary, CanaryRef
+from daemon.model.release_memory import Source
 from daemon.model.webhook_silence import find_silence
 
 _TICK_SECONDS = 2.0
@@ -36,6 +37,7 @@ class Examiners(NamedTuple):
     alerts: Examiner
     write: Examiner
     forget_answers: Callable[[], None]
+    find_measured: Callable[[Canary], frozenset[Source]] = _protection.read_measured
 
 
 @dataclasses.dataclass(slots=True)
@@ -165,7 +167,8 @@ class ProtectionChecker:
         # If only the new pods show no requests, the series of stable say nothing about theirs.
         is_blind = last.has_read_stable and not requests.holds
         alerts = await examine(examiners.alerts, _PODS_START_SECONDS if is_blind else _SERIES_START_SECONDS)
-        return Evidence(self._clock.now(), requests, alerts, await examine(examiners.write, 0.0))
+        write = await examine(examiners.write, 0.0)
+        return Evidence(self._clock.now(), requests, alerts, write, measured=examiners.find_measured(canary))
 
 
 def _find_interval(canary: Canary, last: _Checks) -> float:

@@ -49,7 +49,7 @@ spec:
           description: Time since the start of the analysis.
       schema:
         openAPIV3Schema:
-          description: The history of one revision of a canary. Only Pullback writes it. Schema version 11.
+          description: The history of one revision of a canary. Only Pullback writes it. Schema version 12.
           type: object
           required: [spec]
           properties:
@@ -700,6 +700,42 @@ spec:
                                 description: When harm in the bake had been over for a minute. It is removed if the harm returns.
                                 type: string
                                 format: date-time
+                              sight:
+                                description: Whether Pullback can still read the canary.
+                                type: object
+                                properties:
+                                  sources:
+                                    description: Empty if the service was never measured.
+                                    type: array
+                                    items:
+                                      description: What a source that has measured the service shows of the canary.
+                                      type: object
+                                      properties:
+                                        source:
+                                          description: Who counts.
+                                          type: string
+                                          enum:
+                                          - pods
+                                          - gateways
+                                        problem:
+                                          description: Why its reads fail.
+                                          type: string
+                                        compares:
+                                          description: It shows the results of each version.
+                                          type: boolean
+                                  expectedRequests:
+                                    description: 'While the canary''s pods answer without counters: the requests that they should have had.'
+                                    type: number
+                                  lostSince:
+                                    description: Set while lost sight holds the release.
+                                    type: string
+                                    format: date-time
+                                  owedSeconds:
+                                    description: How long the reads must work until that hold ends.
+                                    type: number
+                                  overdue:
+                                    description: That hold has lasted five minutes, and pages.
+                                    type: boolean
                           sampledWeight:
                             description: 'The weight of the step from which the verdict has requests. At a higher one, the gates wait. Without this field,
 

@@ -16,7 +16,7 @@ from daemon.settings import Settings
 from tests.support.builders import samples
 from tests.support.builders.conditions import with_condition
 from tests.support.builders.samples import after
-from tests.support.messages import configurations
+from tests.support.messages import configurations, sight
 from tests.support.messages.scene import NOW, Scene
 
 _SETTINGS = Settings(
@@ -74,7 +74,7 @@ def _release_that_breaks_podinfo():
 _WORSE = "7 of 101 requests failed on the canary"
 _SLOW = "requests take about 240 ms on the canary"
 _SILENT = "the canary completed 0 requests in 30 s"
-_HOLDS = ("unready-canary", "silent-canary", "strike", "hold")
+_HOLDS = ("unready-canary", "silent-canary", "strike", "lost-sight", "hold")
 _BEFORE_THE_GATE = (*_HOLDS, "held-fix", "alert-hold", "pause", "suspension")
 """A gate evaluates its own conditions only when these have ended."""
 _BEFORE_PROMOTION = {"phase": CanaryPhase.WAITING_PROMOTION, "webhook_types": frozenset({"confirm-promotion"})}
@@ -147,6 +147,12 @@ EXAMPLES = {
         "has a strike", verdict=_suspect(_WORSE, is_struck=True), hold=Hold("rev2", NOW, _WORSE, cause=Cause.STRIKE)
     ),
     "alert-hold": Example("CanaryLatency", alert_pauses=(AlertPause("a3", after(950), "rev2", "CanaryLatency"),)),
+    "lost-sight": Example(
+        "HTTP 403 on port 4191",
+        verdict=_suspect(sight.PROBLEM),
+        memory={"sight": sight.lost()["verdict"].memory.sight},
+        hold=sight.lost()["hold"],
+    ),
     "hold": Example("The weight is held", verdict=_suspect(_SLOW), hold=Hold("rev2", NOW, _SLOW)),
     "rejected-webhook": Example("credentials", rejected=(WebhookRejection(samples.REF, NOW.isoformat(), "HTTP 401"),)),
     "unreached-webhook": Example(
@@ -205,8 +211,13 @@ EXAMPLES = {
         weight_steps=(10, 20, 30, 50),
     ),
     "missing-protection": Example(
-        "no evidence about it", detection_acts=True, webhook_types=frozenset({"rollback"}), workload={"settled_at": NOW}
+        "no evidence about it",
+        outdated_by=["lost-sight"],
+        detection_acts=True,
+        webhook_types=frozenset({"rollback"}),
+        workload={"settled_at": NOW},
     ),
+    "weaker-source": Example("The gateway cannot be read", memory={"sight": sight.WEAKER}),
     "earlier-strike": Example(
         "has had a strike",
         outdated_by=["strike", "silent-canary"],

@@ -39,7 +39,7 @@ from daemon.settings import Settings
 from tests.support.builders import revision_samples, samples
 from tests.support.builders.conditions import with_condition
 from tests.support.builders.samples import after
-from tests.support.messages import configurations
+from tests.support.messages import configurations, sight
 from tests.support.messages.scene import NOW, Scene
 
 _FAILED, _SUCCEEDED = CanaryPhase.FAILED, CanaryPhase.SUCCEEDED
@@ -264,6 +264,11 @@ def _findings():
     yield "A difference without harm", Scene("differences", verdict=different)
     unjudged = CanaryVerdict(VerdictState.UNKNOWN, "the canary has completed no request", is_lasting=True)
     yield "Too few requests", Scene("differences", verdict=unjudged)
+    yield "Pullback has lost sight", Scene("sight", **sight.lost(), **_FLAGGER)
+    yield "It has lost sight, and Flagger asks no gate", Scene("sight", **sight.lost())
+    yield "It has lost sight for five minutes", Scene("lost-sight", **sight.lost(700, is_overdue=True), **_FLAGGER)
+    weaker = CanaryVerdict(VerdictState.HEALTHY, memory=ReleaseMemory(sight=sight.WEAKER))
+    yield "A weaker source judges the canary", Scene("sight", verdict=weaker)
 
 
 def _alerts():
@@ -407,6 +412,9 @@ def _promotions():
 
     def revert(scene, style):
         return promotion(scene, style, RevisionPhase.REVERTED, "podinfo:v3")
+
+    unread = sight.lost()["verdict"]
+    yield "A promotion without a verdict", Scene("", _SUCCEEDED, build=promotion, verdict=unread, detection_acts=True)
 
     def without_approval(scene, style):
         return (notice := promotion(scene, style)) and unapproved.mark_unapproved(notice)

@@ -78,17 +78,18 @@ def _note_capacity(facts: HoldFacts, hold: Hold) -> Hold:
 
 
 def _find_cause(facts: HoldFacts, old: Hold | None) -> Cause | None:
-    """A person who has ended a hold has accepted a difference. Only a new strike holds that release again."""
-    verdict = facts.verdict
+    """A person who has ended a hold has accepted a difference. Only a new strike or lost sight holds it again."""
+    verdict, sight = facts.verdict, facts.verdict.memory.sight
+    of_suspect = Cause.STRIKE if verdict.is_struck else Cause.LOST_SIGHT if sight.lost_since else Cause.SUSPICION
     is_only_copy = facts.stable is not None and not facts.stable.can_serve
     if is_only_copy or facts.is_overruled or facts.is_taken_over:
         return None
     if old is not None and old.ended_by:
-        return Cause.STRIKE if verdict.is_struck and old.cause is not Cause.STRIKE else None
+        return of_suspect if (verdict.is_struck or sight.is_lasting) and old.cause is not of_suspect else None
     if verdict.state is VerdictState.FAILING:
         return old.cause if old is not None else None  # the rollback follows at once
     if verdict.state is VerdictState.SUSPECT:
-        return Cause.STRIKE if verdict.is_struck else Cause.SUSPICION
+        return of_suspect
     if old is not None and _returns(facts, old):
         return Cause.RETURN
     if verdict.awaits_sample:
@@ -156,7 +157,7 @@ def _end(facts: HoldFacts, old: Hold | None) -> NextHold:
     if old is None:
         return NextHold(None)
     canary, advance = facts.canary, facts.canary.advance_request
-    cause = old.cause if facts.verdict.is_struck else Cause.SUSPICION
+    cause = old.cause if facts.verdict.is_struck or old.cause is Cause.LOST_SIGHT else Cause.SUSPICION
     rest = Hold(old.release, old.since, old.evidence, ended_by=old.ended_by, cause=cause) if old.ended_by else None
     is_advanced = advance is not None and advance.by not in {"", REQUESTED_BY} and advance.revision == canary.revision
     is_decided = facts.is_taken_over or canary.has_controller or is_advanced

@@ -219,6 +219,15 @@ def _is_cleared(moment: Moment) -> bool:
     return verdict.state is VerdictState.HEALTHY and not has_finding
 
 
+def _is_read(moment: Moment) -> bool:
+    check = moment.record.detection
+    return check is not None and not (check.verdict.memory.sight.is_blind or check.verdict.memory.sight.lost_since)
+
+
+def _has_all_sources(moment: Moment) -> bool:
+    return moment.record.detection is not None and not moment.record.detection.verdict.memory.sight.problem
+
+
 def _has_no_alert_hold(moment: Moment) -> bool:
     return not moment.canary.active_alert_pauses
 
@@ -269,6 +278,8 @@ _ENDS: Mapping[tuple[str, ...], End] = {
     (_git_notes.REVERT,): End(_end_needed_commit, WATCH_SECONDS),
     (ENFORCED_STAGE,): End(_while_running("no deployment has tried to skip a stage again", _keeps_its_stage)),
     ("strike-", "difference-", "silence-"): End(_while_running("the canary answers well now", _is_cleared)),
+    ("lost-sight-", "unread-"): End(_while_running("Pullback can read the canary again", _is_read), WATCH_SECONDS),
+    ("weaker-source-",): End(_while_running("Pullback reads all of its sources again", _has_all_sources)),
     ("alert-hold-", "suppressed-alert-"): End(
         _while_running("no alert holds the release any more", _has_no_alert_hold)
     ),

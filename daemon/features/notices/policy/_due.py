@@ -2,7 +2,7 @@
 
 import dataclasses
 import datetime
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Iterable, Sequence
 from typing import NamedTuple
 
 from daemon.core.cluster.policy.empty_routes import Destinations
@@ -42,6 +42,7 @@ class ReleaseFacts(NamedTuple):
     destinations: Callable[[Canary], Destinations]
     revisions_of: Callable[[CanaryRef], Sequence[CanaryRevision]]
     limit: Callable[[Canary], TrafficLimit] = find_stored_limit
+    canaries: Callable[[], Iterable[Canary]] = tuple
 
 
 class DueNotice(NamedTuple):
@@ -50,7 +51,7 @@ class DueNotice(NamedTuple):
     record: CanaryRevision
     notice: Notice | None
     patience: float = 0.0
-    """Seconds for which its cause must last."""
+    """Seconds for which its cause must last. Infinite while it waits for other canaries."""
 
 
 def warn(

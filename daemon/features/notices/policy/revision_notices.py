@@ -12,7 +12,7 @@ from collections.abc import Callable, Iterable, Iterator
 from daemon.core.cluster.policy.revisions import has_changed_only_config
 from daemon.core.correlation import missed_alerts, versions
 from daemon.core.rollback.policy.messages import pullback_command
-from daemon.features.notices.policy.accounts import alerts, config_maps, outages, releases
+from daemon.features.notices.policy.accounts import alerts, config_maps, outages, releases, sight
 from daemon.features.notices.policy.accounts.ends import describe_recovery
 from daemon.features.notices.policy.rollback_state import find_state
 from daemon.limit.traffic_limit import find_stored_limit
@@ -280,6 +280,8 @@ def build_promotion_notice(
     account = releases.describe_promotion(canary.ref, new, old, promoted_at, is_revert=is_revert, can_revert=can_revert)
     if is_revert or record.milestones.is_undo:
         account = config_maps.add_left(account, canary)
+    elif reason := sight.explain_unjudged(canary, record):
+        account = sight.add_unjudged(account, reason)
     if any(_is_open_page(rollback, record, canary) for rollback in rollbacks):
         account = releases.add_open_page(account)
     summary = summarize(

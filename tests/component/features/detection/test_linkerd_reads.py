@@ -3,6 +3,7 @@
 import collections
 import contextlib
 import dataclasses
+import types
 from pathlib import Path
 
 import aiohttp
@@ -10,13 +11,17 @@ import pytest
 from aiohttp import web
 from aiohttp.test_utils import TestServer
 
+from daemon.features.detection._looks import look_at_pods
 from daemon.features.detection.clients._linkerd import OwnReads
 from daemon.features.detection.clients.pod_client import read_pod
 from daemon.features.detection.clients.pod_metrics import PodMetricsClient
 from daemon.features.detection.clients.request_counters import read_counters
 from daemon.features.detection.pod_counter import PodCounter
+from daemon.features.detection.request_readers import PodReader
 from daemon.features.detection.version_reader import VersionReader
 from daemon.model.measurements import INCOMPLETE
+from tests.support.builders import samples
+from tests.support.cluster.daemon_runner import eventually
 
 PAGES = Path(__file__).parents[3] / "data/metrics/linkerd"
 """Recorded from Linkerd's proxy, so many seconds after the first weight."""
@@ -92,6 +97,27 @@ async def test_a_pod_that_calls_many_services_is_read_at_its_sidecar(services):
     async with MeshedPod(rest=outbound * services + inbound + outbound).served() as (client, pod):
         counters = await client.read(pod)
     assert (counters.source, counters.requests, counters.failed) == ("response_total", 47, 5)
+
+
+@pytest.mark.parametrize(("is_stable_alike", "compares"), [(True, True), (False, False)])
+async def test_an_application_that_replaces_its_sidecar_is_reported(is_stable_alike, compares):
+    """Only the same counter on both versions can be compared."""
+    huge = "x" * 3_000_000 + "\n"
+    new, old = MeshedPod(rest=huge), MeshedPod(rest=huge * is_stable_alike)
+    async with new.served() as (client, canary), old.served() as (_, stable_pod):
+
+        async def find_pods(*_, stable):
+            return (dataclasses.replace(stable_pod, name="cart-0") if stable else canary,)
+
+        reader = PodReader(types.SimpleNamespace(find_pods=find_pods), client)
+
+        async def read():
+            await reader.read_all(samples.canary(), (None, None), 1)
+            return look_at_pods(reader).sight
+
+        seen = await eventually(read)
+    assert seen.problem == "the sidecar of the canary cannot be read: pod cart-1: more than 2 MiB of metrics"
+    assert seen.compares == compares
 
 
 @pytest.mark.parametrize(

@@ -6,7 +6,9 @@ import json
 import pytest
 
 from daemon.features.detection.policy import pods
+from daemon.model import _protection
 from daemon.model.alert import BOUNDED_ANNOTATION
+from daemon.model.annotations import PROTECTION
 from daemon.protect import webhooks
 from tests.support.builders import objects as builders
 from tests.support.cluster import argo_rollout_setup as argo
@@ -72,6 +74,22 @@ async def test_flagger_waits_only_during_a_hold_and_the_printed_command_ends_it(
         await wait_for(daemon, setup, "podinfo", lambda shown: not shown["hold"])
         assert await answers(daemon, setup) == [200, 200]
         assert await setup.weights() == [90, 10]
+
+
+async def test_the_canary_object_tells_a_new_leader_what_was_measured(cluster, setup, tmp_path, pullback):
+    async def is_measured_by(*sources):
+        stored = (await setup.get(CANARIES, "podinfo"))["metadata"].get("annotations", {}).get(PROTECTION)
+        evidence = _protection.read_evidence(stored or "")
+        if stored != _protection.REQUEST:
+            await setup.merge(CANARIES, "podinfo", {"metadata": {"annotations": {PROTECTION: _protection.REQUEST}}})
+        return evidence is not None and evidence.measured == set(sources)
+
+    async with protected_by_flagger(cluster, setup, tmp_path) as (daemon, canary):
+        canary.status = 403
+        await wait_for(daemon, setup, "podinfo", lambda shown: shown["hold"])
+        await eventually(lambda: is_measured_by("pods"), every=0.2)
+        assert (await pullback("resume", "podinfo", "-n", setup.namespace))[0] == 0
+        await eventually(is_measured_by, every=0.2)
 
 
 @pytest.mark.parametrize("code", [403, 429])

@@ -180,12 +180,14 @@ async def test_a_failed_read_of_stable_neither_ends_a_suspicion_nor_confirms_it(
 
 
 @monitored
-async def test_a_canary_that_could_never_be_read_is_suspect_for_five_minutes(release):
+async def test_a_canary_that_could_never_be_read_needs_a_person_after_five_minutes(release):
     release.unreadable, release.old = "new", release.old[:1]
     await asyncio.sleep(290)
     assert release.monitor.verdict(CANARY).state == "suspect"
+    assert not release.monitor.verdict(CANARY).memory.sight.is_overdue
     await asyncio.sleep(20)
-    assert release.monitor.verdict(CANARY).state == "unknown"
+    assert release.monitor.verdict(CANARY).state == "suspect"
+    assert release.monitor.verdict(CANARY).memory.sight.is_overdue
 
 
 @pytest.mark.parametrize(("lists_fail", "state"), [(False, "failing"), (True, "suspect")])

@@ -26,6 +26,7 @@ from daemon.model.verdict import CanaryVerdict, VerdictState, write_verdict
 from daemon.routing import routes
 from daemon.settings import Settings
 from tests.support.builders import objects, revision_samples, samples
+from tests.support.messages import sight
 
 _NUMBERS = "9 of 30 requests failed"
 _ROLLOUT = {"controller": Controller.ARGO, "progress": RolloutProgress((RolloutStep(10, is_pause=True),))}
@@ -166,6 +167,7 @@ _PAGES = {
         lambda: _suspected(outage=Outage(evidence=_NUMBERS, since=_ago(120), harmed_at=_ago(1), excess=99)),
     ),
     "silent-canaries": ("0 requests", lambda: _suspected(silence="the canary completed 0 requests", weight=10)),
+    "lost-sight": ("HTTP 403", lambda: Release(**sight.lost(is_overdue=True))),
     "broken-neighbors": (_NUMBERS, _held_for_neighbor),
     "staying-pods": ("started the canary's pods again", _returned_pods),
     "outages": ("has no ready pod", lambda: Release(stable_pods=0)),

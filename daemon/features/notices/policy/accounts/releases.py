@@ -21,10 +21,11 @@ _HOLDS = {
     Cause.SUSPICION: "Pullback cannot rule out harm",
     Cause.STRIKE: "The canary has a strike",
     Cause.RETURN: "The canary starts again after a strike",
+    Cause.LOST_SIGHT: "Pullback cannot judge the canary",
     Cause.NO_SAMPLE: "Pullback cannot judge the canary now",
     Cause.FEW_REQUESTS: "The promotion waits for more requests",
 }
-_UNBOUNDED = frozenset({Cause.PERSON, Cause.ALERT, Cause.FAILED_CHECK})
+_UNBOUNDED = frozenset({Cause.PERSON, Cause.ALERT, Cause.FAILED_CHECK, Cause.LOST_SIGHT})
 """Time alone does not end these restrictions."""
 
 

@@ -1,8 +1,9 @@
 """What the detection has found about the canary, and the holds that follow from it."""
 
+import dataclasses
 from collections.abc import Iterator
 
-from daemon.features.notices.policy.accounts import advice, releases
+from daemon.features.notices.policy.accounts import advice, releases, sight
 from daemon.features.notices.policy.accounts.words import sentence, without_statistics
 from daemon.features.status.policy._causes.finding import Finding, tell
 from daemon.features.status.policy.canary_health import HealthState
@@ -69,8 +70,24 @@ def find_strike(facts: StatusFacts) -> Iterator[Finding]:
 
 def find_hold(facts: StatusFacts) -> Iterator[Finding]:
     held = read_hold(facts)
-    if held is not None and held.cause is not Cause.STRIKE and not facts.verdict.memory.silence:
+    if held is not None and held.cause not in {Cause.STRIKE, Cause.LOST_SIGHT} and not facts.verdict.memory.silence:
         yield _describe_hold(held, facts)
+
+
+def find_lost_sight(facts: StatusFacts) -> Iterator[Finding]:
+    held = read_hold(facts)
+    if held is None or held.cause is not Cause.LOST_SIGHT or "lost-sight" in facts.pages:
+        return
+    finding = _describe_hold(held, facts)
+    if facts.verdict.memory.sight.is_blind:
+        account = sight.describe_loss(facts.verdict, facts.canary)
+        finding = finding._replace(account=dataclasses.replace(account, users=finding.account.users))
+    yield finding
+
+
+def find_weaker_source(facts: StatusFacts) -> Iterator[Finding]:
+    if account := sight.describe_replacement(facts.verdict.memory.sight, facts.canary.ref):
+        yield Finding(None, account)
 
 
 def find_unheld_suspicion(facts: StatusFacts) -> Iterator[Finding]:

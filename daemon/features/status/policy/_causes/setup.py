@@ -37,6 +37,8 @@ def find_missing_protection(facts: StatusFacts) -> Iterator[Finding]:
     canary, protection = facts.canary, read_expected_protection(facts)
     if protection is None or protection.state is _protection.State.PROTECTED or facts.has_failed:
         return
+    if canary.is_held_for_sight and protection.has_replica:
+        return  # that hold is a cause of its own, and needs a person only after five minutes
     why = releases.explain_protection(protection.detail, is_known=protection.state is _protection.State.NOT_PROTECTED)
     steps = (Advice(sentence(protection.fix)),) if protection.fix else ()
     if facts.weight and facts.is_running and protection.was_protected:
