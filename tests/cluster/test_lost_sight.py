@@ -69,6 +69,7 @@ async def expect_end(release):
     await until(lambda: release.controller.has_given_up() or users.get_only(NEW, 5), "the end of the release", 600)
     assert bool(release.controller.has_given_up()) == is_faulty
     await until(lambda: users.get_only(STABLE if is_faulty else NEW, 5), "answers of one version")
+    assert "weaker source" not in str(await channels.messages(release.api, release.name))
     failed = [answer.sent for answer in users.answers if answer.failed]
     later = sum(sent > began for sent in failed)
     release.runner.report(
@@ -77,7 +78,8 @@ async def expect_end(release):
 
 
 async def test_no_release_rises_and_one_person_is_paged(target, report):
-    async with prepared(target, report) as runner, contextlib.AsyncExitStack() as stack:
+    async with prepared(target, report, installs=False) as runner, contextlib.AsyncExitStack() as stack:
+        await runner.installation.install({"config.notices.channels.pager.resolve": True})
         releases = await asyncio.gather(*(prepare(runner, stack, title) for title in RELEASES))
         await asyncio.gather(*(release.controller.deploy() for release in releases))
         await until(lambda: all(release.controller.weight() for release in releases), "the first weights")

@@ -22,6 +22,8 @@ _PAGE = "unread-"
 """The key of a page continues with the second in which its release has lost sight."""
 _REPLACEMENT_SECONDS = 20.0
 """Longer than the pause after one read that has timed out."""
+_RETURN_SECONDS = 90.0
+"""After lost sight, the gateway returns first, because a pod that keeps timing out is asked only once a minute."""
 
 
 def find_messages(facts: ReleaseFacts) -> Iterator[DueNotice]:
@@ -31,7 +33,8 @@ def find_messages(facts: ReleaseFacts) -> Iterator[DueNotice]:
             yield DueNotice(record, _due.warn(facts, record, "lost-sight", account, state=RollbackState.IN_PROGRESS))
         elif weaker := accounts.describe_replacement(verdict.memory.sight, facts.canary.ref):
             notice = _due.warn(facts, record, "weaker-source", weaker, state=RollbackState.IN_PROGRESS)
-            yield DueNotice(record, notice, _REPLACEMENT_SECONDS)
+            was_lost = f"lost-sight-{record.attempt}" in facts.delivery(record).delivered
+            yield DueNotice(record, notice, _RETURN_SECONDS if was_lost else _REPLACEMENT_SECONDS)
 
 
 def find_pages(facts: ReleaseFacts) -> Iterator[DueNotice]:

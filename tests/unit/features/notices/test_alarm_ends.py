@@ -78,6 +78,14 @@ def test_a_healthy_release_gets_no_message():
     assert Channel().receive(well()) == []
 
 
+@pytest.mark.parametrize(("was_lost", "seconds", "is_told"), [(False, 30, True), (True, 70, False), (True, 120, True)])
+def test_sources_that_return_one_after_the_other_cause_no_further_alarm(was_lost, seconds, is_told):
+    chat = Channel()
+    chat.receive(SCENES["Pullback has lost sight"] if was_lost else well())
+    notices = chat.receive(SCENES["A weaker source judges the canary"], seconds)
+    assert any(notice.key.startswith("weaker-source") for notice in notices) == is_told
+
+
 @pytest.mark.parametrize("heading", ALARMS)
 def test_an_alarm_ends_once_and_not_while_it_lasts(heading):
     chat = Channel()
