@@ -11,6 +11,7 @@ from daemon.features.limit.policy.holds import HoldFacts, find_next_hold
 from daemon.model._protection import Evidence, Link
 from daemon.model.hold import Hold
 from daemon.model.limit import Cause
+from daemon.model.measurements import MeasuredPod
 from daemon.model.release_memory import Source
 from daemon.model.resources import ROLLOUTS, ObjectKind
 from tests.support.builders import samples
@@ -196,3 +197,39 @@ def test_a_person_who_has_accepted_a_difference_has_not_accepted_lost_sight(ende
     canary = samples.canary(hold=Hold("rev2", samples.after(0), "", ended_by="ada", cause=ended))
     hold = find_next_hold(HoldFacts(samples.after(1000), canary, sight.lost()["verdict"], 10, None)).hold
     assert (hold.cause, hold.is_active) == (Cause.LOST_SIGHT, is_held)
+
+
+def test_a_renamed_counter_is_a_removed_one():
+    """As with the stable HTTP conventions of OpenTelemetry."""
+
+    class Renamed(CutOff):
+        async def read(self, pod):
+            return dataclasses.replace(await super().read(pod), source="new" if pod.name == "canary" else "old")
+
+    release = Renamed(math.inf, gateway=None, longest=50)
+    assert (release.percent, release.verdict.evidence) == (20, "different metrics: new on canary, old on stable")
+
+
+def test_workers_with_their_own_counters_have_never_measured_the_service():
+    """As with gunicorn, unless prometheus_client runs in its mode for several processes."""
+
+    class Workers(CutOff):
+        async def read(self, pod):
+            counters = await super().read(pod)
+            requests = counters.requests // self._source.randint(2, 5)
+            return dataclasses.replace(counters, requests=requests, failed=0, is_from_application=True)
+
+    release = Workers(math.inf, gateway=None)
+    assert release.end == "promoted"
+    assert not any(verdict.memory.sight.is_lasting for verdict in release.verdicts)
+
+
+@pytest.mark.parametrize(("successors", "end"), [(("successor",), "promoted"), ((), "stuck")])
+def test_a_gateway_that_goes_away_holds_the_release_unless_it_has_a_successor(successors, end):
+    class Upgraded(CutOff):
+        async def _find_gateways(self):
+            return tuple(MeasuredPod(name, ()) for name in (successors if self.now > 10 else ("gateway",)))
+
+    release = Upgraded(10, cut="gateway", has_pod_metrics=False)
+    assert release.end == end
+    assert any(verdict.memory.sight.is_lasting for verdict in release.verdicts) == (not successors)
