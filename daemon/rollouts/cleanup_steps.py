@@ -65,10 +65,14 @@ class CleanupInput:
     """The hash of the pod template whose revision the controller names. Empty without a record of that revision."""
 
     @property
+    def can_stable_serve(self) -> bool:
+        """Its replicas count too, because the status of a Deployment still has ready pods just after a scale-down."""
+        return not self.is_stable_empty and (self.stable is None or self.stable.can_serve)
+
+    @property
     def is_urgent(self) -> bool:
         """The pods can cause an outage without requests, for example by exhausting a database (invariant 22)."""
-        can_stable_serve = not self.is_stable_empty and (self.stable is None or self.stable.can_serve)
-        return self.has_outage and can_stable_serve and self.options.policy is not CleanupPolicy.KEEP
+        return self.has_outage and self.can_stable_serve and self.options.policy is not CleanupPolicy.KEEP
 
     @property
     def has_unready_pods(self) -> bool:

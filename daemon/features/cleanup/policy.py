@@ -59,7 +59,7 @@ def plan_cleanup(state: CleanupInput) -> CleanupStep:
         )  # fmt: skip
         return _convert_deadline_step(state, cleanup, step)
     planned = controller_of(canary).plan_cleanup(state, cleanup, canary)
-    if state.is_stable_empty and isinstance(planned, ScaleCanaryToZero | PauseAutoscalers):
+    if not state.can_stable_serve and isinstance(planned, ScaleCanaryToZero | PauseAutoscalers):
         return Wait("the canary has the only ready pods")  # invariant 9
     return planned
 

@@ -370,7 +370,7 @@ def plan_finish(state: FinishInput) -> FinishStep:
     if record is None:
         return Wait("the revision has no record yet")
     if record.finish is not None:
-        return _plan_completion(state, record, record.finish, workload)
+        return _plan_completion(state, record, record.finish, workload, stable)
     if not is_same_weight(state.weight, FULL_PERCENT) and not revisions.has_reached_full(record):
         return Wait(f"the canary has {state.weight:g}% of the requests, and a release ends at 100%")
     if not has_taken_over(canary, workload, stable, record):
@@ -382,7 +382,11 @@ def plan_finish(state: FinishInput) -> FinishStep:
     return CloseRoutes(record)
 
 
-def _plan_completion(state: FinishInput, record: CanaryRevision, finish: Finish, workload: Workload) -> FinishStep:
+def _plan_completion(
+    state: FinishInput, record: CanaryRevision, finish: Finish, workload: Workload, stable: Workload
+) -> FinishStep:
+    if not stable.can_serve:
+        return Wait(f"{stable.name}: no pod is ready")  # invariant 9
     if not state.at_zero:
         return CloseRoutes(record)
     left = (finish.at + PROPAGATION_DELAY - state.now).total_seconds()

@@ -504,3 +504,10 @@ def test_the_deadline_is_short_only_for_the_template_that_flagger_analyses(analy
     assert isinstance(plan_cleanup(outage), RecordCleanup) is is_shortened
     planned = record(dataclasses.replace(WAITING, deadline_override=DeadlineOverride(None, samples.after(79))))
     assert isinstance(plan_cleanup(dataclasses.replace(outage, record=planned)), ShortenDeadline) is is_shortened
+
+
+@pytest.mark.parametrize("canary", [failed(), without_controller()], ids=["Flagger", "no controller"])
+@pytest.mark.parametrize(("replicas", "ready", "expected"), [(2, 1, ScaleCanaryToZero), (0, 2, Wait), (2, 0, Wait)])
+def test_the_last_pods_that_serve_stay_also_if_the_status_of_stable_is_outdated(canary, replicas, ready, expected):
+    stable = samples.workload(name="podinfo-primary", replicas=replicas, ready_replicas=ready, has_status=True)
+    assert isinstance(plan_cleanup(state(canary=canary, stable=stable, raised_since=samples.after(0))), expected)
