@@ -13,9 +13,10 @@ from daemon.doctor.canaries import FlaggerCanary
 from daemon.doctor.documents import Document
 from daemon.doctor.examination import FLAGGER_PATH, MAX_ROLLBACK_SECONDS, DoctorContext, Finding, fail, ok, warn
 from daemon.doctor.promql import Expression, LabelMatcher, Selector
-from daemon.kubernetes.flagger import ANALYSIS_SKIPPED, COUNTED_WEBHOOKS, is_hold_only
+from daemon.kubernetes.flagger import ANALYSIS_SKIPPED, COUNTED_WEBHOOKS, is_hold_only, starts_without_gate
 from daemon.model.alert import LabelNames
-from daemon.model.gate import SHORT_WEBHOOK_PATHS, find_short_webhook
+from daemon.model.annotations import PROFILE
+from daemon.model.gate import SHORT_WEBHOOK_PATHS, GateProfile, find_short_webhook
 from daemon.model.resources import DEPLOYMENT
 from daemon.parsing.formats import duration_or_default, format_duration
 
@@ -36,7 +37,7 @@ _LOAD_TEST_WORDS = ("load", "/run", "bench", "wrk", "hey", "k6", "locust", "vege
 
 
 def examine_webhooks(canary: FlaggerCanary, context: DoctorContext) -> list[Finding]:
-    problems = [*_examine_rollback_webhook(canary), *_examine_gates(canary), *_examine_target(canary)]
+    problems = [*_examine_rollback_webhook(canary), *_examine_gates(canary, context), *_examine_target(canary)]
     for index, webhook in enumerate(canary.webhooks):
         if is_pullback_webhook(webhook):
             problems += _examine_path(canary, index, webhook)
@@ -94,9 +95,23 @@ def _uses_gates(canary: FlaggerCanary) -> bool:
     return bool(types - {"rollback", "event", "post-rollout"})
 
 
-def _examine_gates(canary: FlaggerCanary) -> Iterator[Finding]:
+def _needs_pre_rollout(canary: FlaggerCanary, context: DoctorContext) -> bool:
+    annotations = {name: value for document, _ in canary.parts for name, value in document.annotations.items()}
+    profile = context.profiles.get(annotations.get(PROFILE, "default"), GateProfile())
+    return bool(profile.first_checks) and starts_without_gate(canary.analysis)
+
+
+def _examine_gates(canary: FlaggerCanary, context: DoctorContext) -> Iterator[Finding]:
     if not _uses_gates(canary):
         return
+    if _needs_pre_rollout(canary, context) and not calls_pullback(canary.webhooks, "pre-rollout"):
+        yield warn(
+            "hooks/no-pre-rollout",
+            canary.locate("webhooks"),
+            "no pre-rollout webhook calls Pullback: the A/B test or the mirror begins before the checks have passed",
+            "a webhook of type pre-rollout to Pullback",
+            f"pullback protect {canary.namespace or 'NAMESPACE'}/{canary.name} --gates",
+        )
     for gate in _GATES:
         if not calls_pullback([one for one in canary.webhooks if not is_hold_only(one)], gate):
             yield warn(
@@ -162,7 +177,8 @@ def _examine_credentials(
 
 def _examine_type(canary: FlaggerCanary, index: int, webhook: Mapping[str, Any]) -> Iterator[Finding]:
     type_ = webhook_type(webhook)
-    if type_ in COUNTED_WEBHOOKS:
+    is_only_gate = type_ == "pre-rollout" and starts_without_gate(canary.analysis)
+    if type_ in COUNTED_WEBHOOKS and not is_only_gate:
         yield warn(
             "hooks/counted", canary.locate("webhooks", index, "type"), f"Flagger counts a {type_} webhook without an "
             "answer as a failed check: while Pullback is unavailable, healthy canaries fail",

@@ -219,6 +219,11 @@ def _read_saved_deadline(annotations: Mapping[str, str]) -> SavedDeadline | None
     return SavedDeadline(int(value)) if is_valid else None
 
 
+def starts_without_gate(analysis: Mapping[str, Any]) -> bool:
+    """Before an A/B test, or blue-green with a mirror, only ``pre-rollout`` can keep requests from the new pods."""
+    return bool(_read_integer(analysis.get("iterations"))) and not _is_plain_blue_green(analysis)
+
+
 def _is_plain_blue_green(analysis: Mapping[str, Any]) -> bool:
     """An A/B test and a mirror have iterations too, but they give the canary requests of users."""
     return bool(_read_integer(analysis.get("iterations"))) and not (analysis.get("match") or analysis.get("mirror"))

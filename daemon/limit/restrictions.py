@@ -47,6 +47,9 @@ class LimitFacts:
     """A route sends requests to the canary."""
     suspicion: str = ""
     """The evidence of a stored verdict that calls for a hold."""
+    workload: Workload | None = dataclasses.field(default=None, kw_only=True)
+    is_template_replaced: bool = dataclasses.field(default=False, kw_only=True)
+    """The controller still names the revision before the workload's pod template."""
 
 
 def state_all(facts: LimitFacts) -> Iterator[Restriction]:
@@ -120,18 +123,43 @@ def _of_verdict(facts: LimitFacts) -> Iterator[Restriction]:
 
 
 def _of_checks(facts: LimitFacts) -> Iterator[Restriction]:
-    """Opt-in rules reach a revision as soon as it has pods, so they stay closed until its first checks have passed."""
     canary, profile, record = facts.canary, facts.profile, facts.record
-    if profile is None or (record is not None and record.is_ended):
+    if profile is None:
         return
-    checks = record.checks if record is not None else ()
-    failed = {one.name for one in checks if one.state is CheckState.FAILED and one.gate in ACCEPTANCE_GATES}
+    if asks_for_checks(canary) and canary.phase in {CanaryPhase.PROGRESSING, CanaryPhase.WAITING_PROMOTION}:
+        # At the start of a retry, the record has still ended.
+        state = _of_next_commit if facts.is_template_replaced else _of_results
+        yield from state(facts, profile)
+    elif record is None or not record.is_ended:
+        yield from _of_results(facts, profile)
+
+
+def _of_next_commit(facts: LimitFacts, profile: GateProfile) -> Iterator[Restriction]:
+    """The pods of a commit during a release would get its weight until Flagger's next interval, which sets 0% too.
+
+    If the commit brings the stable version back, Flagger starts no analysis, and that version needs no checks.
+    """
+    canary, workload, stable = facts.canary, facts.workload, facts.stable
+    is_stable_version = workload is not None and stable is not None and workload.has_version_of(stable)
+    if profile.first_checks and not is_stable_version:
+        detail = "a new version is deployed, and has not passed its checks yet"
+        yield Restriction(Cause.PENDING_CHECK, canary.release, detail, "when they pass", 0.0, closes_opt_in=True)
+
+
+def _of_results(facts: LimitFacts, profile: GateProfile) -> Iterator[Restriction]:
+    """Opt-in rules reach a revision as soon as it has pods, so they stay closed until its first checks have passed."""
+    canary, record = facts.canary, facts.record
+    checks, failed = (record.checks, find_failed_first_checks(record)) if record is not None else ((), set())
     restrict = functools.partial(Restriction, release=canary.release, ends="when the check passes", closes_gates=False)
     closes = not facts.weight or (record is not None and not all(copy.is_weights for copy in record.closed_rules))
-    asks_gates = WebhookType.CONFIRM_TRAFFIC_INCREASE in canary.webhook_types and bool(canary.weight_steps)
-    runs_checks = not canary.has_controller or (asks_gates and not facts.weight)
-    for name in _find_unpassed(canary, profile, record):
-        if name in failed:
+    runs_checks = not canary.has_controller or (asks_for_checks(canary) and not facts.weight)
+    for name in find_unpassed(canary, profile, record):
+        if name in failed and asks_for_checks(canary) and not canary.weight_steps:
+            # Without the webhook pre-rollout, Flagger has begun an A/B test before the result.
+            yield restrict(
+                Cause.FAILED_CHECK, detail=f"the check {name} has failed", max_weight=0.0, closes_opt_in=True
+            )
+        elif name in failed:
             yield restrict(Cause.FAILED_CHECK, detail=f"the check {name} has failed", closes_opt_in=closes)
         elif closes and runs_checks and facts.is_new_version:
             detail = f"the check {name} has not passed yet"
@@ -143,15 +171,30 @@ def _of_checks(facts: LimitFacts) -> Iterator[Restriction]:
             yield restrict(Cause.FAILED_CHECK, detail=f"the check {check.name} has failed")
 
 
-def _find_unpassed(canary: Canary, profile: GateProfile, record: CanaryRevision | None) -> list[str]:
+def asks_for_checks(canary: Canary) -> bool:
+    """Whether Flagger has gates, and calls Pullback in each interval of an analysis, which runs the first checks."""
+    regular = {WebhookType.ROLLBACK, WebhookType.PRE_ROLLOUT}
+    if canary.weight_steps:
+        regular.add(WebhookType.CONFIRM_TRAFFIC_INCREASE)
+    return not (canary.skips_gates or canary.webhook_types.isdisjoint(regular))
+
+
+def find_unpassed(canary: Canary, profile: GateProfile, record: CanaryRevision | None) -> list[str]:
     """Flagger's ``pre-rollout`` also opens for checks without a result, so its answer proves nothing."""
-    names = [*profile.confirm_rollout, *profile.pre_rollout]
     if record is None:
-        return names
+        return list(profile.first_checks)
     if find_acceptance(record) is not None and not canary.has_controller:
         return []
+    # An undo has served before. Only the checks of its new pods can stop it (invariant 15).
+    names = profile.pre_rollout if record.milestones.is_undo and canary.has_controller else profile.first_checks
     passed = {one.name for one in record.checks if one.state is CheckState.PASSED}
     return [name for name in names if name not in passed]
+
+
+def find_failed_first_checks(record: CanaryRevision) -> set[str]:
+    return {
+        check.name for check in record.checks if check.state is CheckState.FAILED and check.gate in ACCEPTANCE_GATES
+    }
 
 
 def find_acceptance(record: CanaryRevision) -> datetime.datetime | None:

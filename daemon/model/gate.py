@@ -128,6 +128,11 @@ class GateProfile:
     enforce: bool = False
     """Under the stage driver, no other client may raise the weight."""
 
+    @property
+    def first_checks(self) -> tuple[str, ...]:
+        """Those that a version passes before its first request."""
+        return (*self.confirm_rollout, *self.pre_rollout)
+
 
 @dataclasses.dataclass(frozen=True, slots=True, order=True)
 class RuleThresholds:

@@ -10,11 +10,14 @@ from daemon.features.detection.gateway_reader import find_namesake, is_undivided
 from daemon.features.detection.whole_service import find_whole_service
 from daemon.kubernetes._gitops import find_field_owner
 from daemon.kubernetes.canary_client import KubernetesCanaryClient
+from daemon.kubernetes.flagger import starts_without_gate
 from daemon.model import annotations
 from daemon.model.canary import Canary
 from daemon.model.coverage import Coverage
+from daemon.model.gate import GateProfile
 from daemon.model.measurements import MeasuredPod
 from daemon.model.resources import CANARIES
+from daemon.parsing.lenient import mapping
 from daemon.protect import webhooks
 from daemon.protect.changes import Change, MissingError
 from daemon.protect.gateways.programs import Program
@@ -64,6 +67,12 @@ class CanaryPlan:
         return KubernetesCanaryClient(self.installation.client, {self.canary.ref: self.canary}.get)
 
     @property
+    def profile(self) -> GateProfile:
+        """An unknown profile counts as the default."""
+        profiles = self.installation.settings.profiles
+        return profiles.get(self.canary.profile, profiles["default"])
+
+    @property
     def expects_alerts(self) -> bool:
         return bool(self.rules) and not self.no_alerts
 
@@ -107,6 +116,11 @@ class CanaryPlan:
             self.warnings.append(f"its pods are unknown: {error}")
         if unread := store.unread_paths(canary):
             self.warnings.append(f"only its controller can move this traffic, which takes longer: {unread}")
+        if self.profile.first_checks and not canary.has_gates:
+            self.warnings.append(
+                f"the checks of its profile ({', '.join(self.profile.first_checks)}) do not run, because "
+                f"{canary.controller} asks no gate; run them in your pipeline, or in an analysis as the first step"
+            )
         return list(map(self._confine, planned))
 
     def _confine(self, change: Change) -> Change:
@@ -146,6 +160,7 @@ class CanaryPlan:
         document = await installation.client.get(CANARIES, ref.namespace, ref.name)
         service = f"{installation.name}.{installation.namespace}"
         self.warnings += filter(None, [webhooks.describe_repeated(webhooks.read(document), service)])
+        analysis = mapping(document["spec"].get("analysis"))
         wanted = webhooks.add(
             webhooks.read(document),
             service,
@@ -153,17 +168,17 @@ class CanaryPlan:
             ref.namespace,
             await installation.read_password(ref.namespace),
             gates=gates,
+            with_pre_rollout=bool(self.profile.first_checks) and starts_without_gate(analysis),
         )
         if self._plan_detection():
             document["metadata"].setdefault("annotations", {})[annotations.DETECTION] = annotations.DETECTION_ACTS
         planned = webhooks.plan(installation.client, document, wanted)
+        if not planned:
+            return []
         argocd = installation.settings.follow_ups.argocd_namespace
-        owner = (
-            await find_field_owner(installation.client, document, "/spec/analysis/webhooks", argocd)
-            if planned
-            else None
-        )
+        owner = await find_field_owner(installation.client, document, "/spec/analysis/webhooks", argocd)
         if owner is None:
+            self.warnings += filter(None, [webhooks.describe_helm_release(document, gates=gates)])
             return planned
         warning = f"{owner.describe('the webhook')}; -o yaml prints the change for Git"
         self.missing = warning if owner.undoes else ""

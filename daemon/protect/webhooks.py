@@ -46,8 +46,25 @@ def describe_repeated(present: Sequence[Webhook], service: str) -> str:
     )
 
 
+def describe_helm_release(canary: Mapping[str, Any], *, gates: bool) -> str:
+    """A warning for a ``Canary`` that Helm deploys. Empty for any other."""
+    release = str(canary["metadata"].get("annotations", {}).get("meta.helm.sh/release-name", ""))
+    loss = "without checks, soak times or an approval" if gates else "although Pullback holds them"
+    return release and (
+        f"the next helm upgrade of {release} can remove the webhooks, and Flagger then promotes versions {loss}; "
+        "add the webhooks to the chart (-o yaml prints them)"
+    )
+
+
 def add(
-    present: Sequence[Webhook], service: str, url: str, namespace: str, password: str, *, gates: bool
+    present: Sequence[Webhook],
+    service: str,
+    url: str,
+    namespace: str,
+    password: str,
+    *,
+    gates: bool,
+    with_pre_rollout: bool = False,
 ) -> list[Webhook]:
     """Also gives Pullback's existing webhooks the current credentials. Without ``gates``, it adds only holds."""
     built: dict[str, dict[str, Any]] = {
@@ -56,7 +73,7 @@ def add(
     for one in () if password else built.values():
         one["url"] = one["url"].replace(f"{namespace}:@", "")
     if gates:
-        missing = built.keys() - flagger.COUNTED_WEBHOOKS
+        missing = built.keys() - ({WebhookType.ROLLOUT} if with_pre_rollout else flagger.COUNTED_WEBHOOKS)
         present = [one for one in present if not (is_own(one, service) and flagger.is_hold_only(one))]
     else:
         missing = {WebhookType.ROLLBACK, *flagger.HOLD_WEBHOOKS}
@@ -104,6 +121,6 @@ def plan(client: KubernetesClient, canary: Mapping[str, Any], wanted: Sequence[W
     action = f"{'set' if written else 'remove'} the webhook{'s' if len(types) > 1 else ''} {', '.join(types)}"
     if not set(written).isdisjoint(flagger.HOLD_WEBHOOKS):
         action += "; its releases then wait while Pullback does not run"
-    if "meta.helm.sh/release-name" in annotations:
-        action += " (an upgrade by Helm can undo this unless you also change the chart; -o yaml prints it)"
+    if WebhookType.PRE_ROLLOUT in written:
+        action += "; Flagger counts a refusal of pre-rollout, or a missing answer, as a failed check"
     return [Change(f"Canary {namespace}/{name}: {action}", apply, manifest)]

@@ -14,15 +14,31 @@ from daemon.core.rollback.reconcile_state import ReconcileState, ReconcileStates
 from daemon.core.rollback.snapshot import SnapshotBuilder
 from daemon.features.gates.check_runner import CheckRunner
 from daemon.features.gates.policy import gate_rules, stages
+from daemon.limit.restrictions import find_unpassed
 from daemon.model.canary import Canary, Workload
 from daemon.model.decision import CanarySnapshot, Decision, GateSnapshot
-from daemon.model.gate import CheckResult, CheckState, CheckStatus, CheckTarget, GateProfile, WebhookType
+from daemon.model.gate import (
+    ACCEPTANCE_GATES,
+    CheckResult,
+    CheckState,
+    CheckStatus,
+    CheckTarget,
+    GateProfile,
+    WebhookType,
+)
 from daemon.model.limit import TrafficLimit
 from daemon.model.revision import CanaryRevision
 from daemon.model.webhook_silence import WebhookSilence, find_silence
 from daemon.rollouts.controllers import controller_of
 
 INCREASES = frozenset({WebhookType.CONFIRM_TRAFFIC_INCREASE, WebhookType.CONFIRM_PROMOTION})
+
+_EARLIER_GATES = {
+    WebhookType.PRE_ROLLOUT: (WebhookType.CONFIRM_ROLLOUT,),
+    WebhookType.CONFIRM_TRAFFIC_INCREASE: ACCEPTANCE_GATES,
+    WebhookType.CONFIRM_PROMOTION: ACCEPTANCE_GATES,
+    WebhookType.ROLLBACK: ACCEPTANCE_GATES,
+}
 
 _WINDOW_SECONDS = 60.0
 """Period that a rate covers when the rollout webhook asks."""
@@ -98,6 +114,26 @@ class GateContext:
             skips_other_version=revisions.skips_other_version(canary, self._store.workload(canary)),
             limit=self.limit(canary),
         )
+
+    def find_owed_gates(self, webhook_type: WebhookType, canary: Canary) -> list[WebhookType]:
+        """The gates before the first request that must open before this one, in their order.
+
+        Flagger skips ``confirm-rollout`` for a commit that arrives during a release, and ``pre-rollout`` is optional.
+        """
+        unpassed, profile = self._find_unpassed(canary), self.profile(canary)
+        earlier = _EARLIER_GATES.get(webhook_type, ())
+        owed = {gate for gate in earlier if unpassed.intersection(check_names(gate, profile))}
+        if webhook_type is WebhookType.CONFIRM_TRAFFIC_INCREASE and not self.weight(canary):
+            owed.add(WebhookType.PRE_ROLLOUT)  # a check that repeats must still pass at the first weight
+        return sorted(owed, key=ACCEPTANCE_GATES.index)
+
+    def _find_unpassed(self, canary: Canary) -> set[str]:
+        """The stage driver asks each gate itself. The traffic limit stops a template that Flagger has not noticed."""
+        profile, record = self.profile(canary), self.record(canary)
+        is_replaced = revisions.is_template_replaced(record, self._store.workload(canary))
+        if profile is None or is_replaced or not canary.has_controller:
+            return set()
+        return set(find_unpassed(canary, profile, record))
 
     def limit(self, canary: Canary) -> TrafficLimit:
         return self._snapshots.limit(canary, self._states.get(canary.ref))

@@ -22,6 +22,7 @@ from daemon.features.notices.policy import notice_plan, revision_notices, rollba
 from daemon.features.notices.rollback_reader import read_summary
 from daemon.features.notices.selection import is_selected
 from daemon.features.notices.unstored_deliveries import UnstoredDeliveries
+from daemon.limit.restrictions import find_failed_first_checks
 from daemon.model.canary import Canary, CanaryRef
 from daemon.model.channel_selector import EVERYTHING, ChannelSelector
 from daemon.model.gate import GateProfile
@@ -430,7 +431,7 @@ class GateNoticeTask:
                 return None
             record, canary, gate = unreported[0]
             now = self._clock.now()
-            seconds = (self._notice_time(gate) - now).total_seconds()
+            seconds = (self._notice_time(record, gate) - now).total_seconds()
             if seconds > 0:
                 return seconds
             notice = revision_notices.build_gate_notice(record, canary, gate, self._style, self._severity, now)
@@ -450,9 +451,12 @@ class GateNoticeTask:
             for gate in revision_notices.closed_gates(record, canary)
             if revision_notices.gate_notice_key(record, gate) not in self._notices.delivery_state(record).finished_keys
         ]
-        return sorted(found, key=lambda one: self._notice_time(one[2]))
+        return sorted(found, key=lambda one: self._notice_time(one[0], one[2]))
 
-    def _notice_time(self, gate: GateRecord) -> datetime.datetime:
+    def _notice_time(self, record: CanaryRevision, gate: GateRecord) -> datetime.datetime:
         return revision_notices.gate_notice_time(
-            gate, self._closed_notice_after, requests_approvals=self._requests_approvals
+            gate,
+            self._closed_notice_after,
+            requests_approvals=self._requests_approvals,
+            has_failed_first_check=bool(find_failed_first_checks(record)),
         )

@@ -32,6 +32,11 @@ def find_current(records: Iterable[CanaryRevision], canary: Canary) -> CanaryRev
     return None if latest is None or is_new_run(latest, canary) else latest
 
 
+def is_template_replaced(record: CanaryRevision | None, workload: Workload | None) -> bool:
+    """Whether the workload has another pod template than the revision of this record."""
+    return record is not None and workload is not None and record.template_hash != workload.template_hash
+
+
 def find_traffic_end(
     records: Iterable[CanaryRevision], canary: Canary, now: datetime.datetime
 ) -> datetime.datetime | None:

@@ -38,7 +38,12 @@ _MIN_WINDOW_SECONDS = 60.0
 _MAX_SOAK_TOLERANCE_SECONDS = 2.0
 _SAMPLE_WAIT = datetime.timedelta(minutes=3)
 """From the last verdict. The leader ends the wait sooner, unless it is gone or cannot write."""
-_PAUSES = {Cause.PERSON: Reason.PAUSED, Cause.ALERT: Reason.ALERT_PAUSES}
+_REFUSALS = {
+    Cause.PERSON: (Verdict.PAUSE, Reason.PAUSED),
+    Cause.ALERT: (Verdict.PAUSE, Reason.ALERT_PAUSES),
+    Cause.PENDING_CHECK: (Verdict.IGNORE, Reason.CHECK_RUNNING),
+}
+"""For the restrictions that are no hold of the detection."""
 _SHOWN_AGE_SECONDS = 60.0
 """A result that is older is shown with its age."""
 _MAX_NAMED_RESULTS = 20
@@ -224,8 +229,8 @@ def _check_limit(snapshot: GateSnapshot) -> GateAnswer | None:
     blocker = limit.blocker
     if blocker is None or blocker.cause is Cause.ROLLBACK:
         return _check_rollback(snapshot)
-    if blocker.cause in _PAUSES:
-        return closed_gate(Verdict.PAUSE, _PAUSES[blocker.cause], blocker.detail)
+    if blocker.cause in _REFUSALS:
+        return closed_gate(*_REFUSALS[blocker.cause], blocker.detail)
     return closed_gate(Verdict.IGNORE, Reason.CHECK_UNDECIDED, HOLD_PREFIX + blocker.detail)
 
 

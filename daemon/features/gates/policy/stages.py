@@ -57,7 +57,7 @@ def find_served_soak(
 ) -> Soak | None:
     """Like ``find_soak``. At 0%, only opt-in rules reach the canary, and they open after its first checks."""
     weights = record.weights
-    if weights and not weight and (profile.confirm_rollout or profile.pre_rollout):
+    if weights and not weight and profile.first_checks:
         accepted_at = _find_last_pass(profile, record) if canary.has_controller else find_acceptance(record)
         opened_at = now if record.closed_rules or accepted_at is None else accepted_at
         weights = (dataclasses.replace(weights[-1], since=max(weights[-1].since, opened_at)),)

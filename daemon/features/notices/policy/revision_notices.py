@@ -80,13 +80,18 @@ def gate_notice_key(record: CanaryRevision, gate: GateRecord) -> str:
     return f"gate-{gate.hook}-{record.attempt}"
 
 
-def gate_notice_time(gate: GateRecord, delay: float, *, requests_approvals: bool = False) -> datetime.datetime:
-    """When the gate has been closed for ``delay`` seconds. ``requests_approvals``: now, if it waits for an approval."""
+def gate_notice_time(
+    gate: GateRecord, delay: float, *, requests_approvals: bool = False, has_failed_first_check: bool = False
+) -> datetime.datetime:
+    """When the gate has been closed for ``delay`` seconds. ``requests_approvals``: now, if it waits for an approval.
+
+    ``has_failed_first_check``: a later gate waits for that check if Flagger has skipped an earlier one.
+    """
     if gate.reason == Reason.CHECK_UNDECIDED:
         delay = min(delay, _UNDECIDED_SECONDS)
     is_request = requests_approvals and waits_for_approval(gate)
     due_at = gate.at if is_request else formats.add_seconds(gate.closed_since or gate.at, delay)
-    is_rejected = gate.reason == Reason.CHECK_FAILED and gate.hook in ACCEPTANCE_GATES
+    is_rejected = gate.reason == Reason.CHECK_FAILED and (gate.hook in ACCEPTANCE_GATES or has_failed_first_check)
     return min(due_at, gate.at + _FAILED_CHECK_DELAY) if is_rejected else due_at
 
 

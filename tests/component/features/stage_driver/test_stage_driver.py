@@ -234,18 +234,25 @@ async def test_the_stage_driver_respects_pauses_and_rollbacks(
         assert await weight(setup) == 0
 
 
-async def test_a_new_revision_starts_with_the_first_stage(cluster: Cluster, setup: CanarySetup, tmp_path: Path) -> None:
+@pytest.mark.parametrize("gate", ["confirm_rollout", "pre_rollout"])
+async def test_a_new_revision_starts_with_the_first_stage(
+    cluster: Cluster, setup: CanarySetup, tmp_path: Path, gate: str
+) -> None:
     """``kubectl set image`` changes the canary during a stage, and not the weight on the route."""
     await create_staged_canary(setup)
     async with check_servers() as stub:
         groups = configured(stub)
         groups["policy"]["stages"] = [{"weight": 0, "soak": 0.3}, {"weight": 25, "soak": 3600}]
+        groups["gates"]["profiles"]["default"] = {gate: ["smoke"], "rollout": ["error-rate"]}
         async with running(cluster, tmp_path, **groups):
             await wait_for_weight(setup, 25)
             stub.smoke_status = 500
             new = discovered_canary.workload(setup.namespace, "canary", "v5")["spec"]["template"]
             await setup.merge(DEPLOYMENTS, f"{NAME}-canary", {"spec": {"template": new}})
             await wait_for_weight(setup, 0)
+            await asyncio.sleep(0.8)
+            assert await weight(setup) == 0
+        async with running(cluster, tmp_path, **groups):
             await asyncio.sleep(0.8)
             assert await weight(setup) == 0
             stub.smoke_status = 200
