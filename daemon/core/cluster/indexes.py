@@ -2,6 +2,7 @@
 
 import asyncio
 import dataclasses
+import heapq
 import itertools
 from collections import Counter, defaultdict
 from collections.abc import Iterable, Iterator, KeysView
@@ -15,6 +16,8 @@ from daemon.model.service import ServiceSpec
 from daemon.ownership import Grants
 from daemon.routing import ports, routes
 from daemon.routing.kind import MAX_BACKENDS
+
+_MAX_LATEST_RECORDS = 50
 
 MAX_CANARY_BACKENDS = 2 * MAX_BACKENDS
 """Limits the backends that lead to one canary, in all route objects of a namespace together."""
@@ -62,6 +65,13 @@ class RecordIndex:
         """Records with values that are not restored yet."""
         self._by_alert: dict[str, set[tuple[CanaryRef, str]]] = {}
         """The canary and the name of each record, by the fingerprint of its alert."""
+        self._latest: list[Rollback] | None = None
+
+    def latest(self) -> list[Rollback]:
+        """Of all canaries, the newest first. Their number is limited, because an alert searches them."""
+        if self._latest is None:
+            self._latest = heapq.nlargest(_MAX_LATEST_RECORDS, self.all(), key=lambda record: record.started_at)
+        return self._latest
 
     def of_alert(self, fingerprint: str) -> Iterator[Rollback]:
         return (self._records[ref][name] for ref, name in self._by_alert.get(fingerprint, ()))
@@ -95,6 +105,7 @@ class RecordIndex:
             self.drop(record.namespace, record.name)  # deleted and created again for another canary
         before = self._unlink(self._records[record.canary].get(record.name))
         self._records[record.canary][record.name] = record
+        self._latest = None
         self._canaries[record.namespace, record.name] = record.canary
         if record.alert is not None:
             self._by_alert.setdefault(record.alert.fingerprint, set()).add((record.canary, record.name))
@@ -115,6 +126,7 @@ class RecordIndex:
             return None, frozenset()
         records = self._records[ref]
         affected = self._unlink(records.pop(name))
+        self._latest = None
         if not records:
             del self._records[ref]
         return ref, affected

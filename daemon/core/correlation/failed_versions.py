@@ -1,5 +1,9 @@
-"""Recognises an alert that can only be about a rolled-back version. It must not hold the fix (invariant 15)."""
+"""Recognises an alert that can only be about a rolled-back version. It must not hold the fix (invariant 15).
 
+It pages nobody either, although it matches no canary once that version is replaced or the canary is removed.
+"""
+
+import datetime
 from collections.abc import Sequence
 
 from daemon.core.correlation.alert_expression import read_expression, read_literal
@@ -10,6 +14,11 @@ from daemon.model.alert import Alert
 from daemon.model.revision import CanaryRevision
 from daemon.model.rollback import AlertRecord, Rollback
 from daemon.parsing.promql_syntax import Aggregation, Binary, Call, Expression, Selector, Subquery, iterate_nodes
+from daemon.routing.backends import base_name
+
+_MAX_DELAY = datetime.timedelta(hours=1)
+"""From a rollback to the start of an alert about it. Later, another application can have that version number."""
+_OWN_NAMES = frozenset({Kind.CANARY, Kind.WORKLOAD, Kind.POD, Kind.SERVICE, Kind.APPLICATION})
 
 
 def find_rollback(
@@ -24,18 +33,59 @@ def find_rollback(
     pods = [one for one in references if one.kind is Kind.POD and one.name in identity.workloads]
     named = {one.name for one in references if one.kind is Kind.VERSION} | {one.pod_hash for one in pods}
     present = set(map(without_prefix, identity.versions | identity.stable_versions))
-    try:
-        expression = read_expression(alert.generator_url)
-    except ValueError:
-        expression = None
+    expression = _read_valid_expression(alert)
     for record in rollbacks:
-        records = [one for one in revisions if one.revision == record.revision]
-        failed = {record.revision, *map(without_prefix, recorded_versions([record, *records]))} - present - {""}
+        failed = list_versions(record, revisions) - present
         times = record.timeline
         ended_at = times.next_revision_began_at or times.completed_at or record.started_at
         if named & failed or (pods and alert.starts_at < ended_at) or _needs_version(expression, failed, reader):
             return record
     return None
+
+
+def has_taken_traffic(record: Rollback) -> bool:
+    return record.timeline.zeroed_at is not None and not (record.dry_run or record.released_by)
+
+
+def list_versions(record: Rollback, revisions: Sequence[CanaryRevision]) -> set[str]:
+    """The values with which a label can name the version of a rollback."""
+    records = [revision for revision in revisions if revision.revision == record.revision]
+    return {record.revision, *map(without_prefix, recorded_versions([record, *records]))} - {""}
+
+
+def can_follow(alert: Alert, record: Rollback, namespace: str) -> bool:
+    """Whether the time and the ``namespace`` of an unmatched alert fit a rollback. Empty stands for any namespace."""
+    is_recent = alert.starts_at - record.started_at < _MAX_DELAY
+    return is_recent and namespace in {"", record.canary.namespace} and has_taken_traffic(record)
+
+
+def is_late(alert: Alert, reader: LabelReader, name: str, versions: set[str], *, is_removed: bool) -> bool:
+    """Whether an unmatched alert selects these ``versions`` of the canary ``name``, or names a removed canary."""
+    expression = _read_valid_expression(alert)
+    references = reader.read({**_read_selected_names(expression, reader), **alert.labels}).references
+    references = tuple(reference for reference in references if reference.identifies)
+    applications = {base_name(reference.name) for reference in references if reference.kind in _OWN_NAMES}
+    if applications and base_name(name) not in applications:
+        return False  # applications share version numbers
+    if named := {reference.name for reference in references if reference.kind is Kind.VERSION}:
+        return not named.isdisjoint(versions)
+    return (is_removed and bool(applications)) or _needs_version(expression, versions, reader)
+
+
+def _read_selected_names(expression: Expression | None, reader: LabelReader) -> dict[str, str]:
+    """The matchers that name an application, as labels."""
+    nodes = () if expression is None else iterate_nodes(expression)
+    matchers = (matcher for node in nodes if isinstance(node, Selector) for matcher in node.matchers)
+    return {
+        matcher.label: read_literal(matcher) or "" for matcher in matchers if reader.kind(matcher.label) in _OWN_NAMES
+    }
+
+
+def _read_valid_expression(alert: Alert | AlertRecord) -> Expression | None:
+    try:
+        return read_expression(alert.generator_url)
+    except ValueError:
+        return None
 
 
 def _needs_version(expression: Expression | None, versions: set[str], reader: LabelReader) -> bool:

@@ -10,6 +10,8 @@ import yaml
 from daemon.core.correlation.alert_expression import correlate_alert
 from daemon.core.correlation.canary_index import CanaryIndex
 from daemon.model.alert import DefaultMode, LabelNames
+from daemon.model.canary import CanaryRef
+from daemon.model.rollback import RollbackPhase, Timeline
 from tests.support.builders import objects as builders
 from tests.support.builders import samples
 from tests.support.builders.identities import CART, identity
@@ -326,3 +328,46 @@ def test_the_same_rule_applies_to_the_matchers_of_the_expression(labels, express
 
 def test_the_name_of_flaggers_deployment_does_not_overrule_a_role():
     assert find(observe(FLAGGER), "namespace=shop workload=cart role=primary") == STABLE
+
+
+def add_rollback(cluster, name, seconds_ago=120, version="v7", **changes):
+    at = samples.after(60 - seconds_ago)
+    fields = {"canary": CanaryRef(SHOP, name), "timeline": Timeline(started_at=at, zeroed_at=at), "alert": None}
+    cluster.view.store.put_record(samples.record(RollbackPhase.COMPLETED, version=version, **fields, **changes))
+
+
+@pytest.mark.parametrize("name", ["cart", "gone"], ids=["replaced", "removed"])
+@pytest.mark.parametrize(
+    ("labels", "expression", "rollback", "expected"),
+    [
+        ("", 'sum(errors{version="v7"}) / sum(all{version="v7"})', {}, OTHER_VERSION),
+        ("version=7", "", {}, OTHER_VERSION),
+        ("namespace=shop version=v7", "", {"seconds_ago": 3000}, OTHER_VERSION),
+        ("version=v7", "", {"seconds_ago": 4000}, NONE),
+        ("version=v7", "", {"released_by": "anna"}, NONE),
+        ("version=v7", "", {"dry_run": True}, NONE),
+        ("version=v8", "", {}, NONE),
+        ("namespace=bank version=v7", "", {}, NONE),
+        ("namespace=shop deployment=payments version=v7", "", {}, NONE),
+        ("", 'sum(errors{deployment="payments", version="v7"})', {}, NONE),
+        ("", 'errors{version="v7"} or errors{version="v8"}', {}, NONE),
+    ],
+)
+def test_a_late_alert_about_a_rolled_back_version_is_not_unmatched(name, labels, expression, rollback, expected):
+    cluster = observe(FLAGGER, PLAIN)
+    assert find(cluster, labels, expression) == NONE
+    add_rollback(cluster, name, **rollback)
+    assert find(cluster, labels, expression) == expected
+
+
+@pytest.mark.parametrize("label", ["canary=gone", "deployment=gone-canary", "pod=gone-canary-7c9d8f6b5-x2x7q"])
+def test_a_late_alert_can_name_the_removed_canary(label):
+    cluster = observe(FLAGGER)
+    add_rollback(cluster, "gone")
+    assert find(cluster, f"namespace=shop {label}") == OTHER_VERSION
+
+
+def test_a_rollback_hides_no_alert_about_another_release_of_the_same_version():
+    cluster = observe(FLAGGER)
+    add_rollback(cluster, "gone", version="2.0")
+    assert find(cluster, "version=2.0") == "cart"
