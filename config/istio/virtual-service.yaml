@@ -8,8 +8,8 @@
 # manages this object, it raises the canary again during a rollback, and Pullback changes the rule back each time. The Rollback object
 # contains the change to commit.
 #
-# Between releases the canary has no pods, and internal users would get errors. Remove the first rule after a release, or do not
-# send the header.
+# Between releases the canary has no pods. Pullback then sends the first rule to the stable version too, also after a `helm upgrade`.
+# Before the first release, and if Argo CD or Flux restores the rule, internal users get errors.
 apiVersion: networking.istio.io/v1
 kind: VirtualService
 metadata:

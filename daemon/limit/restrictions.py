@@ -20,6 +20,7 @@ _HOLD_ENDS = {
     Cause.NO_SAMPLE: "when Pullback has read its requests, or after two minutes",
     Cause.RETURN: "after a minute without harm",
 }
+_BEFORE_PODS = frozenset({CanaryPhase.FAILED, CanaryPhase.WAITING, CanaryPhase.PROGRESSING})
 _KEPT_STRIKE_ENDS = (
     "after a minute, if the service is well. It keeps its weight, because stable has too few ready pods for more"
     " requests. More harm rolls it back"
@@ -44,7 +45,7 @@ class LimitFacts:
     is_finished: bool = False
     """Without a controller: the stable Deployment has taken over the revision, and Pullback ends the release."""
     is_reached: bool = False
-    """A route sends requests to the canary."""
+    """A route sends requests to the canary, although it is promoted or has no ready pod."""
     suspicion: str = ""
     """The evidence of a stored verdict that calls for a hold."""
     workload: Workload | None = dataclasses.field(default=None, kw_only=True)
@@ -217,7 +218,7 @@ def _of_promotion(facts: LimitFacts) -> Iterator[Restriction]:
     """The canary's pods end with the promotion, so a rule that still names the canary would lead to no pods.
 
     Flagger leaves the opt-in rules of other route objects as they are. If it skips the analysis, as in a revert, it
-    removes the pods without the phase ``Finalising``.
+    removes the pods without the phase ``Finalising``. The next deployment opens those rules before it has pods.
     """
     canary = facts.canary
     restrict = functools.partial(
@@ -236,3 +237,5 @@ def _of_promotion(facts: LimitFacts) -> Iterator[Restriction]:
         yield restrict("stable runs this version", max_weight=FULL_PERCENT)
     elif canary.is_under_analysis and (canary.skips_analysis or canary.analysis_skipped is not None):
         yield restrict("Flagger promotes this version without an analysis", max_weight=FULL_PERCENT)
+    elif facts.is_reached and canary.phase in _BEFORE_PODS and not facts.weight:
+        yield restrict("the canary has no ready pod", ends="when a pod is ready", max_weight=FULL_PERCENT)

@@ -29,7 +29,7 @@ class Cause(enum.StrEnum):
     STAGE = "stage"
     """The profile enforces the stages of the stage driver."""
     PROMOTED = "promoted"
-    """The canary's pods are about to be removed, because stable takes over their version."""
+    """The canary's pods end, because stable takes over their version. Those of the next revision are not ready yet."""
 
 
 PROMOTED_WHILE_HELD = "promoted-while-held"

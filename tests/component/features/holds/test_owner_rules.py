@@ -229,6 +229,38 @@ async def test_each_promotion_closes_a_preview_route_once_and_then_leaves_it_to_
         await eventually(is_closed)
 
 
+@pytest.mark.parametrize("phase", ["Succeeded", "Failed", "Waiting", "Progressing"])
+async def test_an_upgrade_leaves_no_opt_in_rule_open_before_its_pods_are_ready(cluster, setup, tmp_path, phase):
+    async def is_open():
+        return (await setup.get(ROUTES, "preview"))["spec"] == spec
+
+    async def is_closed():
+        return not await is_open()
+
+    spec = {"hosts": ["preview.example"], "http": [{"route": [{"destination": {"host": "podinfo-canary"}}]}]}
+    await protect(setup)
+    await setup.set_weight(0)
+    await setup.create(
+        ROUTES, builders.virtual_service(setup.namespace) | {"metadata": {"name": "preview"}, "spec": spec}
+    )
+    async with running(cluster, tmp_path):
+        await wait_for_record(setup)
+        await setup.set_status(phase="Succeeded", promoted="7b8cb8dc5d", weight=0)
+        await eventually(is_closed)
+        await set_ready(setup, "podinfo", 0)
+        template = builders.deployment(setup.namespace, "podinfo", version="9.0")["spec"]["template"]
+        await setup.merge(DEPLOYMENTS, "podinfo", {"spec": {"template": template}}, manager="helm")
+        await setup.set_status(phase=phase, promoted="7b8cb8dc5d", weight=0)
+
+        await setup.merge(ROUTES, "preview", {"spec": spec}, manager="helm")
+
+        await eventually(is_closed, within=20)
+        await setup.set_status(revision="5c5c5c5c5c", promoted="7b8cb8dc5d", weight=0)
+        await set_ready(setup, "podinfo", 2)
+        await setup.merge(DEPLOYMENTS, "podinfo/status", {"status": {"observedGeneration": 2}})
+        await eventually(is_open, within=20)
+
+
 async def test_a_pause_keeps_its_weight_while_stable_restarts(cluster, setup, tmp_path, pullback):
     """One `helm upgrade` restarts stable and sets 80%. The weight returns to 20% when stable is ready again."""
 
