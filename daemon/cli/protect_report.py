@@ -54,9 +54,7 @@ def describe_one(fleet: Fleet) -> str:
     (one,) = fleet.plans
     if one.missing:
         return "\n".join([*_describe_coverage(one), f"{one.canary.ref} is not protected: {one.missing}"])
-    event, caveat = (
-        ("A page", ", but not by a rollback") if one.canary.is_promoted_without_users else ("A rollback", "")
-    )
+    event, caveat = one.reaction.event, one.reaction.caveat
     lines = [f"{event} notifies {_name_recipients(fleet, one)}.", one.describe_signals(), *_describe_coverage(one)]
     return "\n".join([*lines, *_describe_alert_names(fleet), *one.limits, f"{one.canary.ref} is protected{caveat}"])
 

@@ -2,6 +2,7 @@
 
 import dataclasses
 from collections.abc import Sequence
+from typing import NamedTuple
 
 from daemon import errors
 from daemon.core.cluster.store import Store
@@ -14,7 +15,7 @@ from daemon.kubernetes.flagger import starts_without_gate
 from daemon.model import annotations
 from daemon.model.canary import Canary
 from daemon.model.coverage import Coverage
-from daemon.model.gate import GateProfile
+from daemon.model.gate import GateProfile, OnAlert
 from daemon.model.measurements import MeasuredPod
 from daemon.model.resources import CANARIES
 from daemon.parsing.lenient import mapping
@@ -32,6 +33,21 @@ _UNSEEN = (
     "without the metrics of a gateway, Pullback can miss failures that the pods do not count: closed or refused "
     "connections, requests that hang, and errors of the proxy"
 )
+
+
+class Reaction(NamedTuple):
+    """The words for what Pullback does about a harmful version."""
+
+    verb: str
+    event: str
+    caveat: str = ""
+
+
+_ROLLBACK = Reaction("rolls back", "A rollback")
+_AFTER_PROMOTION = {
+    OnAlert.PAGE: Reaction("pages", "A page", ", but not by a rollback"),
+    OnAlert.REVERT: Reaction("reverts", "A revert", " by a revert after the promotion"),
+}
 
 
 @dataclasses.dataclass(slots=True)
@@ -71,6 +87,10 @@ class CanaryPlan:
         """An unknown profile counts as the default."""
         profiles = self.installation.settings.profiles
         return profiles.get(self.canary.profile, profiles["default"])
+
+    @property
+    def reaction(self) -> Reaction:
+        return _AFTER_PROMOTION[self.profile.promotion.on_alert] if self.canary.is_promoted_without_users else _ROLLBACK
 
     @property
     def expects_alerts(self) -> bool:
@@ -194,10 +214,9 @@ class CanaryPlan:
             f"{canary.object_kind.kind} {canary.ref}",
             (annotations.DETECTION, annotations.DETECTION_ACTS),
         )
-        action = "pages" if canary.is_promoted_without_users else "rolls back"
         return [
             Change(
-                f"{subject}: switch the detection on, which {action} if more requests fail than with stable",
+                f"{subject}: switch the detection on, which {self.reaction.verb} if more requests fail than with stable",
                 lambda: self.annotate(name, value),
                 comment=f"{subject} needs the annotation {name}: {value}",
             )

@@ -2,6 +2,7 @@
 
 import asyncio
 import contextlib
+import dataclasses
 from collections.abc import Callable, Sequence
 
 from daemon import errors, protocols
@@ -84,7 +85,8 @@ async def _check(plan: CanaryPlan, lost_probe: str, interval: float) -> bool:
     except errors.ExternalError as error:
         plan.signals, plan.missing = (), f"its state is unknown: {error}"
         return isinstance(error, errors.NotFound | errors.Rejected)
-    found = _protection.evaluate(canary, evidence.at)
+    is_unreached = plan.canary.is_promoted_without_users  # it can follow from Services, which this read lacks
+    found = _protection.evaluate(dataclasses.replace(canary, is_promoted_without_users=is_unreached), evidence.at)
     plan.signals = tuple(one for one in found.signals if one != "alerts" or not lost_probe)
     plan.coverage, plan.limits = found.coverage, found.limits
     plan.missing = "" if plan.signals else "; ".join(filter(None, (found.detail, found.fix, lost_probe)))

@@ -19,7 +19,7 @@ from daemon.core.cluster.burst import AlertBurst
 from daemon.core.cluster.cache import ClusterCache
 from daemon.core.cluster.canary_discovery import CanaryDiscovery
 from daemon.core.cluster.indexes import discard
-from daemon.core.cluster.policy import _earlier_versions, _way_back, overrules
+from daemon.core.cluster.policy import _earlier_versions, _unreached_pods, _way_back, overrules
 from daemon.core.cluster.policy.discovery import has_same_declaration
 from daemon.core.cluster.policy.empty_routes import (
     Destinations,
@@ -87,6 +87,8 @@ class Store(ClusterCache):
         self._cluster_domain = cluster_domain
         self._istio_root_namespace = istio_root_namespace
         self._canaries_by_workload: defaultdict[tuple[str, str], set[CanaryRef]] = defaultdict(set)
+        self._without_router: defaultdict[str, set[CanaryRef]] = defaultdict(set)
+        """By namespace, the Rollouts whose share depends on its Services."""
         self._revision_canaries: dict[tuple[str, str], CanaryRef] = {}
         self._configuration_canaries: dict[tuple[str, str], CanaryRef] = {}
         self._throttles = weakref.WeakValueDictionary[str, asyncio.Lock]()
@@ -181,6 +183,8 @@ class Store(ClusterCache):
             self._canaries_by_workload[workload].add(canary.ref)
         for service in canary.services:
             self._canaries_by_service[service].add(canary.ref)
+        if _unreached_pods.depends_on_services(canary):
+            self._without_router[canary.ref.namespace].add(canary.ref)
         self._update_index(canary)
         with self.updates.change(canary.ref.namespace):
             if canary.has_controller and (known is None or _claim(known) != _claim(canary)):
@@ -201,6 +205,10 @@ class Store(ClusterCache):
         workload = self.workload(canary)
         if workload is not None and workload.is_from_flux != canary.can_be_from_flux:
             canary = dataclasses.replace(canary, can_be_from_flux=workload.is_from_flux)
+        if _unreached_pods.depends_on_services(canary):
+            services, routes = self.services(canary.ref.namespace), self.routes(canary)
+            is_unreached = _unreached_pods.are_unreached(canary, workload, services, routes)
+            canary = dataclasses.replace(canary, is_promoted_without_users=is_unreached)
         return overrules.mark(canary, workload, self.records(canary.ref), self.revisions(canary.ref))
 
     def _update_history(self, ref: CanaryRef) -> None:
@@ -256,6 +264,7 @@ class Store(ClusterCache):
         with self.updates.change(service[0]):
             self.discovery.services_changed([service])
             self.updates.add(self.notify, self.discovery.find_canaries(service))
+            self.updates.add(self._follow_services, tuple(self._without_router.get(service[0], ())))
             if is_redirected:
                 self.updates.add(self._service_changed, [service])
 
@@ -501,7 +510,12 @@ class Store(ClusterCache):
             self._by_replicas.object_changed(ref.kind, ref.namespace, ref.name, declared)
 
     def _service_changed(self, service: Service) -> Iterator[None]:
-        return map(self.notify, tuple(self._canaries_by_service.get(service, ())))
+        return map(self._follow_services, tuple(self._canaries_by_service.get(service, ())))
+
+    def _follow_services(self, ref: CanaryRef) -> None:
+        if ref in self._without_router.get(ref.namespace, ()):
+            self._canaries[ref] = self._follow_workload(self._canaries[ref])
+        self.notify(ref)
 
     def _workload_changed(self, key: tuple[str, str]) -> Iterator[None]:
         for canary in filter(None, map(self.canary, tuple(self._canaries_by_workload.get(key, ())))):
@@ -523,6 +537,7 @@ class Store(ClusterCache):
         self.alerts.put(canary, identify(canary, *workloads, self._labels, self._cluster_domain))
 
     def _unlink(self, canary: Canary) -> None:
+        discard(self._without_router, canary.ref.namespace, canary.ref)
         for workload in _workload_names(canary):
             discard(self._canaries_by_workload, workload, canary.ref)
         for service in canary.services:

@@ -124,6 +124,8 @@ class ArgoRollouts:
         return ", ".join((*canary.traffic.unread, *missing))
 
     def reported_weight(self, canary: Canary) -> float | None:
+        if canary.has_unreached_pods:
+            return 0.0
         return None if canary.traffic is None else canary.traffic.weight
 
     def reports_zero(self, canary: Canary) -> bool:

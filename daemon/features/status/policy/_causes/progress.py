@@ -21,6 +21,7 @@ _AWAIT_REVERT = Advice("Wait for the end of the revert. Until then, users can ge
 _KEEP_REVERT = Advice("Make sure that Git or the Helm values have this version too, or a fix.")
 _CONTINUES = Advice(f"{NOTHING} The analysis continues by itself.")
 _NOTHING = Advice(NOTHING)
+_UNREACHED = "Users first reach this version at its promotion, because their Service selects only the stable pods."
 
 
 def describe(facts: StatusFacts) -> Account:
@@ -76,10 +77,11 @@ def _describe_analysis(facts: StatusFacts) -> Account:
         return tell("The canary has all requests.", releases.make_stable(canary.ref))
     if controller.traits.uses_gates:
         return _describe_next_gate(facts)
+    why = _UNREACHED if canary.has_unreached_pods else ""
     if canary.paused_by_other_client or (canary.progress is not None and canary.progress.awaits_person):
         step = f"{canary.controller} controls the next step, and waits for a person:"
-        return tell("", Advice(step, controller.commands(canary).promote))
-    return tell("", Advice(f"{canary.controller} controls the next step."))
+        return tell(why, Advice(step, controller.commands(canary).promote))
+    return tell(why, Advice(f"{canary.controller} controls the next step."))
 
 
 def _describe_next_gate(facts: StatusFacts) -> Account:
