@@ -215,9 +215,11 @@ def _add_results(rollback: ActiveRollback, executed: Executed) -> ActiveRollback
     snapshot, request, corrections = executed.snapshot, rollback.request, rollback.corrections
     writes, abort = rollback.writes, rollback.abort
     is_by_replicas = snapshot.canary is not None and snapshot.canary.is_by_replicas
+    # A fix brings its own weight, which waits for its pods. Nobody has undone the rollback.
+    is_fix = snapshot.canary is not None and rollback.request.revision not in {"", snapshot.canary.revision}
     for result in executed.results:
         writes = _add_scaling(writes, result) if is_by_replicas else _add_write(writes, result, snapshot.now)
-        corrections = _count(corrections, result, is_correction=executed.is_correction)
+        corrections = _count(corrections, result, is_correction=executed.is_correction and not is_fix)
         if isinstance(result.step, AbortRollout):
             abort = _add_abort(abort, result, snapshot)
     if not any(isinstance(result.step, SetRouteToZero) for result in executed.results):

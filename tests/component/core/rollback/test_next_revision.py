@@ -45,6 +45,8 @@ def test_a_fix_gets_its_weight_when_it_has_replaced_the_pods(seconds, tmp_path):
             await stays_at_zero(release, 3)
             await release.wait_for(lambda: release.weight == 10, within=60)
             assert release.rollbacks == ["Completed"]
+            (record,) = release.api.list("rollbacks.pullback.dev", NAMESPACE)
+            assert not record["status"].get("driftCorrections"), "the weight of a fix undoes no rollback"
 
     simulated_release.run_staged(scenario, tmp_path, seed=0)
 
