@@ -77,9 +77,22 @@ def find_standstill(
         return Standstill(Obstacle.STABLE_NOT_READY, since, missing)
     if names := [webhook.name for webhook in canary.team_webhooks if webhook.type == gate]:
         return Standstill(Obstacle.TEAM_GATE, since, " or ".join(names))
-    if webhook_silence.find_silence(canary, workloads, records, now) is not None:
+    if webhook_silence.find_silence(canary, workloads, records, now) is not None or _was_held(canary, record, now):
         return None
     return Standstill(Obstacle.UNKNOWN, since)
+
+
+def _was_held(canary: Canary, record: CanaryRevision | None, now: datetime.datetime) -> bool:
+    """Whether Pullback has let the release go so recently that Flagger's next step is not due yet."""
+    if record is None:
+        return False
+    openings = (answer.at for answer in record.gates if answer.opened)
+    ends = (entry.last_at or entry.at for entry in record.timeline if entry.key == "end of hold")
+    return any((now - at).total_seconds() <= _read_patience(canary) for at in (*openings, *ends))
+
+
+def _read_patience(canary: Canary) -> float:
+    return max(_MIN_SECONDS, _INTERVALS * webhook_silence.read_interval(canary))
 
 
 def find_start(
@@ -96,7 +109,7 @@ def find_start(
     workload, stable = workloads.get(canary.workload), workloads.get(canary.stable_workload)
     if workload is None or stable is None:
         return None
-    patience = max(_MIN_SECONDS, _INTERVALS * webhook_silence.read_interval(canary))
+    patience = _read_patience(canary)
     if awaits_release(canary, workload, stable, records):
         since = workload.template_changed_at
     elif (canary.is_under_analysis or canary.phase in PRIMARY_CHANGING) and canary.stepped_at and workload.settled_at:

@@ -111,3 +111,16 @@ def test_the_canary_object_has_the_last_step_and_the_webhooks_of_the_team(phase,
     canary = read_canary(document)
     assert canary.stepped_at == stepped_at
     assert canary.team_webhooks == (("load", "rollout", 10), ("smoke", "pre-rollout", 360))
+
+
+@pytest.mark.parametrize(("seconds_since_opening", "stands_still"), [(1, False), (50, False), (300, True)])
+def test_after_a_strike_flagger_has_its_time_for_the_next_step(seconds_since_opening, stands_still):
+    record = {
+        "gates": (GateRecord("confirm-traffic-increase", True, "open", "", ago(seconds_since_opening)),),
+        "timeline": (TimelineEntry(ago(1), EntryKind.HOOK, "", ""),),
+    }
+    scene = Scene(stepped_at=ago(500), record=record, hold_webhook_types=frozenset({"confirm-promotion"}))
+    assert ("standstill" in read_causes(scene)) is stands_still
+    record = {"timeline": (TimelineEntry(ago(seconds_since_opening), EntryKind.CHECK, "end of hold", ""),)}
+    scene = Scene(stepped_at=ago(500), record=record, hold_webhook_types=frozenset({"confirm-promotion"}))
+    assert ("standstill" in read_causes(scene)) is stands_still
