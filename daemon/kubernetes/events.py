@@ -30,4 +30,7 @@ def read_event(document: Mapping[str, Any]) -> Event | None:
     if last_seen is None:
         return None
     message = text(document.get("message"))[:_MAX_MESSAGE_LENGTH].removeprefix(_COMBINED)
-    return Event(last_seen, text(document.get("reason")), message)
+    event = Event(last_seen, text(document.get("reason")), message)
+    _, _, container = text(at(document, "involvedObject", "fieldPath")).partition("{")  # spec.containers{app}
+    event.container = container.removesuffix("}")
+    return event

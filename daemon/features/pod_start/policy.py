@@ -156,6 +156,7 @@ def _describe_exit(subject: str, run: Json) -> Finding:
 
 def add_events(finding: Finding, events: Sequence[Event]) -> Finding:
     """``events`` are those of the finding's pod, the oldest first."""
+    own = [event for event in events if event.container in {"", finding.container}]  # a sidecar has probes too
     if finding.cause is StartCause.NO_NODE:
         last = _find_last(events, _NEW_NODE_EVENTS | _NO_NEW_NODE_EVENTS)
         if last is not None and last.reason in _NEW_NODE_EVENTS:
@@ -164,9 +165,9 @@ def add_events(finding: Finding, events: Sequence[Event]) -> Finding:
         for probe in ("startup", "liveness"):
             if any(f"ontainer {finding.container} failed {probe} probe" in event.message for event in events):
                 clause = f"container {finding.container} fails its {probe} probe, so the kubelet restarts it"
-                return finding._replace(cause=StartCause.KILLED_BY_PROBE, clause=clause, quote=_answer(events, probe))
+                return finding._replace(cause=StartCause.KILLED_BY_PROBE, clause=clause, quote=_answer(own, probe))
     elif finding.cause is StartCause.PROBE:
-        return finding._replace(quote=_answer(events, "readiness") or _answer(events, "startup"))
+        return finding._replace(quote=_answer(own, "readiness") or _answer(own, "startup"))
     elif (last := _find_last(events, _SETUP_EVENTS | _AFTER_SETUP_EVENTS)) and last.reason in _SETUP_EVENTS:
         # Volumes and addresses often need several attempts. A missing object does not come by itself.
         cause = StartCause.CONFIGURATION if _MISSING_OBJECT.search(last.message) else StartCause.WAITING

@@ -3,6 +3,7 @@
 import pytest
 
 from daemon.features.pod_start import policy
+from daemon.kubernetes.events import read_event
 from daemon.model.event import Event
 from daemon.model.pod_start import StartCause
 from daemon.redaction import DEFAULT_PATTERNS, Redactor, compile_patterns
@@ -108,3 +109,12 @@ def test_a_message_is_redacted_and_limited():
     detail = examine(pod(waiting("CreateContainerError", message))).detail
     assert len(detail) < 300
     assert not [part for part in ("hunter2", "\x1b", "`", "\n") if part in detail]
+
+
+@pytest.mark.parametrize(
+    ("path", "quote"), [("spec.containers{app}", "Startup probe failed"), ("spec.initContainers{linkerd-proxy}", "")]
+)
+def test_a_container_answers_only_for_its_own_probes(path, quote):
+    fields = {"reason": "Unhealthy", "message": "Startup probe failed", "involvedObject": {"fieldPath": path}}
+    event = read_event({"lastTimestamp": after(0).isoformat(), **fields})
+    assert policy.add_events(policy.find_cause([pod(running())], "", after(10)), [event]).quote == quote
