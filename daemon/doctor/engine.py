@@ -144,7 +144,7 @@ def examine_documents(
     findings += gitops.examine_files(store, found)
     for document in found:
         findings += installation.examine_annotations(document)
-        findings += time_budget.examine_prometheus(document)
+        findings += time_budget.examine_prometheus(document, has_rules=bool(rules.alerts))
         findings += alertmanager_config.examine(document, rules, context)
     for script in scripts:
         findings += runbook_scripts.examine(script)

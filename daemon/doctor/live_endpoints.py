@@ -214,7 +214,10 @@ def _examine_answer(name: str, url: str, answer: Answer, version: str) -> Findin
     if parsed and (int(parsed[1]), int(parsed[2])) < minimum:
         expected = f"{'.'.join(map(str, minimum))} or newer"
         return warn("endpoints/old-version", where, f"{name} {version}", expected, "install a newer version")
-    return ok("endpoints/reached", where, f"{name} {version or '(unknown version)'}")
+    reached = f"{name} {version or '(unknown version)'}"
+    if not cluster_state.runs_in_pod():
+        reached += f" answers this command, but a policy can refuse the daemon; try {cluster_state.RUN_IN_POD}"
+    return ok("endpoints/reached", where, reached)
 
 
 def _examine_pod_files(where: str, group: Mapping[str, Any], subject: str = "endpoints") -> list[Finding]:

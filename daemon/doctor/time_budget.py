@@ -253,17 +253,17 @@ def _build_alertmanager_segments(
 # -- the configuration of Prometheus
 
 
-def examine_prometheus(document: Document) -> list[Finding]:
-    """No findings if the document is not a configuration of Prometheus."""
+def examine_prometheus(document: Document, *, has_rules: bool = True) -> list[Finding]:
+    """No findings if the document is not a configuration of Prometheus. ``has_rules``: alerts concern canaries."""
     if not is_prometheus_config(document):
         return []
-    problems = list(_find_problems(document))
+    problems = list(_find_problems(document, has_rules=has_rules))
     return problems or [
         ok("prometheus/config", document.locate("global"), "short scrape interval, and an Alertmanager")
     ]
 
 
-def _find_problems(document: Document) -> Iterator[Finding]:
+def _find_problems(document: Document, *, has_rules: bool) -> Iterator[Finding]:
     interval = read_scrape_interval([document]) or _DEFAULT_INTERVAL_SECONDS
     if interval > _RECOMMENDED_INTERVAL_SECONDS:
         yield warn(
@@ -275,10 +275,14 @@ def _find_problems(document: Document) -> Iterator[Finding]:
         )  # fmt: skip
     alerting = document.data.get("alerting")
     if not (isinstance(alerting, Mapping) and alerting.get("alertmanagers")):
-        yield fail(
-            "prometheus/no-alertmanager", document.locate("alerting"), "no Alertmanager is configured: Prometheus "
-            "sends no alerts", "alerting.alertmanagers", "add every replica of Alertmanager, without a load balancer",
-        )  # fmt: skip
+        report = fail if has_rules else warn
+        yield report(
+            "prometheus/no-alertmanager",
+            document.locate("alerting"),
+            "Prometheus sends its alerts to no Alertmanager, so none rolls back. The detection works without them",
+            "alerting.alertmanagers, if you use alerts",
+            "add every replica of Alertmanager, without a load balancer",
+        )
 
 
 def read_scrape_interval(documents: Sequence[Document]) -> float | None:

@@ -233,3 +233,12 @@ def test_a_canary_in_two_documents() -> None:
 
 def test_a_canary_without_gates_gets_no_warning_about_them():
     assert problem_ids(examine(canary([one for one in ALL if one["type"] == "rollback"], stepWeight=10))) == []
+
+
+@pytest.mark.parametrize("strategy", [{"match": [{"headers": {}}]}, {"mirror": True}])
+def test_only_pre_rollout_delays_an_a_b_test_or_a_mirror(strategy):
+    gates = {"checks": {"images": {"kind": "image"}}, "profiles": {"default": {"confirm_rollout": ["images"]}}}
+    hook = {"name": "first", "type": "pre-rollout", "timeout": "6s", "url": OURS + "pre-rollout"}
+    assert problem_ids(examine(canary(ALL, iterations=5, **strategy), gates=gates)) == ["hooks/no-pre-rollout"]
+    assert problem_ids(examine(canary([*ALL, hook], iterations=5, **strategy), gates=gates)) == []
+    assert problem_ids(examine(canary(ALL, iterations=5, **strategy))) == []

@@ -80,3 +80,8 @@ def test_a_recording_rule_in_another_group_adds_its_interval() -> None:
                         {"name": "a", "interval": "15s", "rules": [alert]}]}  # fmt: skip
     assert total_seconds(yaml.safe_dump(together))[0] == 45
     assert total_seconds(yaml.safe_dump(apart))[0] == 45 + 30
+
+
+def test_a_prometheus_without_rules_needs_no_alertmanager():
+    findings = examine("global: {scrape_interval: 10s}\nscrape_configs: [{job_name: linkerd-proxy}]")
+    assert find_one(findings, "prometheus/no-alertmanager").severity == "warn"
