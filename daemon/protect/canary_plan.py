@@ -23,7 +23,7 @@ from daemon.protect import webhooks
 from daemon.protect.changes import Change, MissingError
 from daemon.protect.gateways.programs import Program
 from daemon.protect.gateways.route_parents import find_routes
-from daemon.protect.gateways.search import Gateway, GatewaySearch
+from daemon.protect.gateways.search import NO_KNOWN_GATEWAY, Gateway, GatewaySearch
 from daemon.protect.installation import Installation
 from daemon.request_metrics.shared_rules import Membership
 from daemon.settings.analysis import CounterSource, DetectionMode
@@ -170,8 +170,11 @@ class CanaryPlan:
         if any(one.pod.program is Program.TRAEFIK for one in self.gateways):
             self.namesake = find_namesake(store, canary)
             self.warnings += filter(None, [self.namesake])
-        is_in_mesh = any(pod.has_sidecar for pod in self.pods)
-        self.warnings += search.problems if self.gateways or is_in_mesh else [*search.problems, _UNSEEN]
+        if any(pod.has_sidecar for pod in self.pods):
+            # A mesh needs no gateway.
+            self.warnings += [problem for problem in search.problems if problem != NO_KNOWN_GATEWAY]
+        else:
+            self.warnings += search.problems if self.gateways else [*search.problems, _UNSEEN]
 
     async def _plan_webhooks(self, *, gates: bool, url: str | None) -> list[Change]:
         installation, ref = self.installation, self.canary.ref
@@ -214,9 +217,10 @@ class CanaryPlan:
             f"{canary.object_kind.kind} {canary.ref}",
             (annotations.DETECTION, annotations.DETECTION_ACTS),
         )
+        action = self.reaction.verb
         return [
             Change(
-                f"{subject}: switch the detection on, which {self.reaction.verb} if more requests fail than with stable",
+                f"{subject}: switch the detection on, which {action} if more requests fail than with stable",
                 lambda: self.annotate(name, value),
                 comment=f"{subject} needs the annotation {name}: {value}",
             )

@@ -28,6 +28,7 @@ _REVIEWS = Resource("authorization.k8s.io", "v1", "subjectaccessreviews", "Subje
 _MAX_ACCOUNTS = 20
 _CHANGING_LABELS = ("hash", "generation", "version", "revision", "/rev", "chart", "pod-name", "pod-index")
 """The ends of labels that differ between the pods of a workload, or after an upgrade."""
+NO_KNOWN_GATEWAY = f"its routes name no gateway of a known kind ({', '.join(Program)})"
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
@@ -63,7 +64,7 @@ class GatewaySearch:
         """An entry of ``by_hand`` that selects a pod is used as it is. Raises ExternalError."""
         parents = [parent for route in routes for parent in await find_parents(self._client, route)]
         if not parents:
-            self.problems.append(f"its routes name no gateway of a known kind ({', '.join(Program)})")
+            self.problems.append(NO_KNOWN_GATEWAY)
             return []
         found: dict[str, Gateway] = {}
         for pod in await self._find_proxies(frozenset(parent.program for parent in parents)):

@@ -230,3 +230,23 @@ async def test_the_rule_file_has_the_rules_that_an_operator_would_get(fleet):
     assert ("\\n" in printed, await fleet.members()) == (False, [])
     await fleet.run(*PROTECT, "red/cart")
     assert [one["spec"] for one in await fleet.read("prometheusrules")] == [yaml.safe_load(printed)]
+
+
+async def test_protect_warns_that_helm_removes_the_gates(fleet):
+    metadata = {"annotations": {"meta.helm.sh/release-name": "web"}}
+    await fleet.red.merge(CANARIES, "web", {"metadata": metadata, "spec": {"analysis": {"webhooks": None}}})
+    out = " ".join((await fleet.run(*PROTECT, "red/web", "--gates")).split())
+    assert "the next helm upgrade of web can remove the webhooks" in out
+    assert "without checks, soak times or an approval" in out
+
+
+async def test_protect_names_a_route_in_the_api_group_of_linkerd(fleet):
+    schema = {"openAPIV3Schema": {"type": "object", "x-kubernetes-preserve-unknown-fields": True}}
+    spec = {"group": "policy.linkerd.io", "scope": "Namespaced", "names": {"kind": "HTTPRoute", "plural": "httproutes"}}
+    spec["versions"] = [{"name": "v1beta3", "served": True, "storage": True, "schema": schema}]
+    definition = {"metadata": {"name": "httproutes.policy.linkerd.io"}, "spec": spec}
+    await fleet.red.create("/apis/apiextensions.k8s.io/v1/customresourcedefinitions", definition)
+    route = {"apiVersion": "policy.linkerd.io/v1beta3", "kind": "HTTPRoute", "metadata": {"name": "mail"}}
+    route["spec"] = {"rules": [{"backendRefs": [{"name": "mail-stable"}, {"name": "mail-canary"}]}]}
+    await fleet.red.create("/apis/policy.linkerd.io/v1beta3/namespaces/{}/httproutes", route)
+    assert "does not read the HTTPRoute red/mail" in await fleet.run(*PROTECT, "red/mail", code=1)

@@ -302,7 +302,10 @@ class RuleExamination:
             is_released = self._canary.is_under_analysis or not self._canary.has_controller
             is_canary = is_released and selects(stable=False, is_of_revision=True)
             is_stable = selects(stable=True, is_of_revision=False)
-            self.problems[f"a rule applies only to the version {pinned.value}"] = None
+            if self._series and not is_canary:  # the first reading only collects the queries
+                self.problems[f"a rule selects the version {pinned.value}, of which the canary has no series yet"] = (
+                    None
+                )
         else:
             is_canary, is_stable = (selects(stable=one, is_of_revision=self._has_traffic) for one in (False, True))
         has_failures = is_canary and bool(status or _OF_FAILURES.search(selector.metric))

@@ -9,7 +9,8 @@ from daemon import errors
 from daemon.features.detection.clients.gateway_counters import read_services
 from daemon.features.detection.request_readers import GatewayReader, PodReader
 from daemon.features.protection.request_signal import RequestSignal
-from daemon.model.measurements import MeasuredPod, RequestCounters
+from daemon.model.blind_spots import BlindSpot
+from daemon.model.measurements import EndpointCounters, MeasuredPod, RequestCounters
 from daemon.request_metrics.families import SEVERAL_WORKERS
 from daemon.routing.kinds import ROUTE_KINDS
 from tests.support.builders import samples
@@ -122,3 +123,17 @@ async def test_a_canary_that_no_request_reaches_is_told_about_connections():
     link = await Unreached().examine(has_traffic=True)
     assert link.holds is None
     assert "keep their connections" in link.fix
+
+
+@pytest.mark.parametrize("endpoints", [(), (EndpointCounters("/checkout", 50, 0),)])
+async def test_the_route_label_of_an_application_counts_behind_a_sidecar(endpoints):
+    class Mesh(Cluster):
+        async def find_pods(self, *_, stable=False):
+            return (MeasuredPod(str(stable), ("sidecar", "application"), has_sidecar=True),)
+
+        async def read(self, pod):
+            of_sidecar = RequestCounters(50, 0, source="istio_requests_total")
+            return of_sidecar if pod.has_sidecar else dataclasses.replace(FLASK, endpoints=endpoints)
+
+    link = await Mesh().examine()
+    assert (BlindSpot.NO_ENDPOINTS in link.coverage.blind_spots) is (not endpoints)

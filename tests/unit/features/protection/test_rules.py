@@ -112,3 +112,12 @@ async def test_a_rule_counts_only_after_an_evaluation_without_an_error(state, ho
     )
     link = await signal.examine(canary(), has_traffic=False)
     assert (link.holds, reason in link.text) == (holds, True)
+
+
+def test_a_rule_for_one_version_waits_for_the_series_of_that_version():
+    query = RATIO.format("", 'version="v6",')
+    rule = {"name": "CanaryErrors", "type": "alerting", "query": query, "labels": {"severity": "critical"}}
+    rules = _rules.read_rules({"groups": [{"rules": [rule]}]}, Settings().rules)
+    examination = _rules.RuleExamination(canary(), rules, LabelNames(), has_traffic=False)
+    assert examination.find_working([]) == []
+    assert list(examination.problems) == ["a rule selects the version v6, of which the canary has no series yet"]
