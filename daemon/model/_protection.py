@@ -213,15 +213,14 @@ def _combine(requests: Link, alerts: Link) -> Coverage | None:
 
 
 def _examine_strategy(canary: Canary) -> frozenset[BlindSpot]:
-    has_no_router = canary.traffic is not None and not canary.traffic.is_routed
     if canary.is_promoted_without_users:
-        if has_no_router:
+        if not canary.has_router:
             return frozenset({BlindSpot.ONLY_STABLE_SERVICE})
         is_flagger = canary.object_kind == FLAGGER_CANARY
         return frozenset({BlindSpot.BLUE_GREEN_CANARY if is_flagger else BlindSpot.BLUE_GREEN_ROLLOUT})
     steps = canary.progress.steps if canary.progress is not None else ()
     never_waits = bool(steps) and not any(step.is_pause or step.check for step in steps)
-    is_rolling_update = not steps and has_no_router
+    is_rolling_update = not steps and not canary.has_router
     return frozenset({BlindSpot.NO_PAUSE} if never_waits or is_rolling_update else ())
 
 

@@ -81,7 +81,7 @@ def _may_pause(canary: Canary, progress: RolloutProgress, step: int) -> bool:
     nor removes the pods of a canary that has no router.
     """
     check = progress.running_check if step == progress.index else None
-    is_routed = canary.traffic is None or canary.traffic.is_routed
+    is_routed = canary.has_router
     blocks_check = check is StepCheck.PLUGIN or (check is not None and not is_routed) or bool(canary.switched_service)
     return bool(canary.pod_count) and not progress.is_scaling and not blocks_check
 

@@ -153,7 +153,7 @@ class ArgoRollouts:
         If Argo Rollouts has scaled stable down itself, only an abort brings those pods back, and the traffic follows
         them. Otherwise an abort points the canary's Service at the stable pods, even if none of them is ready.
         """
-        scales_stable = canary.dynamic_stable_scale or (canary.traffic is not None and not canary.traffic.is_routed)
+        scales_stable = canary.dynamic_stable_scale or not canary.has_router
         return (is_stable_ready or scales_stable) and (not canary.abort_requested or canary.paused_in_controller)
 
     def wait_before_zero(self, snapshot: CanarySnapshot, canary: Canary) -> Wait | None:

@@ -13,7 +13,7 @@ from daemon.model.service import ServiceSpec
 
 
 def depends_on_services(canary: Canary) -> bool:
-    return canary.controller is Controller.ARGO and canary.traffic is not None and not canary.traffic.is_routed
+    return canary.controller is Controller.ARGO and not canary.has_router
 
 
 def are_unreached(
