@@ -2,12 +2,15 @@
 
 import datetime
 import json
+import re
 import shlex
 
 import pytest
+import yaml
 
 from tests.controllers.drivers import CANARY, ROLLOUT, ROUTE, STABLE, Argo, ingress
-from tests.controllers.real_release import now
+from tests.controllers.real_release import NAME, collection, now
+from tests.support.cluster.api import ROOT
 
 
 def is_paused(release):
@@ -319,3 +322,28 @@ async def test_an_alert_after_the_abort_of_a_person_pauses_each_fix_until_it_end
 
     assert await release.alert(status="resolved", **alert) == "alert-resolved"
     await release.until(lambda: not is_paused(release) and release.percent("v4") == 25)
+
+
+async def test_the_waiting_analysis_of_the_manual_needs_no_pod_and_ends_in_a_promotion(start):
+    blocks = re.findall(r"```yaml\n(.*?)```", (ROOT / "docs/how-to/argo-rollouts.md").read_text(), re.DOTALL)
+    analysis = next(block for block in blocks if "kind: AnalysisTemplate" in block)
+    release = await start(Argo("blue-green"))
+    await release.patch("AnalysisTemplate/smoke", spec=yaml.safe_load(analysis.replace("5m", "15s"))["spec"])
+
+    await release.deploy("v2")
+    assert await release.alert() == "alert-fires"
+    await release.until(lambda: release.percent("v1") == 100)
+    await release.alert(status="resolved")
+
+    await release.deploy("v3")
+    await release.until(lambda: release.revision("v3").get("phase") == "Promoted")
+
+
+async def test_a_canary_behind_only_the_stable_service_has_no_share(start):
+    release = await start(Argo("replicas", stableService=NAME, canaryService=f"{NAME}-canary"))
+    await release.setup.delete(collection("Service"), f"{NAME}-stable")
+    await release.driver.deploy(release, "v2")
+    await release.until(lambda: release.driver.is_waiting(release))
+
+    assert release.percent("v2") == 0
+    assert " 0% canary" in await release.command("status")

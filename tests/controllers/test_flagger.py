@@ -4,8 +4,13 @@ import json
 
 import pytest
 
+from daemon.kubernetes.flagger import starts_without_gate
+from daemon.protect import webhooks
+from daemon.server.authentication import webhook_password
 from tests.controllers.drivers import CANARY, ROUTE, Flagger, template
 from tests.controllers.real_release import NAME
+from tests.support.cluster.daemon_runner import WEBHOOK_SECRET
+from tests.support.cluster.staged_release_setup import check_servers
 
 HEADER = [{"headers": {"x-canary": {"exact": "insider"}}}]
 
@@ -60,3 +65,48 @@ async def test_session_affinity_sends_no_user_to_the_rolled_back_version_and_the
     await release.patch(release.driver.scaled, spec={"template": template("v3")})
     await release.until(lambda: release.revision("v3").get("phase") == "Promoted")
     assert "no ready pod" not in await release.command("status", "-o", "wide")
+
+
+STRATEGIES = {
+    "weights": {"stepWeights": [25, 50]},
+    "A/B test": {"iterations": 2, "match": HEADER},
+    "mirror": {"iterations": 2, "mirror": True},
+    "blue-green": {"iterations": 2},
+}
+
+
+async def protect_with_gates(release):
+    analysis = release.objects[f"Canary/{NAME}"]["spec"]["analysis"]
+    access = f"http://127.0.0.1:{release.port}", release.namespace, webhook_password(WEBHOOK_SECRET, release.namespace)
+    hooks = webhooks.add([], "pullback", *access, gates=True, with_pre_rollout=starts_without_gate(analysis))
+    await release.patch(f"Canary/{NAME}", spec={"analysis": {"webhooks": hooks}})
+
+
+@pytest.mark.parametrize("strategy", STRATEGIES)
+async def test_a_second_commit_gets_no_request_before_its_check_has_passed(start, strategy):
+    def has_begun():
+        status = release.status(f"Canary/{NAME}")
+        return status.get("canaryWeight") or status.get("iterations")
+
+    def is_mirrored():
+        return any(rule.get("mirror") for rule in release.objects[ROUTE]["spec"]["http"])
+
+    async with check_servers() as stub:
+        checks = {"ci": {"kind": "http", "url": f"{stub.url}/smoke"}}
+        gates = {"retry_interval": 1, "checks": checks, "profiles": {"default": {"confirm_rollout": ["ci"]}}}
+        release = await start(Flagger(**STRATEGIES[strategy]), gates=gates)
+        await protect_with_gates(release)
+        await release.patch(release.driver.scaled, spec={"template": template("v2")})
+        await release.until(has_begun)
+
+        stub.smoke_status, release.starts_pods = 503, False
+        await release.patch(release.driver.scaled, spec={"template": template("v3")})
+        await release.until(lambda: not (release.percent("v2") or is_mirrored()))
+        assert has_begun(), "Pullback closes the route before Flagger notices the commit"
+        release.starts_pods = True
+        await release.until(lambda: "check-failed" in json.dumps(release.revision("v3").get("gates")))
+        assert max(percent for percent, _ in release.history("v3")) == 0
+        assert not is_mirrored()
+
+        stub.smoke_status = 200
+        await release.until(lambda: release.revision("v3").get("phase") == "Promoted")
