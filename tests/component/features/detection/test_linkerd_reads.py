@@ -11,6 +11,7 @@ import pytest
 from aiohttp import web
 from aiohttp.test_utils import TestServer
 
+from daemon import errors
 from daemon.features.detection._looks import look_at_pods
 from daemon.features.detection.clients._linkerd import OwnReads
 from daemon.features.detection.clients.pod_client import read_pod
@@ -143,3 +144,11 @@ def test_a_canary_without_users_has_no_requests():
         own.add(USERS_PORT, 200, 0.01)
     assert read_counters(page).requests == 27
     assert own.subtract(read_counters(page), page).requests == 0
+
+
+async def test_a_policy_that_denies_all_ports_is_reported_for_the_sidecar():
+    meshed = MeshedPod(status=403)
+    meshed.sidecar = meshed.application
+    async with meshed.served() as (client, pod):
+        with pytest.raises(errors.Unavailable, match=f"HTTP 403 on port {pod.linkerd_port}$"):
+            await client.read(pod)
