@@ -128,10 +128,10 @@ class GateContext:
         return sorted(owed, key=ACCEPTANCE_GATES.index)
 
     def _find_unpassed(self, canary: Canary) -> set[str]:
-        """The stage driver asks each gate itself. The traffic limit stops a template that Flagger has not noticed."""
+        """The traffic limit stops a template that Flagger has not noticed."""
         profile, record = self.profile(canary), self.record(canary)
         is_replaced = revisions.is_template_replaced(record, self._store.workload(canary))
-        if profile is None or is_replaced or not canary.has_controller:
+        if profile is None or is_replaced:
             return set()
         return set(find_unpassed(canary, profile, record))
 

@@ -153,7 +153,7 @@ def must_restart(
     revision is deployed. Without ready stable pods, the stages do not restart (invariant 9).
     """
     canary, record = state.canary, state.record
-    if stable is not None and stable.has_status and not stable.ready_replicas:
+    if stable is not None and not stable.can_serve:
         return False
     if increase is not None and is_same_weight(increase[1], state.weight or 0.0):
         # The records of both revisions can still be missing or outdated.
