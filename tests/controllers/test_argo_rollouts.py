@@ -346,4 +346,4 @@ async def test_a_canary_behind_only_the_stable_service_has_no_share(start):
     await release.until(lambda: release.driver.is_waiting(release))
 
     assert release.percent("v2") == 0
-    assert " 0% canary" in await release.command("status")
+    assert "100% stable (v1)" in await release.command("status")

@@ -110,3 +110,18 @@ async def test_a_second_commit_gets_no_request_before_its_check_has_passed(start
 
         stub.smoke_status = 200
         await release.until(lambda: release.revision("v3").get("phase") == "Promoted")
+
+
+async def test_a_revert_during_a_release_waits_for_no_check(start):
+    async with check_servers() as stub:
+        checks = {"ci": {"kind": "http", "url": f"{stub.url}/smoke"}}
+        profile = {"confirm_rollout": ["ci"], "pre_rollout": ["ci"]}
+        release = await start(Flagger(), gates={"checks": checks, "profiles": {"default": profile}})
+        await release.deploy("v2")
+        await release.promote("v2")
+        await release.deploy("v3")
+        stub.smoke_status = 503
+
+        await release.command("revert", "--to-revision", "1", "--yes", "--reason", "errors")
+
+        await release.until(lambda: release.percent("v1") == 100)

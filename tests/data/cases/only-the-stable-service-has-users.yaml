@@ -100,6 +100,6 @@ objects:
     - {type: Completed, status: 'False', reason: RolloutCompleted, message: '', lastTransitionTime: '${now-60}', lastUpdateTime: '${now-60}'}
 expect:
 - command: [status, cart, -n, shop]
-  matches: '\b0% canary'
+  matches: 100% stable
 - command: [status, cart, -n, shop]
   matches: Users first\s+reach
