@@ -261,7 +261,7 @@ class SourceSight:
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
-class Sight:
+class CanarySight:
     """Whether Pullback can still read the canary."""
 
     sources: tuple[SourceSight, ...] = ()
@@ -332,7 +332,7 @@ class ReleaseMemory:
     """The evidence, while a strike lasts because the canary answers none of the requests that sidecars route to it."""
     recovered_at: datetime.datetime | None = None
     """When harm in the bake had been over for a minute. It is removed if the harm returns."""
-    sight: Sight = Sight()
+    sight: CanarySight = CanarySight()
     """Whether Pullback can still read the canary."""
 
     @property

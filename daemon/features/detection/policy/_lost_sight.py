@@ -1,7 +1,7 @@
 """Lost sight is not health (invariant 26). Pure.
 
 * A source has *measured* a service once it has counted requests of stable. Other sources do not matter here.
-* Sight is lost while such a source fails, and no other one compares the versions. The weight then stays.
+* Pullback has lost sight while such a source fails, and no other one compares the versions. The weight then stays.
 * Too few requests are no failure. Many libraries create their counters with the first request, so a pod that answers
   without them fails only when it should have had enough requests for a verdict.
 * The step has usually expired by the time the reads work again. So the hold lasts until Pullback has watched for as
@@ -14,7 +14,7 @@ from collections.abc import Mapping
 from typing import NamedTuple
 
 from daemon.features.detection.policy._service import Reading
-from daemon.model.release_memory import LOST_SIGHT_PAGE_TIME, ReleaseMemory, Sight, Source, SourceSight
+from daemon.model.release_memory import LOST_SIGHT_PAGE_TIME, CanarySight, ReleaseMemory, Source, SourceSight
 from daemon.model.verdict import JUDGED_REQUESTS, CanaryVerdict, VerdictState
 
 _MOST_OWED_SECONDS = 20.0
@@ -43,13 +43,13 @@ def add_measured(measured: frozenset[Source], looks: Looks) -> frozenset[Source]
     return frozenset(source for source, look in looks.items() if look.has_counted or source in measured)
 
 
-def pass_on(sight: Sight) -> frozenset[Source]:
+def pass_on(sight: CanarySight) -> frozenset[Source]:
     """The sources that the next release relies on. People hear only once of one that another has replaced."""
     kept = (known for known in sight.sources if sight.is_blind or known.compares or not known.problem)
     return frozenset(known.source for known in kept)
 
 
-def expect_requests(memory: ReleaseMemory, reading: Reading, share: float, at: datetime.datetime) -> Sight:
+def expect_requests(memory: ReleaseMemory, reading: Reading, share: float, at: datetime.datetime) -> CanarySight:
     """Adds the requests that the canary should have had beside those of stable."""
     sight = memory.sight
     if sight.expected_requests is None or reading.source is not Source.PODS or share == 1:
@@ -60,7 +60,7 @@ def expect_requests(memory: ReleaseMemory, reading: Reading, share: float, at: d
     return dataclasses.replace(sight, expected_requests=sight.expected_requests + min(expected, most))
 
 
-def observe(before: Sight, measured: frozenset[Source], looks: Looks) -> Sight:
+def observe(before: CanarySight, measured: frozenset[Source], looks: Looks) -> CanarySight:
     """A source that has not been read keeps its stored state."""
     stored = {known.source: known for known in before.sources}
     sources, expected = [], before.expected_requests
@@ -77,10 +77,10 @@ def observe(before: Sight, measured: frozenset[Source], looks: Looks) -> Sight:
     return dataclasses.replace(before, sources=tuple(sources), expected_requests=expected)
 
 
-def advance(sight: Sight, at: datetime.datetime, seconds: float, *, is_spared: bool) -> Sight:
+def advance(sight: CanarySight, at: datetime.datetime, seconds: float, *, is_spared: bool) -> CanarySight:
     """Begins and ends the hold. ``seconds`` have passed since the last call."""
     if is_spared or (not sight.is_blind and sight.owed_seconds <= seconds):
-        return Sight(sight.sources, sight.expected_requests)
+        return CanarySight(sight.sources, sight.expected_requests)
     if not sight.is_blind:
         return dataclasses.replace(sight, owed_seconds=sight.owed_seconds - seconds)
     since = sight.lost_since or at

@@ -8,7 +8,7 @@ from daemon.model import _protection
 from daemon.model.account import Account, Advice
 from daemon.model.canary import Canary, CanaryRef
 from daemon.model.configuration import join_names
-from daemon.model.release_memory import Sight, Source
+from daemon.model.release_memory import CanarySight, Source
 from daemon.model.revision import CanaryRevision
 from daemon.model.verdict import CanaryVerdict
 from daemon.rollouts.controllers import controller_of
@@ -40,7 +40,7 @@ def describe_loss(verdict: CanaryVerdict, canary: Canary, others: Sequence[Canar
     return Account(f"{ref} cannot be read, and its release waits", f"{share} {releases.HELD}", why, steps)
 
 
-def describe_replacement(sight: Sight, ref: CanaryRef) -> Account | None:
+def describe_replacement(sight: CanarySight, ref: CanaryRef) -> Account | None:
     """None unless one source fails, and another one compares the versions."""
     if not sight.problem or sight.is_blind:
         return None
