@@ -17,6 +17,7 @@ from daemon.model.canary import CanaryRef
 from daemon.model.decision import Decision, Reason, Verdict
 from daemon.model.resources import Resource
 from daemon.model.rollback import RollbackFilter, RollbackPhase, Trigger
+from daemon.options import decode_text
 from daemon.parsing import text
 from daemon.rollouts.controllers import controller_of
 from daemon.routing.kinds import ROUTE_KINDS
@@ -37,11 +38,12 @@ def run_explain(options: argparse.Namespace) -> int:
 
 def _read_payload(path: pathlib.Path) -> AlertGroup:
     try:
-        return alertmanager.parse_webhook(path.read_bytes())
+        return alertmanager.parse_saved_alerts(decode_text(path.read_bytes()))
     except OSError as error:
         raise errors.ConfigurationError(f"{path}: {error.strerror}") from error
-    except alertmanager.BadRequestError as error:
-        raise errors.PullbackError(f"{path}: {error}") from error
+    except (alertmanager.BadRequestError, UnicodeDecodeError) as error:
+        expected = "expected the JSON of Alertmanager's /api/v2/alerts, or the body of its webhook"
+        raise errors.PullbackError(f"{path}: {error}; {expected}") from error
 
 
 async def _explain(settings: Settings, group: AlertGroup) -> list[dict[str, Any]]:
@@ -70,7 +72,9 @@ def _explain_alert(
     evidence = match.as_evidence()
     decision = evaluation.evaluate_alert(snapshot, alert, rule, settings.label_names, evidence)
     if decision.verdict is not Verdict.IGNORE:
-        decision = _check_is_polled(settings, dataclasses.replace(alert, receivers=(receiver,))) or decision
+        # A webhook names one receiver for its group, and the API names those of each alert.
+        routed = dataclasses.replace(alert, receivers=(*alert.receivers, receiver))
+        decision = _check_is_polled(settings, routed) or decision
     would_write = decision.verdict is Verdict.ROLL_BACK and decision.reason is Reason.ALERT_FIRES
     writes = [
         f"{change.route} {change.path}: {change.before:g}% -> {change.after:g}%"
@@ -85,10 +89,13 @@ def _explain_alert(
 def _check_is_polled(settings: Settings, alert: Alert) -> Decision | None:
     """Without ``alert_polling.match``, alerts come by a route, which this command cannot see."""
     selection = settings.alert_polling.selection
-    if not (selection.match and selection.is_left_out_by_name(alert)):
+    unmet = ", ".join(map(str, selection.find_unmet(alert)))
+    if not unmet:
         return None
-    names = ", ".join(str(matcher) for matcher in selection.match if matcher.label == "alertname")
-    detail = f"without a route in Alertmanager, only {names} counts; {selection.describe_remedy(alert)}"
+    remedy = "change the labels of its rule, or alert_polling.match"
+    if selection.is_left_out_by_name(alert):
+        remedy = selection.describe_remedy(alert)
+    detail = f"without a route in Alertmanager, only {unmet} counts; {remedy}"
     return Decision(Verdict.IGNORE, Reason.NAME_NOT_POLLED, detail)
 
 
@@ -131,7 +138,7 @@ def _format_explanation(group: AlertGroup, results: list[dict[str, Any]]) -> str
         lines += terminal.align(rows)
     if group.truncated:
         lines.append(f"Alertmanager left out {group.truncated} more alerts of this group")
-    return "\n".join(lines) or "the webhook contains no alerts"
+    return "\n".join(lines) or "the file contains no alerts"
 
 
 # -- plan

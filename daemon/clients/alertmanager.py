@@ -382,16 +382,7 @@ def _to_webhooks(
             key = str(alert.get("fingerprint") or position), str(alert.get("startsAt"))
             if key in alerts and _read_suppression(alert):
                 continue  # it is active if one peer sends its webhook
-            alerts[key] = {
-                "pullbackSuppression": _read_suppression(alert),
-                "status": "firing",
-                "labels": alert["labels"],
-                "annotations": alert.get("annotations") or {},
-                "startsAt": alert.get("startsAt"),
-                "generatorURL": alert.get("generatorURL") or "",
-                "receivers": alert.get("receivers"),
-                "fingerprint": alert.get("fingerprint") or "",
-            }
+            alerts[key] = _to_webhook_alert(alert)
     # Alertmanager formats all times in UTC, so they can be sorted as texts. New alerts are more likely to be about the
     # current revision.
     newest_first = sorted(alerts.values(), key=_start_time, reverse=True)
@@ -401,5 +392,37 @@ def _to_webhooks(
         yield {"version": "4", "externalURL": external_url, "alerts": page}
 
 
+def _to_webhook_alert(alert: Mapping[str, Any]) -> dict[str, Any]:
+    return {
+        "pullbackSuppression": _read_suppression(alert),
+        "status": "firing",
+        "labels": alert.get("labels"),
+        "annotations": alert.get("annotations") or {},
+        "startsAt": alert.get("startsAt"),
+        "generatorURL": alert.get("generatorURL") or "",
+        "receivers": alert.get("receivers"),
+        "fingerprint": alert.get("fingerprint") or "",
+    }
+
+
 def _start_time(alert: Any) -> str:
     return str(alert.get("startsAt")) if isinstance(alert, dict) else ""
+
+
+# -- files
+
+
+def parse_saved_alerts(text: str) -> AlertGroup:
+    """Parses the API's list of alerts, or the body of a webhook. Keeps the order. Raises BadRequestError."""
+    if not text.lstrip().startswith("["):
+        return parse_webhook(text.encode())
+    try:
+        listed = json_reader.loads(text, values=_MAX_JSON_VALUES)
+    except ValueError as error:
+        raise BadRequestError(str(error)) from error
+    alerts = []
+    for position, entry in enumerate(listed):
+        # An alert that a person has copied out of a webhook has a word as its status, and can be resolved.
+        is_from_api = isinstance(mapping(entry).get("status"), dict)
+        alerts.append(_parse_alert(_to_webhook_alert(entry) if is_from_api else entry, position, ""))
+    return AlertGroup(alerts=tuple(alerts), truncated=0, group_key="", receiver="")

@@ -60,6 +60,12 @@ class PollSelection:
         unmet = {matcher.label for matcher in self.match if not matcher.matches(alert.labels)}
         return unmet == {"alertname"} or not self.match
 
+    def find_unmet(self, alert: Alert) -> tuple[Matcher, ...]:
+        """The matchers that keep an alert from the polling. Empty if one of its receivers can be Pullback."""
+        if any(map(self._can_be_own, alert.receivers)):
+            return ()
+        return tuple(matcher for matcher in self.match if not self._accepts(matcher, alert))
+
     def describe_remedy(self, alert: Alert) -> str:
         """How an alert that is left out by its name can reach Pullback."""
         renamed = {**alert.labels, "alertname": CANARY_ALERT_PREFIX + alert.name}

@@ -69,7 +69,7 @@ class Reason(enum.StrEnum):
     NO_RULE_MATCHES = "no-rule-matches"
     """No rule in ``policy.rules`` matches the alert."""
     NAME_NOT_POLLED = "name-not-polled"
-    """Polling leaves the alert out because of its name, and Alertmanager does not route it to Pullback."""
+    """Polling leaves the alert out by its name or another label, and Alertmanager does not route it to Pullback."""
     WATCHDOG = "watchdog"
     """This is the Watchdog alert, which always fires."""
     MALFORMED = "malformed"

@@ -20,7 +20,7 @@ import yarl
 
 from daemon import errors, settings
 from daemon.app.dependencies import SystemClock
-from daemon.clients.alertmanager import AlertmanagerAlerts, BadRequestError, parse_webhook
+from daemon.clients.alertmanager import AlertmanagerAlerts, BadRequestError, parse_saved_alerts, parse_webhook
 from daemon.clients.http_client import HttpResponse
 from daemon.clients.prometheus import PrometheusCanaryMetrics, PrometheusTrafficMetrics
 from daemon.core.correlation.alert_expression import correlate_alert
@@ -540,6 +540,11 @@ TARGETS: dict[str, Target] = {
         (errors.ExternalError,),
     ),
     "chart": Target(_chart, (CHART,), (errors.ExternalError,)),
+    "saved-alerts": Target(
+        lambda document: parse_saved_alerts(json.dumps(document)),
+        ([POLLED_ALERT | {"status": {"silencedBy": ["a"]}}],),
+        (BadRequestError,),
+    ),
     "polled-alerts": Target(_polled_alerts, ([POLLED_ALERT],), (errors.ExternalError,)),
     "workflow-runs": Target(_workflow_runs, ({"check_runs": [CHECK_RUN]},), (errors.ExternalError,)),
     "event": _object(events.read_event, EVENT),
