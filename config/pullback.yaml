@@ -173,7 +173,7 @@ notices:
     # pager:
     #   kind: pagerduty                               # Events API v2
     #   routing_key_file: /etc/pullback/secrets/pagerduty-key
-    #   resolve: false                                # true: resolve the incident when the rollback has completed
+    #   resolve: false                                # true: resolve each incident when its rollback or trouble has ended
     # operations:
     #   kind: jira-service-management                 # the successor of Opsgenie
     #   api_key_file: /etc/pullback/secrets/jsm-key   # the key of an API integration

@@ -1,4 +1,4 @@
-"""Reads HTTP responses within limits, and converts failed requests to ``daemon.model.errors``.
+"""Reads HTTP responses within limits, and converts failed requests to ``daemon.errors``.
 
 Error messages are stored and logged. They contain no text of aiohttp's exceptions, which can include the complete URL
 with tokens, and no part of a response. The caller names the service.

@@ -1,4 +1,4 @@
-"""The PromQL syntax for the examinations. ``daemon.model.promql_syntax`` defines it."""
+"""The PromQL syntax for the examinations. ``daemon.parsing.promql_syntax`` defines it."""
 
 from daemon.parsing.promql_syntax import (
     COMPARISONS,

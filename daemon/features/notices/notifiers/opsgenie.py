@@ -57,7 +57,7 @@ class Options(NotifierOptions):
     timeout: Timeout = 10.0
     """Time limit of one request."""
     resolve: bool = False
-    """Whether to close the alert when the rollback has completed."""
+    """Whether to close an alert when its rollback or trouble has ended. With false, Pullback closes none."""
     responders: Annotated[tuple[Responder, ...], pydantic.Field(max_length=50)] = ()
     """Who is notified. Empty: the team of the integration decides."""
     tags: Annotated[tuple[Annotated[str, pydantic.Field(min_length=1, max_length=50)], ...],

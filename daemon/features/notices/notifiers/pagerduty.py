@@ -36,7 +36,7 @@ class Options(NotifierOptions):
     timeout: Timeout = 10.0
     """Time limit of one request."""
     resolve: bool = False
-    """Whether to resolve the incident when the rollback has completed."""
+    """Whether to resolve an incident when its rollback or trouble has ended. With false, Pullback resolves none."""
     source: str = ""
     """The affected system. Default: ``<namespace>/<canary>``."""
     component: str = ""
