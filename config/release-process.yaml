@@ -1,5 +1,6 @@
 # Values of the chart for a whole release process: checks, 15 minutes for internal users, 5%, 25% and 50%, and an approval.
-rbac: {namespaces: [production]}
+# docs/how-to/release-process.md is its guide.
+rbac: {namespaces: [shop]}
 people: {approvalPolicy: {enabled: true, groups: [release-captains]}}
 secretFiles:
   - {name: slack, secretName: pullback-slack, key: token}
@@ -12,7 +13,7 @@ config:
     channels:
       events: {kind: kubernetes-events}
       releases: {kind: slack, token_file: /etc/pullback/secrets/slack, channel: C0123456789}
-      pager: {kind: pagerduty, routing_key_file: /etc/pullback/secrets/pager}
+      pager: {kind: pagerduty, routing_key_file: /etc/pullback/secrets/pager, resolve: true}
   gates:
     profiles:
       default:
