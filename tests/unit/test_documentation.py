@@ -62,6 +62,19 @@ def test_shell_commands_have_valid_syntax(page: Document) -> None:
         assert (result.returncode, result.stderr) == (0, ""), script
 
 
+def test_links_that_the_product_prints_lead_to_their_sections() -> None:
+    """A link is ``docs/PAGE.md#anchor``, or ``see Heading in docs/PAGE.md``."""
+    link = re.compile(r'(?:[Ss]ee "?([A-Z][\w ]+)"? in )?(docs/[\w/-]+\.md)(?:#([\w-]+))?')
+    patterns = ("daemon/**/*.py", "config/**/*.yaml", "helm/**/*.yaml", "helm/**/*.tpl", "helm/**/*.txt")
+    sources = [path.read_text("utf-8") for pattern in patterns for path in ROOT.glob(pattern)]
+    links = {found for source in sources if "docs/" in source for found in link.findall(source)}
+    assert ("Statuses", "docs/reference/request-metrics.md", "") in links
+    pages = {str(page): page for page in PAGES}
+    for heading, path, anchor in links:
+        section = anchor or heading.lower().replace(" ", "-")
+        assert section in {"", *pages[path].anchors}, f"{path} has no section {section}"
+
+
 def test_paths_in_shell_commands_are_found() -> None:
     assert "helm/pullback" in Document(DOCS / "how-to/install.md").script_paths
 
