@@ -33,7 +33,7 @@ def find_commands() -> list[str]:
 def test_commands_are_found() -> None:
     assert {
         "pullback plan VALUE -n VALUE", "pullback approve VALUE -n VALUE --reason ...",
-        'pullback rollback podinfo -n shop --reason "checkout fails"', "pullback history podinfo -n shop --since 7d",
+        'pullback rollback checkout -n shop --reason "checkout fails"', "pullback protect --all -n shop",
     } <= set(find_commands())  # fmt: skip
 
 
