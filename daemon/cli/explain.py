@@ -126,7 +126,7 @@ def _format_explanation(group: AlertGroup, results: list[dict[str, Any]]) -> str
     lines = []
     for index, result in enumerate(results):
         lines.append(
-            f"alerts[{index}] {text.to_single_line(result['alertname']) or '(malformed)'} {result['fingerprint']}"
+            f"alerts[{index}] {text.to_single_line(result['alertname']) or '(no name)'} {result['fingerprint']}"
         )
         matched_by = f" ({result['matchedBy']})" if result["matchedBy"] else ""
         rows = [
