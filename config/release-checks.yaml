@@ -18,7 +18,7 @@ data:
           restartPolicy: Never
           containers:
             - name: migrate
-              image: ghcr.io/summit/server:$version
+              image: registry.example.com/summit/server:$version
               command: [pnpm, "db:migrate", --dry-run, --env=staging]
 ---
 apiVersion: v1
@@ -37,5 +37,5 @@ data:
           restartPolicy: Never
           containers:
             - name: smoke
-              image: ghcr.io/summit/server:$version
+              image: registry.example.com/summit/server:$version
               command: [./scripts/smoke-test.sh, "http://$canary_service.$namespace:8080"]

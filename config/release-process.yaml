@@ -28,7 +28,7 @@ config:
     checks:
       ci: {kind: workflow, repo: summit/summit, check: mvp4-gate, token_file: /etc/pullback/secrets/github,
            commit: {image_label: org.opencontainers.image.revision}}
-      images: {kind: image, images: ["ghcr.io/summit/client:$version", "ghcr.io/summit/gateway:$version"]}
+      images: {kind: image, images: ["registry.example.com/summit/client:$version", "registry.example.com/summit/gateway:$version"]}
       signature: {kind: signature, key: /etc/pullback/secrets/cosign}
       migrations: {kind: job, config_map: migration-dry-run}
       smoke: {kind: job, config_map: smoke-test}

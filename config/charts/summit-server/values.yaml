@@ -1,6 +1,6 @@
 # The stable version.
 image:
-  repository: ghcr.io/summit/server
+  repository: registry.example.com/summit/server
   tag: v1
 # The new version. Its weight is no value, because Pullback raises it.
 canary:

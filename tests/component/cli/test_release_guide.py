@@ -145,14 +145,14 @@ async def test_a_release_with_helm_alone(cluster, setup, reader):
         assert "v2: in bake" in await reader.pullback("status")
 
         await reader.pullback("revert", "--yes")
-        assert await image(setup, f"{NAME}-stable") == "ghcr.io/summit/server:v1"
+        assert await image(setup, f"{NAME}-stable") == "registry.example.com/summit/server:v1"
 
 
 async def test_a_release_under_flagger(cluster, setup, reader):
     deployment = objects.deployment(setup.namespace, NAME)
     deployment["spec"]["template"] = {
         "metadata": {"labels": {"app": NAME}},
-        "spec": {"containers": [{"name": "server", "image": "ghcr.io/summit/server:v1"}]},
+        "spec": {"containers": [{"name": "server", "image": "registry.example.com/summit/server:v1"}]},
     }
     await setup.create(DEPLOYMENTS, deployment)
     headers = {"Authorization": f"Bearer {cluster.token}"} if cluster.token else {}
@@ -181,7 +181,7 @@ async def test_a_release_under_flagger(cluster, setup, reader):
         assert "v2: in bake" in await reader.pullback("status")
 
         await reader.pullback("revert", "--yes")
-        assert await image(setup, f"{NAME}-primary") == "ghcr.io/summit/server:v1"
+        assert await image(setup, f"{NAME}-primary") == "registry.example.com/summit/server:v1"
 
 
 def test_the_guide_creates_the_secrets_that_the_values_mount():
