@@ -38,6 +38,9 @@ MEMORY = stored.ReleaseMemory(
     neighbor=stored.NeighborOutage("front", OUTAGE, ("podinfo",), is_over=True),
     silence="no answer",
     recovered_at=AT,
+    sight=stored.CanarySight(
+        (stored.SourceSight(stored.Source.GATEWAYS, "403", True), stored.SourceSight()), 0, AT, 7.5, True
+    ),
 )
 VERDICT = CanaryVerdict(VerdictState.SUSPECT, "500", is_struck=True, strikes=(Strike(AT, "500", 20),), memory=MEMORY)
 
