@@ -7,13 +7,13 @@ requests only if another Service selects both versions, or if a route leads to t
 from collections.abc import Mapping, Sequence
 
 from daemon.core.correlation.versions import pod_labels
-from daemon.model.canary import Canary, Controller, Workload
+from daemon.model.canary import Canary, Workload
 from daemon.model.route import Route
 from daemon.model.service import ServiceSpec
 
 
 def depends_on_services(canary: Canary) -> bool:
-    return canary.controller is Controller.ARGO and not canary.has_router
+    return canary.has_controller and not canary.has_router
 
 
 def are_unreached(
