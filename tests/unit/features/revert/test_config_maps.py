@@ -269,3 +269,29 @@ async def test_stable_gets_the_config_map_back_that_a_stopped_release_has_pruned
     assert str(*history.recorded.left_changes) == "ConfigMap settings-1 (deleted)"
     assert await revert(history) == {GOOD}
     assert (history.config_maps["settings-1"]["data"], history.recorded.leftover) == ({"mode": "1"}, None)
+
+
+@pytest.mark.parametrize("seconds", [10, 7 * DAY])
+@pytest.mark.parametrize("is_promoted", [False, True])
+async def test_a_setting_that_people_have_switched_back_stays_after_the_next_image(seconds, is_promoted):
+    history = promote(ARGO, (2, 2), (3, 3))
+    history.edit("settings", "kubectl-edit", mode="2")
+    history.wait(seconds)
+    history.commit((4, 2))
+    if not is_promoted:
+        history.fail()
+    history.settle()
+    await revert(history)
+    assert (read_data(history), history.recorded.leftover) == ({"mode": "2"}, None)
+
+
+async def test_a_removed_key_returns_with_the_image_that_needs_it():
+    """A patch that only removes a key leaves the time of its manager as it was."""
+    history = promote(ARGO)
+    history.edit("settings", "helm", url="db")
+    history.wait(7 * DAY)
+    history.config_maps["settings"] = history.config_maps["settings"] | {"data": {"mode": "1"}}
+    history.commit((2, 1))
+    history.settle()
+    await revert(history)
+    assert read_data(history) == {"mode": "1", "url": "db"}
