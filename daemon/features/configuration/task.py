@@ -1,4 +1,4 @@
-"""Stores the ``ConfigHistory`` of each protected service whose pods use ConfigMaps. Nothing waits for it.
+"""Stores the ``ConfigHistory`` of each protected service. Nothing waits for it.
 
 Pullback may only read and create ConfigMaps. So new copies belong to a new record, which takes the history over.
 Kubernetes deletes them with that record, once no version needs any of them.
@@ -70,10 +70,7 @@ class ConfigurationTask:
         if self.store.configuration_records(ref):
             return True
         canary = self.store.canary(ref)
-        if canary is None or not self._may_keep(canary):
-            return False
-        workloads = filter(None, (self.store.workload(canary), self.store.stable_workload(canary)))
-        return any(workload.config_sources.config_maps for workload in workloads)
+        return canary is not None and self._may_keep(canary)
 
     def _may_keep(self, canary: Canary) -> bool:
         """People who may read the namespace of the record may not read the ConfigMaps of another one (invariant 11)."""

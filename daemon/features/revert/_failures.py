@@ -5,10 +5,10 @@ from daemon.core.cluster.policy.revisions import (
     find_baking_stable,
 )
 from daemon.core.rollback.policy.application_alerts import is_page_after_promotion
+from daemon.features.revert._inferred import find_named
 from daemon.features.revert._progress import find_last_release
 from daemon.features.revert._versions import (
     Versions,
-    find_named,
     is_older,
     is_same_version,
 )

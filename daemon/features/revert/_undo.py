@@ -4,10 +4,10 @@ from daemon.core.cluster.policy import bake_failures
 from daemon.core.cluster.policy.revisions import (
     compare_tracked,
 )
+from daemon.features.revert._inferred import has_same_spec
 from daemon.features.revert._progress import find_last_release
 from daemon.features.revert._versions import (
     Versions,
-    has_same_spec,
     is_older,
     is_same_version,
 )

@@ -1,4 +1,4 @@
-"""A ``ConfiguredHistory`` of a protected service: the leader's update runs after each event, and a revert restores."""
+"""Histories of a protected service: the leader's update runs after each event, and a revert restores."""
 
 import dataclasses
 
@@ -8,9 +8,12 @@ from daemon.features.configuration.policy.updates import HistoryUpdate
 from daemon.model import configuration
 from daemon.model.canary import Controller
 from tests.support.simulation.configured_history import ConfiguredHistory
+from tests.support.simulation.release_history import ReleaseHistory
 
 
-class ProtectedHistory(ConfiguredHistory):
+class LoggedHistory(ReleaseHistory):
+    """Its pods use no ConfigMap."""
+
     def __init__(self, *arguments, **options):
         self.copies, self.obstacles, self.unreadable, self._pod_starts = {}, {}, set(), {}
         super().__init__(*arguments, **options)
@@ -18,10 +21,6 @@ class ProtectedHistory(ConfiguredHistory):
     @property
     def recorded(self):
         return self._canary.configuration
-
-    def evict(self):
-        self._pod_starts[f"pod-{len(self._pod_starts)}"] = self.now()
-        super().evict()
 
     def _promote(self):
         self._pod_starts = {"pod-0": self._canary.analysis_started_at}
@@ -56,3 +55,9 @@ class ProtectedHistory(ConfiguredHistory):
     async def write_config_map(self, _canary, change):
         metadata = self.config_maps.get(change.name, {}).get("metadata", {"managedFields": []})
         self.config_maps[change.name] = {"metadata": metadata, "data": change.wanted.content["data"]}
+
+
+class ProtectedHistory(LoggedHistory, ConfiguredHistory):
+    def evict(self):
+        self._pod_starts[f"pod-{len(self._pod_starts)}"] = self.now()
+        super().evict()

@@ -4,6 +4,7 @@ A version is a pair of an image and a setting. The controller acts only in ``tic
 noticed a change.
 """
 
+import contextlib
 import copy
 import dataclasses
 
@@ -79,7 +80,7 @@ class ReleaseHistory:
     """It is also the clock and the ``RevertClient`` of the revert."""
 
     def __init__(self, controller, version):
-        self._pages = ()
+        self._pages, self._is_observed = (), True
         self._seconds, self._records, self._git, self.log = 0, (), version, []
         template = {"metadata": {"labels": {"app": "app"}, "annotations": {}}, "spec": _build_spec(version)}
         self._target = _Workload(template, self, names_revisions=controller is Controller.ARGO)
@@ -186,6 +187,13 @@ class ReleaseHistory:
 
     # -- what the daemon records
 
+    @contextlib.contextmanager
+    def unobserved(self):
+        """No replica runs, or the controller does all of it in one pass."""
+        self._is_observed = False
+        yield
+        self._is_observed = True
+
     def page(self):
         """The stable version fails after its promotion."""
         page = samples.record(RollbackPhase.FAILED, revision=self._canary.revision, reason="alert-after-promotion")
@@ -197,6 +205,11 @@ class ReleaseHistory:
         self.log.append(str(event))
         if self._canary.controller is not Controller.FLAGGER:
             self.notice()  # only Flagger waits for an interval
+        if self._is_observed:
+            self._record()
+        self._seconds += 30
+
+    def _record(self):
         self._mark()
         stable = None if self._has_controller else self._stable.read()
         observed = revision_updates.RevisionObservation(
@@ -209,7 +222,6 @@ class ReleaseHistory:
             revision_updates.update_record(record, self._records, observed, PendingEntries())
             for record in self._records
         )
-        self._seconds += 30
 
     def _mark(self):
         self._canary = _way_back.mark(self._canary, self._records, (), self._stable.read().all_images)

@@ -40,8 +40,8 @@ def _compare_content(canary: Canary, workload: Workload, revert: Revert) -> bool
     earlier = (recorded for recorded in history.stable if recorded.recorded_at <= revert.at)
     names = {revert.revision, revert.replaced_template_hash}
     replaced = next((recorded.version for recorded in earlier if recorded.revision in names), None)
-    if replaced is None:
-        return None
+    if replaced is None or not replaced.config_maps:
+        return None  # without a ConfigMap, an annotation can be the fix, and nothing needs to wait for a read
     current = history.find(canary.release if canary.has_controller else workload.template_hash)
     is_named_late = controller_of(canary).traits.polls_gates
     if current is None or (is_named_late and current.template_hash != workload.template_hash):

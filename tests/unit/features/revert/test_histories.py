@@ -7,6 +7,7 @@ import random
 import pytest
 
 from daemon.model.canary import Controller
+from tests.support.simulation.protected_history import LoggedHistory
 from tests.support.simulation.release_history import ReleaseHistory
 
 SEEDS = range(40)
@@ -18,7 +19,7 @@ async def run(action):
         await result
 
 
-async def live_through_past(controller, chance):
+async def live_through_past(kind, controller, chance):
     """Returns the history, the good version that serves after it, and a new version or one that returns."""
     numbers, good = itertools.count(1), (0, 0)
 
@@ -26,7 +27,7 @@ async def live_through_past(controller, chance):
         image, setting = good
         return chance.choice([(next(numbers), setting), (image, next(numbers))])
 
-    history, withdrawn = ReleaseHistory(controller, good), []
+    history, withdrawn = kind(controller, good), []
     for end in chance.choices(["promoted", "restarted", "failed", "undone", "reverted"], k=chance.randrange(5)):
         version = invent()
         history.commit(version)
@@ -48,8 +49,8 @@ async def live_through_past(controller, chance):
     return history, good, chance.choice([invent(), *withdrawn])
 
 
-async def play_promoted_fault(controller, chance):
-    history, good, bad = await live_through_past(controller, chance)
+async def play_promoted_fault(kind, controller, chance):
+    history, good, bad = await live_through_past(kind, controller, chance)
     history.commit(bad)
     history.settle()
     assert history.serves(bad)
@@ -67,8 +68,8 @@ async def play_promoted_fault(controller, chance):
     return history, good
 
 
-async def play_failing_canary(controller, chance):
-    history, good, bad = await live_through_past(controller, chance)
+async def play_failing_canary(kind, controller, chance):
+    history, good, bad = await live_through_past(kind, controller, chance)
     history.commit(bad)
     history.notice()
     # Under a controller, a restart would release the failing version anew.
@@ -82,8 +83,26 @@ async def play_failing_canary(controller, chance):
 
 
 @pytest.mark.parametrize("play", [play_promoted_fault, play_failing_canary])
-async def test_the_last_good_version_serves_at_the_end(controller, play):
+@pytest.mark.parametrize("kind", [ReleaseHistory, LoggedHistory])
+async def test_the_last_good_version_serves_at_the_end(kind, controller, play):
     for seed in SEEDS:
-        history, good = await play(controller, random.Random(seed))
+        history, good = await play(kind, controller, random.Random(seed))
         history.settle()
         assert history.serves(good), "\n".join([f"seed {seed}, good version {good}", *history.log])
+
+
+@pytest.mark.parametrize("missed", [(2, 0), (0, 0)], ids=["a release", "an undo"])
+async def test_a_revert_does_not_pass_over_a_version_that_the_log_has_missed(controller, missed):
+    history = LoggedHistory(controller, (0, 0))
+    history.commit((1, 0))
+    history.settle()
+    with history.unobserved():
+        history.commit(missed)
+        history.settle()
+        history.commit((3, 0))
+        history.notice()
+    history.sync()
+    history.settle()
+    await history.revert()
+    history.settle()
+    assert history.serves(missed), history.log

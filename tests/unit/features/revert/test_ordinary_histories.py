@@ -4,6 +4,7 @@ import pytest
 
 from daemon import errors
 from daemon.model.canary import Controller
+from tests.support.simulation.protected_history import LoggedHistory
 from tests.support.simulation.release_history import ReleaseHistory, _build_spec
 
 DAY = 86_400
@@ -50,9 +51,9 @@ async def revert(history):
     return container["image"], int(container["env"][0]["value"]), template["metadata"]["annotations"]["checksum/config"]
 
 
-@pytest.fixture
-def history(controller):
-    history = ReleaseHistory(controller, (0, 0))
+@pytest.fixture(params=[ReleaseHistory, LoggedHistory])
+def history(controller, request):
+    history = request.param(controller, (0, 0))
     promote(history, 1)
     promote(history, 2)
     return history
