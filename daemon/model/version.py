@@ -32,6 +32,9 @@ class Version(msgspec.Struct, frozen=True, omit_defaults=True, rename="camel"):
     secrets: str | None = None
     """Flagger's digest of the Secrets. Empty if the pods use none, and None if it is unknown."""
 
+    def has_images_of(self, other: "Version") -> bool:
+        return self.images == other.images
+
     def has_spec_of(self, other: "Version") -> bool:
         return (self.images, self.spec_hash) == (other.images, other.spec_hash)
 

@@ -118,9 +118,11 @@ class ConfigurationTask:
             names += stable.config_sources.config_maps
         config_maps = await self.client.read(namespace, names)
 
-        # Only a difference from stable, or from a leftover, needs the earlier content.
+        # Between releases, only a difference from stable, or from a leftover, needs the earlier content.
         compared = {change.after for change in history.left_changes}
         compared.update(history.serving.version.config_maps.values() if history.serving is not None else ())
+        if observed.is_running and history.previous is not None:
+            compared.update(history.previous.version.config_maps.values())  # the release can be its return
         compared -= {config_map.digest for config_map in config_maps.values()}
         wanted = {digest: name for digest, name in history.copies.items() if digest in compared}
         copies = await self.client.read_copies(namespace, wanted)

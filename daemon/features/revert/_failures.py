@@ -13,15 +13,32 @@ from daemon.features.revert._versions import (
     is_same_version,
 )
 from daemon.features.revert.facts import RevertFacts
+from daemon.model.configuration import RecordedVersion
 from daemon.model.release_memory import OutagePhase
 from daemon.model.revision import PodTemplate
 from daemon.model.rollback import Rollback
+from daemon.model.version import Version
 
 
 def still_fails(facts: RevertFacts, revision: str) -> bool:
     """Whether the revision has failed after its promotion, and nothing shows that it has recovered."""
     pages = (page for page in list_recent_pages(facts) if page.revision == revision)
     return any(facts.canary.noted_alerts or not bake_failures.find_end(page, facts.revisions) for page in pages)
+
+
+def has_open_page(facts: RevertFacts, version: Version) -> bool:
+    """Like ``still_fails``, for a version of the log. It can have served under several revisions."""
+    pages = list_pages_of(facts, version)
+    return any(facts.canary.noted_alerts or not bake_failures.find_end(page, facts.revisions) for page in pages)
+
+
+def list_pages_of(facts: RevertFacts, version: Version) -> list[Rollback]:
+    served = ((page, _find_paged(facts, page)) for page in list_recent_pages(facts))
+    return [page for page, entry in served if entry is not None and entry.version.matches(version)]
+
+
+def _find_paged(facts: RevertFacts, page: Rollback) -> RecordedVersion | None:
+    return next((entry for entry in facts.configuration.history.stable if entry.recorded_at <= page.started_at), None)
 
 
 def list_recent_pages(facts: RevertFacts) -> list[Rollback]:
@@ -65,6 +82,5 @@ def _is_about(page: Rollback, template: PodTemplate, facts: RevertFacts, version
     is_named = template.recorded is not None and template.recorded.revision == page.revision
     if not is_named and not is_same_version(template, find_named(facts, page.revision, versions.deployed)):
         return False
-    earlier = (known for known in facts.configuration.history.stable if known.recorded_at <= page.started_at)
-    paged = next(earlier, None)
+    paged = _find_paged(facts, page)
     return paged is None or paged.version.matches(template.identity) or not paged.version.has_spec_of(template.identity)

@@ -1,9 +1,12 @@
 """Tells whether a running release takes the last one back. A revert never stops that (invariant 20). Pure."""
 
+from collections.abc import Sequence
+
 from daemon.core.cluster.policy import bake_failures
 from daemon.core.cluster.policy.revisions import (
     compare_tracked,
 )
+from daemon.features.configuration.policy import settings
 from daemon.features.revert._inferred import has_same_spec
 from daemon.features.revert._progress import find_last_release
 from daemon.features.revert._versions import (
@@ -12,6 +15,7 @@ from daemon.features.revert._versions import (
     is_same_version,
 )
 from daemon.features.revert.facts import RevertFacts
+from daemon.model.configuration import RecordedVersion
 from daemon.model.revision import PodTemplate
 
 
@@ -21,7 +25,7 @@ def is_certain(facts: RevertFacts, versions: Versions, incoming: PodTemplate | N
     recorded = incoming.recorded
     if not has_same_spec(incoming, versions.serving):
         # People can take the image back, and keep the setting that came with it.
-        keeps_content = recorded is None or not recorded.changes
+        keeps_content = recorded is None or not recorded.changes or recorded.is_undo
         return is_same_version(incoming, versions.last_good) or (
             keeps_content and has_same_spec(incoming, versions.last_good)
         )
@@ -46,6 +50,8 @@ def is_possible(facts: RevertFacts, versions: Versions, incoming: PodTemplate | 
     serving = versions.serving
     if incoming is None or serving is None:
         return facts.is_way_back
+    if incoming.recorded is not None and is_partial(facts, (incoming.recorded, *facts.configuration.history.stable)):
+        return True
     if has_same_spec(incoming, serving) and not is_same_version(incoming, serving):
         earlier = filter(None, (versions.predecessor, *versions.earlier))
         is_earlier = any(_has_content_of(incoming, template, serving) for template in earlier)
@@ -62,6 +68,14 @@ def is_possible(facts: RevertFacts, versions: Versions, incoming: PodTemplate | 
         template.images == incoming.images for template in versions.earlier
     )
     return facts.is_way_back or has_earlier_images or is_older(facts, incoming, serving)
+
+
+def is_partial(facts: RevertFacts, entries: Sequence[RecordedVersion]) -> bool:
+    """Whether the first of these entries takes back some of the second one. To take an undo back is a second try."""
+    match entries:
+        case [new, replaced, earlier, *_] if not (replaced.is_undo or is_partial(facts, entries[1:])):
+            return settings.goes_back(new.version, replaced.version, earlier.version, facts.configuration.copies)
+    return False
 
 
 def _has_content_of(incoming: PodTemplate, earlier: PodTemplate, serving: PodTemplate) -> bool:

@@ -15,7 +15,9 @@ _NUMBER = "deployment.kubernetes.io/revision"
 
 
 class ConfiguredHistory(ReleaseHistory):
-    def __init__(self, controller, version, style="checksum", *, history_limit=10):
+    def __init__(self, controller, version, style="checksum", *, history_limit=10, stamp=""):
+        """``stamp`` is the key into which the chart renders its build number."""
+        self._stamp = stamp
         self.style, self.config_maps, self._commits = style, {}, 0
         super().__init__(controller, version)
         self._is_flagger = controller is Controller.FLAGGER
@@ -55,10 +57,12 @@ class ConfiguredHistory(ReleaseHistory):
 
     def _apply(self, workload, version):
         image, setting = version
-        name = f"settings-{setting}" if self.style == "hashed" else "settings"
+        values = {"mode": str(setting)} | ({self._stamp: str(self._commits)} if self._stamp else {})
+        digest = "x".join(values.values())
+        name = f"settings-{digest}" if self.style == "hashed" else "settings"
         self.config_maps = {name: self.config_maps.get(name, {"metadata": {"managedFields": []}, "data": {}})}
-        self.edit(name, "helm", mode=str(setting))
-        checksums = {"checksum": f"{setting}", "labelled": f"{setting} of chart {self._commits}"}
+        self.edit(name, "helm", **values)
+        checksums = {"checksum": digest, "labelled": f"{setting} of chart {self._commits}"}
         container = {"name": "app", "image": f"app:{image}", "envFrom": [{"configMapRef": {"name": name}}]}
         annotations = {"checksum/config": checksums[self.style]} if self.style in checksums else {}
         workload.change(spec={"containers": [container]}, annotations=annotations)

@@ -106,6 +106,12 @@ class ReleaseHistory:
         (self._reverted if to_stable else self._target).change(spec=_build_spec(version))
         self._observe(f"commit {version}, {to_stable=}")
 
+    def ship(self, *versions):
+        for version in versions:
+            self.commit(version)
+            self.settle()
+        return self
+
     def sync(self):
         """Self-heal. Without a controller, the manifests depend on the stage of a pipeline, which the model lacks."""
         if self._has_controller:
