@@ -102,17 +102,18 @@ def _plan_config_map(
 def _list_later_changes(facts: RevertFacts, wanted: PodTemplate) -> list[ConfigChange]:
     """Those of the releases after the wanted version."""
     known = facts.configuration
-    promoted = []
-    for recorded, earlier in itertools.pairwise(known.history.stable):
-        if recorded.version.matches(wanted.identity):
-            break
-        # Flagger also releases each new flag or certificate. The way back to another image does not undo those.
-        has_own_template = recorded.content_hash != earlier.content_hash
-        if has_own_template or recorded.version.has_spec_of(wanted.identity):
-            promoted.append(recorded)
+    pairs = itertools.pairwise(known.history.stable)
+    later = list(itertools.takewhile(lambda pair: not pair[0].version.matches(wanted.identity), pairs))
+    promoted: list[ConfigChange] = []
+    for recorded, earlier in reversed(later):
+        # Flagger also releases each new flag or certificate. The way back to another image does not undo those,
+        # unless they only try other values for the keys of the release.
+        is_release = recorded.content_hash != earlier.content_hash or recorded.version.has_spec_of(wanted.identity)
+        keys = {key for change in promoted for key in change.keys}
+        promoted += [change for change in recorded.changes if is_release or (change.keys and keys >= set(change.keys))]
     unpromoted = known.deployed if known.deployed != known.history.serving else None
-    releases = filter(None, (unpromoted, known.history.candidate, *promoted))
-    return [*known.history.left_changes, *(change for recorded in releases for change in recorded.changes)]
+    releases = filter(None, (unpromoted, known.history.candidate))
+    return [*known.history.left_changes, *(change for recorded in releases for change in recorded.changes), *promoted]
 
 
 def _find_obstacle(facts: RevertFacts, name: str, current: ConfigMap, released: set[str]) -> str:

@@ -8,6 +8,7 @@ from typing import Any
 from daemon import protocols
 from daemon.concurrency.time_slices import iterate_in_slices
 from daemon.core.cluster.policy import empty_routes
+from daemon.core.cluster.policy.revert_targets import find_last_good, find_restored
 from daemon.core.cluster.policy.revisions import can_revert
 from daemon.core.cluster.store import Store
 from daemon.core.rollback.policy import messages
@@ -170,11 +171,11 @@ class QueryService:
         is_reverted = workload is not None and workload.revert is not None
         is_offered = not is_reverted and can_revert(canary, workload, self._store.revisions(canary.ref))
         if self._snapshots.bake_ends_at(canary) is not None and is_offered:
-            return messages.pullback_command("revert", canary.ref)
+            return messages.revert_command(canary, find_last_good(canary, self._store.revisions(canary.ref)))
         if not canary.has_controller and is_same_weight(self.weight(canary), FULL_PERCENT):
             return messages.pullback_command("finish", canary.ref)
         has_steps_to_skip = canary.is_way_back and canary.analysis_skipped is None
-        return messages.pullback_command("revert", canary.ref) if has_steps_to_skip else None
+        return messages.revert_command(canary, find_restored(canary)) if has_steps_to_skip else None
 
     def canary_with_revisions(self, ref: CanaryRef) -> dict[str, Any] | None:
         """Returns a canary with the timelines of its revisions, newest first. ``None`` if the canary does not exist."""

@@ -5,6 +5,7 @@ import dataclasses
 from daemon.features.configuration.policy.content import ConfigMap
 from daemon.features.configuration.policy.observation import Observation
 from daemon.features.configuration.policy.updates import HistoryUpdate
+from daemon.features.notices.policy.accounts import advice
 from daemon.model import configuration
 from daemon.model.canary import Controller
 from tests.support.simulation.configured_history import ConfiguredHistory
@@ -21,6 +22,11 @@ class LoggedHistory(ReleaseHistory):
     @property
     def recorded(self):
         return self._canary.configuration
+
+    def read_printed_target(self):
+        """That of the command in a page. Empty if it names none."""
+        _, _, target = advice.revert(self._canary, self._records).command.partition(" --to ")
+        return target
 
     def _promote(self):
         self._pod_starts = {"pod-0": self._canary.analysis_started_at}

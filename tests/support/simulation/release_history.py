@@ -129,13 +129,13 @@ class ReleaseHistory:
         self._stable.change(labels={"chart": str(self._seconds)})
         self._observe("relabel")
 
-    async def plan_revert(self, number=None):
+    async def plan_revert(self, number=None, **options):
         known = {"rollbacks": self._pages, "workload": self._target.read()}
-        return await plan_revert(self._canary, self._weight, self._records, self, number, **known)
+        return await plan_revert(self._canary, self._weight, self._records, self, number, **known, **options)
 
-    async def revert(self, number=None):
+    async def revert(self, number=None, **options):
         try:
-            plan = await self.plan_revert(number)
+            plan = await self.plan_revert(number, **options)
         except errors.PullbackError as error:
             self.log.append(f"revert refuses: {error}")
             return

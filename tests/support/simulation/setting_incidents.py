@@ -1,5 +1,6 @@
 """Seeded incidents for a ``ConfiguredHistory``. Each returns the pair of an image and a setting that must serve."""
 
+import functools
 import inspect
 import itertools
 
@@ -82,4 +83,45 @@ async def restart_healthy(history, chance):
     return new
 
 
-INCIDENTS = (promote_fault, fail_canary, restart_healthy)
+async def paste_page(history, chance):
+    """People paste the command of the page before and after their commit, and after a fix that did not help."""
+    good, bad = await _live_through_past(history, chance)
+    history.ship(bad).page()
+    target = history.read_printed_target()
+    paste = functools.partial(history.revert, target=target)
+    (_, good_setting), (image, bad_setting) = good, bad
+    if chance.random() < 0.3 and bad_setting != good_setting and target:
+        history.ship((image, 99))
+    others = [paste, history.tick, history.evict, lambda: history.commit(good)]
+    await _run_in_any_order([paste, *chance.choices(others, k=4)], chance)
+    return good
+
+
+async def switch_flag_back(history, chance):
+    """People take a setting back by hand. The next release has only a new image, and fails."""
+    (_, setting), _ = await _live_through_past(history, chance)
+    history.ship((97, 97))
+    if history.style == "hashed":
+        history.commit((97, setting))  # nobody edits a generated ConfigMap
+    else:
+        history.edit("settings", "kubectl-edit", mode=str(setting))
+    history.settle()
+    history.wait(chance.choice([10, 7 * DAY]))
+    history.ship((98, setting))
+    await history.revert()
+    return (97, setting)
+
+
+async def switch_in_one_pass(history, chance):
+    """The daemon sees no analysis of the last two versions."""
+    _, good = await _live_through_past(history, chance)
+    for version in (good, (98, 98)):
+        with history.unobserved():
+            history.ship(version)
+        history.wait(0)
+        history.wait(600)
+    await history.revert()
+    return good
+
+
+INCIDENTS = (promote_fault, fail_canary, restart_healthy, paste_page, switch_flag_back, switch_in_one_pass)

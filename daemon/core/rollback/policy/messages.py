@@ -6,7 +6,9 @@ import shlex
 from collections.abc import Iterable, Mapping, Sequence
 from typing import Any
 
-from daemon.model.canary import CanaryRef
+from daemon.core.cluster.policy.revert_targets import choose_name
+from daemon.model.canary import Canary, CanaryRef
+from daemon.model.configuration import RecordedVersion
 from daemon.model.decision import CanarySnapshot
 from daemon.model.resources import FIELD_MANAGER
 from daemon.model.route import RoutePatch, RouteRef
@@ -28,6 +30,12 @@ def pullback_command(command: str, canary: CanaryRef, options: str = "") -> str:
     """``pullback COMMAND NAME -n NAMESPACE OPTIONS``"""
     line = f"pullback {command} {shlex.quote(canary.name)} -n {shlex.quote(canary.namespace)}"
     return f"{line} {options}" if options else line
+
+
+def revert_command(canary: Canary, target: RecordedVersion | None) -> str:
+    """With its ``target``, the command means the same whenever a person pastes it."""
+    name = choose_name(target, canary.configuration) if target is not None else ""
+    return pullback_command("revert", canary.ref, f"--to {shlex.quote(name)}" if name else "")
 
 
 def zero_commands(snapshot: CanarySnapshot) -> Sequence[str]:

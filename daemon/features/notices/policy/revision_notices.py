@@ -9,9 +9,10 @@ import datetime
 import itertools
 from collections.abc import Callable, Iterable, Iterator
 
+from daemon.core.cluster.policy.revert_targets import find_last_good
 from daemon.core.cluster.policy.revisions import has_changed_only_config
 from daemon.core.correlation import missed_alerts, versions
-from daemon.core.rollback.policy.messages import pullback_command
+from daemon.core.rollback.policy.messages import pullback_command, revert_command
 from daemon.features.notices.policy.accounts import alerts, config_maps, outages, releases, sight
 from daemon.features.notices.policy.accounts.ends import describe_recovery
 from daemon.features.notices.policy.rollback_state import find_state
@@ -273,6 +274,7 @@ def build_promotion_notice(
     promoted_at = record.promoted_at
     if promoted_at is None:
         return None
+    records = tuple(records)
     previous = _find_previous(record, promoted_at, records)
     is_revert = previous is not None and previous.phase is RevisionPhase.REVERTED
     if previous and is_revert and not (canary.has_controller and record.stable_template in {"", previous.revision}):
@@ -282,7 +284,16 @@ def build_promotion_notice(
     can_revert = not (is_revert or record.milestones.is_undo or has_changed_only_config(canary, [record]))
     started_at = record.started_at or promoted_at
     duration = describe_duration(max(0.0, (promoted_at - started_at).total_seconds()))
-    account = releases.describe_promotion(canary.ref, new, old, promoted_at, is_revert=is_revert, can_revert=can_revert)
+    target = find_last_good(canary, records) if record.revision == canary.revision else None
+    account = releases.describe_promotion(
+        canary.ref,
+        new,
+        old,
+        promoted_at,
+        is_revert=is_revert,
+        can_revert=can_revert,
+        command=revert_command(canary, target),
+    )
     if is_revert or record.milestones.is_undo:
         account = config_maps.add_left(account, canary)
     elif reason := sight.explain_unjudged(canary, record):

@@ -180,3 +180,16 @@ async def test_without_a_controller_a_revert_takes_a_stopped_setting_from_stable
     after = (await setup.get(DEPLOYMENTS, STABLE))["spec"]["template"]
     assert (code, (await setup.get(CONFIG_MAPS, "files"))["data"]) == (0, {"mode": GOOD}), out + err
     assert (after["spec"], after == before) == (before["spec"], False)
+
+
+async def test_the_status_names_the_target_and_the_command_can_be_repeated(release, setup):
+    await release.promote(3, BAD)
+    await release.system.alert(canary="", deployment="podinfo-primary")
+    await setup.record("Failed")
+    assert "--to podinfo:3" in (await release.command("status"))[1]
+    async with ticking(release.system):
+        for words in ("reverted: serves", "already reverted"):
+            code, output = await release.command("revert", "--yes", "--to", "podinfo:3")
+            assert (code, words in output, await release.read_mode()) == (0, True, GOOD), output
+    assert "has no earlier revision 99" in (await release.command("revert", "--to", "99"))[1]
+    assert "needs a version" in (await release.command("revert", "--to", ""))[1]

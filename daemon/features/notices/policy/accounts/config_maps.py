@@ -3,8 +3,9 @@
 import dataclasses
 from collections.abc import Sequence
 
+from daemon.core.cluster.policy.revert_targets import find_restored
 from daemon.core.cluster.policy.revisions import compare_tracked
-from daemon.core.rollback.policy.messages import pullback_command
+from daemon.core.rollback.policy.messages import revert_command
 from daemon.model.account import Account, Advice
 from daemon.model.canary import Canary
 from daemon.model.configuration import ConfigChange, join_names
@@ -74,4 +75,4 @@ def add_left(account: Account, canary: Canary) -> Account:
 
 def advise_restore(canary: Canary) -> Advice:
     text = "Restore the earlier content, and replace the stable pods."
-    return Advice(text, pullback_command("revert", canary.ref))
+    return Advice(text, revert_command(canary, find_restored(canary)))

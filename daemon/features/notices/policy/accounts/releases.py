@@ -224,14 +224,14 @@ def describe_full_weight(record: CanaryRevision, version: str, *, has_passed: bo
 
 
 def describe_promotion(
-    ref: CanaryRef, new: str, old: str, at: datetime.datetime, *, is_revert: bool, can_revert: bool
+    ref: CanaryRef, new: str, old: str, at: datetime.datetime, *, is_revert: bool, can_revert: bool, command: str = ""
 ) -> Account:
     replaced = f"It replaces {old}." if old else ""
     return Account(
         f"{ref} was {'reverted' if is_revert else 'promoted'} to {words.shorten_version(new)}",
         f"{new} is the stable version since {at:%H:%M:%SZ}.",
         replaced,
-        (Advice("If it harms users, revert it.", pullback_command("revert", ref)),) if can_revert else (),
+        (Advice("If it harms users, revert it.", command or pullback_command("revert", ref)),) if can_revert else (),
     )
 
 

@@ -2,7 +2,8 @@
 
 from collections.abc import Iterator
 
-from daemon.core.rollback.policy.messages import pullback_command
+from daemon.core.cluster.policy.revert_targets import find_restored
+from daemon.core.rollback.policy.messages import pullback_command, revert_command
 from daemon.features.notices.policy.accounts import releases
 from daemon.features.notices.policy.accounts.words import sentence
 from daemon.features.status.policy._causes.finding import tell
@@ -44,7 +45,7 @@ def describe(facts: StatusFacts) -> Account:
         account = tell(account.why, Advice(f"Wait, because {pending.detail}. {releases.describe_outlook(facts.limit)}"))
     canary = facts.canary
     if canary.is_way_back and canary.analysis_skipped is None and not awaits_finish(facts):
-        skip = Advice("If stable harms users, skip the remaining steps.", pullback_command("revert", canary.ref))
+        skip = Advice("If stable harms users, skip the remaining steps.", revert_command(canary, find_restored(canary)))
         return tell(f"This release brings the last good version back. {account.why}".strip(), skip, *account.advice)
     return account
 

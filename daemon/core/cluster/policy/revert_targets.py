@@ -1,0 +1,55 @@
+"""The names that ``revert --to`` takes, and the version that a printed command names. Pure.
+
+A name is the tag or the reference of an image, with the suffix that the log has given its version. A command names no
+target if the log alone does not show it. ``revert`` then reads the ReplicaSets too.
+"""
+
+from collections.abc import Sequence
+
+from daemon.core.correlation.versions import image_tag
+from daemon.model.canary import Canary
+from daemon.model.configuration import ConfigHistory, RecordedVersion, add_suffix
+from daemon.model.revision import CanaryRevision, RevisionPhase, newest
+
+
+def list_names(images: Sequence[str], entry: RecordedVersion | None) -> list[str]:
+    """The most convenient first. A number alone would mean a revision of the workload."""
+    tags = (image_tag(image.partition("@")[0]) for image in images)
+    names = (add_suffix(name, entry) for name in (*tags, *images, ",".join(images)))
+    return [name for name in names if name and not name.isdecimal()]
+
+
+def choose_name(entry: RecordedVersion, log: ConfigHistory) -> str:
+    """One that no other version has. The tag of a sidecar is the same in most. Empty if there is none."""
+    others = (other for other in log.versions if not other.version.matches(entry.version))
+    taken = {name for other in others for name in list_names(other.version.images, other)}
+    return next((name for name in list_names(entry.version.images, entry) if name not in taken), "")
+
+
+def find_restored(canary: Canary) -> RecordedVersion | None:
+    """The version that must lose the content of a stopped or undone release."""
+    log = canary.configuration
+    if canary.is_way_back:
+        return log.find(canary.release)
+    # With a checksum in both Deployments, the entry of stable has that content itself.
+    stopped = log.candidate.changes if log.candidate is not None else ()
+    left = {(change.name, change.after) for change in (*stopped, *log.left_changes)}
+    return log.serving if log.serving is not None and left.isdisjoint(log.serving.version.config_maps.items()) else None
+
+
+def find_last_good(canary: Canary, revisions: Sequence[CanaryRevision]) -> RecordedVersion | None:
+    log = canary.configuration
+    if canary.is_way_back or log.leftover is not None:
+        return find_restored(canary)
+    serving, previous = log.serving, log.previous
+    record = newest(record for record in revisions if record.revision == canary.revision)
+    if serving is None or previous is None or record is None:
+        return None
+    # The log can be a moment behind, or lack a version from a time without a leader.
+    is_current = serving.release == canary.release or not canary.has_controller
+    is_confirmed = is_current and record.stable_template == previous.revision
+    has_returned = any(entry.version.matches(serving.version) for entry in log.stable[1:])
+    is_new = not (serving.is_undo or serving.is_repeated or has_returned)
+    reverted = {other.images for other in revisions if other.phase is RevisionPhase.REVERTED and other is not record}
+    can_have_failed = canary.failed_revisions or previous.version.images in reverted
+    return previous if is_confirmed and is_new and not can_have_failed else None

@@ -1,0 +1,70 @@
+"""`revert --to VERSION`, and the target of a printed command."""
+
+import pytest
+
+from daemon import errors
+from daemon.core.cluster.policy.revert_targets import choose_name
+from daemon.model.canary import Controller
+from daemon.model.configuration import ConfigHistory, RecordedVersion
+from daemon.model.version import Version
+from tests.support.builders import samples
+from tests.support.simulation.protected_history import LoggedHistory, ProtectedHistory
+from tests.support.simulation.release_history import ReleaseHistory
+
+each_controller = pytest.mark.parametrize("controller", list(Controller))
+both_controllers = pytest.mark.parametrize("controller", [Controller.FLAGGER, Controller.ARGO])
+
+
+@each_controller
+@pytest.mark.parametrize("kind", [ReleaseHistory, LoggedHistory])
+async def test_a_named_version_serves_and_a_second_call_changes_nothing(kind, controller):
+    history = kind(controller, (0, 0)).ship((1, 0), (2, 0), (3, 0))
+    await history.revert(target="app:1")
+    history.settle()
+    assert history.serves((1, 0))
+    assert (await history.plan_revert(target="app:1")).choice is None
+
+
+@each_controller
+async def test_a_page_names_a_version_that_has_the_images_of_others(controller):
+    history = LoggedHistory(controller, (0, 0)).ship((1, 0), (1, 1), (1, 2))
+    target = history.read_printed_target()
+    await history.ship((2, 2)).revert(target=target)
+    history.settle()
+    assert history.serves((1, 1))
+
+
+@each_controller
+async def test_naming_stable_stops_a_canary(controller):
+    history = LoggedHistory(controller, (0, 0)).ship((1, 0))
+    history.commit((2, 0))
+    history.notice()
+    assert await history.plan_revert(target="app:1") is None
+
+
+@both_controllers
+async def test_a_target_whose_release_was_stopped_is_released_again(controller):
+    history = ProtectedHistory(controller, (1, 1)).ship((2, 2))
+    history.commit((1, 1))
+    history.notice()
+    history.fail()
+    await history.revert(target="app:1")
+    history.settle()
+    assert history.served == {(1, 1)}
+
+
+@pytest.mark.parametrize("name", ["app:7", "app:1"], ids=["unknown", "ambiguous"])
+async def test_an_unclear_name_gets_the_choices(name):
+    history = ReleaseHistory(Controller.ARGO, (0, 0)).ship((1, 0), (1, 1), (2, 1))
+    with pytest.raises(errors.PullbackError, match=r"names no version .* pullback revert podinfo -n shop --to"):
+        await history.plan_revert(target=name)
+
+
+@pytest.mark.parametrize(
+    ("good", "bad", "name"),
+    [("proxy:v9 app:v1", "proxy:v9 app:v2", "v1"), ("app:1", "app:2", "app:1"), ("a:v1@x", "a:v1@y", "a:v1@x")],
+)
+def test_a_printed_name_tells_the_versions_apart(good, bad, name):
+    versions = (Version(tuple(images.split()), "") for images in (bad, good))
+    log = ConfigHistory(tuple(RecordedVersion("", "", "", version, samples.after(0)) for version in versions))
+    assert choose_name(log.previous, log) == name
