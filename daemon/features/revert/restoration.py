@@ -9,6 +9,7 @@ from collections.abc import Iterator
 from typing import NamedTuple
 
 from daemon.core.cluster.policy.revisions import compare_tracked
+from daemon.features.configuration.policy import settings
 from daemon.features.configuration.policy.content import ConfigMap
 from daemon.features.revert.facts import RevertFacts
 from daemon.model.canary import read_annotations_hash
@@ -93,6 +94,9 @@ def _plan_config_map(
         return Left(label, "it did not exist before, and a revert deletes nothing")
     if digest not in known.copies:
         return Left(label, "its copy is missing, altered or unreadable")
+    is_committed = current.digest not in {ABSENT, *released}
+    if is_committed and settings.list_lines(current) == settings.list_lines(known.copies[digest]):
+        return None  # the team has brought the content back, with a later stamp
     if obstacle := _find_obstacle(facts, name, current, released):
         source = f" (ConfigMap {history.copies[digest]} has the earlier content)" if digest in history.copies else ""
         return Left(label, obstacle + source)

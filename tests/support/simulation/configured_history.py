@@ -71,7 +71,13 @@ class ConfiguredHistory(ReleaseHistory):
         document = self.config_maps[name]
         if not values.items() <= document["data"].items():
             fields = {"f:data": {f"f:{key}": {} for key in values}}
-            others = [entry for entry in document["metadata"]["managedFields"] if entry["fieldsV1"] != fields]
+            # As in a server-side apply, other clients keep the keys whose values stay.
+            taken = {f"f:{key}" for key, _ in values.items() - document["data"].items()}
+            others = [
+                entry | {"fieldsV1": {"f:data": {key: {} for key in entry["fieldsV1"]["f:data"].keys() - taken}}}
+                for entry in document["metadata"]["managedFields"]
+                if (entry["manager"], entry["fieldsV1"]) != (manager, fields)
+            ]
             entries = [*others, {"manager": manager, "time": self.now().isoformat(), "fieldsV1": fields}]
             self.config_maps[name] = {"metadata": {"managedFields": entries}, "data": document["data"] | values}
 

@@ -40,11 +40,15 @@ def goes_back(new: Version, replaced: Version, earlier: Version, contents: Mappi
 
 
 def _read(version: Version, contents: Mapping[str, ConfigMap]) -> _Settings | None:
-    """Without the stamps. None if some content is unknown."""
+    """None if some content is unknown."""
     if not contents.keys() >= set(version.config_maps.values()):
         return None
-    config_maps = (contents[digest] for _, digest in sorted(version.config_maps.items()))
-    sections = (section for config_map in config_maps for section in config_map.content.values())
+    return [line for _, digest in sorted(version.config_maps.items()) for line in list_lines(contents[digest])]
+
+
+def list_lines(config_map: ConfigMap) -> _Settings:
+    """Without the stamps."""
+    sections = config_map.content.values()
     lines = ((key, line) for section in sections for key in sorted(section) for line in section[key].split("\n"))
     return [(key, line) for key, line in lines if not _is_stamp(key, line)]
 

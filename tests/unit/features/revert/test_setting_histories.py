@@ -18,7 +18,8 @@ FURTHER_SEEDS = pytest.param(range(6, 100), marks=[pytest.mark.slow, pytest.mark
 @pytest.mark.parametrize("controller", [Controller.FLAGGER, Controller.ARGO])
 async def test_the_good_pair_serves_at_the_end(controller, style, incident, seeds):
     for seed in seeds:
-        history = ProtectedHistory(controller, FIRST, style, history_limit=2 if seed % 2 else 10)
+        stamp = "" if seed % 3 < 2 else "build"
+        history = ProtectedHistory(controller, FIRST, style, history_limit=2 if seed % 2 else 10, stamp=stamp)
         good = await incident(history, random.Random(f"{seed} {style}"))
         history.settle()
         assert history.served == {good}, "\n".join([f"seed {seed}", *history.log])
