@@ -1,5 +1,7 @@
 """Finds the evidence against the stable version, and against those before it. Pure."""
 
+import itertools
+
 from daemon.core.cluster.policy import bake_failures
 from daemon.core.cluster.policy.revisions import (
     find_baking_stable,
@@ -47,6 +49,17 @@ def list_recent_pages(facts: RevertFacts) -> list[Rollback]:
     began_at = last.started_at if last is not None else None
     pages = filter(is_page_after_promotion, facts.rollbacks_in_force)
     return [page for page in pages if began_at is None or began_at - page.started_at < bake_failures.INCIDENT]
+
+
+def follows_trial(facts: RevertFacts) -> bool:
+    """Whether people have tried a setting soon after new images, and taken it back. Nothing blames that setting."""
+    log, revert = facts.configuration.history.stable, facts.state.workload.last_revert
+    same_images = list(itertools.takewhile(lambda entry: entry.version.has_images_of(log[0].version), log))
+    if not 1 < len(same_images) < len(log):
+        return False
+    trial, first = same_images[1], same_images[-1]
+    is_blamed = list_pages_of(facts, trial.version) or (revert is not None and revert.at > trial.recorded_at)
+    return trial.recorded_at - first.recorded_at < bake_failures.INCIDENT and not is_blamed
 
 
 def has_outage_outlasted(facts: RevertFacts) -> bool:

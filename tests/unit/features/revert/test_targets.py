@@ -68,3 +68,30 @@ def test_a_printed_name_tells_the_versions_apart(good, bad, name):
     versions = (Version(tuple(images.split()), "") for images in (bad, good))
     log = ConfigHistory(tuple(RecordedVersion("", "", "", version, samples.after(0)) for version in versions))
     assert choose_name(log.previous, log) == name
+
+
+@both_controllers
+@pytest.mark.parametrize("has_page", [True, False])
+@pytest.mark.parametrize("kind", [LoggedHistory, ProtectedHistory])
+async def test_a_setting_that_did_not_help_hides_no_bad_image(controller, kind, has_page):
+    history = kind(controller, (1, 5)).ship((1, 5), (2, 5))
+    if has_page:
+        history.page()
+    history.ship((2, 50), (2, 5))
+    with pytest.raises(errors.PullbackError, match=r"pullback revert podinfo -n shop --to-revision 1 \(app:1\)"):
+        await history.plan_revert()
+
+
+@both_controllers
+async def test_the_undo_of_a_setting_that_has_paged_is_the_end(controller):
+    history = ProtectedHistory(controller, (1, 5)).ship((2, 5), (2, 50))
+    history.page()
+    assert (await history.ship((2, 5)).plan_revert()).is_undone
+
+
+@each_controller
+async def test_a_version_that_pages_after_its_return_is_no_success(controller):
+    history = LoggedHistory(controller, (1, 1)).ship((2, 1), (1, 1))
+    history.page()
+    with pytest.raises(errors.PullbackError, match="has paged too"):
+        await history.plan_revert(target="app:1")
