@@ -62,6 +62,13 @@ def follows_trial(facts: RevertFacts) -> bool:
     return trial.recorded_at - first.recorded_at < bake_failures.INCIDENT and not is_blamed
 
 
+def has_any_sign(facts: RevertFacts) -> bool:
+    """Whether stable can be in trouble. Its pods can have read a mounted file again, without a new start."""
+    last = find_last_release(facts)
+    outage = last is not None and last.detection is not None and last.detection.verdict.memory.outage
+    return bool(outage or list_recent_pages(facts))
+
+
 def has_outage_outlasted(facts: RevertFacts) -> bool:
     """Whether users still fail after the rollback of the last release, since a time in the bake of stable."""
     last = find_last_release(facts)

@@ -32,13 +32,23 @@ def is_certain(facts: RevertFacts, versions: Versions, incoming: PodTemplate | N
     return facts.canary.has_controller and (facts.is_way_back if recorded is None else recorded.is_undo)
 
 
+def was_kept(facts: RevertFacts, versions: Versions) -> bool:
+    """Whether a revert has written the stable template. If it has spared all pods, no release shows that."""
+    revert, serving = facts.state.workload.last_revert, versions.serving
+    if revert is None or serving is None or not serving.identity.config_maps:
+        return False
+    return revert.template_hash == serving.template_hash
+
+
 def is_repeated(facts: RevertFacts, versions: Versions, incoming: PodTemplate | None) -> bool:
     """The commit that follows a revert has the same version. With a new label or checksum, it is one more release."""
-    has_returned = versions.is_undo or versions.is_restored
+    has_returned = versions.is_undo or versions.is_restored or was_kept(facts, versions)
     if not (facts.canary.has_controller and has_returned and is_same_version(incoming, versions.serving)):
         return False
     last = find_last_release(facts)
-    undone_at = max((record.promoted_at for record in facts.revisions if record.promoted_at), default=None)
+    revert = facts.state.workload.last_revert if was_kept(facts, versions) else None
+    times = (*(record.promoted_at for record in facts.revisions), revert.at if revert is not None else None)
+    undone_at = max(filter(None, times), default=None)
     if last is None or last.started_at is None or undone_at is None:
         return False
     has_new_secret = compare_tracked(facts.canary, facts.revisions).secrets

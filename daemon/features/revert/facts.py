@@ -1,6 +1,7 @@
 """The inputs of the decision about a revert."""
 
 import dataclasses
+import datetime
 from collections.abc import Mapping
 
 from daemon.features.configuration.policy.content import ConfigMap
@@ -23,6 +24,8 @@ class ConfigFacts:
     """By digest."""
     obstacles: Mapping[str, str] = dataclasses.field(default_factory=dict)
     """Why the caller must not write a ConfigMap, by its name."""
+    pod_starts: Mapping[str, datetime.datetime] = dataclasses.field(default_factory=dict)
+    """When each stable pod has last started a container. Empty if that is unknown."""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)

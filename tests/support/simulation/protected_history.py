@@ -8,6 +8,7 @@ from daemon.features.configuration.policy.updates import HistoryUpdate
 from daemon.features.notices.policy.accounts import advice
 from daemon.model import configuration
 from daemon.model.canary import Controller
+from tests.support.builders import samples
 from tests.support.simulation.configured_history import ConfiguredHistory
 from tests.support.simulation.release_history import ReleaseHistory
 
@@ -57,6 +58,9 @@ class LoggedHistory(ReleaseHistory):
 
     async def find_obstacles(self, _canary, _config_maps):
         return self.obstacles
+
+    async def read_pod_starts(self, _stable):
+        return self._pod_starts or {"first": samples.after(0)}
 
     async def write_config_map(self, _canary, change):
         metadata = self.config_maps.get(change.name, {}).get("metadata", {"managedFields": []})

@@ -14,7 +14,7 @@ from daemon.kubernetes.adapter import ControllerAdapter, release_own_fields
 from daemon.kubernetes.adapters import ADAPTERS
 from daemon.kubernetes.client import KubernetesClient
 from daemon.model import annotations as model_annotations
-from daemon.model.canary import Canary, CanaryRef, Revert, read_spec_hash
+from daemon.model.canary import Canary, CanaryRef, Revert, Workload, read_spec_hash
 from daemon.model.resources import DEPLOYMENTS, Resource
 from daemon.model.revision import PodTemplate, RevertState
 from daemon.model.route import PatchOperation
@@ -24,7 +24,7 @@ from daemon.parsing.lenient import at
 
 
 class KubernetesRevertClient:
-    """Implements ``protocols.RevertClient`` and ``ConfigRestorer``."""
+    """Implements ``protocols.RevertClient``, ``ConfigRestorer`` and ``ConfigUsers``."""
 
     def __init__(self, client: KubernetesClient, find_actor: Callable[[Canary], Actor]) -> None:
         """``find_actor`` returns the actor for which objects of a canary are written."""
@@ -133,6 +133,9 @@ class KubernetesRevertClient:
 
     async def find_obstacles(self, canary: Canary, config_maps: Mapping[str, ConfigMap]) -> dict[str, str]:
         return await _config_maps.find_obstacles(self._client, self._find_actor(canary), canary, config_maps)
+
+    async def read_pod_starts(self, stable: Workload) -> dict[str, datetime.datetime]:
+        return await KubernetesConfigClient(self._client).read_pod_starts(stable)
 
     async def write_config_map(self, canary: Canary, change: ConfigWrite) -> None:
         _, workload = await self._adapter(canary).read_workload(canary)

@@ -28,3 +28,23 @@ async def test_stable_is_not_restarted_into_content_that_its_owner_writes_back(h
         await history.revert()
     history.settle()
     assert GOOD in history.served
+
+
+async def test_pods_that_are_older_than_the_bad_content_stay(history):
+    assert not (await history.plan_revert()).choice.restarts
+    await history.revert()
+    history.evict()
+    assert history.served == {GOOD}
+    assert (await history.plan_revert()).is_undone
+
+
+@pytest.mark.parametrize("event", ["evict", "page"])
+async def test_pods_that_can_have_the_bad_content_are_replaced(history, event):
+    getattr(history, event)()
+    assert (await history.plan_revert()).choice.restarts
+
+
+async def test_a_second_call_does_not_stop_the_commit_of_the_good_setting(history):
+    await history.revert()
+    history.relabel()
+    assert await history.plan_revert() is not None  # None stands for a rollback of the canary
