@@ -188,6 +188,7 @@ def evaluate(canary: Canary, now: datetime.datetime, *, is_running: bool = True)
     if working:
         coverage = _combine(evidence.requests, evidence.alerts)
         blind_spots = _examine_strategy(canary) | (coverage.blind_spots if coverage is not None else frozenset())
+        blind_spots |= {BlindSpot.REFUSED_COPY} if canary.configuration.is_copy_refused else set()
         is_overruled = canary.overrule is not None and now <= (canary.overrule.ends_at or now)
         return ProtectionState(
             State.PROTECTED,

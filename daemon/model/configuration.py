@@ -89,6 +89,10 @@ class ConfigHistory(_Stored, frozen=True):
     leftover: Leftover | None = None
     copies: dict[str, str] = msgspec.field(default_factory=dict)
     """The names of the ConfigMaps in which Pullback keeps the content, by digest."""
+    obstacles: dict[str, str] = msgspec.field(default_factory=dict)
+    """Why a revert cannot restore a ConfigMap that a release has changed, by its name."""
+    is_copy_refused: bool = False
+    """The API server has refused a copy that is still missing."""
 
     @property
     def serving(self) -> RecordedVersion | None:
@@ -126,6 +130,13 @@ class ConfigHistory(_Stored, frozen=True):
         """The version that the controller's name stood for at that time."""
         named = [recorded for recorded in self.versions if recorded.revision == revision]
         return next((recorded for recorded in named if recorded.recorded_at <= at), named[-1] if named else None)
+
+    def list_needed_changes(self) -> tuple[ConfigChange, ...]:
+        """Those that a revert must undo to be of any help, because no earlier spec of the pods can end the harm."""
+        serving, previous = self.serving, self.previous
+        if self.left_changes or serving is None or previous is None or serving.is_undo:
+            return self.left_changes
+        return serving.changes if serving.version.has_spec_of(previous.version) else ()
 
     def list_changes(self) -> Iterator[ConfigChange]:
         yield from self.left_changes

@@ -15,6 +15,7 @@ from msgspec.structs import replace
 from daemon import errors, protocols
 from daemon.core.cluster.store import Store
 from daemon.core.leader.election import Leadership
+from daemon.features.configuration.policy import obstacles
 from daemon.features.configuration.policy.content import ConfigMap
 from daemon.features.configuration.policy.observation import Observation, as_replica_set_has_it
 from daemon.features.configuration.policy.updates import SECOND_LOOK, HistoryUpdate
@@ -149,7 +150,12 @@ class ConfigurationTask:
         for digest in missing:
             leadership.check()
             name = _name_copy(record, digest)
-            await self.client.keep(record, name, update.contents[digest])
+            try:
+                await self.client.keep(record, name, update.contents[digest])
+            except (errors.Rejected, errors.AdmissionFailed):
+                update.history = replace(update.history, is_copy_refused=True)
+                await self._write(record, update, copies, leadership)
+                raise
             copies = copies | {digest: name}
             record = await self._write(record, update, copies, leadership)
         older = (old for old in self.store.configuration_records(canary.ref) if old.generation < record.generation)
@@ -158,12 +164,26 @@ class ConfigurationTask:
     async def _write(
         self, record: CanaryRevision, update: HistoryUpdate, copies: dict[str, str], leadership: Leadership
     ) -> CanaryRevision:
-        history = replace(update.history, copies=copies)
+        history, observed = replace(update.history, copies=copies), update.observed
+        lacks_copy = not update.contents.keys().isdisjoint(history.digests - copies.keys())
+        others = self._list_other_workloads(observed.canary) if any(history.list_changes()) else []
+        history = replace(
+            history,
+            obstacles=obstacles.find(history, observed.config_maps, others),
+            is_copy_refused=history.is_copy_refused and lacks_copy,
+        )
         if record.configuration == history:
             return record
         leadership.check()
         after = dataclasses.replace(record, phase=RevisionPhase.CONFIGURATION, configuration=history)
         return await self.store.put_answer(self.revisions.update_status(record, after))
+
+    def _list_other_workloads(self, canary: Canary) -> list[Workload]:
+        """The Deployments and Rollouts of its namespace."""
+        namespace, own = canary.workload_namespace, {canary.workload, canary.stable_workload}
+        rollouts = (other.own_workload for other in self.store.canaries() if other.ref.namespace == namespace)
+        workloads = (*self.store.workloads(namespace).values(), *filter(None, rollouts))
+        return [workload for workload in workloads if workload.name not in own]
 
     async def _delete(self, records: Iterable[CanaryRevision], leadership: Leadership) -> None:
         for record in records:

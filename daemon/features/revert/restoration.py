@@ -1,6 +1,6 @@
 """Decides which ConfigMaps a revert restores, and names what it leaves. Pure.
 
-It restores only what a release has changed, and what nobody else depends on (invariant 24).
+It restores only what a release has changed, and what no workload outside that release depends on (invariant 24).
 """
 
 import dataclasses
@@ -45,6 +45,8 @@ class Left(NamedTuple):
 class Restoration:
     writes: tuple[ConfigWrite, ...] = ()
     left: tuple[Left, ...] = ()
+    sharers: tuple[str, ...] = ()
+    """The other workloads of the release that read a restored ConfigMap."""
 
     @property
     def suspects(self) -> list[Left]:
@@ -52,7 +54,8 @@ class Restoration:
 
     def describe(self) -> list[str]:
         """One line for each object, for a confirmation."""
-        return [*(f"restores {write}" for write in self.writes), *(f"leaves {left}" for left in self.left)]
+        shared = (f"gives that content to {name} too, but keeps its pods" for name in self.sharers)
+        return [*(f"restores {write}" for write in self.writes), *shared, *(f"leaves {left}" for left in self.left)]
 
 
 NOTHING = Restoration()

@@ -237,4 +237,7 @@ EXAMPLES = {
         rollback=samples.record(RollbackPhase.FAILED, alert=None, reason="alert-after-promotion: 61 of 410 failed"),
         memory={"recovered_at": NOW},
     ),
+    "refused-copy": Example(
+        "has no copy", outlasts_release=True, phase=CanaryPhase.PROGRESSING, other_records=configurations.refused()
+    ),
 }

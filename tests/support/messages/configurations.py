@@ -26,3 +26,7 @@ def stopped():
 
 def left(**leftover):
     return _store(ConfigHistory(leftover=Leftover(_CHANGES, after(940), **leftover)))
+
+
+def refused():
+    return _store(ConfigHistory(is_copy_refused=True))

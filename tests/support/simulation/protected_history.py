@@ -59,6 +59,9 @@ class LoggedHistory(ReleaseHistory):
     async def find_obstacles(self, _canary, _config_maps):
         return self.obstacles
 
+    async def list_sharers(self, _canary, _config_maps):
+        return {}
+
     async def read_pod_starts(self, _stable):
         return self._pod_starts or {"first": samples.after(0)}
 

@@ -134,6 +134,10 @@ class KubernetesRevertClient:
     async def find_obstacles(self, canary: Canary, config_maps: Mapping[str, ConfigMap]) -> dict[str, str]:
         return await _config_maps.find_obstacles(self._client, self._find_actor(canary), canary, config_maps)
 
+    async def list_sharers(self, canary: Canary, config_maps: Mapping[str, ConfigMap]) -> dict[str, list[str]]:
+        users = await _config_maps.list_users(self._client, canary, config_maps)
+        return {name: sorted(found.released) for name, found in users.items()}
+
     async def read_pod_starts(self, stable: Workload) -> dict[str, datetime.datetime]:
         return await KubernetesConfigClient(self._client).read_pod_starts(stable)
 

@@ -65,6 +65,7 @@ CAUSES: Mapping[str, Callable[[StatusFacts], Iterator[Finding]]] = {
     "doubt": detection.find_doubt,
     "recovery": failures.find_recovery,
     "starting-pods": pods.find_starting_pods,
+    "refused-copy": configuration.find_refused_copy,
 }
 """By the name that ``status -o json`` shows. Of two causes with the same state, the earlier one is more urgent."""
 

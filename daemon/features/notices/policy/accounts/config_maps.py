@@ -37,7 +37,9 @@ def describe_promoted(canary: Canary, revisions: Sequence[CanaryRevision]) -> st
     promoted, tracked = canary.configuration.find(canary.release), compare_tracked(canary, revisions)
     sentences = []
     if promoted is not None and promoted.has_new_content:
-        sentences.append(f"The release has changed {join_names(promoted.changes)}. Only a person can revert that.")
+        is_blocked = any(change.name in canary.configuration.obstacles for change in promoted.changes)
+        remedy = "Only a commit restores that." if is_blocked else "Only a person can revert that."
+        sentences.append(f"The release has changed {join_names(promoted.changes)}. {remedy}")
     elif tracked.config_maps:
         sentences.append(f"The release has changed {_name_tracked(canary, 'configmap')}, which no revert restores.")
     if tracked.secrets:
@@ -73,6 +75,20 @@ def add_left(account: Account, canary: Canary) -> Account:
     return Account(title, account.story, left, (advise_restore(canary),), is_warning=True)
 
 
+def describe_commit(canary: Canary, changes: Sequence[ConfigChange]) -> str:
+    """What people must commit, as the end of a sentence. Empty if nothing keeps a revert from undoing the changes."""
+    obstacles = canary.configuration.obstacles
+    blocked = {change.name: change for change in changes if change.name in obstacles}
+    if not blocked:
+        return ""
+    why = obstacles[next(iter(blocked))]
+    return f"commit the earlier content of {join_names(list(blocked.values()))}. No revert restores it, because {why}."
+
+
 def advise_restore(canary: Canary) -> Advice:
+    log = canary.configuration
+    stopped = log.candidate.changes if log.candidate is not None else ()
+    if commit := describe_commit(canary, (*log.left_changes, *stopped)):
+        return Advice(commit[0].upper() + commit[1:])
     text = "Restore the earlier content, and replace the stable pods."
     return Advice(text, revert_command(canary, find_restored(canary)))
