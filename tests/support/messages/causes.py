@@ -100,12 +100,6 @@ EXAMPLES = {
     "page": Example("podinfo-primary, which has no ready pod", outlasts_release=True, stable_pods=0),
     "page-of-neighbor": Example("80 of 300", outlasts_release=True, neighbor=_release_that_breaks_podinfo()),
     "missed-alert": Example("CanaryVague", record={"missed_alerts": (_MISSED,)}),
-    "left-configuration": Example(
-        "podinfo-x2k4q",
-        ends_release=True,
-        phase=CanaryPhase.INITIALIZED,
-        other_records=configurations.left(pods=("podinfo-x2k4q",)),
-    ),
     "rollback": Example("HighErrorRate", ends_release=True, rollback=_zeroed(), weight=0),
     "failure": Example(
         "the revision failed",
@@ -181,6 +175,12 @@ EXAMPLES = {
         workload={"ready_replicas": 0, "has_status": True},
         weight=10,
         stable_pods=2,
+    ),
+    "left-configuration": Example(
+        "podinfo-x2k4q",
+        ends_release=True,
+        phase=CanaryPhase.INITIALIZED,
+        other_records=configurations.left(pods=("podinfo-x2k4q",)),
     ),
     "left-out-alert": Example("OrdersFail", record={"missed_alerts": (_LEFT_OUT,)}),
     "unheld-suspicion": Example(

@@ -13,6 +13,7 @@ from daemon.model.rollback import UNDONE_REVERT, RollbackPhase, Trigger
 from tests.support.builders import revision_samples, samples
 from tests.support.messages import configurations
 from tests.support.messages.scene import Scene
+from tests.support.messages.scenes import _failed
 
 
 def test_after_an_undone_revert_the_next_step_is_the_commit():
@@ -84,3 +85,15 @@ def test_the_restart_of_pods_with_a_bad_setting_never_stops_most_of_stable(phase
     health = Scene("", phase, other_records=records, controller=Controller.ARGO).read_status()["canaries"][0]["health"]
     assert "These stable pods have started with that content: a" in health["why"]
     assert (health["command"] or "none").startswith(command)
+
+
+PAGE = _failed(samples.record(reason="alert-after-promotion"))
+
+
+@pytest.mark.parametrize(("page", "state"), [(None, "idle"), (PAGE, "action-required")], ids=["calm", "paged"])
+def test_a_pod_with_left_content_needs_a_person_only_if_requests_fail(page, state):
+    records = configurations.left(pods=("a",), replaced_at=samples.after(990))
+    scene = Scene("", CanaryPhase.SUCCEEDED, rollback=page, other_records=records, controller=Controller.ARGO)
+    health = scene.read_status()["canaries"][0]["health"]
+    assert (health["state"], health["causes"][0]["name"]) == (state, "left-configuration")
+    assert health["command"].startswith("kubectl delete pod a")

@@ -1,17 +1,21 @@
 """What to say about the ConfigMaps of a release. It names their keys, and never their values."""
 
 import dataclasses
+import datetime
+import json
+import shlex
 from collections.abc import Sequence
 
 from daemon.core.cluster.policy.revert_targets import find_restored
 from daemon.core.cluster.policy.revisions import compare_tracked
 from daemon.core.rollback.policy.messages import revert_command
 from daemon.model.account import Account, Advice
-from daemon.model.canary import Canary
+from daemon.model.canary import Canary, Workload
 from daemon.model.configuration import ConfigChange, join_names
 from daemon.model.revision import CanaryRevision
 from daemon.model.rollback import Rollback
 from daemon.model.version import ABSENT
+from daemon.rollouts.controllers import controller_of
 
 
 def add_to_rollback(account: Account, record: Rollback, canary: Canary) -> Account:
@@ -92,3 +96,28 @@ def advise_restore(canary: Canary) -> Advice:
         return Advice(commit[0].upper() + commit[1:])
     text = "Restore the earlier content, and replace the stable pods."
     return Advice(text, revert_command(canary, find_restored(canary)))
+
+
+def describe_pods(canary: Canary, stable: Workload | None) -> tuple[str, Advice] | None:
+    """None unless stable pods have started with the content of a stopped or undone release."""
+    leftover = canary.configuration.leftover
+    if leftover is None or not leftover.pods:
+        return None
+    origin = describe_left(canary) or f"The release that was taken back had changed {join_names(leftover.changes)}."
+    why = f"{origin} These stable pods have started with that content: {join_names(leftover.pods)}."
+    if leftover.replaced_at is None:
+        return why, advise_restore(canary)
+    return why, Advice("Restart them.", _build_restart(canary, leftover.pods, leftover.replaced_at, stable))
+
+
+def _build_restart(canary: Canary, pods: Sequence[str], before: datetime.datetime, stable: Workload | None) -> str:
+    """Deleted pods all stop at once, so the controller replaces them in turn if they are more than half."""
+    namespace = canary.workload_namespace
+    if stable is not None and 2 * len(pods) <= stable.ready_replicas:
+        return f"kubectl delete pod {shlex.join(pods)} -n {namespace} --ignore-not-found"
+    if not controller_of(canary).traits.revision_label:
+        workload = f"deployment/{canary.stable_workload}"
+        return f"kubectl rollout restart {shlex.quote(workload)} -n {namespace}"
+    # Argo Rollouts replaces only the pods from before that time, so a second paste changes nothing.
+    patch = json.dumps({"spec": {"restartAt": f"{before:%Y-%m-%dT%H:%M:%SZ}"}}, separators=(",", ":"))
+    return f"kubectl patch rollouts.argoproj.io {canary.ref.name} -n {namespace} --type merge -p {shlex.quote(patch)}"

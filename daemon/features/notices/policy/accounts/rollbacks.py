@@ -276,6 +276,9 @@ def _describe_promoted(record: Rollback, canary: Canary, facts: CanaryFacts) -> 
         return Account(title, "Another release has followed.", describe_cause(record))
     has_all = canary.phase in _PROMOTED or is_same_weight(facts.weight or 0.0, FULL_PERCENT)
     traffic = f"all requests go to {version}" if has_all else f"stable runs {version} too"
+    if pods := config_maps.describe_pods(canary, facts.stable):
+        why, step = pods
+        return Account(title, "Users are affected.", f"{why} {describe_cause(record)}", (step,), affects_users=True)
     if left := config_maps.describe_left(canary):
         why = f"{left} {describe_cause(record)}"
         step = advice.revert(canary, facts.revisions)
