@@ -67,6 +67,7 @@ def read_deployment(document: Mapping[str, Any]) -> Workload:
         config_sources=find_sources(pod_spec),
         template_managers=tuple(str(entry.get("manager")) for entry in _list_template_owners(metadata)),
         last_revert=revert,
+        restarted_at=string_map(at(template, "metadata", "annotations")).get(RESTARTED_AT, ""),
         is_from_flux=any(".fluxcd." in label for label in string_map(metadata.get("labels"))),
     )
 

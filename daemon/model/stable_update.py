@@ -1,6 +1,6 @@
 """Flagger reports a promotion without an analysis before it has replaced the pods of stable."""
 
-from daemon.model.canary import Canary, Workload
+from daemon.model.canary import Canary, Workload, read_spec_hash
 
 
 def count_earlier_pods(canary: Canary, stable: Workload | None) -> int:
@@ -9,3 +9,12 @@ def count_earlier_pods(canary: Canary, stable: Workload | None) -> int:
     if stable is None or canary.own_stable_workload is not None:
         return 0
     return stable.earlier_pods
+
+
+def is_ahead_of_controller(canary: Canary, workload: Workload | None, stable: Workload | None) -> bool:
+    """Whether a revert has written its version to stable itself, while Flagger still names the one that it replaces."""
+    if workload is None or workload.revert is None or stable is None or not canary.analysis_skipped:
+        return False
+    # After a release of only ConfigMaps, stable has had the right spec all along, and gets a restart.
+    has_other_spec = read_spec_hash(workload.revert.replaced_content) not in {"", workload.identity.spec_hash}
+    return stable.has_version_of(workload) and (has_other_spec or stable.restarted_at == workload.revert.at.isoformat())

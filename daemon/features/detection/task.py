@@ -81,7 +81,7 @@ class DetectionTask:
         return not canary.is_under_analysis and self._monitor.bake.is_baking(canary)
 
     def _due_after_analysis(self, canary: Canary) -> RequestFinding | None:
-        """People hear of it once during the promotion, and once in the bake."""
+        """People hear of it once during the promotion, and once in the bake unless they have begun a revert."""
         if (finding := self._monitor.bake.finding(canary)) is None:
             return None
         record = newest(one for one in self._store.revisions(canary.ref) if one.revision == canary.revision)
@@ -89,7 +89,9 @@ class DetectionTask:
         own = (one for one in self._store.records(canary.ref) if one.revision == canary.revision and not one.is_drill)
         recent = [one for one in own if since is None or one.started_at >= since]
         is_reported = any(not one.is_finished or one.released_by or is_page_after_promotion(one) for one in recent)
-        return None if is_reported or (recent and not self._is_baking(canary)) else finding
+        workload = self._store.workload(canary)
+        is_reverted = workload is not None and workload.is_reverting(canary.revision)
+        return None if is_reported or (recent and (is_reverted or not self._is_baking(canary))) else finding
 
     def _due(self, canary: Canary) -> RequestFinding | None:
         """The finding, unless it has already led to a rollback or a dry run of this revision.

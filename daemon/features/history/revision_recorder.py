@@ -12,6 +12,7 @@ from daemon import errors, protocols
 from daemon.concurrency import backoff
 from daemon.core.cluster.policy.revisions import find_current
 from daemon.core.cluster.store import Store
+from daemon.core.rollback.policy.application_alerts import is_page_after_promotion
 from daemon.core.rollback.policy.rollback_records import limit_originals
 from daemon.core.rollback.snapshot import SnapshotBuilder
 from daemon.features.history.policy import annotations, revision_updates, timeline
@@ -377,7 +378,9 @@ class TimelineObserver(Observer):
             self._revision_recorder.add_entries(ref, CURRENT_REVISION, PendingEntries(missed_alerts=(missed,)))
 
     def phase_changed(self, before: Rollback | None, after: Rollback) -> None:  # noqa: ARG002 - defined by Observer
-        text = _PHASES[after.phase] + (f": {without_reason(after.message)}" if after.message else "")
+        is_page = after.phase is RollbackPhase.FAILED and is_page_after_promotion(after)
+        event = "a page after the promotion" if is_page else _PHASES[after.phase]
+        text = event + (f": {without_reason(after.message)}" if after.message else "")
         entry = TimelineEntry(self._clock.now(), EntryKind.ROLLBACK, f"{after.name} {after.phase}", text)
         self._add_entry(after.canary, entry)
 

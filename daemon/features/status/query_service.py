@@ -26,6 +26,7 @@ from daemon.model.notice import DeliveryState
 from daemon.model.revision import CanaryRevision
 from daemon.model.rollback import Rollback, RollbackFilter
 from daemon.model.route import describe_shared_paths
+from daemon.model.stable_update import is_ahead_of_controller
 from daemon.model.verdict import CanaryVerdict, VerdictState
 from daemon.model.weights import FULL_PERCENT, is_same_weight
 from daemon.rollouts.controllers import controller_of
@@ -152,10 +153,16 @@ class QueryService:
     def _describe_configuration(self, canary: Canary) -> dict[str, Any]:
         recorded = canary.configuration.find(canary.release)
         changes = recorded.changes if recorded is not None and recorded.has_new_content else ()
+        return {**self.name_versions(canary), "configChanges": list(map(str, changes))}
+
+    def name_versions(self, canary: Canary) -> dict[str, str | None]:
+        """The names of canary and stable, as all texts have them."""
+        log, store = canary.configuration, self._store
+        is_ahead = is_ahead_of_controller(canary, store.workload(canary), store.stable_workload(canary))
+        serving = log.candidate if is_ahead and log.candidate is not None else log.serving
         return {
-            "versionName": add_suffix(self.version(canary), recorded) or None,
-            "stableName": add_suffix(self._store.stable_version(canary), canary.configuration.serving) or None,
-            "configChanges": list(map(str, changes)),
+            "versionName": add_suffix(self.version(canary), log.find(canary.release)) or None,
+            "stableName": add_suffix(store.stable_version(canary), serving) or None,
         }
 
     def empty_routes(self, canary: Canary) -> list[str]:

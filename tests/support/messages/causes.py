@@ -18,6 +18,7 @@ from tests.support.builders.conditions import with_condition
 from tests.support.builders.samples import after
 from tests.support.messages import configurations, sight
 from tests.support.messages.scene import NOW, Scene
+from tests.support.messages.scenes import _failed
 
 _SETTINGS = Settings(
     gates={
@@ -100,6 +101,14 @@ EXAMPLES = {
     "page": Example("podinfo-primary, which has no ready pod", outlasts_release=True, stable_pods=0),
     "page-of-neighbor": Example("80 of 300", outlasts_release=True, neighbor=_release_that_breaks_podinfo()),
     "missed-alert": Example("CanaryVague", record={"missed_alerts": (_MISSED,)}),
+    "running-revert": Example(
+        "until a revert has replaced",
+        ends_release=True,
+        phase=CanaryPhase.SUCCEEDED,
+        controller=Controller.FLAGGER,
+        rollback=_failed(samples.record(reason="alert-after-promotion")),
+        workload={"revert": Revert("t1", "t2", "rev2", "on-call", after(990))},
+    ),
     "rollback": Example("HighErrorRate", ends_release=True, rollback=_zeroed(), weight=0),
     "failure": Example(
         "the revision failed",

@@ -294,6 +294,8 @@ def _was_withdrawn(record: CanaryRevision, observed: RevisionObservation) -> boo
     workload = observed.workload
     if workload is None or workload.template_hash == record.template_hash:
         return False
+    if workload.revert is not None and workload.revert.replaced_content == record.stable_content:
+        return False  # the release has changed only ConfigMaps, so equal templates show nothing
     return workload.content_hash == record.stable_content == observed.stable_content != ""
 
 

@@ -25,6 +25,7 @@ from daemon.model.account import Advice
 CAUSES: Mapping[str, Callable[[StatusFacts], Iterator[Finding]]] = {
     "undone-revert": failures.find_undone_revert,
     "left-configuration": configuration.find_leftover,
+    "running-revert": failures.find_running_revert,
     "rollback": failures.find_rollback,
     "dry-run": failures.find_dry_run,
     "failure": failures.find_failure,

@@ -1,10 +1,15 @@
 """Which rollbacks still count after a revert. Pure."""
 
+import datetime
 from collections.abc import Iterable
 
-from daemon.model.canary import Canary, Workload
+from daemon.features.notices.policy.rollback_state import find_state, is_after_promotion
+from daemon.features.revert.policy import MAX_REVERT_DURATION
+from daemon.model.canary import Canary, CanaryPhase, Workload
+from daemon.model.notice import RollbackState
 from daemon.model.revision import CanaryRevision, RevisionPhase
 from daemon.model.rollback import UNDONE_REVERT, Rollback, Trigger
+from daemon.model.stable_update import count_earlier_pods, is_ahead_of_controller
 
 
 def find_current_rollbacks(
@@ -29,3 +34,24 @@ def find_undone_revert(canary: Canary, workload: Workload | None, records: Itera
         if record.requested_by == UNDONE_REVERT and is_current:
             return record
     return None
+
+
+def find_answered_page(
+    canary: Canary,
+    workload: Workload | None,
+    stable: Workload | None,
+    records: Iterable[Rollback],
+    now: datetime.datetime,
+) -> Rollback | None:
+    """The page about a version that a revert is replacing, until the last pod of that version is gone."""
+    written = workload if canary.has_controller else stable
+    revert = written.revert if written is not None else None
+    if revert is None or canary.phase is CanaryPhase.FAILED or now - revert.at > MAX_REVERT_DURATION:
+        return None  # other causes tell of a revert that has failed or is stuck
+    is_named = canary.has_controller and revert.revision in {canary.revision, canary.promoted_revision}
+    is_stable = is_named and not is_ahead_of_controller(canary, workload, stable)
+    if not (is_stable or count_earlier_pods(canary, stable)):
+        return None
+    own = (record for record in records if record.revision == revert.revision and is_after_promotion(record))
+    pages = (record for record in own if find_state(record) is RollbackState.ACTION_REQUIRED)
+    return max(pages, key=lambda record: record.started_at, default=None)

@@ -64,6 +64,8 @@ class StatusFacts:
     protection: ProtectionState | None = None
     is_for_pipeline: bool = False
     """The reader relies on the protection even if nobody has asked for it, and acts on the state of the release."""
+    answered_page: Rollback | None = None
+    """The page about the version that a running revert replaces."""
 
     @functools.cached_property
     def is_withdrawn(self) -> bool:

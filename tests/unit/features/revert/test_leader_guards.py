@@ -6,6 +6,7 @@ from unittest import mock
 import pytest
 
 from daemon import errors
+from daemon.features.detection.task import DetectionTask
 from daemon.features.revert import decision
 from daemon.features.revert._undone import UndoneRevertTask
 from daemon.features.revert.policy import ChosenVersion
@@ -13,6 +14,7 @@ from daemon.features.revert.task import Reverter, RevertTask
 from daemon.model.canary import CanaryPhase, Controller, Revert, SkippedAnalysis
 from daemon.model.gate import OnAlert, PromotionPolicy
 from daemon.model.revision import Milestones, PodTemplate, RevertState
+from daemon.model.rollback import RollbackPhase
 from daemon.model.steps import Wait
 from daemon.rollouts.revert_steps import Finished
 from tests.support.builders import revision_samples, samples
@@ -147,3 +149,11 @@ async def test_which_undone_revert_pages(canary, revert, pages):
     task = UndoneRevertTask(store=store, rollbacks=rollbacks, find_owner=find_owner, clock=CLOCK, dry_run=False)
     await task.work(samples.REF, mock.Mock())
     assert rollbacks.create.call_count == pages
+
+
+@pytest.mark.parametrize(("revision", "pages"), [("rev2", False), ("an earlier one", True)])
+def test_the_bake_does_not_page_again_for_a_version_that_people_are_reverting(revision, pages):
+    store = build_store(workload={"revert": dataclasses.replace(REVERT, revision=revision)})
+    store.records = lambda _: [samples.record(RollbackPhase.FAILED, reason="canary-is-worse")]
+    others = dict.fromkeys(("monitor", "rollback_client", "states"), mock.Mock())
+    assert DetectionTask(store=store, clock=CLOCK, dry_run=False, **others).concerns(samples.REF) is pages

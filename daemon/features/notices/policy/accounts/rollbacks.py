@@ -322,6 +322,11 @@ def _describe_unfinished_update(record: Rollback, canary: Canary, stable: Worklo
     )
 
 
+def explain_running_revert(page: Rollback, canary: Canary) -> str:
+    users = f"Users are affected: they get {_name(page, canary)} until a revert has replaced its last pod."
+    return f"{users} {describe_cause(page)}"
+
+
 def describe_undone_revert(record: Rollback, workload: str, version: str) -> Account:
     cause, _, _ = record.reason.partition("; ")  # the rest is the same advice
     return Account(

@@ -4,6 +4,7 @@ import datetime
 import shlex
 from collections.abc import Iterator
 
+from daemon.core.cluster.policy import bake_failures
 from daemon.core.cluster.policy.standstill import awaits_release
 from daemon.features.notices.policy.accounts import advice, rollbacks
 from daemon.features.notices.policy.accounts.words import sentence, without_statistics
@@ -27,9 +28,18 @@ def find_undone_revert(facts: StatusFacts) -> Iterator[Finding]:
         yield Finding(HealthState.ACTION_REQUIRED, account, record.started_at)
 
 
+def find_running_revert(facts: StatusFacts) -> Iterator[Finding]:
+    page = facts.answered_page
+    if page is not None and bake_failures.find_end(page, facts.revisions) is None:
+        step = Advice("Wait for the end of the revert, and undo the release in Git or in the Helm values.")
+        account = tell(rollbacks.explain_running_revert(page, facts.canary), step, affects_users=True)
+        yield Finding(HealthState.ROLLING_BACK, account, page.started_at, decides_pipeline=False)
+
+
 def find_rollback(facts: StatusFacts) -> Iterator[Finding]:
-    """An undone revert is stored as a rollback too, and its own account knows more."""
-    if facts.rollback is not None and facts.is_rolled_back and not any(find_undone_revert(facts)):
+    """An undone revert is stored as a rollback too, and its own account knows more. So does that of a running one."""
+    is_told = any(find_undone_revert(facts)) or (facts.rollback is facts.answered_page and not facts.is_for_pipeline)
+    if facts.rollback is not None and facts.is_rolled_back and not is_told:
         yield _describe_rollback(facts.rollback, facts)
 
 

@@ -37,6 +37,8 @@ def describe(facts: StatusFacts) -> Account:
     if facts.bake_ends_at is not None and count_earlier_pods(facts.canary, facts.stable):
         why = f"{facts.canary.stable_workload} still has pods of the previous version."
         return tell(why, Advice("Wait until they are replaced. Until then, users can get that version."))
+    if not facts.is_running and facts.workload is not None and facts.workload.is_reverting(facts.canary.revision):
+        return tell(f"A revert waits for the next pass of {facts.canary.controller}.", _AWAIT_REVERT)
     if not facts.is_running:
         is_reverted = facts.bake_ends_at is not None and facts.workload is not None and facts.workload.revert
         return tell(_describe_bake(facts) or NO_ANALYSIS, _KEEP_REVERT if is_reverted else _NOTHING)
