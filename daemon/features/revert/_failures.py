@@ -24,14 +24,16 @@ from daemon.model.version import Version
 
 def still_fails(facts: RevertFacts, revision: str) -> bool:
     """Whether the revision has failed after its promotion, and nothing shows that it has recovered."""
-    pages = (page for page in list_recent_pages(facts) if page.revision == revision)
-    return any(facts.canary.noted_alerts or not bake_failures.find_end(page, facts.revisions) for page in pages)
+    return any(_is_open(facts, page) for page in list_recent_pages(facts) if page.revision == revision)
 
 
 def has_open_page(facts: RevertFacts, version: Version) -> bool:
     """Like ``still_fails``, for a version of the log. It can have served under several revisions."""
-    pages = list_pages_of(facts, version)
-    return any(facts.canary.noted_alerts or not bake_failures.find_end(page, facts.revisions) for page in pages)
+    return any(_is_open(facts, page) for page in list_pages_of(facts, version))
+
+
+def _is_open(facts: RevertFacts, page: Rollback) -> bool:
+    return bool(facts.canary.noted_alerts) or not bake_failures.find_end(page, facts.revisions)
 
 
 def list_pages_of(facts: RevertFacts, version: Version) -> list[Rollback]:
@@ -98,9 +100,7 @@ def has_failed_too(facts: RevertFacts, versions: Versions, template: PodTemplate
 
 
 def _is_about(page: Rollback, template: PodTemplate, facts: RevertFacts, versions: Versions) -> bool:
-    """Flagger has one name for all releases of a template, so the time tells which content has paged."""
-    is_named = template.recorded is not None and template.recorded.revision == page.revision
-    if not is_named and not is_same_version(template, find_named(facts, page.revision, versions.deployed)):
-        return False
-    paged = _find_paged(facts, page)
-    return paged is None or paged.version.matches(template.identity) or not paged.version.has_spec_of(template.identity)
+    """The log knows what served at the time of a page. Before the log, only the controller's name tells."""
+    if (paged := _find_paged(facts, page)) is not None:
+        return paged.version.matches(template.identity)
+    return is_same_version(template, find_named(facts, page.revision, versions.deployed))

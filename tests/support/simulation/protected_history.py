@@ -2,6 +2,7 @@
 
 import dataclasses
 
+from daemon.core.cluster.policy import _earlier_versions
 from daemon.features.configuration.policy.content import ConfigMap
 from daemon.features.configuration.policy.observation import Observation
 from daemon.features.configuration.policy.updates import HistoryUpdate
@@ -26,7 +27,9 @@ class LoggedHistory(ReleaseHistory):
 
     def read_printed_target(self):
         """That of the command in a page. Empty if it names none."""
-        _, _, target = advice.revert(self._canary, self._records).command.partition(" --to ")
+        canary = _earlier_versions.add(self._canary, (), self._records, self._pages)
+        canary = dataclasses.replace(canary, configuration=self.recorded)
+        _, _, target = advice.revert(canary, self._records).command.partition(" --to ")
         return target
 
     def _promote(self):

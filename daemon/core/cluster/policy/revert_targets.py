@@ -49,6 +49,10 @@ def find_last_good(canary: Canary, revisions: Sequence[CanaryRevision]) -> Recor
     is_current = serving.release == canary.release or not canary.has_controller
     is_confirmed = is_current and record.stable_template == previous.revision
     has_returned = any(entry.version.matches(serving.version) for entry in log.stable[1:])
+    # The records reach further back than the log.
+    has_returned |= any(
+        other.stable_template == record.revision != other.revision for other in revisions if other.promoted_at
+    )
     is_new = not (serving.is_undo or serving.is_repeated or has_returned)
     reverted = {other.images for other in revisions if other.phase is RevisionPhase.REVERTED and other is not record}
     can_have_failed = canary.failed_revisions or previous.version.images in reverted

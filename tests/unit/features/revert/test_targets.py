@@ -95,3 +95,19 @@ async def test_a_version_that_pages_after_its_return_is_no_success(controller):
     history.page()
     with pytest.raises(errors.PullbackError, match="has paged too"):
         await history.plan_revert(target="app:1")
+
+
+@both_controllers
+def test_no_page_names_a_version_that_has_failed_or_that_people_have_undone(controller):
+    failed = LoggedHistory(controller, (0, 0)).ship((1, 0))
+    failed.page()
+    undone = LoggedHistory(controller, (0, 0)).ship(*((image, 0) for image in (1, 2, 3, 4, 5, 1)))
+    assert (failed.ship((2, 0)).read_printed_target(), undone.read_printed_target()) == ("", "")
+
+
+async def test_the_record_of_an_undo_does_not_stand_for_the_next_setting_of_stable():
+    history = LoggedHistory(Controller.NONE, (0, 0)).ship((0, 0), (0, 1), (0, 0))
+    with history.unobserved():
+        history.ship((0, 3))
+    await history.revert()
+    assert history.serves((0, 0))
