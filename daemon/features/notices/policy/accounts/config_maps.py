@@ -94,7 +94,7 @@ def advise_restore(canary: Canary) -> Advice:
     stopped = log.candidate.changes if log.candidate is not None else ()
     if commit := describe_commit(canary, (*log.left_changes, *stopped)):
         return Advice(commit[0].upper() + commit[1:])
-    text = "Restore the earlier content, and replace the stable pods."
+    text = "Restore the earlier content, also in the stable pods."
     return Advice(text, revert_command(canary, find_restored(canary)))
 
 
