@@ -48,7 +48,9 @@ def find_last_good(canary: Canary, revisions: Sequence[CanaryRevision]) -> Recor
     # The log can be a moment behind, or lack a version from a time without a leader.
     is_current = serving.release == canary.release or not canary.has_controller
     is_confirmed = is_current and record.stable_template == previous.revision
-    has_returned = any(entry.version.matches(serving.version) for entry in log.stable[1:])
+    has_new_images = not serving.version.has_images_of(previous.version)
+    is_alike = serving.version.has_images_of if has_new_images else serving.version.matches
+    has_returned = any(is_alike(entry.version) for entry in log.stable[1:])
     # The records reach further back than the log.
     has_returned |= any(
         other.stable_template == record.revision != other.revision for other in revisions if other.promoted_at

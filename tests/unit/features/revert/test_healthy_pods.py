@@ -48,3 +48,11 @@ async def test_a_second_call_does_not_stop_the_commit_of_the_good_setting(histor
     await history.revert()
     history.relabel()
     assert await history.plan_revert() is not None  # None stands for a rollback of the canary
+
+
+@pytest.mark.parametrize("target", ["", "app:1"])
+async def test_a_second_call_is_no_success_if_the_spared_pods_page(history, target):
+    await history.revert()
+    history.page()
+    with pytest.raises(errors.PullbackError, match="has paged too"):
+        await history.plan_revert(target=target)

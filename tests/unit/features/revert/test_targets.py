@@ -111,3 +111,8 @@ async def test_the_record_of_an_undo_does_not_stand_for_the_next_setting_of_stab
         history.ship((0, 3))
     await history.revert()
     assert history.serves((0, 0))
+
+
+def test_no_page_names_the_images_that_people_have_left_for_earlier_ones():
+    history = ProtectedHistory(Controller.ARGO, (0, 0), "labelled").ship((0, 1), (2, 1), (3, 1), (0, 0))
+    assert history.read_printed_target() == ""
