@@ -346,3 +346,32 @@ async def test_an_object_with_a_forged_annotation_has_no_owner(start):
     release = await start(RouteOutsideGit())
     await release.until_application(lambda one: any("requiresPruning" in each for each in one["status"]["resources"]))
     assert await release.examine() == {}
+
+
+@pytest.mark.timeout(600)
+@pytest.mark.parametrize("suspends", [True, False], ids=["suspended", "self-heal"])
+async def test_a_revert_restores_a_config_map_or_leaves_the_healthy_pods(start, suspends):
+    async def commit(version, mode):
+        config_map = {"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": "settings"}, "data": {"mode": mode}}
+        release.manifests["ConfigMap/settings"], pods = config_map, template(version)
+        pods["spec"]["containers"][0]["envFrom"] = [{"configMapRef": {"name": "settings"}}]
+        await release.patch(ROLLOUT, spec={"template": pods})
+        await release.until(lambda: release.driver.is_waiting(release) and release.ready(version))
+
+    follow_ups = {"follow_ups": {"gitops": "suspend"}} if suspends else {}
+    release = await start(Argo("replicas"), **follow_ups)
+    await release.patch(ROLLOUT, metadata={"annotations": {"pullback.dev/detection": "act"}})
+    await commit("v2", "good")
+    await release.promote("v2")
+    stable = release.status(ROLLOUT)["stableRS"]
+    await commit("v3", "bad")
+    await release.alert()
+    await release.until(lambda: release.condition("Completed") and "leftover" in str(release.of_kind("CanaryRevision")))
+
+    code, output = await release.run("revert", "--to", "v2", "--yes", "--config", release.write_settings())
+
+    if suspends:
+        restored = await release.setup.get("/api/v1/namespaces/{}/configmaps", "settings")
+        assert (code, restored["data"]) == (0, {"mode": "good"}), output
+    else:
+        assert (code, release.status(ROLLOUT)["stableRS"]) == (1, stable), output

@@ -5,7 +5,12 @@ from unittest import mock
 import pytest
 
 from daemon import errors
+from daemon.features.actions._owners import find_revert_commits
+from daemon.model._field_owner import FieldOwner, Undo
 from daemon.model.canary import Controller
+from daemon.model.gitops import GitOpsOwner
+from daemon.model.rollback_status import FollowUpKind
+from tests.support.builders import samples
 from tests.support.simulation.protected_history import ProtectedHistory
 
 GOOD = (1, 1)
@@ -56,3 +61,12 @@ async def test_a_second_call_is_no_success_if_the_spared_pods_page(history, targ
     history.page()
     with pytest.raises(errors.PullbackError, match="has paged too"):
         await history.plan_revert(target=target)
+
+
+async def test_under_self_heal_only_a_suspension_lets_the_revert_begin(history):
+    application = GitOpsOwner(FollowUpKind.APPLICATION, "argocd", "shop")
+    owner = FieldOwner(application, samples.ROUTE, "/spec/template", Undo.BY_ITSELF)
+    owners, plan = mock.Mock(of_template=mock.AsyncMock(return_value=owner)), await history.plan_revert()
+    assert await find_revert_commits(owners, plan, suspends=True)
+    with pytest.raises(errors.PullbackError, match=r"nothing is changed.*the earlier ConfigMap settings"):
+        await find_revert_commits(owners, plan, suspends=False)
