@@ -1,4 +1,4 @@
-"""The one definition of a version: the spec of a pod, and the content of its configuration (invariant 24).
+"""The definition of a version: the spec of a pod, and the content of its configuration (invariant 24).
 
 A restart, a label or an annotation makes no new version. A checksum in an annotation is only a hint for the case that
 the content is unknown, because it often covers the labels of the chart too.
