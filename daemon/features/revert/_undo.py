@@ -65,7 +65,12 @@ def is_possible(facts: RevertFacts, versions: Versions, incoming: PodTemplate | 
     if has_same_spec(incoming, serving) and not is_same_version(incoming, serving):
         earlier = filter(None, (versions.predecessor, *versions.earlier))
         is_earlier = any(_has_content_of(incoming, template, serving) for template in earlier)
-        return facts.is_way_back or (is_earlier and not versions.is_undo)
+        # The commit that takes a stopped release back differs from stable in its stamp.
+        known = facts.configuration
+        restores = known.history.leftover is not None and settings.are_equal(
+            incoming.identity, serving.identity, known.copies
+        )
+        return facts.is_way_back or restores or (is_earlier and not versions.is_undo)
     if is_same_version(incoming, serving):
         # Both releases can have changed a ConfigMap. Its checksum need not return, because it often covers labels.
         before = versions.predecessor

@@ -69,3 +69,15 @@ def test_what_counts_as_a_stamp(key, value, is_stamp):
     contents = {config_map.digest: config_map for config_map in config_maps}
     first, second = (Version(("app:1",), "spec", {"settings": digest}) for digest in contents)
     assert settings.are_equal(first, second, contents) is is_stamp
+
+
+@pytest.mark.parametrize("stamp", ["commit", "an-unusual-name"])
+async def test_a_pod_with_the_content_of_an_overtaken_release_is_replaced(stamp):
+    history = ProtectedHistory(Controller.ARGO, GOOD, "labelled", stamp=stamp)
+    history.commit((2, 2))
+    history.evict()
+    history.commit(GOOD)
+    history.fail()
+    await history.revert()
+    history.settle()
+    assert history.served == {GOOD}
