@@ -26,7 +26,7 @@ from daemon.clients.prometheus import PrometheusCanaryMetrics, PrometheusTraffic
 from daemon.core.correlation.alert_expression import correlate_alert
 from daemon.core.leader import clients as lease_client
 from daemon.doctor import documents, promql
-from daemon.features.detection.clients import pod_client, pod_metrics
+from daemon.features.detection.clients import _linkerd, pod_client, pod_metrics
 from daemon.features.detection.policy import detection
 from daemon.features.evidence.clients import store
 from daemon.features.gates.checks import job, templates, workflow
@@ -354,6 +354,9 @@ def _request_metrics(document: Any) -> object:
     text = "\n".join(map(str, lines))
     pod_metrics.read_services(text)
     counters = pod_metrics.read_counters(text) or RequestCounters()
+    own_reads = _linkerd.OwnReads()
+    own_reads.add(8080, 200, 0.01)
+    own_reads.subtract(counters, text)
     pods = [PodInterval("a", counters.since(RequestCounters(5, 1, ((0.1, 2),)))), PodInterval("b", counters)]
     limits = DetectionLimits()
     comparison = detection.add_interval(detection.Comparison(), pods, pods, 1.0, limits)
