@@ -69,7 +69,10 @@ async def fleet(http, pullback, monkeypatch):
             proof={"prometheus_url": url},
             alert_polling={"alertmanager_urls": [url], **access},
             notices={"channels": {"red-chat": slack}},
-            gates={"profiles": {"lax": {"rules": {"error_rate": 0.04}}}},
+            gates={
+                "checks": {"smoke": {"kind": "http"}},
+                "profiles": {"lax": {"rules": {"error_rate": 0.04}}, "checked": {"pre_rollout": ["smoke"]}},
+            },
         )
         await own.create(
             f"{CORE}/secrets", {"metadata": {"name": "a"}, "data": {"t": base64.b64encode(b"s3").decode()}}
@@ -238,6 +241,16 @@ async def test_protect_warns_that_helm_removes_the_gates(fleet):
     out = " ".join((await fleet.run(*PROTECT, "red/web", "--gates")).split())
     assert "the next helm upgrade of web can remove the webhooks" in out
     assert "without checks, soak times or an approval" in out
+
+
+async def test_only_an_ab_test_with_first_checks_gets_the_counted_webhook(fleet):
+    analysis = {"webhooks": None, "iterations": 3, "match": [{"headers": {"staff": {"exact": "yes"}}}]}
+    for name, profile in (("web", "checked"), ("cart", "lax")):
+        metadata = {"annotations": {"pullback.dev/profile": profile}}
+        await fleet.red.merge(CANARIES, name, {"metadata": metadata, "spec": {"analysis": analysis}})
+        await fleet.run(*PROTECT, f"red/{name}", "--gates")
+        added = {webhook["type"] for webhook in webhooks.read(await fleet.red.get(CANARIES, name))}
+        assert ("pre-rollout" in added) == (profile == "checked")
 
 
 async def test_protect_names_a_route_in_the_api_group_of_linkerd(fleet):
