@@ -44,18 +44,19 @@ async def test_readable_pods_protect_until_they_lose_their_metrics(cluster, setu
 
         async def read_notices():
             events = (await setup.get("/api/v1/namespaces/{}", "events"))["items"]
-            return [one["message"] for one in events if "gets traffic without protection" in one["message"]]
+            titles = "gets traffic without protection", "cannot be read, and its release waits"
+            return [event["message"] for event in events if any(title in event["message"] for title in titles)]
 
         await eventually(lambda: has_state("protected"))  # after the daemon's next list of pods
         code, out, _ = await pullback("protect", *arguments, "--url", "http://pullback.invalid")
         assert (code, "Protected by requests: Pullback reads http_requests_total" in out) == (0, True), out
         await eventually(lambda: has_state("protected"))
         canary.status = 404
-        assert "cannot read the requests of the canary" in (await eventually(read_notices))[0]
+        assert "no pod of canary can be read: pod podinfo-0: HTTP 404" in (await eventually(read_notices))[0]
         await eventually(lambda: has_state("not protected"))
         shown = json.loads((await daemon.get(f"/api/v1/canaries/{arguments[0]}"))[1])
-        assert (shown["protection"]["state"], shown["health"]["state"]) == ("not protected", "action-required")
-        assert "Not protected" in (await pullback("status", arguments[0]))[1]
+        assert (shown["protection"]["state"], shown["health"]["state"]) == ("not protected", "blocked")
+        assert "not protected" in (await pullback("status", arguments[0]))[1]
         assert len(await read_notices()) == 1
 
         assert (await pullback("unprotect", *arguments))[0] == 0
