@@ -9,6 +9,7 @@ from collections.abc import Iterator, Sequence
 
 import msgspec
 
+from daemon.model.lineage import Lineage, trace
 from daemon.model.version import ABSENT, UNKNOWN, Version
 
 _MAX_NAMED = 3
@@ -103,6 +104,10 @@ class ConfigHistory(_Stored, frozen=True):
         return self.stable[1] if len(self.stable) > 1 else None
 
     @property
+    def lineage(self) -> Lineage[RecordedVersion]:
+        return trace(self.stable)
+
+    @property
     def versions(self) -> tuple[RecordedVersion, ...]:
         """The newest first."""
         return self.stable if self.candidate is None else (self.candidate, *self.stable)
@@ -133,10 +138,14 @@ class ConfigHistory(_Stored, frozen=True):
 
     def list_needed_changes(self) -> tuple[ConfigChange, ...]:
         """Those that a revert must undo to be of any help, because no earlier spec of the pods can end the harm."""
-        serving, previous = self.serving, self.previous
-        if self.left_changes or serving is None or previous is None or serving.is_undo:
-            return self.left_changes
-        return serving.changes if serving.version.has_spec_of(previous.version) else ()
+        return self.left_changes or self.list_sole_changes()
+
+    def list_sole_changes(self) -> tuple[ConfigChange, ...]:
+        """Those of the version that serves, if nothing else tells it from the last good one."""
+        match self.lineage:
+            case Lineage([serving, last_good, *_], None) if serving.version.has_spec_of(last_good.version):
+                return serving.changes
+        return ()
 
     def list_changes(self) -> Iterator[ConfigChange]:
         yield from self.left_changes

@@ -12,7 +12,7 @@ from typing import Any
 
 from daemon.compat import stored
 from daemon.model.canary import Canary, CanaryRef, Workload, read_spec_hash
-from daemon.model.configuration import ConfigHistory, RecordedVersion
+from daemon.model.configuration import ConfigHistory, RecordedVersion, add_suffix
 from daemon.model.gate import CheckState, ImageDigest
 from daemon.model.notice import DeliveryState
 from daemon.model.pod_start import PodStart
@@ -301,6 +301,11 @@ class CanaryRevision:
         return int(number[1]) if number else 0
 
     @property
+    def identity(self) -> Version:
+        """Only its images. The log has the rest."""
+        return Version(self.images, "")
+
+    @property
     def is_ended(self) -> bool:
         return self.phase in ENDED_PHASES
 
@@ -392,6 +397,10 @@ class PodTemplate:
     def identity(self) -> Version:
         known = self.recorded.version if self.recorded is not None else Version((), "")
         return Version(self.images, read_spec_hash(self.content_hash), known.config_maps, known.secrets)
+
+    @property
+    def name(self) -> str:
+        return add_suffix(", ".join(self.images), self.recorded)
 
     @property
     def config_sources(self) -> ConfigSources:

@@ -7,7 +7,7 @@ the content is unknown, because it often covers the labels of the chart too.
 import hashlib
 import json
 from collections.abc import Iterator, Mapping
-from typing import Any, NamedTuple
+from typing import Any, NamedTuple, Protocol
 
 import msgspec
 
@@ -32,11 +32,18 @@ class Version(msgspec.Struct, frozen=True, omit_defaults=True, rename="camel"):
     secrets: str | None = None
     """Flagger's digest of the Secrets. Empty if the pods use none, and None if it is unknown."""
 
+    @property
+    def spec(self) -> tuple[tuple[str, ...], str]:
+        return self.images, self.spec_hash
+
     def has_images_of(self, other: "Version") -> bool:
         return self.images == other.images
 
     def has_spec_of(self, other: "Version") -> bool:
-        return (self.images, self.spec_hash) == (other.images, other.spec_hash)
+        return self.spec == other.spec
+
+    def has_content_of(self, other: "Version") -> bool:
+        return self.config_maps == other.config_maps
 
     def matches(self, other: "Version") -> bool:
         """Whether no difference is known that a revert could undo. So a rotated Secret does not hide an undo."""
@@ -50,6 +57,26 @@ class Version(msgspec.Struct, frozen=True, omit_defaults=True, rename="camel"):
     def is_known(self) -> bool:
         """Whether all of its configuration is known, so that no checksum is needed."""
         return self.secrets is not None and UNKNOWN not in self.config_maps.values()
+
+
+class Versioned(Protocol):
+    """A workload, a pod template or a record."""
+
+    @property
+    def identity(self) -> Version: ...
+
+
+class Checksummed(Protocol):
+    """A workload, a pod template or an entry of the log."""
+
+    @property
+    def content_hash(self) -> str:
+        """Of the pod's spec and annotations. Where the configuration is unknown, only its checksums show a change."""
+        ...
+
+
+def have_same_checksums(first: Checksummed, second: Checksummed) -> bool:
+    return first.content_hash == second.content_hash
 
 
 def template_hash(template: Mapping[str, Any]) -> str:

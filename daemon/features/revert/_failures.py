@@ -1,51 +1,31 @@
 """Finds the evidence against the stable version, and against those before it. Pure."""
 
 import itertools
+from collections.abc import Iterable
 
 from daemon.core.cluster.policy import bake_failures
-from daemon.core.cluster.policy.revisions import (
-    find_baking_stable,
-)
+from daemon.core.cluster.policy.revisions import find_baking_stable
 from daemon.core.rollback.policy.application_alerts import is_page_after_promotion
-from daemon.features.revert._inferred import find_named
+from daemon.features.revert._entries import NO_ENTRY, Entry
+from daemon.features.revert._log import Log
 from daemon.features.revert._progress import find_last_release
-from daemon.features.revert._versions import (
-    Versions,
-    is_older,
-    is_same_version,
-)
 from daemon.features.revert.facts import RevertFacts
-from daemon.model.configuration import RecordedVersion
-from daemon.model.release_memory import OutagePhase
-from daemon.model.revision import PodTemplate
+from daemon.model.release_memory import Outage, OutagePhase
 from daemon.model.rollback import Rollback
-from daemon.model.version import Version
 
 
-def still_fails(facts: RevertFacts, revision: str) -> bool:
-    """Whether the revision has failed after its promotion, and nothing shows that it has recovered."""
-    return any(_is_open(facts, page) for page in list_recent_pages(facts) if page.revision == revision)
+def list_pages(facts: RevertFacts, log: Log, entry: Entry) -> list[Rollback]:
+    """The recent ones about this version. It can have served under several revisions."""
+    return _select_about(_list_recent_pages(facts), log, entry)
 
 
-def has_open_page(facts: RevertFacts, version: Version) -> bool:
-    """Like ``still_fails``, for a version of the log. It can have served under several revisions."""
-    return any(_is_open(facts, page) for page in list_pages_of(facts, version))
+def list_open_pages(facts: RevertFacts, log: Log) -> list[Rollback]:
+    """Those about the version that serves, if nothing shows that it has recovered."""
+    pages = list_pages(facts, log, log.serving)
+    return [page for page in pages if facts.canary.noted_alerts or not bake_failures.find_end(page, facts.revisions)]
 
 
-def _is_open(facts: RevertFacts, page: Rollback) -> bool:
-    return bool(facts.canary.noted_alerts) or not bake_failures.find_end(page, facts.revisions)
-
-
-def list_pages_of(facts: RevertFacts, version: Version) -> list[Rollback]:
-    served = ((page, _find_paged(facts, page)) for page in list_recent_pages(facts))
-    return [page for page, entry in served if entry is not None and entry.version.matches(version)]
-
-
-def _find_paged(facts: RevertFacts, page: Rollback) -> RecordedVersion | None:
-    return next((entry for entry in facts.configuration.history.stable if entry.recorded_at <= page.started_at), None)
-
-
-def list_recent_pages(facts: RevertFacts) -> list[Rollback]:
+def _list_recent_pages(facts: RevertFacts) -> list[Rollback]:
     """Those after a promotion, since shortly before the last release."""
     last = find_last_release(facts)
     began_at = last.started_at if last is not None else None
@@ -53,54 +33,46 @@ def list_recent_pages(facts: RevertFacts) -> list[Rollback]:
     return [page for page in pages if began_at is None or began_at - page.started_at < bake_failures.INCIDENT]
 
 
-def follows_trial(facts: RevertFacts) -> bool:
+def _select_about(pages: Iterable[Rollback], log: Log, entry: Entry) -> list[Rollback]:
+    return [page for page in pages if _find_paged(page, log).is_same(entry)]
+
+
+def _find_paged(page: Rollback, log: Log) -> Entry:
+    """The log knows what served at the time of a page. For an inferred entry, only the controller's name tells."""
+    begun = [entry for entry in (log.serving, *log.earlier) if entry.recorded.recorded_at <= page.started_at]
+    return next((entry for entry in begun if entry.is_logged or entry.recorded.revision == page.revision), NO_ENTRY)
+
+
+def find_unfailed(facts: RevertFacts, log: Log) -> Entry:
+    """The last good version, past those that still failed when their fix began."""
+    pages = bake_failures.list_answered(facts.rollbacks, facts.revisions)
+    return next((entry for entry in log.way_back if not _select_about(pages, log, entry)), NO_ENTRY)
+
+
+def follows_trial(facts: RevertFacts, log: Log) -> bool:
     """Whether people have tried a setting soon after new images, and taken it back. Nothing blames that setting."""
-    log, revert = facts.configuration.history.stable, facts.state.workload.last_revert
-    same_images = list(itertools.takewhile(lambda entry: entry.version.has_images_of(log[0].version), log))
-    if not 1 < len(same_images) < len(log):
+    stored, revert = facts.configuration.history.stable, facts.state.workload.last_revert
+    same_images = list(itertools.takewhile(lambda entry: entry.version.has_images_of(log.serving.version), stored))
+    if not 1 < len(same_images) < len(stored):
         return False
     trial, first = same_images[1], same_images[-1]
-    is_blamed = list_pages_of(facts, trial.version) or (revert is not None and revert.at > trial.recorded_at)
+    is_blamed = list_pages(facts, log, log.undone) or (revert is not None and revert.at > trial.recorded_at)
     return trial.recorded_at - first.recorded_at < bake_failures.INCIDENT and not is_blamed
 
 
 def has_any_sign(facts: RevertFacts) -> bool:
     """Whether stable can be in trouble. Its pods can have read a mounted file again, without a new start."""
-    last = find_last_release(facts)
-    outage = last is not None and last.detection is not None and last.detection.verdict.memory.outage
-    return bool(outage or list_recent_pages(facts))
+    return bool(_find_outage(facts) or _list_recent_pages(facts))
 
 
 def has_outage_outlasted(facts: RevertFacts) -> bool:
     """Whether users still fail after the rollback of the last release, since a time in the bake of stable."""
-    last = find_last_release(facts)
-    outage = last.detection.verdict.memory.outage if last is not None and last.detection is not None else None
+    outage = _find_outage(facts)
     if outage is None or outage.phase is not OutagePhase.UNRECOVERED:
         return False
     return find_baking_stable(facts.revisions, outage.since) is not None
 
 
-def find_unfailed(facts: RevertFacts, versions: Versions) -> PodTemplate | None:
-    """The last good version, past those that still failed when their fix began. None if the history has none."""
-    pages = bake_failures.list_answered(facts.rollbacks, facts.revisions)
-    failed = None
-    for template in versions.way_back:
-        if template is None or template not in facts.history or is_older(facts, failed, template):
-            return None  # in the last case, people have undone this one
-        if not any(_is_about(page, template, facts, versions) for page in pages):
-            return template
-        if template.recorded is not None and template.recorded.is_undo:
-            return None
-        failed = template
-    return None
-
-
-def has_failed_too(facts: RevertFacts, versions: Versions, template: PodTemplate) -> bool:
-    return any(_is_about(page, template, facts, versions) for page in list_recent_pages(facts))
-
-
-def _is_about(page: Rollback, template: PodTemplate, facts: RevertFacts, versions: Versions) -> bool:
-    """The log knows what served at the time of a page. Before the log, only the controller's name tells."""
-    if (paged := _find_paged(facts, page)) is not None:
-        return paged.version.matches(template.identity)
-    return is_same_version(template, find_named(facts, page.revision, versions.deployed))
+def _find_outage(facts: RevertFacts) -> Outage | None:
+    last = find_last_release(facts)
+    return last.detection.verdict.memory.outage if last is not None and last.detection is not None else None

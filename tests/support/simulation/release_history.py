@@ -7,6 +7,7 @@ noticed a change.
 import contextlib
 import copy
 import dataclasses
+import re
 
 from daemon import errors
 from daemon.core.cluster.policy import _way_back
@@ -27,6 +28,12 @@ _RESTARTED_AT = "kubectl.kubernetes.io/restartedAt"
 def _build_spec(version):
     image, setting = version
     return {"containers": [{"name": "app", "image": f"app:{image}", "env": [{"name": "MODE", "value": str(setting)}]}]}
+
+
+def read_choices(refusal):
+    """The arguments of ``plan_revert`` for each printed command, by the role of its version or else by its name."""
+    offers = re.findall(r"(?m)requests to (?:.*, )?(.*):\n  pullback revert .* --to(-revision)? (\S+)$", str(refusal))
+    return {role: {"number": int(value)} if is_number else {"target": value} for role, is_number, value in offers}
 
 
 class _Workload:

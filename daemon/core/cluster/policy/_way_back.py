@@ -3,7 +3,9 @@
 import dataclasses
 from collections.abc import Collection, Sequence
 
+from daemon.core.cluster.policy import recorded_stable
 from daemon.core.cluster.policy.revisions import find_by_template, has_earlier_content
+from daemon.model import lineage
 from daemon.model.canary import Canary, CanaryPhase
 from daemon.model.revision import CanaryRevision, RevisionPhase, newest
 from daemon.model.rollback import Rollback
@@ -57,26 +59,16 @@ def _infer_stable_configs(canary: Canary, revisions: Sequence[CanaryRevision], r
 def _was_replaced_last(canary: Canary, revisions: Sequence[CanaryRevision], rollbacks: Collection[Rollback]) -> bool:
     if not canary.is_under_analysis or not canary.revision:
         return False
-    stable = newest(one for one in revisions if one.revision == canary.promoted_revision != "")
+    by_name = {record.revision: record for record in revisions}
     if canary.revision == canary.promoted_revision:
-        return _restores_configs(canary, stable, rollbacks)
-    if stable is not None and stable.phase is RevisionPhase.ANALYSING:
-        # Its promotion is not stored yet.
-        return stable.stable_template == canary.revision and not stable.milestones.is_undo
-    promoted = [one for one in revisions if one.milestones.promoted_at is not None]
-    promoted.sort(key=lambda one: one.milestones.promoted_at or one.created_at)
-    if canary.has_controller and canary.promoted_revision and stable is None:
-        return _follows_unrecorded_release(canary, promoted, revisions, rollbacks)
-    # A revert marks the record that it replaces before Flagger begins the release.
-    stable_phases = (
-        {RevisionPhase.PROMOTED, RevisionPhase.REVERTED} if canary.has_controller else {RevisionPhase.PROMOTED}
-    )
-    if not promoted or promoted[-1].phase not in stable_phases or promoted[-1].milestones.is_undo:
-        return False
-    if canary.has_controller:
-        return promoted[-1].stable_template == canary.revision
-    # The stable Deployment has another pod template than the canary had for the same version.
-    return len(promoted) > 1 and promoted[-2].revision == canary.revision != promoted[-1].revision
+        return _restores_configs(canary, by_name.get(canary.revision), rollbacks)
+    traced = lineage.trace(recorded_stable.list_revisions(canary, revisions))
+    if not traced.way_back:
+        return _follows_unrecorded_release(canary, revisions, rollbacks)
+    serving, last_good, *_ = traced.stack
+    # Without a controller, a revert changes stable at once. Flagger begins a release for it.
+    is_serving = canary.has_controller or by_name[serving.name].phase is RevisionPhase.PROMOTED
+    return is_serving and last_good.name == canary.revision
 
 
 def _precedes_bad(
@@ -93,13 +85,12 @@ def _precedes_bad(
 
 def _follows_unrecorded_release(
     canary: Canary,
-    promoted: Sequence[CanaryRevision],
     revisions: Sequence[CanaryRevision],
     rollbacks: Collection[Rollback],
 ) -> bool:
     """A controller can promote a revision while its record cannot be written."""
-    if promoted:
-        return promoted[-1].revision == canary.revision
+    if any(record.milestones.promoted_at for record in revisions):
+        return False
     # What the promotion has replaced is unknown. After an alert about it, this release can be the undo.
     last = max(rollbacks, key=lambda one: one.started_at, default=None)
     if last is None or last.alert is None or last.dry_run or last.is_drill or last.timeline.zeroed_at:

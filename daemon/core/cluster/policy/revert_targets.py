@@ -6,7 +6,9 @@ target if the log alone does not show it. ``revert`` then reads the ReplicaSets 
 
 from collections.abc import Sequence
 
+from daemon.core.cluster.policy import recorded_stable
 from daemon.core.correlation.versions import image_tag
+from daemon.model import lineage
 from daemon.model.canary import Canary
 from daemon.model.configuration import ConfigHistory, RecordedVersion, add_suffix
 from daemon.model.revision import CanaryRevision, RevisionPhase, newest
@@ -41,21 +43,20 @@ def find_last_good(canary: Canary, revisions: Sequence[CanaryRevision]) -> Recor
     log = canary.configuration
     if canary.is_way_back or log.leftover is not None:
         return find_restored(canary)
-    serving, previous = log.serving, log.previous
-    record = newest(record for record in revisions if record.revision == canary.revision)
-    if serving is None or previous is None or record is None:
+    way_back, record = (
+        log.lineage.way_back,
+        newest(record for record in revisions if record.revision == canary.revision),
+    )
+    if not way_back or record is None:
         return None
+    serving, last_good, *older = log.lineage.stack
     # The log can be a moment behind, or lack a version from a time without a leader.
     is_current = serving.release == canary.release or not canary.has_controller
-    is_confirmed = is_current and record.stable_template == previous.revision
-    has_new_images = not serving.version.has_images_of(previous.version)
-    is_alike = serving.version.has_images_of if has_new_images else serving.version.matches
-    has_returned = any(is_alike(entry.version) for entry in log.stable[1:])
-    # The records reach further back than the log.
-    has_returned |= any(
-        other.stable_template == record.revision != other.revision for other in revisions if other.promoted_at
-    )
-    is_new = not (serving.is_undo or serving.is_repeated or has_returned)
-    reverted = {other.images for other in revisions if other.phase is RevisionPhase.REVERTED and other is not record}
-    can_have_failed = canary.failed_revisions or previous.version.images in reverted
-    return previous if is_confirmed and is_new and not can_have_failed else None
+    is_confirmed = is_current and record.stable_template == last_good.revision
+    # Earlier images with a new setting can be an undo too. And the records reach further back than the log.
+    has_new_images = not serving.version.has_images_of(last_good.version)
+    can_be_undo = has_new_images and any(serving.version.has_images_of(entry.version) for entry in older)
+    can_be_undo |= lineage.trace(recorded_stable.list_revisions(canary, revisions)).undone is not None
+    reverted = (other for other in revisions if other.phase is RevisionPhase.REVERTED and other is not record)
+    has_failed = canary.failed_revisions or any(other.identity.has_images_of(last_good.version) for other in reverted)
+    return last_good if is_confirmed and not (serving.is_repeated or can_be_undo or has_failed) else None

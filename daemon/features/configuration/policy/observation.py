@@ -56,7 +56,7 @@ class Observation:
             return self.workload
         # Other clients can change the spec of Flagger's primary, so only its images and its checksums must be equal.
         checksums = {read_annotations_hash(side.content_hash) for side in (self.workload, self.stable)}
-        return self.workload if self.stable.all_images == self.workload.all_images and len(checksums) == 1 else None
+        return self.workload if self.stable.has_images_of(self.workload) and len(checksums) == 1 else None
 
     def is_shared(self, name: str) -> bool:
         """Flagger gives the stable pods their own copy of each ConfigMap that it tracks."""

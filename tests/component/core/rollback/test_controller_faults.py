@@ -265,7 +265,7 @@ async def test_plan_prints_no_command_that_leads_to_an_empty_stable_version(setu
 async def test_revert_does_not_offer_the_present_version_of_a_rollout(setup, pullback):
     await load(setup, "promotion-argo-istio", "promoted")
     _, _, err = await pullback("revert", "cart", "-n", setup.namespace, "--yes")
-    assert err.strip().endswith(f"choose one: pullback revert cart -n {setup.namespace} --to-revision 1 (cart:v1)")
+    assert err.strip().endswith(f"cart:v1:\n  pullback revert cart -n {setup.namespace} --to v1")
 
 
 async def test_revert_finds_the_version_that_was_stable_before(cluster, setup, tmp_path, pullback):

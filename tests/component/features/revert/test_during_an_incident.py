@@ -60,7 +60,7 @@ async def test_revert_does_not_stop_a_fix_and_brings_the_good_version_if_the_fix
         code, _, err = await pullback(*command)
 
         assert (code, len(await setup.records())) == (1, 1), err
-        assert "--to-revision 1 (podinfo:1), which was stable before" in err
+        assert f"which was stable before:\n  pullback revert podinfo -n {setup.namespace} --to podinfo:1\n" in err
         assert (await pullback("rollback", "podinfo", "-n", setup.namespace, "--reason", "worse"))[0] == 0
         await system.tick_until("Failed")
         async with ticking(system):

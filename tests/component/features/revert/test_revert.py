@@ -202,7 +202,7 @@ async def test_after_a_failed_canary_a_person_can_replace_the_promoted_version(
 
         code, _, err = await pullback(*command)
 
-        assert (code, "--to-revision 1 (podinfo:1)" in err) == (1, True), err
+        assert (code, "--to podinfo:1\n" in err) == (1, True), err
         async with ticking(system):
             code, out, err = await pullback(*command, "--to-revision", "1")
         assert code == 0, (out, err)

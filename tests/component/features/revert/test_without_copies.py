@@ -45,7 +45,7 @@ async def test_before_the_commit_revert_asks_for_the_config_map(system, setup, p
     command = ("revert", "podinfo", "-n", setup.namespace, "--yes")
     async with ticking(system):
         code, out, refusal = await pullback(*command)
-        if choice := re.search(r"--to-revision \d+", refusal):
+        if choice := re.search(r"--to(-revision)? \S+", refusal):
             code, out, _ = await pullback(*command, *choice[0].split())
 
     assert (code, await image(system, "podinfo-primary")) == (1, "podinfo:3"), refusal + out

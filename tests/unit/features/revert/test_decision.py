@@ -1,12 +1,10 @@
 """Where a revert changes nothing, and what the person can then choose."""
 
-import re
-
 import pytest
 
 from daemon import errors
 from daemon.model.canary import Controller
-from tests.support.simulation.release_history import ReleaseHistory
+from tests.support.simulation.release_history import ReleaseHistory, read_choices
 
 V1, V2, V3 = (1, 0), (2, 0), (3, 0)
 pytestmark = pytest.mark.parametrize("controller", [Controller.FLAGGER, Controller.ARGO])
@@ -26,18 +24,17 @@ async def test_a_canary_that_resembles_an_earlier_version_waits_for_a_choice(con
     history.commit(undo)
     history.notice()
 
-    with pytest.raises(errors.PullbackError, match=r"can be an undo.*pullback rollback") as refusal:
+    with pytest.raises(errors.PullbackError, match=r"(?s)can be an undo.*pullback rollback") as refusal:
         await history.plan_revert()
 
-    number = int(re.search(r"--to-revision (\d+) \S+ which is on its way", str(refusal.value))[1])
-    assert (await history.plan_revert(number)).choice.is_deployed
+    assert (await history.plan_revert(**read_choices(refusal.value)["which is on its way"])).choice.is_deployed
 
 
 async def test_after_a_release_of_a_label_the_person_chooses(controller):
     history = promote(controller, V2)
     history.relabel()
     history.settle()
-    with pytest.raises(errors.PullbackError, match=r"only labels.*--to-revision 1 \(app:1\).*--to-revision 2"):
+    with pytest.raises(errors.PullbackError, match=r"(?s)only labels.*--to app:1\n.*--to-revision 2"):
         await history.plan_revert()
 
 

@@ -1,12 +1,11 @@
 """The rarer cases in which a revert must hold back. Each test fails without one guard."""
 
 import dataclasses
-import re
 
 import pytest
 
 from daemon import errors
-from daemon.features.revert import _versions, configuration
+from daemon.features.revert import _inferred, _log, configuration
 from daemon.features.revert.facts import ConfigFacts
 from daemon.features.revert.restoration import NOTHING
 from daemon.features.revert.task import read_facts
@@ -106,7 +105,7 @@ async def test_a_version_that_was_stable_stays_a_choice_after_its_undo_has_faile
     history = begin(promote(ReleaseHistory(ARGO, V1), V2), V1)
     history.fail()
     begin(history, V3).fail()
-    assert re.search(r"\(app:1\), which was stable before", await read_refusal(history))
+    assert "app:1, which was stable before" in await read_refusal(history)
 
 
 async def test_a_failed_canary_is_no_choice():
@@ -258,20 +257,20 @@ async def read_plain_facts(history):
 async def test_an_unknown_revision_names_no_template():
     """The ReplicaSets of a Deployment have no name of a controller either."""
     facts = await read_plain_facts(promote(ReleaseHistory(FLAGGER, V1), V2))
-    assert _versions.find_named(facts, "", facts.history[-1]) is None
+    assert _inferred.find_named(facts, "", facts.history[-1]) is None
 
 
 async def test_a_canary_without_a_primary_has_no_serving_version():
     facts = await read_plain_facts(promote(ReleaseHistory(FLAGGER, V1), V2))
     facts = dataclasses.replace(facts, state=dataclasses.replace(facts.state, stable=None))
-    assert _versions.find_versions(facts).serving is None
+    assert not _log.read(facts).serving.is_kept
 
 
 async def test_outdated_records_give_no_configuration_to_the_version_that_serves():
     facts = await read_plain_facts(promote(ReleaseHistory(FLAGGER, V1), V2))
     recorded = RecordedVersion("old", "old", "old", Version(("app:0",), "old"), samples.after(0))
     facts = dataclasses.replace(facts, configuration=ConfigFacts(ConfigHistory((recorded, recorded))))
-    assert _versions.find_versions(facts).previous.images == ("app:1",)
+    assert _log.read(facts).last_good.version.images == ("app:1",)
 
 
 async def test_a_client_of_an_earlier_release_has_no_config_maps_to_verify():

@@ -63,7 +63,7 @@ async def test_a_repeated_command_does_not_stop_the_commit_of_stable(stable, sty
 async def test_if_stable_fails_too_the_command_offers_the_earlier_version(stable, style):
     history = await restore_after_stopped_setting(stable, style, ["revert", "commit"])
     history.page()
-    with pytest.raises(errors.PullbackError, match=r"(?s)has its configuration back, but fails too.*--to-revision"):
+    with pytest.raises(errors.PullbackError, match=r"(?s)has its configuration back, but fails too.*--to app:1"):
         await history.plan_revert()
 
 

@@ -56,7 +56,7 @@ async def test_a_target_whose_release_was_stopped_is_released_again(controller):
 @pytest.mark.parametrize("name", ["app:7", "app:1"], ids=["unknown", "ambiguous"])
 async def test_an_unclear_name_gets_the_choices(name):
     history = ReleaseHistory(Controller.ARGO, (0, 0)).ship((1, 0), (1, 1), (2, 1))
-    with pytest.raises(errors.PullbackError, match=r"names no version .* pullback revert podinfo -n shop --to"):
+    with pytest.raises(errors.PullbackError, match=r"(?s)names no version .* pullback revert podinfo -n shop --to"):
         await history.plan_revert(target=name)
 
 
@@ -78,7 +78,7 @@ async def test_a_setting_that_did_not_help_hides_no_bad_image(controller, kind, 
     if has_page:
         history.page()
     history.ship((2, 50), (2, 5))
-    with pytest.raises(errors.PullbackError, match=r"pullback revert podinfo -n shop --to-revision 1 \(app:1\)"):
+    with pytest.raises(errors.PullbackError, match=r"pullback revert podinfo -n shop --to app:1"):
         await history.plan_revert()
 
 
