@@ -28,6 +28,11 @@ class Entry:
         return self.recorded.is_undo
 
     @property
+    def has_returned(self) -> bool:
+        """Whether its own release was an undo, also one that has kept the version."""
+        return self.is_undo or self.recorded.is_restored
+
+    @property
     def name(self) -> str:
         return self.template.name
 

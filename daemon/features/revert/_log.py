@@ -52,7 +52,7 @@ class Log:
     @property
     def has_returned(self) -> bool:
         """Also true if people have only taken away what an unpromoted release had left, or unknown content."""
-        return self.is_undo or self.serving.is_undo or self.serving.recorded.is_restored
+        return self.is_undo or self.serving.has_returned
 
     def find_content(self, template: PodTemplate) -> Entry:
         """A template stands for the last content with which it was stable."""

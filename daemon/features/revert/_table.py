@@ -69,7 +69,7 @@ def _choose_after_promotion(facts: RevertFacts, log: Log) -> Choice:
             "the last release has changed only labels or annotations, or has restarted the pods; "
             "if it has brought other content of a ConfigMap, a Secret or an image, restore that"
         )
-    if _is_partial_undo(facts, [log.serving, *log.way_back]) and not (
+    if _is_partial_undo(facts, [log.serving, *log.earlier]) and not (
         has_failed or _failures.list_open_pages(facts, log)
     ):
         return Question("the last release has taken back a part of the one before, so it can be an undo")
@@ -176,7 +176,7 @@ def _can_be_undo(facts: RevertFacts, log: Log) -> bool:
         return can_have_earlier_content
     if incoming.is_same(log.undone):
         return False
-    if facts.is_way_back or _is_partial_undo(facts, [incoming, serving, *log.way_back]):
+    if facts.is_way_back or _is_partial_undo(facts, [incoming, serving, *log.earlier]):
         return True
     if not incoming.version.has_images_of(serving.version):
         return any(incoming.version.has_images_of(entry.version) for entry in log.earlier)

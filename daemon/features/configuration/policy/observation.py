@@ -4,6 +4,7 @@ import dataclasses
 import datetime
 from collections.abc import Mapping, Sequence
 
+from daemon.core.cluster.policy.discovery import is_new_version
 from daemon.features.configuration.policy.content import ConfigMap
 from daemon.model.canary import PRIMARY_CHANGING, Canary, CanaryPhase, Workload, read_annotations_hash
 from daemon.model.revision import PodTemplate
@@ -54,9 +55,10 @@ class Observation:
             return self.stable
         if self.stable is None or not controller_of(self.canary).traits.copies_to_stable:
             return self.workload
-        # Other clients can change the spec of Flagger's primary, so only its images and its checksums must be equal.
-        checksums = {read_annotations_hash(side.content_hash) for side in (self.workload, self.stable)}
-        return self.workload if self.stable.has_images_of(self.workload) and len(checksums) == 1 else None
+        # Other clients can change the spec of Flagger's primary. So another spec counts only in a later commit.
+        workload, primary = self.workload, self.stable
+        checksums = {read_annotations_hash(side.content_hash) for side in (workload, primary)}
+        return workload if len(checksums) == 1 and not is_new_version(workload, primary) else None
 
     def is_shared(self, name: str) -> bool:
         """Flagger gives the stable pods their own copy of each ConfigMap that it tracks."""

@@ -15,7 +15,7 @@ from daemon.model.hold import Hold
 from daemon.model.version import Version
 from tests.support.builders import samples
 from tests.support.simulation.configured_history import DAY, ConfiguredHistory
-from tests.support.simulation.protected_history import ProtectedHistory
+from tests.support.simulation.protected_history import LoggedHistory, ProtectedHistory
 from tests.support.simulation.release_history import ReleaseHistory
 
 V1, V2, V3, SETTING = (1, 1), (2, 1), (3, 1), (1, 2)
@@ -212,6 +212,7 @@ async def test_the_guard_knows_the_bad_template_but_not_a_restarted_good_one():
     history = begin(ProtectedHistory(ARGO, V1), SETTING)
     history.fail()
     history.evict()
+    history.evict()  # most pods, so that stable needs a restart
     assert (await history.plan_revert()).choice.replaced_content
     history.commit(V1)
     choice = (await history.plan_revert()).choice
@@ -275,3 +276,17 @@ async def test_outdated_records_give_no_configuration_to_the_version_that_serves
 
 async def test_a_client_of_an_earlier_release_has_no_config_maps_to_verify():
     assert await configuration.verify(ReleaseHistory(ARGO, V1), samples.canary(), NOTHING) == NOTHING
+
+
+async def test_an_earlier_undo_does_not_hide_a_later_setting_without_a_copy():
+    history = promote(ConfiguredHistory(FLAGGER, V1, "plain"), V2, V1, SETTING)
+    assert "restore the earlier content of configmap/settings" in await read_refusal(history)
+
+
+async def test_the_log_takes_no_commit_for_stable_that_flagger_has_not_noticed():
+    """The first read of the leader has come between the commit and Flagger's next pass."""
+    history = LoggedHistory(FLAGGER, V1)
+    history._seconds += DAY
+    begin(history, SETTING)
+    assert history.recorded.stable == ()
+    assert await history.plan_revert(target="app:1") is None
