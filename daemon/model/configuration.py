@@ -79,6 +79,11 @@ class Leftover(_Stored, frozen=True):
     pods: tuple[str, ...] = ()
     """The stable pods that have started with that content."""
 
+    @property
+    def is_shared(self) -> bool:
+        """Otherwise Flagger's primary has the content in its own copy."""
+        return all(change.is_shared for change in self.changes)
+
 
 class ConfigHistory(_Stored, frozen=True):
     stable: tuple[RecordedVersion, ...] = ()
@@ -170,6 +175,11 @@ def read_history(stored: str) -> ConfigHistory | None:
 def add_suffix(name: str, recorded: RecordedVersion | None) -> str:
     """``v2+3fa1c2`` for a version that has the images of ``v2``."""
     return f"{name}+{recorded.suffix}" if name and recorded is not None and recorded.suffix else name
+
+
+def are_few(pods: Sequence[str], replicas: int) -> bool:
+    """Whether they may stop at once. The controller replaces more than half of the pods in turn."""
+    return 2 * len(pods) <= replicas
 
 
 def name_keys(keys: Sequence[str]) -> str:

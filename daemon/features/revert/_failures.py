@@ -61,7 +61,7 @@ def follows_trial(facts: RevertFacts, log: Log) -> bool:
 
 
 def has_any_sign(facts: RevertFacts) -> bool:
-    """Whether stable can be in trouble. Its pods can have read a mounted file again, without a new start."""
+    """Whether stable can be in trouble."""
     return bool(_find_outage(facts) or _list_recent_pages(facts))
 
 

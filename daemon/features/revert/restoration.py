@@ -47,6 +47,8 @@ class Restoration:
     left: tuple[Left, ...] = ()
     sharers: tuple[str, ...] = ()
     """The other workloads of the release that read a restored ConfigMap."""
+    stale_pods: tuple[str, ...] = ()
+    """The few stable pods that have started with other content. The revert deletes them in place of a restart."""
 
     @property
     def suspects(self) -> list[Left]:
@@ -55,7 +57,9 @@ class Restoration:
     def describe(self) -> list[str]:
         """One line for each object, for a confirmation."""
         shared = (f"gives that content to {name} too, but keeps its pods" for name in self.sharers)
-        return [*(f"restores {write}" for write in self.writes), *shared, *(f"leaves {left}" for left in self.left)]
+        restored, left = (f"restores {write}" for write in self.writes), (f"leaves {left}" for left in self.left)
+        deleted = (f"deletes pod {pod}, which has started with other content" for pod in self.stale_pods)
+        return [*restored, *shared, *deleted, *left]
 
 
 NOTHING = Restoration()

@@ -68,12 +68,35 @@ class LoggedHistory(ReleaseHistory):
     async def read_pod_starts(self, _stable):
         return self._pod_starts or {"first": samples.after(0)}
 
+    async def delete_pod(self, _canary, name):
+        raise AssertionError(f"{name} has no content that could be stale")
+
     async def write_config_map(self, _canary, change):
         metadata = self.config_maps.get(change.name, {}).get("metadata", {"managedFields": []})
         self.config_maps[change.name] = {"metadata": metadata, "data": change.wanted.content["data"]}
 
 
 class ProtectedHistory(LoggedHistory, ConfiguredHistory):
+    """``pod-0`` stands for the stable pods that are as old as their version."""
+
+    def __init__(self, *arguments, **options):
+        self.deleted_pods, self._pod_settings, self._evictions = [], {}, 0
+        super().__init__(*arguments, **options)
+        self._pod_starts, self._pod_settings = {"pod-0": samples.after(0)}, {"pod-0": self._canary_setting}
+
     def evict(self):
-        self._pod_starts[f"pod-{len(self._pod_starts)}"] = self.now()
+        self._evictions += 1
+        name = f"pod-{self._evictions}"
+        self._pod_starts[name], self._pod_settings[name] = self.now(), self._read_setting(self._stable)
         super().evict()
+
+    def _promote(self):
+        self._pod_settings = {"pod-0": self._canary_setting}
+        super()._promote()
+
+    async def delete_pod(self, _canary, name):
+        self.deleted_pods.append(name)
+        del self._pod_starts[name], self._pod_settings[name]
+        self.stable_settings = set(self._pod_settings.values()) - {None}
+        self.wait(5)
+        self.evict()

@@ -51,7 +51,7 @@ def follow(leftover: Leftover, observed: Observation) -> Leftover | None:
         return leftover  # a failed read ends nothing (invariant 8)
     replaced_at = _find_replacement(leftover, observed)
     # Flagger's primary has the content in its own copy until the next promotion.
-    if observed.pod_starts is None or not all(change.is_shared for change in leftover.changes):
+    if observed.pod_starts is None or not leftover.is_shared:
         return replace(leftover, replaced_at=replaced_at)
     if all(change.after == ABSENT for change in leftover.changes):
         return leftover if replaced_at is None else None  # a pod waits for a deleted ConfigMap, and then starts

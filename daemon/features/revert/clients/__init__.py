@@ -1,5 +1,6 @@
 """Writes earlier pod templates, and lets the controller promote them without an analysis."""
 
+import contextlib
 import datetime
 from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, Sequence
 from typing import Any
@@ -15,7 +16,7 @@ from daemon.kubernetes.adapters import ADAPTERS
 from daemon.kubernetes.client import KubernetesClient
 from daemon.model import annotations as model_annotations
 from daemon.model.canary import Canary, CanaryRef, Revert, Workload, read_spec_hash
-from daemon.model.resources import DEPLOYMENTS, Resource
+from daemon.model.resources import DEPLOYMENTS, PODS, Resource
 from daemon.model.revision import PodTemplate, RevertState
 from daemon.model.route import PatchOperation
 from daemon.model.version import RESTARTED_AT
@@ -140,6 +141,10 @@ class KubernetesRevertClient:
 
     async def read_pod_starts(self, stable: Workload) -> dict[str, datetime.datetime]:
         return await KubernetesConfigClient(self._client).read_pod_starts(stable)
+
+    async def delete_pod(self, canary: Canary, name: str) -> None:
+        with contextlib.suppress(errors.NotFound):
+            await self._client.delete(self._find_actor(canary), PODS, canary.workload_namespace, name)
 
     async def write_config_map(self, canary: Canary, change: ConfigWrite) -> None:
         _, workload = await self._adapter(canary).read_workload(canary)

@@ -145,10 +145,10 @@ async def test_only_the_pods_from_the_time_of_the_bad_content_are_named():
     history.evict()
     history.commit(GOOD)
     history.evict()
-    assert history.recorded.leftover.pods == ("pod-1",)
+    assert history.recorded.leftover.pods == ("pod-2",)
     history.unreadable.add("settings")
     history.wait(60)
-    assert history.recorded.leftover.pods == ("pod-1",)
+    assert history.recorded.leftover.pods == ("pod-2",)
 
 
 async def test_content_that_a_team_keeps_for_a_day_after_its_undo_is_wanted():

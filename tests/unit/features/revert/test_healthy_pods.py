@@ -43,10 +43,40 @@ async def test_pods_that_are_older_than_the_bad_content_stay(history):
     assert (await history.plan_revert()).is_undone
 
 
-@pytest.mark.parametrize("event", ["evict", "page"])
-async def test_pods_that_can_have_the_bad_content_are_replaced(history, event):
-    getattr(history, event)()
+async def test_pods_that_can_have_read_the_bad_content_again_are_restarted(history):
+    history.page()
     assert (await history.plan_revert()).choice.restarts
+
+
+@pytest.mark.parametrize("event", ["sync", "page", "commit"])
+async def test_only_the_pod_that_has_started_with_the_bad_content_is_replaced(history, event):
+    history.evict()
+    {"sync": history.sync, "page": history.page, "commit": lambda: history.commit(GOOD)}[event]()
+    stable_template = history._stable.template
+    assert (
+        "deletes pod pod-1, which has started with other content"
+        in (await history.plan_revert()).restoration.describe()
+    )
+    for _ in range(2):
+        await history.revert()
+        history.settle()
+        assert (history.served, history.deleted_pods, history._stable.template) == ({GOOD}, ["pod-1"], stable_template)
+
+
+async def test_more_than_half_of_the_pods_do_not_stop_at_once(history):
+    history.evict()
+    history.evict()
+    await history.revert()
+    history.settle()
+    assert (history.served, history.deleted_pods) == ({GOOD}, [])
+
+
+async def test_a_person_who_may_not_delete_pods_restarts_them(history):
+    history.evict()
+    history.delete_pod = mock.AsyncMock(side_effect=errors.Rejected("forbidden"))
+    await history.revert()
+    history.settle()
+    assert history.served == {GOOD}
 
 
 async def test_a_second_call_does_not_stop_the_commit_of_the_good_setting(history):

@@ -19,12 +19,14 @@ def promote(stable, style):
     return history
 
 
-async def restore_after_stopped_setting(stable, style, steps):
+async def restore_after_stopped_setting(stable, style, steps, evictions=2):
+    """With two evictions, most stable pods have the setting, so a revert restarts them all."""
     history = promote(stable, style)
     image, _ = stable
     history.commit((image, STOPPED_SETTING))
     history.fail()
-    history.evict()
+    for _ in range(evictions):
+        history.evict()
     for step in steps:
         if step == "revert":
             await history.revert()
@@ -48,8 +50,9 @@ async def test_a_revert_lets_the_commit_of_the_earlier_version_ship(stable, styl
 
 
 @each_way
-async def test_a_repeated_command_keeps_the_healthy_stable_version(stable, style, steps):
-    history = await restore_after_stopped_setting(stable, style, steps)
+@pytest.mark.parametrize("evictions", [1, 2])
+async def test_a_repeated_command_keeps_the_healthy_stable_version(stable, style, steps, evictions):
+    history = await restore_after_stopped_setting(stable, style, steps, evictions)
     assert await revert(history) == {stable}
 
 
