@@ -124,4 +124,56 @@ async def switch_in_one_pass(history, chance):
     return good
 
 
-INCIDENTS = (promote_fault, fail_canary, restart_healthy, paste_page, switch_flag_back, switch_in_one_pass)
+async def change_flag_alone(history, chance):
+    """A flag service writes its own key before or after a bad image. No revert takes the flag back."""
+    good, _ = await _live_through_past(history, chance)
+    if history.style == "hashed":
+        return good  # nobody edits a generated ConfigMap
+    _, setting = good
+
+    def switch_flag():
+        history.edit("settings", "flag-service", checkout="on")
+        history.settle()
+        history.wait(chance.choice([600, 7 * DAY]))
+
+    await _run_in_any_order([switch_flag, lambda: history.ship((98, setting)).wait(600)], chance)
+    await history.revert(target=f"app:{good[0]}{_find_suffix(history, good)}")
+    history.settle()
+    assert history.config_maps["settings"]["data"]["checkout"] == "on", history.log
+    return good
+
+
+def _find_suffix(history, version):
+    image, _ = version
+    suffix = next(entry.suffix for entry in history.recorded.stable if entry.version.images == (f"app:{image}",))
+    return f"+{suffix}" if suffix else ""
+
+
+async def share_config_map(history, chance):
+    """A worker outside the release reads the ConfigMap too, so only the team's commit restores it."""
+    good, bad = await _live_through_past(history, chance)
+    history.obstacles["settings"] = "it is also used by Deployment worker"
+    history.commit(bad)
+    history.notice()
+    is_promoted = chance.random() < 0.5
+    history.settle() if is_promoted else history.fail()
+    await history.revert()
+    history.settle()
+    assert is_promoted or history.served == {good}, history.log
+    history.commit(good)
+    await _run_in_any_order([history.revert, history.tick, history.evict], chance)
+    history.settle()
+    await history.revert()
+    return good
+
+
+INCIDENTS = (
+    promote_fault,
+    fail_canary,
+    restart_healthy,
+    paste_page,
+    switch_flag_back,
+    switch_in_one_pass,
+    change_flag_alone,
+    share_config_map,
+)
