@@ -40,9 +40,12 @@ async def received(api, name):
     return await api.call("GET", f"{service}/proxy/{name}")
 
 
+async def pager_events(api, name):
+    return [json.loads(event) for event in (await received(api, name)).get("/pager", [])]
+
+
 async def pages(api, name):
-    events = map(json.loads, (await received(api, name)).get("/pager", []))
-    return [one["payload"]["summary"] for one in events if one["event_action"] == "trigger"]
+    return [one["payload"]["summary"] for one in await pager_events(api, name) if one["event_action"] == "trigger"]
 
 
 async def messages(api, name):

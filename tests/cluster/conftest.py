@@ -22,6 +22,7 @@ NEED_TRAEFIK = [
         "lost_sight",
         "neighbors",
         "on_call",
+        "one_story",
         "quick_starts",
         "recipes",
         "reverts",

@@ -32,15 +32,11 @@ class HelmIncident(OnCall):
     async def commit(self, version, setting=GOOD):
         self.upgrades += 1
         config_map = f"{self.name}-{setting if self.style == 'hashed' else 'settings'}"
-        _, kind = self.controller.workload_kind
-        workload = next(body for body in self.controller.objects() if body["kind"] == kind)
-        workload["spec"]["template"] = self.controller.template(version)
-        if kind == "Deployment":
+        workload = self._with_settings(self.find_released(), version, config_map)
+        if isinstance(self.controller, controllers.Flagger):
             del workload["spec"]["replicas"]  # Flagger owns them
-        (container,) = workload["spec"]["template"]["spec"]["containers"]
-        others = [variable for variable in container["env"] if variable["name"] not in {"BEHAVIOR", "VERSION"}]
-        container["env"] = [{"name": "VERSION", "value": f"{version}-$(BEHAVIOR)"}, *others]
-        container["envFrom"] = [{"configMapRef": {"name": config_map}}]
+        elif isinstance(self.controller, controllers.StageDriver):
+            workload["spec"]["replicas"] = int((version, setting) != (STABLE, GOOD))
         values = {
             "workload": workload,
             "configMap": config_map,
@@ -53,6 +49,27 @@ class HelmIncident(OnCall):
         await self.helm("upgrade", "--install", self.name, str(CHART), *options)
         self.transcript.append(f"$ helm upgrade to {version} with {setting}")
 
+    def find_released(self):
+        """The workload that the chart has."""
+        identity = self.controller.workload_kind[1], self.controller.workload
+        return next(body for body in self.controller.objects() if (body["kind"], body["metadata"]["name"]) == identity)
+
+    def list_other_objects(self):
+        """Without a controller, the stable Deployment is among them."""
+        others = [body for body in self.controller.objects() if body != self.find_released()]
+        return [
+            self._with_settings(body, STABLE, f"{self.name}-settings") if body["kind"] == "Deployment" else body
+            for body in others
+        ]
+
+    def _with_settings(self, workload, version, config_map):
+        workload["spec"]["template"] = self.controller.template(version, workload["metadata"]["name"])
+        (container,) = workload["spec"]["template"]["spec"]["containers"]
+        others = [variable for variable in container["env"] if variable["name"] not in {"BEHAVIOR", "VERSION"}]
+        container["env"] = [{"name": "VERSION", "value": f"{version}-$(BEHAVIOR)"}, *others]
+        container["envFrom"] = [{"configMapRef": {"name": config_map}}]
+        return workload
+
     async def helm(self, *arguments, **options):
         await run(self.runner.target, "helm", *arguments, "-n", self.api.namespace, **options)
 
@@ -61,7 +78,7 @@ class HelmIncident(OnCall):
             await self.users.attempt("/begin-fragile", time.time())
             await asyncio.sleep(1)
 
-    async def paste(self, command):
+    async def paste(self, command, within=HARM_ENDS_WITHIN_SECONDS):
         program, *arguments = shlex.split(command)
         began = time.time()
         if program == "pullback":
@@ -72,7 +89,7 @@ class HelmIncident(OnCall):
         seconds = max(answer.sent for answer in self.users.answers if answer.version != GOOD_PAIR) - began
         if seconds > 0:
             self.runner.report(f"{self.name}: the last answer of another pair came {seconds:.0f} s after the command")
-        assert seconds < HARM_ENDS_WITHIN_SECONDS
+        assert seconds < within
 
     async def read_health(self):
         arguments = "status", self.name, "-n", self.api.namespace, "-o", "json"
@@ -102,7 +119,7 @@ async def installed(shared_runner, name, controller_name, style, pods=1):
         controller = controllers.BY_NAME[controller_name](runner.api, name, scenario)
         controller.step_seconds, controller.interval = 10, 9  # its spec adds a second
         incident = HelmIncident(runner, controller, style)
-        others = [body for body in controller.objects() if body["kind"] not in controller.workload_kind]
+        others = incident.list_other_objects()
         try:
             for body in others:
                 await runner.api.create(body)

@@ -1,0 +1,90 @@
+"""A version fails after its promotion. People get one page, a true status until its last pod is gone, and one end."""
+
+import asyncio
+import time
+from functools import partial
+
+import pytest
+
+from tests.cluster import channels, controllers
+from tests.cluster.database import Database
+from tests.cluster.helm_incident import FAILS_LATE, GOOD, GOOD_PAIR, HARM_ENDS_WITHIN_SECONDS, find_revert, installed
+from tests.cluster.runner import run_stories
+from tests.cluster.scenarios import NEW, STABLE
+from tests.cluster.waiting import background, until
+
+pytestmark = [pytest.mark.cluster, pytest.mark.timeout(2400)]
+
+FLAGGER_INTERVAL = 60
+FAULTS = {"image": (NEW, GOOD), "setting": (STABLE, FAILS_LATE)}
+
+
+async def promote(incident, version, setting):
+    release, pair = incident.controller, f"{version}-{setting}"
+    await incident.commit(version, setting)
+    if isinstance(release, controllers.Flagger):
+        await until(release.weight, "the first step")
+        analysis = {"interval": "1m", "stepWeights": release.steps[:1]}
+        await incident.api.patch(controllers.FLAGGER, "Canary", incident.name, analysis=analysis)
+        # The fault begins while Flagger still replaces the pods of its primary.
+        await until(lambda: release.phase() in {"Promoting", "Finalising"}, "the promotion", 400)
+        return
+    await until(lambda: incident.users.get_only(pair, 5) and release.has_promoted(), "the promotion", 400)
+    if isinstance(release, controllers.StageDriver):
+        await incident.pullback("finish", incident.name, "-n", incident.api.namespace, "--yes")
+
+
+async def watch_status(incident, readings):
+    for _ in range(100):
+        began = time.time()
+        health = await incident.read_health()
+        readings.append((began, time.time(), health))
+        incident.transcript.append(f"status: {health['state']}, {health['affectsUsers']=}: {health['why']}")
+        await asyncio.sleep(8)
+
+
+async def await_all_clear(incident):
+    for _ in range(90):
+        actions = [event["event_action"] for event in await channels.pager_events(incident.api, incident.name)]
+        if "resolve" in actions:
+            return actions
+        await asyncio.sleep(2)
+    raise AssertionError("the page stays open")
+
+
+async def fail_after_promotion(runner, name, *, controller, fault):
+    async with installed(runner, name, controller, "checksum") as incident:
+        await promote(incident, *FAULTS[fault])
+        database, readings = Database(incident.controller, incident.users), []
+        async with background(database.break_versions(NEW) if fault == "image" else incident.trigger_fault()):
+            page = await incident.read_chat("`pullback revert")
+            async with background(watch_status(incident, readings)):
+                await asyncio.sleep(10)
+                # A revert leaves Flagger's interval alone during a release, so it waits for the next pass.
+                slack = FLAGGER_INTERVAL if controller == "flagger" else 0
+                await incident.paste(find_revert(page), within=HARM_ENDS_WITHIN_SECONDS + slack)
+            actions = await await_all_clear(incident)
+        last_failure = max(answer.sent for answer in incident.users.answers if answer.version != GOOD_PAIR)
+        during_harm = [health for _, ended, health in readings if ended < last_failure - 2]
+        assert during_harm
+        assert all(health["affectsUsers"] for health in during_harm), during_harm
+        assert actions == ["trigger", "resolve"]
+        await incident.status()
+        assert not (await incident.read_health())["affectsUsers"]
+
+
+STORIES = {
+    f"story-{fault}-{controller}": partial(fail_after_promotion, controller=controller, fault=fault)
+    for fault in FAULTS
+    for controller in ("flagger", "argo", "none")
+}
+
+
+@pytest.fixture(scope="module")
+def errors(target, report, selected):
+    return asyncio.run(run_stories(target, report, STORIES, selected("one_story")))
+
+
+@pytest.mark.parametrize("one_story", STORIES)
+def test_an_incident_reads_as_one_story(errors, one_story):
+    assert errors[one_story] is None
