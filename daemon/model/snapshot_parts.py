@@ -104,6 +104,8 @@ class PromotionFacts:
     """The canary has had all requests, and the stable Deployment takes over its version."""
     revert_command: str = ""
     """The command that reverts the workload to its last good version."""
+    released_at: datetime.datetime | None = None
+    """Start of the revision's last analysis, if a record has it. It is set outside the bake time too."""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)

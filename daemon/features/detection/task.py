@@ -12,7 +12,7 @@ from daemon.core.rollback.policy.application_alerts import is_page_after_promoti
 from daemon.core.rollback.reconcile_state import ReconcileStates
 from daemon.core.rollback.rollback_start import start_rollback
 from daemon.features.detection.request_monitor import RequestMonitor
-from daemon.model.canary import Canary, CanaryRef
+from daemon.model.canary import PRIMARY_CHANGING, Canary, CanaryRef
 from daemon.model.decision import Reason
 from daemon.model.measurements import RequestFinding
 from daemon.model.revision import newest
@@ -58,7 +58,8 @@ class DetectionTask:
             return None
         leadership.check()
         now = self._clock.now()
-        reason = Reason.ALERT_AFTER_PROMOTION if self._is_baking(canary) else Reason.CANARY_IS_WORSE
+        is_promoted = canary.phase in PRIMARY_CHANGING or self._is_baking(canary)
+        reason = Reason.ALERT_AFTER_PROMOTION if is_promoted else Reason.CANARY_IS_WORSE
         record = NewRollback(
             namespace=ref.namespace,
             name=rollback_plan.next_record_name(canary, self._store.records(ref), dry_run=self._dry_run),
@@ -81,7 +82,7 @@ class DetectionTask:
         return not canary.is_under_analysis and self._monitor.bake.is_baking(canary)
 
     def _due_after_analysis(self, canary: Canary) -> RequestFinding | None:
-        """People hear of it once during the promotion, and once in the bake unless they have begun a revert."""
+        """A version gets one page. A record that has not become a page delays it only until the bake."""
         if (finding := self._monitor.bake.finding(canary)) is None:
             return None
         record = newest(one for one in self._store.revisions(canary.ref) if one.revision == canary.revision)

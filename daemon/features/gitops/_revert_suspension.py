@@ -134,7 +134,7 @@ class RevertSuspensionTask:
         if canary is None:
             self._settled.pop(ref, None)
             return False
-        workload = self._store.workload(canary) if canary.has_controller else self._store.stable_workload(canary)
+        workload = self._store.reverted_workload(canary)
         if workload is None or not (workload.revert or workload.undone_revert or self._suspension.may_suspend(ref)):
             return False
         return self._settled.get(ref) != workload.template_hash
@@ -143,7 +143,7 @@ class RevertSuspensionTask:
         canary = self._store.canary(ref)
         if canary is None or not self.concerns(ref):
             return None
-        workload = self._store.workload(canary) if canary.has_controller else self._store.stable_workload(canary)
+        workload = self._store.reverted_workload(canary)
 
         async def read_revert() -> Revert | None:
             return (await self._reverts.read(canary)).workload.revert

@@ -174,7 +174,7 @@ class QueryService:
 
     def _next_command(self, canary: Canary) -> str | None:
         """Returns the command that finishes the release or an undo, or that reverts a promotion."""
-        workload = self._store.workload(canary) if canary.has_controller else self._store.stable_workload(canary)
+        workload = self._store.reverted_workload(canary)
         is_reverted = workload is not None and workload.revert is not None
         is_offered = not is_reverted and can_revert(canary, workload, self._store.revisions(canary.ref))
         if self._snapshots.bake_ends_at(canary) is not None and is_offered:

@@ -6,6 +6,9 @@ revision nor rolls it back. The canary object notes such an alert, so that peopl
 
 import datetime
 
+from daemon.core.cluster.policy.bake_failures import (
+    is_page_after_promotion as is_page_after_promotion,  # noqa: PLC0414 - exported
+)
 from daemon.core.correlation.versions import workload_versions
 from daemon.model.alert import Alert, LabelNames
 from daemon.model.canary import NO_REVISION, AlertPause, Canary, CanaryPhase
@@ -53,10 +56,6 @@ def _is_stable(snapshot: CanarySnapshot, canary: Canary, record: Rollback) -> bo
     if canary.has_controller:
         return record.revision == canary.promoted_revision
     return record.version in workload_versions(snapshot.stable_workload, LabelNames())
-
-
-def is_page_after_promotion(record: Rollback) -> bool:
-    return record.reason.startswith(Reason.ALERT_AFTER_PROMOTION) and not record.dry_run
 
 
 def _began_before_requests(snapshot: CanarySnapshot, canary: Canary, alert: Alert) -> bool:

@@ -118,7 +118,9 @@ def escalate_after_promotion(snapshot: CanarySnapshot, alert: Alert) -> Decision
             f"firing since {alert.starts_at.isoformat()}, before the promotion began at {started_at.isoformat()}",
         )  # fmt: skip
     records = (one for one in snapshot.records if one.revision == canary.revision and not one.is_drill)
-    escalated = [one for one in records if one.started_at >= promoted_at]
+    escalated = [
+        one for one in records if _has_reported(one, promoted_at, snapshot.promotion.released_at or started_at)
+    ]
     if escalated:
         return Decision(Verdict.IGNORE, Reason.ALREADY_HANDLED, f"already reported with Rollback {escalated[-1].name}")
     if application_alerts.is_noted(canary, alert) and alert.starts_at < promoted_at:
@@ -129,6 +131,12 @@ def escalate_after_promotion(snapshot: CanarySnapshot, alert: Alert) -> Decision
         f"{alert.name} fires for a revision promoted at {promoted_at:%H:%M:%SZ}, whose traffic cannot be removed; "
         f"{_advise_revert(snapshot)}",
     )  # fmt: skip
+
+
+def _has_reported(record: Rollback, promoted_at: datetime.datetime, released_at: datetime.datetime) -> bool:
+    """A page can come while the promotion runs. After a person has ended it, the next alert needs a new one."""
+    is_page = application_alerts.is_page_after_promotion(record) and not record.released_by
+    return record.started_at >= (released_at if is_page else promoted_at)
 
 
 # -- the canary

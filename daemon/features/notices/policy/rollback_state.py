@@ -1,8 +1,9 @@
 """Reads from the record of a rollback how far it is, and whether it needs a person."""
 
+from daemon.core.cluster.policy.bake_failures import has_reason as has_reason  # noqa: PLC0414 - exported
 from daemon.model.decision import NO_TRAFFIC_CHANGE_REASONS, Reason
 from daemon.model.notice import RollbackState
-from daemon.model.rollback import ConditionType, Rollback, RollbackPhase
+from daemon.model.rollback import Rollback, RollbackPhase
 
 
 def find_state(record: Rollback) -> RollbackState:
@@ -19,10 +20,3 @@ def find_state(record: Rollback) -> RollbackState:
 def is_after_promotion(record: Rollback) -> bool:
     """Whether no traffic is moved, because the stable version has the new template already."""
     return has_reason(record, *NO_TRAFFIC_CHANGE_REASONS - {Reason.STABLE_NOT_READY}, Reason.REVISION_PROMOTED)
-
-
-def has_reason(record: Rollback, *reasons: Reason) -> bool:
-    """Whether the rollback has ended or escalated for one of these reasons. Conditions have reasons in CamelCase."""
-    found = {condition.reason.replace("-", "").lower() for condition in record.conditions
-             if condition.type in {ConditionType.COMPLETED, ConditionType.ESCALATED}}  # fmt: skip
-    return any(reason.replace("-", "") in found for reason in reasons)

@@ -66,6 +66,13 @@ class StatusFacts:
     """The reader relies on the protection even if nobody has asked for it, and acts on the state of the release."""
     answered_page: Rollback | None = None
     """The page about the version that a running revert replaces."""
+    open_page: Rollback | None = None
+    """The page about a version that no promotion has replaced in all stable pods."""
+
+    @property
+    def reverted_workload(self) -> Workload | None:
+        """The one that a revert writes."""
+        return self.workload if self.canary.has_controller else self.stable
 
     @functools.cached_property
     def is_withdrawn(self) -> bool:

@@ -327,6 +327,11 @@ def explain_running_revert(page: Rollback, canary: Canary) -> str:
     return f"{users} {describe_cause(page)}"
 
 
+def explain_open_page(page: Rollback, canary: Canary) -> str:
+    users = f"Users are affected: stable still has pods of {_name(page, canary)}."
+    return f"{users} Pullback has paged for it at {page.started_at:%H:%M:%SZ}, and has not seen that trouble end."
+
+
 def describe_undone_revert(record: Rollback, workload: str, version: str) -> Account:
     cause, _, _ = record.reason.partition("; ")  # the rest is the same advice
     return Account(

@@ -21,7 +21,7 @@ from daemon.model.verdict import VerdictState
 
 
 def find_undone_revert(facts: StatusFacts) -> Iterator[Finding]:
-    workload = facts.workload if facts.canary.has_controller else facts.stable
+    workload = facts.reverted_workload
     record = revert_health.find_undone_revert(facts.canary, workload, facts.rollbacks)
     if record is not None and workload is not None:
         account = rollbacks.describe_undone_revert(record, workload.name, ", ".join(workload.images))

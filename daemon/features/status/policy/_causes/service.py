@@ -2,19 +2,22 @@
 
 from collections.abc import Iterator
 
-from daemon.features.notices.policy.accounts import outages
+from daemon.features.notices.policy.accounts import outages, rollbacks
 from daemon.features.status.policy._causes.detection import read_hold
 from daemon.features.status.policy._causes.finding import Finding, tell
 from daemon.features.status.policy._causes.progress import is_revert
 from daemon.features.status.policy.canary_health import HealthState
 from daemon.features.status.policy.status_facts import StatusFacts
 from daemon.model.account import Advice
+from daemon.model.rollback import Rollback
+from daemon.model.stable_update import count_earlier_pods
 from daemon.model.verdict import VerdictState
 
 _NOTABLE_SHARE = 0.05
 _NOTABLE_FAILURES = 10
 """Fewer failures, or a smaller share, are the usual errors of many services."""
 _FIND_CAUSE = Advice("Find the cause of these failures. Begin with the dependencies of the service.")
+_REPLACE = Advice("Make sure that a fix or the last good version replaces those pods.")
 
 
 def find_page(facts: StatusFacts) -> Iterator[Finding]:
@@ -49,9 +52,25 @@ def find_failing_neighbor(facts: StatusFacts) -> Iterator[Finding]:
 
 def find_older_trouble(facts: StatusFacts) -> Iterator[Finding]:
     """A revert has its own account, and can have replaced the stable pods already."""
-    if _is_stable_broken(facts) and facts.verdict.memory.outage is None and not is_revert(facts):
+    if is_revert(facts):
+        return
+    if facts.open_page is not None:
+        yield from _follow_open_page(facts.open_page, facts)
+    elif _is_stable_broken(facts) and facts.verdict.memory.outage is None:
         why = "Users are affected: stable has been in trouble since before this release, which counts as a fix."
         yield _remark_on_harm(why)
+
+
+def _follow_open_page(page: Rollback, facts: StatusFacts) -> Iterator[Finding]:
+    """The cause ``rollback`` tells of a page until the next release begins, and ``running-revert`` after a revert."""
+    written = facts.reverted_workload
+    is_told = (facts.rollback is page and facts.is_rolled_back) or (written is not None and written.revert is not None)
+    is_replaced = facts.is_promoting and not count_earlier_pods(facts.canary, facts.stable)
+    if not (is_told or is_replaced):
+        # Without a release that can replace these pods, only a person can end the harm.
+        state = HealthState.ACTION_REQUIRED if facts.has_failed or facts.is_withdrawn else None
+        account = tell(rollbacks.explain_open_page(page, facts.canary), _REPLACE, affects_users=True)
+        yield Finding(state, account, page.started_at, decides_pipeline=False)
 
 
 def find_common_failures(facts: StatusFacts) -> Iterator[Finding]:
