@@ -2,7 +2,7 @@
 
 import datetime
 import functools
-from collections.abc import Mapping
+from collections.abc import Callable, Mapping
 
 from daemon.features.detection._followed import Followed
 from daemon.features.detection.policy import _release
@@ -19,11 +19,13 @@ class Neighborhood:
         self._reports: dict[CanaryRef, neighbors.Report] = {}
         self._held_for: dict[CanaryRef, CanaryRef] = {}
 
-    def note(self, ref: CanaryRef, followed: Followed, at: datetime.datetime) -> None:
-        """Called after each verdict."""
+    def note(
+        self, ref: CanaryRef, followed: Followed, at: datetime.datetime, has_open_page: Callable[[], bool]
+    ) -> None:
+        """Called after each verdict. A page has named the cause of an outage already, so no neighbor is blamed."""
         self.forget(ref)
         if (report := _release.report_outage(followed.state, at)) is not None:
-            self._reports[ref] = report
+            self._reports[ref] = report._replace(is_own=report.is_own or has_open_page())
         neighbor = followed.state.memory.neighbor
         if followed.is_analysed and neighbor is not None and not neighbor.is_over:
             self._held_for[ref] = CanaryRef(ref.namespace, neighbor.name)

@@ -19,7 +19,8 @@ from daemon.model.canary import CanaryPhase, CanaryRef
 from daemon.model.hold import Hold
 from daemon.model.measurements import DetectionLimits, MeasuredPod, RequestCounters
 from daemon.model.release_memory import Outage, ReleaseMemory, Symptom
-from daemon.model.revision import DETECTION_GATE, CheckRecord
+from daemon.model.revision import DETECTION_GATE, CheckRecord, Milestones, RevisionPhase
+from daemon.model.rollback import RollbackPhase, Timeline
 from tests.support.builders import revision_samples, samples
 from tests.support.simulation.virtual_time import run_in_virtual_time
 
@@ -225,6 +226,47 @@ def test_a_short_outage_wakes_nobody():
 def test_no_release_is_held_for(fails, options):
     services = Services(fails, **options)
     assert (services.ends["prices"][0], services.held_at) == ("promoted", {})
+
+
+class PagedFront(Services):
+    """`front` has paged for rev1 before the release of `prices`. ``record`` is a further revision of `front`."""
+
+    def __init__(self, *arguments, record=None, page=None, **options):
+        timeline = Timeline(started_at=samples.after(-100))
+        fields = {"revision": "rev1", "reason": "alert-after-promotion", "alert": None, "timeline": timeline}
+        self._page = dataclasses.replace(samples.record(RollbackPhase.FAILED), **fields | (page or {}))
+        self._records = [revision_samples.record(**record)] if record else []
+        super().__init__(*arguments, **options)
+
+    def records(self, ref):
+        return [self._page] * (ref.name == "front")
+
+    def revisions(self, ref):
+        return [*super().revisions(ref), *self._records * (ref.name == "front")]
+
+    def bake_ends_at(self, canary):
+        return samples.after(600) if canary.ref.name == "front" and "front" in self.ends else None
+
+
+_RESTORED = {"started_at": samples.after(-70), "milestones": Milestones(promoted_at=samples.after(-60))}
+_IN_BAKE = {"released": ("front", "prices"), "at": {2: lambda services: services.end("front", "promoted")}}
+_REVERTED = {"revision": "rev1", "phase": RevisionPhase.REVERTED}
+
+
+@pytest.mark.parametrize(
+    ("facts", "is_blamed"),
+    [
+        pytest.param({}, False, id="the version serves"),
+        pytest.param({"record": _RESTORED, **_IN_BAKE}, False, id="its revert is ending"),
+        pytest.param({"record": _RESTORED}, True, id="another version has replaced it"),
+        pytest.param({"record": _REVERTED}, True, id="it is reverted"),
+        pytest.param({"page": {"released_by": "ann"}}, True, id="a person has ended the page"),
+    ],
+)
+def test_a_service_with_an_open_page_blames_no_neighbor(facts, is_blamed):
+    services = PagedFront(between(63, math.inf, "front"), seconds=180, **facts)
+    expected = ["prices"] * is_blamed
+    assert (list(services.held_at), list(services.paged)) == (expected, expected)
 
 
 def test_an_outage_that_both_services_share_is_no_page():
