@@ -92,7 +92,7 @@ class PagerDutyNotifier:
             "client": "pullback",
             "links": links,
             "payload": {
-                "summary": _limit_line(_build_summary(notice)),
+                "summary": text.truncate(_build_summary(notice), _MAX_SUMMARY_LENGTH),
                 "severity": _SEVERITIES[summary.severity],
                 "source": _limit_line(self._options.source or canary),
                 "component": _limit_line(self._options.component or summary.canary),
@@ -109,16 +109,16 @@ def _limit_line(value: str) -> str:
 
 
 def _build_summary(notice: Notice) -> str:
-    """A step stands whole or not at all, because a truncated command could have another effect."""
+    """Each step has a line. It stands whole or not at all, because a truncated command could have another effect."""
     title, body = delivery.format_title(notice.summary), delivery.split_body(notice.summary)
     story = text.to_single_line(body.story)
     separator = "." if notice.summary.account else ":"  # the title of an account is a sentence
-    line = f"{title}{separator} {story}" if story else title
-    for step in map(str, body.steps):
-        if text.utf16_length(f"{line} {step} {_MORE_STEPS}") > _MAX_SUMMARY_LENGTH:
-            return f"{line} {_MORE_STEPS}"
-        line = f"{line} {step}"
-    return line
+    lines = f"{title}{separator} {story}" if story else title
+    for step in (text.to_single_line(str(step)) for step in body.steps):
+        if text.utf16_length(f"{lines}\n{step}\n{_MORE_STEPS}") > _MAX_SUMMARY_LENGTH:
+            return f"{lines}\n{_MORE_STEPS}"
+        lines = f"{lines}\n{step}"
+    return lines
 
 
 def _build_details(notice: Notice) -> dict[str, Any]:

@@ -11,6 +11,7 @@ import pytest
 
 from daemon import errors, protocols
 from daemon.features.notices import notifiers
+from daemon.model.account import Account, Advice
 from daemon.model.notice import Fact, NoticeAction, Severity
 from tests.support.servers import notifier_servers, notifier_setup
 from tests.support.servers.notifier_setup import SUMMARY, build_notice, build_summary
@@ -63,6 +64,25 @@ async def test_severities(severity: Severity, expected: str, tmp_path: Path) -> 
         )
 
         assert server.events[0]["payload"]["severity"] == expected
+
+
+@pytest.mark.parametrize(
+    ("second", "last_line"),
+    [("Deploy a\ncorrected version.", "Deploy a corrected version."), ("x" * 1000, "The details have further steps.")],
+    ids=["fits", "too long"],
+)
+async def test_each_step_has_its_own_line(second, last_line, tmp_path):
+    steps = Advice("Restore the content.", "pullback revert podinfo -n test"), Advice(second)
+    account = Account("v2 fails", "Users are affected.", "It has a\nbad setting.", steps)
+    summary = build_summary(title=account.title, description=account.body, account=account)
+    async with pagerduty_channel(tmp_path) as (server, channel):
+        await channel.deliver(build_notice(NoticeAction.OPEN, summary=summary), "", uncertain=False)
+
+    assert server.events[0]["payload"]["summary"].splitlines() == [
+        "v2 fails. Users are affected. It has a bad setting.",
+        "Next: Restore the content: `pullback revert podinfo -n test`",
+        last_line,
+    ]
 
 
 async def test_configured_source_and_component(tmp_path: Path) -> None:
