@@ -12,6 +12,9 @@ from daemon.model.resources import FLAGGER_CANARY, ObjectKind
 
 # -- buttons in chat messages
 
+MAX_BUTTON_TARGET_LENGTH = 600
+"""Slack rejects a whole message if the value of one button has more than 2,000 characters."""
+
 
 class Button(enum.StrEnum):
     """A button of a notice. Channels show it only if they are configured for buttons."""
@@ -45,6 +48,8 @@ class Click:
     settings have none."""
     choice: str = ""
     """``Dialog.choice`` of the dialog that the person has confirmed."""
+    revert_target: str = ""
+    """``NoticeSummary.revert_target`` of the notice. Messages of 0.9 and earlier have none."""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
@@ -185,6 +190,8 @@ class NoticeSummary:
     canary_kind: ObjectKind = FLAGGER_CANARY
     account: Account | None = None
     """The parts of ``description``, for channels that show a command apart from its sentence."""
+    revert_target: str = ""
+    """What the printed revert has after ``--to``. Its button brings the same version back."""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)

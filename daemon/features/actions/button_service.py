@@ -43,7 +43,6 @@ _EVIDENCE_FILE = "summary.txt"
 
 _COMMANDS = {
     Button.RELEASE: ("release", "--reason ..."),
-    Button.REVERT: ("revert", ""),
     Button.APPROVE: ("approve", "--reason ..."),
 }
 _ROLLBACK_BUTTONS = frozenset({Button.RELEASE, Button.REVERT, Button.SHOW_EVIDENCE})
@@ -180,12 +179,12 @@ class ButtonService:
             None,
         )
 
-    def _find_canary(self, record: Rollback | CanaryRevision) -> Canary:
-        """Raises PullbackError if the record is not about the current revision."""
+    def _find_canary(self, record: Rollback | CanaryRevision, target: str = "") -> Canary:
+        """Raises PullbackError if the record is about another revision. A ``target`` means the same at any time."""
         canary = self._store.canary(record.canary)
         if canary is None:
             raise errors.PullbackError(f"{record.canary} does not exist")
-        if canary.revision != record.revision:
+        if canary.revision != record.revision and not target:
             raise errors.PullbackError(
                 f"{canary.ref}: this message is about revision {record.revision}; the current revision is "
                 f"{canary.revision}"
@@ -210,7 +209,7 @@ class ButtonService:
                 effect = f"The rollback of {record.canary} ends. The canary can get requests again."
                 return Dialog("Release the rollback", await self._add_warnings(effect, record))
             case Button.REVERT, Rollback() as record:
-                planned = await self._plan_revert(record, request.user)
+                planned = await self._plan_revert(record, request.user, request.click.revert_target)
                 effect = await self._add_warnings(_describe_revert(planned), planned)
                 return Dialog("Revert the release", effect, requires_reason=False, choice=_choice_of(planned))
             case Button.APPROVE, CanaryRevision() as record:
@@ -250,7 +249,7 @@ class ButtonService:
                 warnings = (await self._add_warnings("", record)).strip()
                 yield Reply(f"{user} ended the rollback of {record.canary}: {reason}\n{warnings}".strip())
             case Button.REVERT, Rollback() as record:
-                async for reply in self._revert(record, user, request.click.choice):
+                async for reply in self._revert(record, user, request.click):
                     yield reply
             case Button.SHOW_EVIDENCE, Rollback() as record:
                 yield await self._read_evidence(record, user)
@@ -288,8 +287,8 @@ class ButtonService:
         request = ApprovalRequest(reason, record.revision)
         return user_actions.plan_approval(status, request, user, self._clock.now(), self._clock_tolerance)
 
-    async def _plan_revert(self, record: Rollback, user: str) -> PlannedRevert:
-        canary = self._find_canary(record)
+    async def _plan_revert(self, record: Rollback, user: str, target: str) -> PlannedRevert:
+        canary = self._find_canary(record, target)
         if canary.promotion_failed:
             raise errors.PullbackError(f"{canary.ref}: the promotion has failed; only the command can revert it")
         weight, revisions = self._snapshots.weight(canary), self._store.revisions(canary.ref)
@@ -302,20 +301,21 @@ class ButtonService:
             self._connect(user).reverts,
             rollbacks=self._store.records(canary.ref),
             workload=self._store.workload(canary),
+            target=target,
         )
-        if planned is not None and weight and not canary.has_controller:
-            raise errors.PullbackError(f"{canary.ref}: its canary still gets requests; only the command can revert it")
         if planned is None:
             raise errors.PullbackError(f"{canary.ref}: revision {canary.revision} is not promoted")
+        if weight and not canary.has_controller:
+            raise errors.PullbackError(f"{canary.ref}: its canary still gets requests; only the command can revert it")
         if planned.is_undone:
-            raise errors.PullbackError(f"{canary.ref}: a deployment has already brought the last good version back")
+            raise errors.PullbackError(f"{canary.ref}: a deployment or a revert has already brought that version back")
         if planned.choice is None:
             raise errors.PullbackError(f"{canary.ref}: an earlier revert has already written the pod template")
         return planned
 
-    async def _revert(self, record: Rollback, user: str, choice: str) -> AsyncIterator[Reply]:
-        planned = await self._plan_revert(record, user)
-        if planned.choice is None or _choice_of(planned) != choice:
+    async def _revert(self, record: Rollback, user: str, click: Click) -> AsyncIterator[Reply]:
+        planned = await self._plan_revert(record, user, click.revert_target)
+        if planned.choice is None or _choice_of(planned) != click.choice:
             raise errors.PullbackError(f"{record.canary} has changed since the dialog was opened; click again")
         reverter = Reverter(self._connect(user).reverts, self._clock, replaces_flagger=True, hold=self._hold)
         suspension = await reverter.begin(planned.canary, planned.state, planned.choice, user)
@@ -393,6 +393,8 @@ def _describe_revert(planned: PlannedRevert) -> str:
 
 def _describe_command(click: Click, record: Rollback | CanaryRevision) -> str:
     """The command that does the same. Empty if there is none."""
+    if click.button is Button.REVERT:
+        return messages.revert_to_command(record.canary, click.revert_target)
     if click.button in _COMMANDS:
         command, options = _COMMANDS[click.button]
         return pullback_command(command, record.canary, options)

@@ -1,5 +1,6 @@
 """Summarizes a rollback with the cached state of its canary, for notices and for the dashboard."""
 
+from daemon.core.cluster.policy.revert_targets import find_last_good
 from daemon.core.cluster.store import Store
 from daemon.core.rollback.policy import messages
 from daemon.core.rollback.reconcile_state import ReconcileState
@@ -20,6 +21,7 @@ def read_summary(record: Rollback, store: Store, snapshots: SnapshotBuilder, opt
             workload=store.workload(canary),
             stable=store.stable_workload(canary),
             rollbacks=store.records(canary.ref),
+            revert_target=messages.name_target(canary, find_last_good(canary, store.revisions(canary.ref))),
         )
     # With an empty state, because building a snapshot changes the state.
     snapshot = snapshots.build(record.canary, ReconcileState(record.canary))

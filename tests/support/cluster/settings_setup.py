@@ -63,9 +63,9 @@ class SettingsRelease:
 
 
 @contextlib.asynccontextmanager
-async def with_good_setting(cluster, setup, folder, pullback, on_alert="page"):
+async def with_good_setting(cluster, setup, folder, pullback, on_alert="page", **groups):
     """podinfo:3 is stable, with the good setting."""
-    groups = {"policy": {"promotion": {"bake": "3650d", "approval": "none", "on_alert": on_alert}}}
+    groups |= {"policy": {"promotion": {"bake": "3650d", "approval": "none", "on_alert": on_alert}}}
     async with promoted(cluster, setup, folder, groups=groups, hooks=("rollback",)) as system:
         await setup.merge(CANARIES, "podinfo", {"metadata": {"annotations": {"pullback.dev/detection": "act"}}})
         release = SettingsRelease(system, pullback)

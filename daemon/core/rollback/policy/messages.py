@@ -34,8 +34,15 @@ def pullback_command(command: str, canary: CanaryRef, options: str = "") -> str:
 
 def revert_command(canary: Canary, target: RecordedVersion | None) -> str:
     """With its ``target``, the command means the same whenever a person pastes it."""
-    name = choose_name(target, canary.configuration) if target is not None else ""
-    return pullback_command("revert", canary.ref, f"--to {shlex.quote(name)}" if name else "")
+    return revert_to_command(canary.ref, name_target(canary, target))
+
+
+def name_target(canary: Canary, target: RecordedVersion | None) -> str:
+    return choose_name(target, canary.configuration) if target is not None else ""
+
+
+def revert_to_command(canary: CanaryRef, name: str) -> str:
+    return pullback_command("revert", canary, f"--to {shlex.quote(name)}" if name else "")
 
 
 def zero_commands(snapshot: CanarySnapshot) -> Sequence[str]:

@@ -192,13 +192,14 @@ def _code_block(value: str) -> Block:
 
 def _button_block(summary: NoticeSummary) -> Block:
     value = {"namespace": summary.namespace, "canary": summary.canary, "key": summary.dedup_key}
+    values = {Button.REVERT: value | {"to": summary.revert_target}}
     return {
         "type": "actions",
         "elements": [
             {
                 "type": "button",
                 "action_id": f"{BUTTON_PREFIX}{button}",
-                "value": json.dumps(value),
+                "value": json.dumps(values.get(button, value)),
                 **_BUTTONS[button],
                 "text": _plain(_BUTTONS[button]["text"], _MAX_DIALOG_TITLE_LENGTH),
             }

@@ -16,7 +16,7 @@ from daemon.concurrency import backoff
 from daemon.features.notices.notifiers import slack_blocks
 from daemon.features.notices.notifiers.slack import EVENT_TYPE, SlackNotifier, read_payload
 from daemon.model.canary import CanaryRef
-from daemon.model.notice import Button, Click, ClickRefusedError, Dialog, Reply
+from daemon.model.notice import MAX_BUTTON_TARGET_LENGTH, Button, Click, ClickRefusedError, Dialog, Reply
 from daemon.options import Secret
 from daemon.parsing import json_reader
 
@@ -216,6 +216,7 @@ class _Target(pydantic.BaseModel):
     namespace: _Name
     canary: _Name
     key: Annotated[str, Field(max_length=1000)]
+    to: Annotated[str, Field(max_length=MAX_BUTTON_TARGET_LENGTH)] = ""
 
 
 class _ConfirmedTarget(_Target):
@@ -314,7 +315,7 @@ class SlackInteractions:
             if channel.options.buttons is not None
         }
         canary = CanaryRef(target.namespace, target.canary)
-        return Click(target.button, canary, target.key, target.message, person, users, target.choice)
+        return Click(target.button, canary, target.key, target.message, person, users, target.choice, target.to)
 
     async def _run(self, click: Click, reason: str) -> None:
         try:

@@ -17,7 +17,7 @@ from daemon.features.notices.policy.accounts import rollbacks
 from daemon.features.notices.policy.rollback_state import find_state, has_reason
 from daemon.model.canary import Canary, CanaryRef
 from daemon.model.decision import NO_TRAFFIC_CHANGE_REASONS, Reason
-from daemon.model.notice import Button, Fact, Link, NoticeSummary, RollbackState, Severity
+from daemon.model.notice import MAX_BUTTON_TARGET_LENGTH, Button, Fact, Link, NoticeSummary, RollbackState, Severity
 from daemon.model.rollback import Rollback
 from daemon.model.rollback_status import evidence_config_map_name
 from daemon.parsing.text import without_credentials
@@ -53,6 +53,7 @@ def build_summary(
     facts = (facts or rollbacks.CanaryFacts())._replace(can_revert=bool(revert_command))
     state, account = find_state(record), rollbacks.describe(record, canary, facts)
     commands = tuple(_list_commands(record, zero_commands, revert_command, state))
+    has_revert_button = revert_command in commands and len(facts.revert_target) <= MAX_BUTTON_TARGET_LENGTH
     return NoticeSummary(
         dedup_key=notice_plan.dedup_key(record),
         namespace=record.namespace,
@@ -70,10 +71,11 @@ def build_summary(
         links=_list_links(record, options),
         commands=commands,
         received_at=record.started_at,
-        buttons=tuple(_list_buttons(record, can_revert=revert_command in commands)),
+        buttons=tuple(_list_buttons(record, can_revert=has_revert_button)),
         dry_run=record.dry_run,
         is_drill=record.is_drill,
         canary_kind=canary.object_kind if canary else record.canary_kind,
+        revert_target=facts.revert_target,
     )
 
 

@@ -26,6 +26,7 @@ from tests.support.cluster.api import Cluster
 from tests.support.cluster.canary_setup import CANARIES, DEPLOYMENTS, CanarySetup
 from tests.support.cluster.daemon_runner import Daemon, eventually, running
 from tests.support.cluster.revert_setup import image, promoted, ticking
+from tests.support.cluster.settings_setup import BAD, GOOD, with_good_setting
 from tests.support.cluster.shared_cluster import (
     ACCESS_KINDS,
     NAMESPACE_BINDINGS,
@@ -441,3 +442,44 @@ async def test_a_person_reverts_a_promotion(
             if gitops == "suspend":
                 await workspace.reply(message, "is reverted and serves podinfo:1")
         assert await image(here, "podinfo-primary") == "podinfo:1"
+
+
+@pytest.mark.usefixtures("patient")
+@pytest.mark.parametrize("click", ["at once", "after a fix", "of an earlier release"])
+async def test_the_button_has_the_target_of_the_printed_command(cluster, setup, slack, tmp_path, pullback, click):
+    role = {"kind": "Role", "name": "editor", "apiGroup": "rbac.authorization.k8s.io"}
+    subject = {"kind": "User", "name": USERS[ADA], "apiGroup": "rbac.authorization.k8s.io"}
+    rules = [{"apiGroups": ["*"], "resources": ["*"], "verbs": ["get", "list", "patch", "update"]}]
+    await setup.create(NAMESPACE_ROLES, {"metadata": {"name": "editor"}, "rules": rules})
+    await setup.create(NAMESPACE_BINDINGS, {"metadata": {"name": "editor"}, "roleRef": role, "subjects": [subject]})
+    async with with_good_setting(cluster, setup, tmp_path, pullback, notices=channels(slack, tmp_path)) as release:
+        await connected(slack)
+        workspace = Workspace(slack, setup)
+        await release.promote(4, BAD)
+        await release.system.alert(canary="", deployment="podinfo-primary")
+        message = copy.deepcopy(await workspace.message("Revert"))
+        command = f"pullback revert podinfo -n {setup.namespace} --to podinfo:3"
+        assert command in message["text"]
+        if click == "of an earlier release":
+            (button, *_) = next(one for one in message["blocks"] if one["type"] == "actions")["elements"]
+            value = json.loads(button["value"])
+            button["value"] = json.dumps({name: value[name] for name in ("namespace", "canary", "key")})
+        else:
+            await slack.click(message, "Revert", STRANGER)
+            assert command in await workspace.refusal()
+        if click == "after a fix":
+            await release.promote(5, BAD)
+
+        async def has_ended():
+            return "skipAnalysis" not in (await release.system.simulator.canary())["spec"]
+
+        await slack.click(message, "Revert", ADA)
+        await eventually(lambda: asyncio.sleep(0, slack.views or slack.ephemeral))
+        assert slack.ephemeral == []
+        async with ticking(release.system):
+            await slack.confirm(slack.views[-1], ADA)
+            await workspace.reply(message, "is reverted and serves podinfo:3")
+            await eventually(has_ended)
+        await slack.click(message, "Revert", ADA)
+        assert "Nothing is changed" in await workspace.refusal()
+        assert (await image(release.system, "podinfo-primary"), await release.read_mode()) == ("podinfo:3", GOOD)

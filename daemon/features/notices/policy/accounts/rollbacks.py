@@ -51,6 +51,7 @@ class CanaryFacts(NamedTuple):
     workload: Workload | None = None
     stable: Workload | None = None
     rollbacks: Sequence[Rollback] = ()
+    revert_target: str = ""
 
 
 def describe(record: Rollback, canary: Canary | None, facts: CanaryFacts) -> Account:
