@@ -278,8 +278,10 @@ def _describe_promoted(record: Rollback, canary: Canary, facts: CanaryFacts) -> 
     has_all = canary.phase in _PROMOTED or is_same_weight(facts.weight or 0.0, FULL_PERCENT)
     traffic = f"all requests go to {version}" if has_all else f"stable runs {version} too"
     if pods := config_maps.describe_pods(canary, facts.stable):
-        why, step = pods
-        return Account(title, "Users are affected.", f"{why} {describe_cause(record)}", (step,), affects_users=True)
+        origin, step = pods
+        # The status has these pods as a cause of their own.
+        why = describe_cause(record) if facts.is_live else f"{origin} {describe_cause(record)}"
+        return Account(title, "Users are affected.", why, (step,), affects_users=True)
     if left := config_maps.describe_left(canary):
         why = f"{left} {describe_cause(record)}"
         step = advice.revert(canary, facts.revisions)
