@@ -31,6 +31,7 @@ from daemon.model import annotations
 from daemon.model._git_changes import Commit
 from daemon.model.canary import Canary, CanaryRef
 from daemon.model.resources import CONFIG_MAPS
+from daemon.model.route import list_zero_patches
 from daemon.parsing import text
 from daemon.server.api import DashboardServer, QueryApi
 from daemon.server.authentication import LocalAccess
@@ -131,7 +132,7 @@ class DashboardActions:
             return await _owners.find_pause_commits(owners, canary)
 
     def _zeroed_weights(self, status: CanaryStatus) -> tuple[str, ...]:
-        patches = [view.zero for view in self._view.snapshots.route_statuses(status.canary) if view.zero is not None]
+        patches = list_zero_patches(self._view.snapshots.route_statuses(status.canary))
         return tuple(
             f"{patch.route} {one.path}: {one.before:g}% → {one.after:g}%" for patch in patches for one in patch.changes
         )
@@ -164,7 +165,7 @@ class DashboardActions:
         return effect, {_object(status): _annotations(written)}
 
     def _roll_back(self, status: CanaryStatus, asked: ActionRequest) -> tuple[str, Mapping[str, Any]]:
-        patches = [view.zero for view in self._view.snapshots.route_statuses(status.canary) if view.zero is not None]
+        patches = list_zero_patches(self._view.snapshots.route_statuses(status.canary))
         spec = {"canaryRef": {"name": asked.name}, "reason": asked.reason, "requestedBy": self._user}
         changes: dict[str, Any] = {f"Rollback {asked.namespace}/…": {"spec": spec}}
         changes |= {str(patch.route): [one.as_json() for one in patch.operations] for patch in patches}

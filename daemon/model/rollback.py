@@ -168,6 +168,11 @@ class Rollback:
         return self.trigger is Trigger.MANUAL or (self.failure is not None and self.failure.kind is FailureKind.ABORT)
 
     @property
+    def is_rehearsal(self) -> bool:
+        """A dry run or a drill says nothing about the version."""
+        return self.dry_run or self.is_drill
+
+    @property
     def is_finished(self) -> bool:
         return self.phase in FINISHED
 

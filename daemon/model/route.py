@@ -436,3 +436,8 @@ def name_rule(route: RouteRef, path: str) -> str:
 def is_last_writer(routes: Iterable[Route | RouteStatus]) -> bool:
     """Whether Pullback has made the latest change to the rules of one of these objects."""
     return any(FIELD_MANAGER in route.writers[:1] for route in routes)
+
+
+def list_zero_patches(routes: Iterable[RouteStatus]) -> list[RoutePatch]:
+    """Those that are still missing until no route reaches the canary."""
+    return [route.zero for route in routes if route.zero is not None]

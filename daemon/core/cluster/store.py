@@ -29,6 +29,7 @@ from daemon.core.cluster.policy.empty_routes import (
     lacks_stable_port,
 )
 from daemon.core.cluster.policy.replica_canaries import find_declaration
+from daemon.core.cluster.policy.verdicts import read_verdict
 from daemon.core.cluster.replica_discovery import ReplicaDiscovery
 from daemon.core.correlation.canary_identity import identify
 from daemon.core.correlation.canary_index import CanaryIndex, CorrelationResult
@@ -390,7 +391,7 @@ class Store(ClusterCache):
         self._revisions[ref][record.name] = record
         self._revision_canaries[ref.namespace, record.name] = ref
         self._held_for_neighbors.pop((ref.namespace, record.name), None)
-        if not record.is_ended and record.detection is not None and record.detection.verdict.memory.neighbor:
+        if not record.is_ended and read_verdict(record).memory.neighbor:
             self._held_for_neighbors[ref.namespace, record.name] = record
         self._update_history(ref)
         with self.updates.change(ref.namespace):

@@ -5,6 +5,7 @@ import enum
 from collections.abc import Sequence
 
 from daemon import errors
+from daemon.core.cluster.policy.verdicts import read_verdict
 from daemon.features.status.query_service import CanaryStatus
 from daemon.model.canary import PRIMARY_CHANGING, CanaryPhase, Workload
 from daemon.model.release_memory import OutagePhase
@@ -76,7 +77,7 @@ def is_restart(named: CanaryRevision, workload: Workload, history: Sequence[PodT
 
 
 def _was_rolled_back_in_outage(record: CanaryRevision | None) -> bool:
-    outage = record.detection.verdict.memory.outage if record and record.detection else None
+    outage = read_verdict(record).memory.outage
     return outage is not None and outage.phase in {OutagePhase.ROLLED_BACK, OutagePhase.UNRECOVERED}
 
 

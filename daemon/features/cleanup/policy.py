@@ -6,6 +6,7 @@ The canary's controller decides what happens to the pods. This module restores w
 import dataclasses
 from collections.abc import Iterable
 
+from daemon.core.cluster.policy.verdicts import read_verdict
 from daemon.model.canary import Canary, CanaryPhase, Workload
 from daemon.model.release_memory import OutagePhase
 from daemon.model.revision import CanaryRevision
@@ -71,7 +72,7 @@ def needs_live_read(step: CleanupStep) -> bool:
 
 def has_outage(record: CanaryRevision | None) -> bool:
     """By the stored verdict, so that it also counts for the rollback of a person or an alert."""
-    outage = record.detection.verdict.memory.outage if record is not None and record.detection is not None else None
+    outage = read_verdict(record).memory.outage
     return outage is not None and outage.phase is not OutagePhase.RECOVERED
 
 

@@ -87,7 +87,7 @@ class DetectionTask:
             return None
         record = newest(one for one in self._store.revisions(canary.ref) if one.revision == canary.revision)
         since = record.started_at if record is not None else None
-        own = (one for one in self._store.records(canary.ref) if one.revision == canary.revision and not one.is_drill)
+        own = (one for one in self._store.revision_rollbacks(canary) if not one.is_drill)
         recent = [one for one in own if since is None or one.started_at >= since]
         is_reported = any(not one.is_finished or one.released_by or is_page_after_promotion(one) for one in recent)
         workload = self._store.workload(canary)
@@ -107,7 +107,7 @@ class DetectionTask:
             return None
         if not (self._acts_on_all or canary.detection_acts or self._monitor.profile(canary).acts):
             return None
-        records = [record for record in self._store.records(canary.ref) if record.revision == canary.revision]
+        records = self._store.revision_rollbacks(canary)
         active = any(not record.is_finished for record in records)
         earlier = [record for record in records if record.trigger is Trigger.DETECTION]
         # A record that does not name its version stands for its whole revision.

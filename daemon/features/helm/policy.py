@@ -40,7 +40,7 @@ def choose_action(
 
     The follow-up starts after the routes are at 0, so that it delays nothing.
     """
-    if not record.is_accepted or record.dry_run or record.is_drill or record.timeline.zeroed_at is None:
+    if not record.is_accepted or record.is_rehearsal or record.timeline.zeroed_at is None:
         return HelmAction.NONE
     present = record.follow_up(kind, name)
     if present is not None and present.is_finished:

@@ -134,7 +134,7 @@ class ComparisonTask:
         )
 
     def _is_running(self, canary: Canary) -> bool:
-        rollbacks = (one for one in self._store.records(canary.ref) if one.revision == canary.revision)
+        rollbacks = self._store.revision_rollbacks(canary)
         return canary.is_under_analysis and not any(one.is_active for one in rollbacks)
 
 

@@ -35,7 +35,7 @@ from daemon.model.revision import (
     TimelineEntry,
 )
 from daemon.model.rollback import Rollback, RollbackPhase
-from daemon.model.route import OriginalValue, RouteStatus
+from daemon.model.route import OriginalValue, RouteStatus, list_zero_patches
 from daemon.model.verdict import VerdictResult
 from daemon.model.webhook_silence import needs_sign
 from daemon.protocols import Observer
@@ -165,7 +165,7 @@ class RevisionRecorder:
         )
 
     def _find_opt_in_rules(self, canary: Canary) -> tuple[OriginalValue, ...] | None:
-        patches = [status.zero for status in self._snapshots.route_statuses(canary) if status.zero is not None]
+        patches = list_zero_patches(self._snapshots.route_statuses(canary))
         if not patches or any(record.is_active for record in self._store.records(canary.ref)):
             return None
         return limit_originals(original for patch in patches for original in patch.originals)

@@ -136,7 +136,7 @@ class LimitTask:
         monitor = self.monitor if self.monitor is not None and self.monitor.acts_on(canary) else None
         if not canary.is_under_analysis or (monitor is None and canary.hold is None):
             return NextHold(None)
-        rollbacks = [one for one in self.store.records(canary.ref) if one.revision == canary.revision]
+        rollbacks = self.store.revision_rollbacks(canary)
         if active := [one for one in rollbacks if one.is_active]:
             return NextHold(None if any(one.timeline.zeroed_at for one in active) else canary.current_hold)
         verdict = monitor.verdict(canary) if monitor is not None else CanaryVerdict(VerdictState.UNKNOWN)

@@ -10,6 +10,7 @@ from daemon.concurrency.time_slices import iterate_in_slices
 from daemon.core.cluster.policy import empty_routes
 from daemon.core.cluster.policy.revert_targets import find_last_good, find_restored
 from daemon.core.cluster.policy.revisions import can_revert
+from daemon.core.cluster.policy.verdicts import read_verdict
 from daemon.core.cluster.store import Store
 from daemon.core.rollback.policy import messages
 from daemon.core.rollback.reconcile_state import ReconcileStates, WebhookRecord
@@ -27,7 +28,7 @@ from daemon.model.revision import CanaryRevision
 from daemon.model.rollback import Rollback, RollbackFilter
 from daemon.model.route import describe_shared_paths
 from daemon.model.stable_update import is_ahead_of_controller
-from daemon.model.verdict import CanaryVerdict, VerdictState
+from daemon.model.verdict import CanaryVerdict
 from daemon.model.weights import FULL_PERCENT, is_same_weight
 from daemon.rollouts.controllers import controller_of
 
@@ -95,7 +96,7 @@ class QueryService:
         statuses = self._snapshots.route_statuses(canary)
         state = self._states.get(canary.ref)
         record = self._context.record(canary)
-        rollbacks = [one for one in self._store.records(canary.ref) if one.revision == canary.revision]
+        rollbacks = self._store.revision_rollbacks(canary)
         weight, uses_gates = self.weight(canary), controller_of(canary).traits.uses_gates
         weight_reason = canary_health.describe_weight(canary, weight, rollbacks[-1] if rollbacks else None, record)
         if record is not None and record.closed_rules and (shared := describe_shared_paths(statuses)):
@@ -257,8 +258,7 @@ class QueryService:
 
     def read_release(self, canary: Canary) -> tuple[CanaryVerdict, TrafficLimit]:
         """The recorded verdict, so that all replicas report the same."""
-        record = self._context.record(canary)
-        verdict = record.detection.verdict if record and record.detection else CanaryVerdict(VerdictState.UNKNOWN)
+        verdict = read_verdict(self._context.record(canary))
         return verdict, self._snapshots.limit(canary, self._states.get(canary.ref))
 
     async def list_protection(self) -> list[tuple[CanaryRef, str, str]]:

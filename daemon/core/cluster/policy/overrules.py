@@ -28,7 +28,7 @@ def list_findings(
 ) -> list[Rollback]:
     """The detection's rollbacks of the canary's version, since stable has last changed."""
     version, promoted_at = identify(canary, workload), _find_earlier_promotion(canary, revisions)
-    real = (rollback for rollback in rollbacks if not (rollback.dry_run or rollback.is_drill))
+    real = (rollback for rollback in rollbacks if not rollback.is_rehearsal)
     recent = (rollback for rollback in real if promoted_at is None or rollback.started_at > promoted_at)
     return [
         rollback

@@ -181,7 +181,7 @@ def find_inheritance(
 
 def find_inherited(canary: Canary, workload: Workload | None, records: Iterable[Rollback]) -> Rollback | None:
     """The latest rollback, if it was for the pods of this revision before Flagger had a name for them."""
-    real = (one for one in records if not (one.dry_run or one.is_drill))
+    real = (one for one in records if not one.is_rehearsal)
     last = max(real, key=lambda one: one.started_at, default=None)
     if last is None or workload is None or last.released_by or last.next_template != workload.template_hash:
         return None
@@ -197,7 +197,7 @@ def _find_unchanged(canary: Canary, records: Iterable[Rollback]) -> Rollback | N
 
     Machines rotate Secrets. So another Secret is a fix only if the failed release had changed nothing else.
     """
-    real = (one for one in records if one.revision == canary.revision and not (one.dry_run or one.is_drill))
+    real = (one for one in records if one.revision == canary.revision and not one.is_rehearsal)
     last, started_at = max(real, key=lambda one: one.started_at, default=None), canary.analysis_started_at
     if last is None or last.released_by or not last.config_digests:
         return None

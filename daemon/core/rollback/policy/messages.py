@@ -11,7 +11,7 @@ from daemon.model.canary import Canary, CanaryRef
 from daemon.model.configuration import RecordedVersion
 from daemon.model.decision import CanarySnapshot
 from daemon.model.resources import FIELD_MANAGER
-from daemon.model.route import RoutePatch, RouteRef
+from daemon.model.route import RoutePatch, RouteRef, list_zero_patches
 from daemon.parsing import json_writer
 from daemon.parsing.formats import describe_duration
 from daemon.rollouts.controllers import controller_of
@@ -49,7 +49,7 @@ def zero_commands(snapshot: CanarySnapshot) -> Sequence[str]:
     """The commands that set the canary to 0 without Pullback. If its routes are at 0, the commands that show them."""
     canary = snapshot.canary
     aborts = controller_of(canary).commands(canary).stop if canary is not None else ()
-    patches = [route.zero for route in snapshot.routes if route.zero is not None]
+    patches = list_zero_patches(snapshot.routes)
     if patches or aborts:
         return [*aborts, *(patch_command(patch) for patch in patches)]
     if canary is None:

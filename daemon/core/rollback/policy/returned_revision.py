@@ -22,7 +22,7 @@ REQUESTED_BY = "pullback"
 
 def find_last_rollback(canary: Canary, records: Iterable[Rollback]) -> Rollback | None:
     """The latest real rollback of the canary's revision."""
-    real = (one for one in records if one.revision == canary.revision and not (one.dry_run or one.is_drill))
+    real = (one for one in records if one.revision == canary.revision and not one.is_rehearsal)
     return max(real, key=lambda one: one.started_at, default=None) if canary.revision else None
 
 
@@ -93,7 +93,7 @@ def find_renamed(
 
     In doubt it is another version, which alerts and the detection judge as usual.
     """
-    real = [record for record in records if not (record.dry_run or record.is_drill)]
+    real = [record for record in records if not record.is_rehearsal]
     if not real or workload is None or (judged := _identify_exactly(canary, workload, stable, revisions)) is None:
         return None
     same_name = [record for record in real if record.revision == canary.revision]

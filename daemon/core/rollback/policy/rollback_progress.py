@@ -17,7 +17,7 @@ from daemon.model.rollback import (
     StatusPatch,
     Timeline,
 )
-from daemon.model.route import describe_shared_paths
+from daemon.model.route import describe_shared_paths, list_zero_patches
 
 _FAILED_ENDINGS = frozenset({Reason.REVISION_PROMOTED, Reason.NO_ACTIVE_CANARY})
 """Reasons with which a rollback ends although the canary did not stay at 0."""
@@ -209,7 +209,7 @@ def _describe_end(snapshot: CanarySnapshot, decision: Decision) -> str:
         return f"{decision.reason}: {decision.detail}; not restored{why}: {left}"
     if decision.reason is not Reason.DRY_RUN:
         return f"{decision.reason}: {decision.detail}"
-    patches = [route.zero for route in snapshot.routes if route.zero is not None]
+    patches = list_zero_patches(snapshot.routes)
     changes = [f"{change.route} {change.path}: {change.before:g}% -> {change.after:g}%"
                for patch in patches for change in patch.changes]  # fmt: skip
     return "dry run; would write " + ("; ".join(changes) if changes else "nothing, the routes are at 0")

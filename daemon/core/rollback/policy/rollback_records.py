@@ -13,7 +13,7 @@ from daemon.model.rollback import (
     Rollback,
 )
 from daemon.model.rollback_status import shorten_name
-from daemon.model.route import OriginalValue, RouteRef
+from daemon.model.route import OriginalValue, RouteRef, list_zero_patches
 
 _MAX_WEIGHTS = 1_000
 
@@ -60,7 +60,7 @@ def add_route_changes(request: RollbackRequest, snapshot: CanarySnapshot) -> Rol
     Number and size are limited, because the record must hold all of them. The routes of the canary's own namespace come
     first in ``snapshot``.
     """
-    patches = [route.zero for route in snapshot.routes if route.zero is not None]
+    patches = list_zero_patches(snapshot.routes)
     weights = {(change.route, change.path): change for change in request.weights}
     originals = {_original_key(original): original for original in request.originals}
     for patch in patches:

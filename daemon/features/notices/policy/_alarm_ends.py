@@ -10,7 +10,7 @@ from typing import NamedTuple
 from daemon.core.cluster.policy import standstill
 from daemon.core.cluster.policy.empty_routes import Destinations, find_empty, has_stable_pods
 from daemon.core.correlation import missed_alerts
-from daemon.features.notices.policy import neighbor_page, revision_notices
+from daemon.features.notices.policy import alarms, neighbor_page, revision_notices
 from daemon.features.notices.policy.accounts import ends, outages, releases, standstills, words
 from daemon.model import _git_notes, _protection, webhook_silence
 from daemon.model.account import Account
@@ -47,7 +47,7 @@ class Moment(NamedTuple):
 
     @property
     def is_current(self) -> bool:
-        return self.record.revision == self.canary.revision and not self.record.is_ended
+        return alarms.is_current(self.record, self.canary)
 
     @property
     def is_running(self) -> bool:

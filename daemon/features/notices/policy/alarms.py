@@ -55,3 +55,8 @@ def is_switched_off(
         return True
     has_alarm = any(key.startswith("empty-route-") for delivery in record.notices for key in list_open(delivery))
     return not has_alarm and (record.promoted_at is None or now - record.promoted_at > _PROMOTION_TIME)
+
+
+def is_current(record: CanaryRevision, canary: Canary) -> bool:
+    """Whether the record is that of the canary's release, and that release has not ended."""
+    return record.revision == canary.revision and not record.is_ended

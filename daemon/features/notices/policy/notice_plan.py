@@ -222,7 +222,7 @@ def plan_notices(
 
 def _is_page(notice: _PlannedNotice, planned: Iterable[_PlannedNotice], record: Rollback, channel: Channel) -> bool:
     """A chat mentions people once for each incident of ``_plan_incidents``."""
-    if record.dry_run or record.is_drill:
+    if record.is_rehearsal:
         return False
     if notice.action is NoticeAction.POST:
         return _opens_first_incident(record, channel) and not any(map(_is_call, planned))

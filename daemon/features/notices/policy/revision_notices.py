@@ -234,13 +234,17 @@ def must_be_finished(record: CanaryRevision, canary: Canary) -> bool:
     return bool(record.weights) and is_same_weight(record.weights[-1].weight, FULL_PERCENT)
 
 
+def has_passed_gates(record: CanaryRevision, canary: Canary) -> bool:
+    gate = record.gate(WebhookType.CONFIRM_PROMOTION)
+    return canary.staged_weight == (record.revision, FULL_PERCENT) or (gate is not None and gate.opened)
+
+
 def build_finish_notice(
     record: CanaryRevision, canary: Canary, style: ChannelStyle, severity: Severity, now: datetime.datetime
 ) -> Notice | None:
     """``None`` for an incident service."""
     since, version = record.weights[-1].since, image_versions(record)
-    gate = record.gate(WebhookType.CONFIRM_PROMOTION)
-    has_passed = canary.staged_weight == (record.revision, FULL_PERCENT) or (gate is not None and gate.opened)
+    has_passed = has_passed_gates(record, canary)
     is_skipped = not has_passed and bool(record.gates or canary.staged_weight)
     summary = summarize(
         record,

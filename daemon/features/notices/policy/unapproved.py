@@ -3,19 +3,18 @@
 import dataclasses
 
 from daemon.features.notices.policy.accounts import releases
+from daemon.features.notices.policy.revision_notices import has_passed_gates
 from daemon.model.account import Account
 from daemon.model.canary import Canary
-from daemon.model.gate import GateProfile, WebhookType
+from daemon.model.gate import GateProfile
 from daemon.model.notice import Notice, RollbackState
 from daemon.model.revision import CanaryRevision
-from daemon.model.weights import FULL_PERCENT
 
 
 def lacks_approval(record: CanaryRevision, canary: Canary, profile: GateProfile | None) -> bool:
     if canary.has_controller or profile is None or not (profile.enforce and profile.promotion.approvals):
         return False
-    gate, approval = record.gate(WebhookType.CONFIRM_PROMOTION), canary.approval
-    has_passed = canary.staged_weight == (record.revision, FULL_PERCENT) or (gate is not None and gate.opened)
+    approval, has_passed = canary.approval, has_passed_gates(record, canary)
     people = approval.by if approval is not None and approval.revision == record.revision else ()
     return not has_passed and len(people) < profile.promotion.approvals
 

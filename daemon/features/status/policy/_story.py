@@ -3,6 +3,7 @@
 import datetime
 from typing import NamedTuple
 
+from daemon.core.cluster.policy.verdicts import read_verdict
 from daemon.features.notices.policy.accounts.words import without_statistics
 from daemon.model.canary import Canary
 from daemon.model.revision import CanaryRevision, CheckRecord, EntryKind
@@ -18,7 +19,7 @@ class Interruption(NamedTuple):
 
 
 def list_strikes(record: CanaryRevision | None) -> list[Interruption]:
-    strikes = record.detection.verdict.strikes if record is not None and record.detection is not None else ()
+    strikes = read_verdict(record).strikes
     return [Interruption(strike.at, without_statistics(strike.evidence)) for strike in strikes]
 
 
