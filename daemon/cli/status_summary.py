@@ -9,7 +9,6 @@ from daemon.core.rollback.policy import messages
 from daemon.features.notices.policy.accounts.words import without_statistics
 from daemon.features.status.policy.canary_health import HealthState
 from daemon.model.canary import CanaryRef
-from daemon.model.decision import Reason
 from daemon.model.weights import FULL_PERCENT
 from daemon.parsing import text
 
@@ -146,7 +145,7 @@ def _describe_release(canary: _Json, rollbacks: Sequence[_Json]) -> Iterator[_Ro
 
 def _describe_record(record: _Json) -> _Row:
     """A page after the promotion is stored as a ``Rollback`` too."""
-    if record["reason"].startswith(Reason.ALERT_AFTER_PROMOTION) and not record["dryRun"]:
+    if record["isPage"]:
         return "page", f"at {messages.describe_time(record['received'])}; it has moved no traffic"
     return "rollback", _describe_rollback(record)
 

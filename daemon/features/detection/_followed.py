@@ -112,7 +112,7 @@ class Followed:
         """For the charts and for the checks. ``state`` has the sample already."""
         if sample.interval is not None:
             self._count_interval(sample.interval)
-        elif self.state.stage is Stage.BAKE:
+        elif self.state.stage in {Stage.PROMOTION, Stage.BAKE}:
             # Both sources count the same requests, but only some pods are read.
             source = Source.GATEWAYS if self.sampler.is_behind_gateway else Source.PODS
             served = add_up(reading.whole for reading in sample.readings if reading.source is source)

@@ -5,12 +5,14 @@ import math
 from collections.abc import Callable
 
 from daemon import protocols
+from daemon.core.cluster.policy import bake_failures
 from daemon.core.cluster.policy.revisions import find_current
+from daemon.core.cluster.policy.verdicts import read_verdict
 from daemon.core.cluster.record_updater import RevisionUpdater
 from daemon.core.cluster.store import Store
 from daemon.core.leader.election import Leadership
 from daemon.features.history.policy import comparison
-from daemon.model.canary import Canary, CanaryRef
+from daemon.model.canary import PRIMARY_CHANGING, Canary, CanaryRef
 from daemon.model.comparison import WRITE_SECONDS, Period, StoredComparison, read_comparison
 from daemon.model.measurements import NO_COUNTERS, RequestCounters
 from daemon.model.revision import CanaryRevision
@@ -95,9 +97,10 @@ class ComparisonTask:
             self._recordings[ref] = _begin(record, totals, now)
             self._recordings[ref].is_bake = canary is not None and self._is_baking(canary)
         recording = self._recordings[ref]
-        interval = max(
-            _BAKE_WRITE_SECONDS if recording.is_bake else WRITE_SECONDS, len(self._recordings) / _WRITES_PER_SECOND
-        )
+        # People who are paged look at these figures.
+        page = bake_failures.find_open(self._store.records(ref), self._store.revisions(ref), self._clock.now())
+        usual = _BAKE_WRITE_SECONDS if recording.is_bake and page is None else WRITE_SECONDS
+        interval = max(usual, len(self._recordings) / _WRITES_PER_SECOND)
         step, is_over = interval / _PERIODS_PER_WRITE, True
         if (
             canary
@@ -128,10 +131,10 @@ class ComparisonTask:
             await self._updater.update(ref, name, lambda record: dataclasses.replace(record, comparison=text))
 
     def _is_baking(self, canary: Canary) -> bool:
+        """Flagger's promotion counts too, because a page can come before its end."""
         record = None if canary.is_under_analysis else find_current(self._store.revisions(canary.ref), canary)
-        return (
-            record is not None and record.detection is not None and bool(record.detection.verdict.memory.bake_ends_at)
-        )
+        memory = read_verdict(record).memory
+        return bool(memory.baselines if canary.phase in PRIMARY_CHANGING else memory.bake_ends_at)
 
     def _is_running(self, canary: Canary) -> bool:
         rollbacks = self._store.revision_rollbacks(canary)

@@ -378,7 +378,7 @@ class TimelineObserver(Observer):
             self._revision_recorder.add_entries(ref, CURRENT_REVISION, PendingEntries(missed_alerts=(missed,)))
 
     def phase_changed(self, before: Rollback | None, after: Rollback) -> None:  # noqa: ARG002 - defined by Observer
-        is_page = after.phase is RollbackPhase.FAILED and is_page_after_promotion(after)
+        is_page = after.phase in {RollbackPhase.PENDING, RollbackPhase.FAILED} and is_page_after_promotion(after)
         event = "a page after the promotion" if is_page else _PHASES[after.phase]
         text = event + (f": {without_reason(after.message)}" if after.message else "")
         entry = TimelineEntry(self._clock.now(), EntryKind.ROLLBACK, f"{after.name} {after.phase}", text)

@@ -12,7 +12,7 @@ from daemon.concurrency.time_slices import iterate_in_slices
 from daemon.core.cluster.store import Store
 from daemon.features.status.policy import canary_health, comparison_views, last_requests
 from daemon.model import measurements
-from daemon.model.canary import Canary, CanaryRef
+from daemon.model.canary import PRIMARY_CHANGING, Canary, CanaryRef
 from daemon.model.measurements import (
     ChartMetric,
     ChartRange,
@@ -22,7 +22,7 @@ from daemon.model.measurements import (
     Points,
     Readings,
 )
-from daemon.model.revision import newest
+from daemon.model.revision import CanaryRevision, newest
 from daemon.model.rollback import Rollback, Trigger
 from daemon.request_metrics.description import RequestDescription, select_sources
 
@@ -123,10 +123,17 @@ class ChartService:
 
     async def _read_measured(self, refs: Collection[CanaryRef], span: ChartRange) -> dict[str, Any]:
         return {
-            str(ref): comparison_views.build_series([record], span)
+            str(ref): self._build_measured(record, span)
             async for ref in iterate_in_slices(refs)
             if (record := newest(self._store.revisions(ref))) is not None
         }
+
+    def _build_measured(self, record: CanaryRevision, span: ChartRange) -> dict[str, Any] | None:
+        """The figures of the analysis would contradict a page after the promotion."""
+        canary = self._store.canary(record.canary)
+        if record.promoted_at or (canary is not None and canary.phase in PRIMARY_CHANGING):
+            return comparison_views.build_promoted_series(record, span)
+        return comparison_views.build_series([record], span)
 
     async def _series(
         self, ref: CanaryRef, pair: ComparedVersions, found: dict[ChartMetric, Readings], span: ChartRange

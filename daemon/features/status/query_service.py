@@ -8,6 +8,7 @@ from typing import Any
 from daemon import protocols
 from daemon.concurrency.time_slices import iterate_in_slices
 from daemon.core.cluster.policy import empty_routes
+from daemon.core.cluster.policy.bake_failures import is_page_after_promotion
 from daemon.core.cluster.policy.revert_targets import find_last_good, find_restored
 from daemon.core.cluster.policy.revisions import can_revert
 from daemon.core.cluster.policy.verdicts import read_verdict
@@ -331,6 +332,7 @@ def rollback_document(record: Rollback) -> dict[str, Any]:
         "reason": record.reason,
         "requestedBy": record.requested_by,
         "dryRun": record.dry_run,
+        "isPage": is_page_after_promotion(record) and timeline.zeroed_at is None,
         "onset": timestamp(onset),
         "received": timestamp(record.started_at),
         "decided": timestamp(timeline.decided_at),

@@ -44,7 +44,7 @@ export function CanaryPage({ namespace, name, session }: { namespace: string; na
         traffic={<Traffic canary={{ ...data, version: data.versionName, stable: data.stableName }} />} next={<>
           <NextStep health={data.health} actions={session?.actions} />
           {rollback && data.health.state !== "idle" &&
-            <p><a href={rollbackLink(namespace, rollback.name)}>Show the rollback</a></p>}
+            <p><a href={rollbackLink(namespace, rollback.name)}>{rollback.isPage ? "Show the page" : "Show the rollback"}</a></p>}
         </>}>
         {session !== null && <Actions canary={data} session={session} done={reload} />}
       </Summary>
@@ -342,11 +342,11 @@ function Rollbacks({ canary }: { canary: Canary }) {
   if (!canary.rollbacks.length) return null;
   return (
     <section aria-labelledby="rollbacks">
-      <h2 id="rollbacks">Rollbacks</h2>
+      <h2 id="rollbacks">{canary.rollbacks.some((one) => one.isPage) ? "Rollbacks and pages" : "Rollbacks"}</h2>
       <Table head={["Received", "Version", "Reason", "Phase", "0% after"]} rows={canary.rollbacks.map((one) => ({
         key: one.name,
-        cells: [<a href={rollbackLink(one.namespace, one.name)}><Clock time={one.received} /></a>, one.version ?? one.revision,
-          withoutStatistics(withoutCode(one.reason)), one.dryRun ? "Dry run" : one.phase,
+        cells: [<a href={rollbackLink(one.namespace, one.name)}><Clock time={one.received} /></a>, one.versionName ?? one.revision,
+          withoutStatistics(withoutCode(one.reason)), one.dryRun ? "Dry run" : one.isPage ? "Page after the promotion" : one.phase,
           one.secondsToZero === null ? "–" : duration(one.secondsToZero)],
       }))} />
     </section>

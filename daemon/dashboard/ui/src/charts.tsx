@@ -28,9 +28,10 @@ export function beforeRollback(pair: Pair | undefined, side: "canary" | "stable"
  * A small chart of both versions with the newest values as text. `least` is the smallest value at the top.
  * `isPast`: the canary is rolled back. Both values are then about the requests before that.
  * `isStored`: the points arrive only with each write of the record, so the last ones count.
+ * `isPromoted`: the side of the canary has all requests since its promotion.
  */
-export function Sparkline({ label, pair, format, least, isPast, isStored = false }:
-    { label: string; pair: Pair; format: (value: number) => string; least: number; isPast: boolean; isStored?: boolean }) {
+export function Sparkline({ label, pair, format, least, isPast, isStored = false, isPromoted = false }:
+    { label: string; pair: Pair; format: (value: number) => string; least: number; isPast: boolean; isStored?: boolean; isPromoted?: boolean }) {
   const value = (side: "canary" | "stable") => (isPast || isStored ? beforeRollback(pair, side) : newest(pair[side]));
   const canary = value("canary"), stable = value("stable");
   if (canary === null && stable === null) return <div class="spark"><span class="name">{label}</span> <span class="quiet">no data</span></div>;
@@ -43,8 +44,8 @@ export function Sparkline({ label, pair, format, least, isPast, isStored = false
         <path class="canary" d={line(pair.canary, top)} />
       </svg>
       <span class="values">
-        <span class="canary">Canary {canary === null ? "–" : format(canary)}</span>
-        <span class="stable">Stable {stable === null ? "–" : format(stable)}</span>
+        <span class="canary">{isPromoted ? "Promoted" : "Canary"} {canary === null ? "–" : format(canary)}</span>
+        {!isPromoted && <span class="stable">Stable {stable === null ? "–" : format(stable)}</span>}
       </span>
     </div>
   );

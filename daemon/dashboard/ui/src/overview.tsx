@@ -133,8 +133,8 @@ function Row({ canary, charts }: { canary: CanaryRow; charts: OverviewCharts | n
         <Sparkline label="P95 latency" pair={series.p95} isPast={isPast} format={milliseconds} least={1} />
       </>}
       {!series && measured && <>
-        <Sparkline label="Errors" pair={measured.errors} isPast={isPast} isStored format={(value) => percent(value * 100)} least={0.02} />
-        <Sparkline label="Mean time" pair={measured.mean} isPast={isPast} isStored format={milliseconds} least={1} />
+        <Sparkline label="Errors" pair={measured.errors} isPast={isPast} isStored isPromoted={measured.isPromoted} format={(value) => percent(value * 100)} least={0.02} />
+        <Sparkline label="Mean time" pair={measured.mean} isPast={isPast} isStored isPromoted={measured.isPromoted} format={milliseconds} least={1} />
       </>}
     </li>
   );

@@ -22,7 +22,7 @@ export function Stages({ canary }: { canary: Canary }) {
 export function Pods({ canary, path }: { canary: Canary; path: string }) {
   const { data } = useAnswer<PodList>(`${path}/pods`, { canary: `${canary.namespace}/${canary.name}`, everySeconds: 5 });
   if (data === null) return null;
-  const versions = { canary: `Canary ${canary.version ?? ""}`, stable: `Stable ${canary.stable ?? ""}` };
+  const versions = { canary: `Canary ${canary.versionName ?? ""}`, stable: `Stable ${canary.stableName ?? ""}` };
   return (
     <section aria-labelledby="pods">
       <h2 id="pods">Pods</h2>

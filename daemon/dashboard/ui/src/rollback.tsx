@@ -17,16 +17,16 @@ export function RollbackPage({ namespace, name, session }: { namespace: string; 
       <header class="title">
         <p><a href={canaryLink(namespace, data.canary)}>← {namespace}/{data.canary}</a></p>
         <h1>{data.title}</h1>
-        <p class="quiet">Version {data.version ?? "unknown"}, revision <code>{data.revision}</code>, requested by {data.requestedBy}</p>
+        <p class="quiet">Version {data.versionName ?? "unknown"}, revision <code>{data.revision}</code>, requested by {data.requestedBy}</p>
       </header>
       {error && <Problem error={error} what="rollback" hasData />}
       <Summary tone={TONES[data.state]} why={data.cause} since={(data.current && data.health?.since) || data.zeroed || data.received}
         traffic={<Change rollback={data} />} next={data.health && data.current
           ? <NextStep health={data.health} />
           : "Nothing. The canary has another revision now."} />
-      <Stopwatch rollback={data} />
+      {!data.isPage && <Stopwatch rollback={data} />}
       <Comparison rows={data.comparison} />
-      <Routes rollback={data} />
+      {!data.isPage && <Routes rollback={data} />}
       <Evidence rollback={data} session={session} />
       <FollowUps rollback={data} />
       <section aria-labelledby="more">
@@ -48,6 +48,7 @@ const ORIGINS: Record<string, string> = { Alert: "the alert arrived", Manual: "t
 
 /** How far the weight of the canary went down, and how long that took. */
 function Change({ rollback }: { rollback: RollbackDetails }) {
+  if (rollback.isPage) return <><b class="change">No traffic moved</b><p>This is a page after the promotion.</p></>;
   const before = Math.max(0, ...rollback.weights.map((one) => one.before));
   return <>
     <b class="change">{rollback.zeroed ? `${percent(before)} → 0%` : `${percent(before)}, not at 0% yet`}</b>

@@ -119,6 +119,8 @@ export interface Rollback {
   canary: string;
   revision: string;
   version: string | null;
+  versionName: string | null;
+  isPage: boolean; // a page after the promotion, which has moved no traffic
   phase: string;
   trigger: string;
   reason: string;
@@ -192,7 +194,7 @@ export interface ComparisonRow {
   stable: Answers;
 }
 
-export type Measured = Record<"requests" | "errors" | "mean", Pair>;
+export type Measured = Record<"requests" | "errors" | "mean", Pair> & { isPromoted?: boolean };
 
 export interface OverviewCharts {
   measured: Record<string, Measured | null>;

@@ -33,12 +33,25 @@ def _describe(answers: Answers) -> dict[str, Any]:
 
 def build_series(records: Iterable[CanaryRevision], span: ChartRange) -> dict[str, Any] | None:
     """Each point sums up the periods that overlap the step after it. None if there is no point."""
+    return _sum_up(_list_periods(records), span)
+
+
+def build_promoted_series(record: CanaryRevision, span: ChartRange) -> dict[str, Any] | None:
+    """Only the time in which the new version has had all requests. It is still the side ``canary``."""
+    series = _sum_up((period for period in _list_periods([record]) if not period.stable.requests), span)
+    return series and series | {"isPromoted": True}
+
+
+def _list_periods(records: Iterable[CanaryRevision]) -> list[Period]:
+    return [period for found in filter(None, map(read_comparison, records)) for period in found.course]
+
+
+def _sum_up(course: Iterable[Period], span: ChartRange) -> dict[str, Any] | None:
     by_point: list[list[Period]] = [[] for _ in range(span.points)]
-    for found in filter(None, map(read_comparison, records)):
-        for period in found.course:
-            first, last = ((time - span.start) // span.step for time in (period.start, period.end - 1))
-            for periods in by_point[max(0, first) : max(0, last + 1)]:
-                periods.append(period)
+    for period in course:
+        first, last = ((time - span.start) // span.step for time in (period.start, period.end - 1))
+        for periods in by_point[max(0, first) : max(0, last + 1)]:
+            periods.append(period)
     if not any(by_point):
         return None
     series: dict[str, Any] = {name: {"canary": [], "stable": []} for name in _SERIES}
