@@ -100,8 +100,8 @@ class ConfigurationTask:
         workload = self.store.workload(canary) or (None if canary.has_controller else stable)
         if workload is None or canary.deleting:
             return None
-        active = (record for record in self.store.records(canary.ref) if record.is_active and not record.dry_run)
-        is_rolled_back = any(record.revision == canary.revision and record.timeline.zeroed_at for record in active)
+        active = (record for record in self.store.revision_rollbacks(canary) if record.is_active and not record.dry_run)
+        is_rolled_back = any(record.timeline.zeroed_at for record in active)
         return Observation(self.clock.now(), canary, workload, stable, is_rolled_back)
 
     async def _read_template(self, canary: Canary, known: Sequence[PodTemplate]) -> Sequence[PodTemplate]:

@@ -5,12 +5,12 @@ from collections.abc import Iterable
 
 from daemon.core.cluster.policy import bake_failures
 from daemon.core.cluster.policy.revisions import find_baking_stable
-from daemon.core.rollback.policy.application_alerts import is_page_after_promotion
+from daemon.core.cluster.policy.verdicts import read_verdict
 from daemon.features.revert._entries import NO_ENTRY, Entry
 from daemon.features.revert._log import Log
 from daemon.features.revert._progress import find_last_release
 from daemon.features.revert.facts import RevertFacts
-from daemon.model.release_memory import Outage, OutagePhase
+from daemon.model.release_memory import OutagePhase
 from daemon.model.rollback import Rollback
 
 
@@ -29,7 +29,7 @@ def _list_recent_pages(facts: RevertFacts) -> list[Rollback]:
     """Those after a promotion, since shortly before the last release."""
     last = find_last_release(facts)
     began_at = last.started_at if last is not None else None
-    pages = filter(is_page_after_promotion, facts.rollbacks_in_force)
+    pages = filter(bake_failures.is_page_after_promotion, facts.rollbacks_in_force)
     return [page for page in pages if began_at is None or began_at - page.started_at < bake_failures.INCIDENT]
 
 
@@ -62,17 +62,12 @@ def follows_trial(facts: RevertFacts, log: Log) -> bool:
 
 def has_any_sign(facts: RevertFacts) -> bool:
     """Whether stable can be in trouble."""
-    return bool(_find_outage(facts) or _list_recent_pages(facts))
+    return bool(read_verdict(find_last_release(facts)).memory.outage or _list_recent_pages(facts))
 
 
 def has_outage_outlasted(facts: RevertFacts) -> bool:
     """Whether users still fail after the rollback of the last release, since a time in the bake of stable."""
-    outage = _find_outage(facts)
+    outage = read_verdict(find_last_release(facts)).memory.outage
     if outage is None or outage.phase is not OutagePhase.UNRECOVERED:
         return False
     return find_baking_stable(facts.revisions, outage.since) is not None
-
-
-def _find_outage(facts: RevertFacts) -> Outage | None:
-    last = find_last_release(facts)
-    return last.detection.verdict.memory.outage if last is not None and last.detection is not None else None

@@ -23,7 +23,7 @@ def mark(
     """
     is_observed = bool(canary.stable_config_digests) and not canary.is_stable_config_inferred
     stable = canary.stable_config_digests if is_observed else _infer_stable_configs(canary, revisions, rollbacks)
-    in_force = [one for one in rollbacks if not (one.dry_run or one.is_drill or one.released_by)]
+    in_force = [one for one in rollbacks if not (one.is_rehearsal or one.released_by)]
     is_earlier = _was_replaced_last(canary, revisions, rollbacks) or _precedes_bad(canary, revisions, in_force, images)
     is_earlier |= has_earlier_content(canary)
     is_way_back = is_earlier and not any(_is_about(one, canary) for one in in_force)
@@ -93,7 +93,7 @@ def _follows_unrecorded_release(
         return False
     # What the promotion has replaced is unknown. After an alert about it, this release can be the undo.
     last = max(rollbacks, key=lambda one: one.started_at, default=None)
-    if last is None or last.alert is None or last.dry_run or last.is_drill or last.timeline.zeroed_at:
+    if last is None or last.alert is None or last.is_rehearsal or last.timeline.zeroed_at:
         return False
     # Only a record without a status shows that there was a release. An installation has replaced nothing.
     had_release = any(not one.revision and one.created_at <= last.started_at for one in revisions)
