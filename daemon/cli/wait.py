@@ -158,7 +158,7 @@ def _find_result(
     is_back = revisions.is_back_at_stable(canary, records)
     is_recorded = record is not None and record.revision == canary.revision
     workload, stable = view.store.workload(canary), view.store.stable_workload(canary)
-    is_deployed = workload is not None and (stable or workload).all_images == workload.all_images
+    is_deployed = workload is not None and workload.has_images_of(stable or workload)
     if is_back and (is_recorded or (is_deployed and is_settled)):
         return Result.UNCHANGED, "the workload has the stable version again"
     if record is not None and is_recorded:

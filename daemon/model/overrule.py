@@ -5,7 +5,7 @@ from typing import NamedTuple
 
 import msgspec
 
-from daemon.model.version import Version
+from daemon.model.version import Version, have_same_checksums
 
 
 class Overrule(NamedTuple):
@@ -28,7 +28,7 @@ class JudgedVersion(msgspec.Struct, frozen=True, omit_defaults=True, rename="cam
         """In doubt it is another version, which the detection judges as usual."""
         if not self.version.matches(other.version) or self.config_digests != other.config_digests:
             return False
-        return self.content_hash == other.content_hash or (self.version.is_known and other.version.is_known)
+        return have_same_checksums(self, other) or (self.version.is_known and other.version.is_known)
 
     def dump(self) -> str:
         return msgspec.json.encode(self).decode()

@@ -323,8 +323,12 @@ class CanaryRevision:
         A restart or a new label counts only if the templates have no other difference, as in a release of a ConfigMap.
         """
         has_kept_content = stable.content_hash == self.stable_content != ""
-        equals_canary = canary is not None and canary.content_hash == stable.content_hash
+        equals_canary = canary is not None and canary.has_checksums_of(stable)
         return stable.template_hash != self.stable_template and (equals_canary or not has_kept_content)
+
+    def is_taken_over_by(self, stable: Workload, canary: Workload | None = None) -> bool:
+        """Whether a deployment has given its version to the stable Deployment of a canary without a controller."""
+        return stable.has_images_of(self) and self.has_stable_changed(stable, canary)
 
     def gate(self, hook: str) -> GateRecord | None:
         return next((one for one in self.gates if one.hook == hook), None)

@@ -15,7 +15,7 @@ from daemon.features.revert.facts import RevertFacts
 from daemon.model.canary import read_annotations_hash
 from daemon.model.configuration import ConfigChange, join_names, name_keys
 from daemon.model.revision import PodTemplate
-from daemon.model.version import ABSENT, UNKNOWN
+from daemon.model.version import ABSENT, UNKNOWN, have_same_checksums
 
 
 class ConfigWrite(NamedTuple):
@@ -119,7 +119,7 @@ def _list_later_changes(facts: RevertFacts, wanted: PodTemplate) -> list[ConfigC
     for recorded, earlier in reversed(later):
         # Flagger also releases each new flag or certificate. The way back to another image does not undo those,
         # unless they only try other values for the keys of the release.
-        is_release = recorded.content_hash != earlier.content_hash or recorded.version.has_spec_of(wanted.identity)
+        is_release = not have_same_checksums(recorded, earlier) or recorded.version.has_spec_of(wanted.identity)
         keys = {key for change in promoted for key in change.keys}
         promoted += [change for change in recorded.changes if is_release or (change.keys and keys >= set(change.keys))]
     unpromoted = known.deployed if known.deployed != known.history.serving else None

@@ -211,9 +211,9 @@ def find_phase(*, at_zero: bool, staged: bool, workload: Workload | None, stable
 
 def is_new_version(workload: Workload, stable: Workload) -> bool:
     """With the same images, the canary alone must have got other settings. A chart can always give it other ones."""
-    if workload.all_images != stable.all_images:
+    if not workload.has_images_of(stable):
         return True
-    return workload.content_hash != stable.content_hash and _is_deployed_later(workload, stable)
+    return not workload.has_checksums_of(stable) and _is_deployed_later(workload, stable)
 
 
 def _is_deployed_later(workload: Workload, stable: Workload) -> bool:
@@ -227,8 +227,7 @@ def was_promoted(record: CanaryRevision | None, stable: Workload | None) -> bool
     """Whether the stable Deployment has taken over the revision of ``find_described_revision``."""
     if record is None or stable is None:
         return False
-    has_version = stable.all_images == record.images and record.has_stable_changed(stable)
-    return has_version or record.phase is not RevisionPhase.ANALYSING
+    return record.is_taken_over_by(stable) or record.phase is not RevisionPhase.ANALYSING
 
 
 def build_canary(

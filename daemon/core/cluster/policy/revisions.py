@@ -123,7 +123,7 @@ def has_taken_over(canary: Canary, workload: Workload, stable: Workload, record:
     Both have the same images then. If they had the same images before, because only the configuration differs, the
     stable Deployment must also have changed since the start of the release.
     """
-    if workload.all_images != stable.all_images:
+    if not workload.has_images_of(stable):
         return False
     is_requested = canary.finish_revision != "" and canary.finish_revision == canary.revision
     return is_requested or record is None or record.has_stable_changed(stable, workload)

@@ -141,7 +141,7 @@ def awaits_release(
         return last is not None and last.template_hash not in {"", workload.template_hash}
     if last is not None and last.template_hash and last.revision == canary.revision:
         return last.template_hash != workload.template_hash
-    return workload.all_images != stable.all_images
+    return not workload.has_images_of(stable)
 
 
 def _describe_missing_pods(workload: Workload | None) -> str:

@@ -77,7 +77,7 @@ def check_alert_version(snapshot: CanarySnapshot, alert: Alert, labels: LabelNam
     if stable is not None and (stable.labels or stable.images) and not is_baking:
         others = versions.workload_versions(stable, labels) | snapshot.earlier_versions
     other = versions.find_other_version(alert, snapshot.canary, snapshot.workload, labels, others)
-    if other and is_baking and stable and stable.all_images == snapshot.workload.all_images:
+    if other and is_baking and stable and stable.has_images_of(snapshot.workload):
         # The stable pods keep their earlier version label if a subset selects them by it.
         other = versions.find_other_version(alert, snapshot.canary, stable, labels) and other
     return Decision(Verdict.IGNORE, Reason.NAMES_ANOTHER_VERSION, other) if other else None

@@ -101,13 +101,13 @@ def find_renamed(
     last = max(same_name + same_version, key=lambda record: record.started_at, default=None)
     if last is None or last in same_name or not _still_applies(last, canary, workload, revisions):
         return None
-    images = judged.version.images
-    if not any(record.revision == last.revision and record.images == images for record in revisions):
+    same_images = [record for record in revisions if record.identity.has_images_of(judged.version)]
+    if not any(record.revision == last.revision for record in same_images):
         return None  # the workload was ahead of its controller at that time, so another version was rolled back
     later = [record for record in revisions if record.started_at is not None and record.started_at > last.started_at]
     # After a promotion or an undo, the team releases the version on purpose. So it does with a restart alone.
     has_moved_on = any(record.promoted_at or record.revision == canary.promoted_revision for record in later)
-    return last if any(record.images != images for record in later) and not has_moved_on else None
+    return last if any(record not in same_images for record in later) and not has_moved_on else None
 
 
 def _identify_exactly(
@@ -115,10 +115,10 @@ def _identify_exactly(
 ) -> JudgedVersion | None:
     """The version under analysis. None if it can be that of stable, or can have a fix that Pullback does not see."""
     judged, current = overrules.identify(canary, workload), find_current(revisions, canary)
-    if judged is None or current is None or current.images != judged.version.images:
+    if judged is None or current is None or not current.identity.has_images_of(judged.version):
         return None
     recorded = canary.configuration.find(canary.release)
-    has_new_images = stable is not None and stable.all_images != judged.version.images
+    has_new_images = stable is not None and not stable.has_images_of(current)
     is_new = has_new_images or (recorded is not None and recorded.has_new_content)
     is_known = judged.version.is_known or bool(canary.config_digests) or workload.config_sources == NO_SOURCES
     return judged if is_new and is_known and not canary.is_way_back else None

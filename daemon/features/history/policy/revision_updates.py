@@ -314,10 +314,7 @@ def _end_release_by_deployment(record: CanaryRevision, observed: RevisionObserva
 
 def _is_taken_over(record: CanaryRevision, observed: RevisionObservation) -> bool:
     """Whether the stable Deployment of a canary without a controller has got the version of the record."""
-    stable = observed.stable
-    if stable is None or stable.all_images != record.images:
-        return False
-    return record.has_stable_changed(stable, observed.workload)
+    return observed.stable is not None and record.is_taken_over_by(observed.stable, observed.workload)
 
 
 def _record_revert(record: CanaryRevision, observed: RevisionObservation) -> CanaryRevision:
@@ -352,7 +349,7 @@ def _has_stable_returned(record: CanaryRevision, observed: RevisionObservation) 
     is_newer = stable.template_changed_at and record.promoted_at and stable.template_changed_at > record.promoted_at
     if not is_newer or (workload is not None and stable.has_version_of(workload)):
         return False
-    if stable.all_images == record.images:
+    if stable.has_images_of(record):
         return stable.content_hash == record.stable_content and workload is not None
     return read_spec_hash(stable.content_hash) == read_spec_hash(record.stable_content)
 
