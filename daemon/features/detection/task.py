@@ -87,7 +87,7 @@ class DetectionTask:
             return None
         record = newest(one for one in self._store.revisions(canary.ref) if one.revision == canary.revision)
         since = record.started_at if record is not None else None
-        own = (one for one in self._store.revision_rollbacks(canary) if not one.is_drill)
+        own = (one for one in self._store.records(canary.ref) if one.revision == canary.revision and not one.is_drill)
         recent = [one for one in own if since is None or one.started_at >= since]
         is_reported = any(not one.is_finished or one.released_by or is_page_after_promotion(one) for one in recent)
         workload = self._store.workload(canary)

@@ -137,7 +137,7 @@ class ComparisonTask:
         return bool(memory.baselines if canary.phase in PRIMARY_CHANGING else memory.bake_ends_at)
 
     def _is_running(self, canary: Canary) -> bool:
-        rollbacks = self._store.revision_rollbacks(canary)
+        rollbacks = (one for one in self._store.records(canary.ref) if one.revision == canary.revision)
         return canary.is_under_analysis and not any(one.is_active for one in rollbacks)
 
 
