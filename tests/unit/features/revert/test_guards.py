@@ -290,3 +290,11 @@ async def test_the_log_takes_no_commit_for_stable_that_flagger_has_not_noticed()
     begin(history, SETTING)
     assert history.recorded.stable == ()
     assert await history.plan_revert(target="app:1") is None
+
+
+@pytest.mark.parametrize("phase", [CanaryPhase.PROMOTING, CanaryPhase.FINALISING])
+@pytest.mark.parametrize("kind", [ReleaseHistory, LoggedHistory])
+async def test_a_promotion_that_still_runs_is_reverted(kind, phase):
+    history = begin(promote(kind(FLAGGER, V1), V2), V3)
+    change_canary(history, phase=phase)
+    assert (await history.plan_revert()).choice.name == "app:2"
