@@ -70,7 +70,7 @@ class UndoneRevertTask:
 
     def _find_unhandled(self, canary: Canary) -> tuple[Revert, str] | None:
         """The undone revert, and who requests its record. One record is enough, so a person can release it."""
-        workload = self._store.reverted_workload(canary)
+        workload = self._store.workload(canary) if canary.has_controller else self._store.stable_workload(canary)
         revert = (workload.undone_revert or workload.last_revert) if workload is not None else None
         if workload is None or revert is None or canary.deleting:
             return None
