@@ -9,7 +9,7 @@ from collections.abc import Sequence
 from daemon.core.cluster.policy import recorded_stable
 from daemon.core.correlation.versions import image_tag
 from daemon.model import lineage
-from daemon.model.canary import Canary
+from daemon.model.canary import Canary, CanaryPhase
 from daemon.model.configuration import ConfigHistory, RecordedVersion, add_suffix
 from daemon.model.revision import CanaryRevision, RevisionPhase, newest
 
@@ -43,13 +43,13 @@ def find_last_good(canary: Canary, revisions: Sequence[CanaryRevision]) -> Recor
     log = canary.configuration
     if canary.is_way_back or log.leftover is not None:
         return find_restored(canary)
-    way_back, record = (
-        log.lineage.way_back,
-        newest(record for record in revisions if record.revision == canary.revision),
-    )
-    if not way_back or record is None:
+    # The message about a promotion can come before the leader has moved its version to stable.
+    promoted = log.find(canary.release) if canary.phase is CanaryPhase.SUCCEEDED else None
+    traced = log.lineage if promoted is None else log.lineage.after(promoted)
+    record = newest(record for record in revisions if record.revision == canary.revision)
+    if not traced.way_back or record is None:
         return None
-    serving, last_good, *older = log.lineage.stack
+    serving, last_good, *older = traced.stack
     # The log can be a moment behind, or lack a version from a time without a leader.
     is_current = serving.release == canary.release or not canary.has_controller
     is_confirmed = is_current and record.stable_template == last_good.revision

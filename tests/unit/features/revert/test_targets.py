@@ -1,5 +1,7 @@
 """`revert --to VERSION`, and the target of a printed command."""
 
+import dataclasses
+
 import pytest
 
 from daemon import errors
@@ -116,3 +118,14 @@ async def test_the_record_of_an_undo_does_not_stand_for_the_next_setting_of_stab
 def test_no_page_names_the_images_that_people_have_left_for_earlier_ones():
     history = ProtectedHistory(Controller.ARGO, (0, 0), "labelled").ship((0, 1), (2, 1), (3, 1), (0, 0))
     assert history.read_printed_target() == ""
+
+
+@both_controllers
+def test_the_message_about_a_promotion_names_the_target_before_the_log_has_followed(controller):
+    history = LoggedHistory(controller, (0, 0)).ship((0, 0), (1, 0))
+    history.commit((2, 0))
+    history.notice()
+    outdated = history.recorded
+    history.settle()
+    history._canary = dataclasses.replace(history._canary, configuration=outdated)
+    assert history.read_printed_target() == "app:1"
