@@ -7,7 +7,7 @@ import pytest
 from tests.support.builders import objects as builders
 from tests.support.cluster.canary_setup import CANARIES, DEPLOYMENTS
 from tests.support.cluster.finish_setup import kubelet
-from tests.support.cluster.revert_setup import promoted
+from tests.support.cluster.revert_setup import image, promoted
 
 FLUX = {"kustomize.toolkit.fluxcd.io/name": "apps"}
 
@@ -65,3 +65,18 @@ async def test_with_a_long_interval_the_primary_gets_the_earlier_setting_before_
         code, out, err = await asyncio.wait_for(pullback(*command), 60)
 
         assert (code, await read_primary()) == (0, good), out + err
+
+
+@pytest.mark.parametrize("phase", ["Promoting", "Finalising"])
+async def test_with_a_long_interval_a_revert_does_not_wait_for_the_end_of_the_bad_promotion(
+    cluster, setup, tmp_path, pullback, phase
+):
+    async with promoted(cluster, setup, tmp_path) as system:
+        await system.simulator.deploy("3")
+        await system.tick_until(phase)
+        await setup.merge(CANARIES, "podinfo", {"spec": {"analysis": {"interval": "5m"}}})
+
+        system.simulator.kubelet.start()
+        code, out, err = await asyncio.wait_for(pullback("revert", "podinfo", "-n", setup.namespace, "--yes"), 60)
+
+        assert (code, await image(system, "podinfo-primary")) == (0, "podinfo:2"), out + err
