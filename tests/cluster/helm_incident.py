@@ -78,7 +78,7 @@ class HelmIncident(OnCall):
             await self.users.attempt("/begin-fragile", time.time())
             await asyncio.sleep(1)
 
-    async def paste(self, command, within=HARM_ENDS_WITHIN_SECONDS):
+    async def paste(self, command):
         program, *arguments = shlex.split(command)
         began = time.time()
         if program == "pullback":
@@ -89,7 +89,7 @@ class HelmIncident(OnCall):
         seconds = max(answer.sent for answer in self.users.answers if answer.version != GOOD_PAIR) - began
         if seconds > 0:
             self.runner.report(f"{self.name}: the last answer of another pair came {seconds:.0f} s after the command")
-        assert seconds < within
+        assert seconds < HARM_ENDS_WITHIN_SECONDS
 
     async def read_health(self):
         arguments = "status", self.name, "-n", self.api.namespace, "-o", "json"

@@ -8,14 +8,14 @@ import pytest
 
 from tests.cluster import channels, controllers
 from tests.cluster.database import Database
-from tests.cluster.helm_incident import FAILS_LATE, GOOD, GOOD_PAIR, HARM_ENDS_WITHIN_SECONDS, find_revert, installed
+from tests.cluster.helm_incident import FAILS_LATE, GOOD, GOOD_PAIR, find_revert, installed
+from tests.cluster.manifests import TEST_NAMESPACE
 from tests.cluster.runner import run_stories
 from tests.cluster.scenarios import NEW, STABLE
 from tests.cluster.waiting import background, until
 
 pytestmark = [pytest.mark.cluster, pytest.mark.timeout(2400)]
 
-FLAGGER_INTERVAL = 60
 FAULTS = {"image": (NEW, GOOD), "setting": (STABLE, FAILS_LATE)}
 
 
@@ -36,10 +36,9 @@ async def promote(incident, version, setting):
 
 async def watch_status(incident, readings):
     for _ in range(100):
-        began = time.time()
         health = await incident.read_health()
-        readings.append((began, time.time(), health))
-        incident.transcript.append(f"status: {health['state']}, {health['affectsUsers']=}: {health['why']}")
+        readings.append((time.time(), health))
+        incident.transcript.append(f"status: {health['state']}: {health['why']}")
         await asyncio.sleep(8)
 
 
@@ -57,15 +56,14 @@ async def fail_after_promotion(runner, name, *, controller, fault):
         await promote(incident, *FAULTS[fault])
         database, readings = Database(incident.controller, incident.users), []
         async with background(database.break_versions(NEW) if fault == "image" else incident.trigger_fault()):
-            page = await incident.read_chat("`pullback revert")
+            page = await incident.read_chat("fails after its promotion")
+            assert find_revert(page).endswith(f"--to {STABLE}")
             async with background(watch_status(incident, readings)):
                 await asyncio.sleep(10)
-                # A revert leaves Flagger's interval alone during a release, so it waits for the next pass.
-                slack = FLAGGER_INTERVAL if controller == "flagger" else 0
-                await incident.paste(find_revert(page), within=HARM_ENDS_WITHIN_SECONDS + slack)
+                await incident.paste(find_revert(page))
             actions = await await_all_clear(incident)
         last_failure = max(answer.sent for answer in incident.users.answers if answer.version != GOOD_PAIR)
-        during_harm = [health for _, ended, health in readings if ended < last_failure - 2]
+        during_harm = [health for ended, health in readings if ended < last_failure - 2]
         assert during_harm
         assert all(health["affectsUsers"] for health in during_harm), during_harm
         assert actions == ["trigger", "resolve"]
@@ -82,7 +80,9 @@ STORIES = {
 
 @pytest.fixture(scope="module")
 def errors(target, report, selected):
-    return asyncio.run(run_stories(target, report, STORIES, selected("one_story")))
+    values = channels.values(TEST_NAMESPACE)
+    values["config.notices.channels"]["pager"]["resolve"] = True
+    return asyncio.run(run_stories(target, report, STORIES, selected("one_story"), values))
 
 
 @pytest.mark.parametrize("one_story", STORIES)
