@@ -206,7 +206,7 @@ class Milestones:
     failed_at: datetime.datetime | None = None
     """When a promotion and a failure were last observed. A new analysis keeps both, and resets the other fields."""
     closed_at: datetime.datetime | None = None
-    """When an analysis without a weight has lost its requests."""
+    """When an analysis without a weight has lost its requests, or a reverted version its last pod."""
     is_undo: bool = False
     """The analysis returns to the last good version. The version that it replaces is then not a good one."""
     has_failed_checks: bool = False

@@ -36,6 +36,7 @@ from daemon.model.revision import (
 )
 from daemon.model.rollback import Rollback, RollbackPhase
 from daemon.model.route import OriginalValue, RouteStatus, list_zero_patches
+from daemon.model.stable_update import count_earlier_pods, is_ahead_of_controller
 from daemon.model.verdict import VerdictResult
 from daemon.model.webhook_silence import needs_sign
 from daemon.protocols import Observer
@@ -148,12 +149,12 @@ class RevisionRecorder:
     def _observe(self, canary: Canary) -> RevisionObservation:
         versions = [route.resource_version for route in self._store.routes(canary)]
         highest = max((version for version in versions if version.isdigit()), key=int, default="")
-        stable = self._store.stable_workload(canary)
+        workload, stable = self._store.workload(canary), self._store.stable_workload(canary)
         has_primary = controller_of(canary).traits.copies_to_stable
         return RevisionObservation(
             now=self._clock.now(),
             canary=canary,
-            workload=self._store.workload(canary),
+            workload=workload,
             weight=self._snapshots.weight(canary),
             version=highest,
             known_as=self._store.version(canary),
@@ -162,6 +163,7 @@ class RevisionRecorder:
             stable_pods=stable.replicas if stable is not None else 0,
             bake_seconds=self._snapshots.promotion_policy(canary).bake,
             stable_content=stable.content_hash if stable is not None and has_primary else "",
+            is_restored=is_ahead_of_controller(canary, workload, stable) and not count_earlier_pods(canary, stable),
         )
 
     def _find_opt_in_rules(self, canary: Canary) -> tuple[OriginalValue, ...] | None:

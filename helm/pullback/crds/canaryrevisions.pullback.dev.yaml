@@ -933,7 +933,7 @@ spec:
                       type: string
                       format: date-time
                     closedAt:
-                      description: When this analysis lost its requests, if it had no weight.
+                      description: When this analysis lost its requests, if it had no weight. Under Flagger, also when a reverted version lost its last pod.
                       type: string
                       format: date-time
                     bakeEndsAt:

@@ -19,7 +19,7 @@ from daemon.core.correlation import missed_alerts
 from daemon.features.history.policy import timeline
 from daemon.features.history.policy.annotations import advance_value, record_annotations, unbound_advance
 from daemon.features.history.policy.timeline import PendingEntries
-from daemon.model.canary import Canary, CanaryPhase, Workload, read_spec_hash
+from daemon.model.canary import PRIMARY_CHANGING, Canary, CanaryPhase, Workload, read_spec_hash
 from daemon.model.controller_failure import FailureKind
 from daemon.model.decision import Reason
 from daemon.model.gate import ACCEPTANCE_GATES, CheckState
@@ -69,6 +69,8 @@ class RevisionObservation:
     bake_seconds: float = dataclasses.field(default=0.0, kw_only=True)
     stable_content: str = dataclasses.field(default="", kw_only=True)
     """``Workload.content_hash`` of Flagger's primary."""
+    is_restored: bool = dataclasses.field(default=False, kw_only=True)
+    """All pods of Flagger's primary have the version of a revert that has not ended."""
 
 
 # -- which record
@@ -254,6 +256,9 @@ def _end_revision(
     if record.is_ended or _is_outdated(record, canary):
         return record
     if record.phase is RevisionPhase.ANALYSING and record.revision == canary.revision:
+        if canary.phase in PRIMARY_CHANGING and workload is not None and workload.is_reverting(record.revision):
+            # Flagger ends this promotion with the pods of the revert, so its end would look like a withdrawal.
+            return _promote(record, observed, observed.now, "promoted: stable has begun to run it")
         if canary.phase is CanaryPhase.SUCCEEDED and _was_withdrawn(record, observed):
             text = "withdrawn: a deployment has brought the stable version back during the analysis"
             return _change_phase(record, RevisionPhase.CANCELLED, observed, text)
@@ -321,6 +326,10 @@ def _record_revert(record: CanaryRevision, observed: RevisionObservation) -> Can
     is_discovered = not observed.canary.has_controller
     workload = observed.stable if is_discovered else observed.workload
     revert = workload.revert if workload is not None else None
+    if record.phase is RevisionPhase.REVERTED and observed.is_restored:
+        # Flagger's next pass replaces those pods again, so their number no longer shows that this version is gone.
+        closed_at = record.milestones.closed_at or observed.now
+        return dataclasses.replace(record, milestones=dataclasses.replace(record.milestones, closed_at=closed_at))
     if record.phase is not RevisionPhase.PROMOTED:
         return record
     if (revert is None or revert.revision != record.revision) and _has_stable_returned(record, observed):
@@ -334,7 +343,9 @@ def _record_revert(record: CanaryRevision, observed: RevisionObservation) -> Can
         if is_discovered or controller_of(observed.canary).traits.revision_label
         else record.template_hash == revert.replaced_template_hash
     )
-    if not is_replaced or (record.promoted_at is not None and record.promoted_at > revert.at):
+    # A controller can end the promotion after the revert that replaces it. A pipeline does so only in a second try.
+    tried_at = record.promoted_at if is_discovered else record.started_at
+    if not is_replaced or (tried_at is not None and tried_at > revert.at):
         return record
     text = f"reverted by {revert.by}: {revert.reason or 'the previous version is restored'}"
     return _change_phase(record, RevisionPhase.REVERTED, observed, text)

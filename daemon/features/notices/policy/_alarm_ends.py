@@ -132,7 +132,7 @@ def _end_noted_alerts(moment: Moment) -> Account | None:
 
 def end_page_by_replacement(moment: Moment, page: Rollback) -> Account | None:
     """For a page after the promotion: None while users can still get that version."""
-    return _end_by_replacement(moment, page.started_at, words.name_version(page))
+    return _end_by_replacement(moment, page.started_at, moment.record.add_suffix(words.name_version(page)))
 
 
 def _end_held_promotion(moment: Moment) -> Account | None:
@@ -149,7 +149,8 @@ def _end_by_replacement(moment: Moment, since: datetime.datetime, version: str) 
     if moment.record.phase is not RevisionPhase.REVERTED:
         return None
     if canary.has_controller:
-        is_back = canary.phase is CanaryPhase.SUCCEEDED and canary.revision != moment.record.revision
+        is_promoted = canary.phase is CanaryPhase.SUCCEEDED and canary.revision != moment.record.revision
+        is_back = is_promoted or moment.record.milestones.closed_at is not None
     else:
         stable = moment.destinations(canary).workloads.get(canary.stable_workload)
         is_back = stable is not None and stable.undone_revert is None and not stable.pending_rollout

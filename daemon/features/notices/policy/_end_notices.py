@@ -85,7 +85,8 @@ def _follow_page(
     facts: ReleaseFacts, record: CanaryRevision, page: Rollback, key: str, replacement: Account | None
 ) -> Iterator[DueNotice]:
     """Its first alarm was the message of the ``page``. The detection stores no second page if the harm returns."""
-    delivery, is_served = facts.delivery(record), page.revision == facts.canary.revision
+    delivery = facts.delivery(record)
+    is_served = page.revision == facts.canary.revision and record.phase is not RevisionPhase.REVERTED
     present = alarms.find_present_key(key, delivery)
     end = replacement or (ends.describe_recovery(page, record, facts.canary) if is_served else None)
     is_watched = is_served and record.phase is RevisionPhase.PROMOTED and page.trigger is Trigger.DETECTION

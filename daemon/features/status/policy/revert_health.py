@@ -41,6 +41,7 @@ def find_answered_page(
     workload: Workload | None,
     stable: Workload | None,
     records: Iterable[Rollback],
+    revisions: Iterable[CanaryRevision],
     now: datetime.datetime,
 ) -> Rollback | None:
     """The page about a version that a revert is replacing, until the last pod of that version is gone."""
@@ -50,7 +51,12 @@ def find_answered_page(
         return None  # other causes tell of a revert that has failed or is stuck
     is_named = canary.has_controller and revert.revision in {canary.revision, canary.promoted_revision}
     is_stable = is_named and not is_ahead_of_controller(canary, workload, stable)
-    if not (is_stable or count_earlier_pods(canary, stable)):
+    gone = {
+        record.revision
+        for record in revisions
+        if record.phase is RevisionPhase.REVERTED and record.milestones.closed_at
+    }
+    if revert.revision in gone or not (is_stable or count_earlier_pods(canary, stable)):
         return None
     own = (record for record in records if record.revision == revert.revision and is_after_promotion(record))
     pages = (record for record in own if find_state(record) is RollbackState.ACTION_REQUIRED)

@@ -64,8 +64,14 @@ def test_a_revert_at_once_causes_no_second_page(tmp_path):
     async def scenario(incident):
         await fail(incident, "finding")
         reverting = asyncio.create_task(incident.revert())
-        await expect_affected_users(incident, until=lambda: incident.phase == "Succeeded")
-        assert (await reverting)["state"] == "finished"
+        await expect_affected_users(incident, until=lambda: incident.serving == "podinfo:1")
+        assert ((await reverting)["state"], incident.phase) == ("finished", "Promoting")
+        # Flagger replaces the good pods twice more.
+        for _ in range(60):
+            assert not (await incident.read())["health"]["affectsUsers"], incident.phase
+            await asyncio.sleep(3)
+        assert [text for text in incident.chat if "still get 2" in text or "was promoted" in text] == []
+        assert any("was reverted to 1" in text for text in incident.chat)
         await expect_one_all_clear(incident)
 
     incident_setup.run(scenario, tmp_path)
