@@ -44,7 +44,10 @@ NAMES = ("pause", "resume", "promote", "approve", "rollback", "release", "revert
 
 
 class ActionRequest(pydantic.BaseModel):
-    """``revision`` is the one that the person saw. Promotions and approvals of another one are refused."""
+    """``revision`` is the one that the person saw. Promotions and approvals of another one are refused.
+
+    ``target`` is the version that the printed command of a revert names.
+    """
 
     model_config = pydantic.ConfigDict(extra="forbid")
 
@@ -53,6 +56,7 @@ class ActionRequest(pydantic.BaseModel):
     reason: str = pydantic.Field(default="", max_length=1000)
     weight: float = pydantic.Field(default=100.0, ge=0, le=100)
     revision: str | None = pydantic.Field(default=None, max_length=253)
+    target: str = pydantic.Field(default="", max_length=1000)
 
     @property
     def ref(self) -> CanaryRef:
@@ -183,7 +187,7 @@ class DashboardActions:
         return "The rollback ends. The canary can get requests again.", changes
 
     async def _preview_revert(self, asked: ActionRequest) -> Preview:
-        plan = await revert._plan(self._settings, asked.ref, None)
+        plan = await revert._plan(self._settings, asked.ref, None, asked.target)
         command = _command("revert", asked)
         if plan is None:
             return Preview("The revision is not promoted yet, so the canary is set to 0% instead.", {}, command)
@@ -232,6 +236,8 @@ def _build_command(action: str, asked: ActionRequest) -> list[str]:
         words += ["--weight", f"{asked.weight:g}"]
     if action in {"promote", "approve"} and asked.revision:
         words += ["--revision", asked.revision]
+    if asked.target:
+        words += [f"--to={asked.target}"]
     if asked.reason:
         reason = text.to_single_line(asked.reason)
         # After a space, a text that begins with a dash would be taken for an option.

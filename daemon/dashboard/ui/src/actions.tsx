@@ -77,10 +77,13 @@ function Dialog({ action, canary, close }: { action: Action; canary: Canary; clo
   const [running, setRunning] = useState(false);
   // The revision that the person saw when the dialog opened: another one is not approved by accident.
   const [revision] = useState(canary.revision);
+  // The same holds for the version that the printed command brings back.
+  const [target] = useState(/^pullback revert .* --to (\S+)$/m.exec(`${canary.health.command}\n${canary.next}`)?.[1]);
   const asked = {
     namespace: canary.namespace, name: canary.name, reason: reason.trim(),
     ...(action.name === "promote" && { weight }),
     ...(["promote", "approve"].includes(action.name) && { revision }),
+    ...(action.name === "revert" && { target }),
   };
   useEffect(() => dialog.current!.showModal(), []);
   useEffect(() => {
@@ -133,7 +136,7 @@ function Dialog({ action, canary, close }: { action: Action; canary: Canary; clo
           </figure>)}
         </details>}
         {preview && <div class="quiet">The same in a terminal: <Command text={preview.command} /></div>}
-        {(problem || refusal) && <p class="notice bad" role="alert">{problem || refusal}</p>}
+        {(problem || refusal) && <p class="notice bad lines" role="alert">{problem || refusal}</p>}
         <div class="buttons">
           <button type="button" disabled={running} onClick={() => close("")}>Cancel</button>
           <button type="submit" class={action.name === "rollback" ? "danger" : "primary"}

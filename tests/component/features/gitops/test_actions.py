@@ -174,14 +174,14 @@ async def previews(cluster, setup):
         base = access.url.partition("/?")[0]
         (await http.get(access.url)).close()
 
-        async def shows(action, text):
-            asked = {"namespace": setup.namespace, "name": NAME, "weight": 50}
+        async def shows(action, text, **fields):
+            asked = {"namespace": setup.namespace, "name": NAME, "weight": 50, **fields}
             async with http.post(
                 f"{base}/api/v1/actions/{action}/preview", json=asked, headers={"Origin": base}
             ) as one:
                 return text in await one.text() and one.status
 
-        yield lambda action, text: eventually(lambda: shows(action, text))
+        yield lambda action, text, **fields: eventually(lambda: shows(action, text, **fields))
 
 
 async def test_the_dashboard_names_the_application_before_an_action(cluster, setup, tmp_path, command):
@@ -199,6 +199,8 @@ async def test_the_dashboard_names_the_application_before_a_revert(cluster, setu
     async with kubelet(cluster, setup), previews(cluster, setup) as status_of:
         await sync_stable(setup, "v4")
         assert await status_of("revert", f"Application {setup.namespace}/{OWNER} will undo the revert") == 200
+        assert await status_of("revert", "chosen with --to", target="v3") == 200
+        assert await status_of("revert", "v9 names no version", target="v9") == 409
 
 
 async def test_the_advice_names_the_helm_value(cluster, setup, tmp_path, command):
