@@ -44,9 +44,10 @@ async def watch_status(incident, readings):
 
 async def await_all_clear(incident):
     for _ in range(90):
-        actions = [event["event_action"] for event in await channels.pager_events(incident.api, incident.name)]
-        if "resolve" in actions:
-            return actions
+        events = await channels.pager_events(incident.api, incident.name)
+        last_actions = {event["dedup_key"]: event["event_action"] for event in events}
+        if "trigger" not in last_actions.values():
+            return
         await asyncio.sleep(2)
     raise AssertionError("the page stays open")
 
@@ -61,14 +62,18 @@ async def fail_after_promotion(runner, name, *, controller, fault):
             async with background(watch_status(incident, readings)):
                 await asyncio.sleep(10)
                 await incident.paste(find_revert(page))
-            actions = await await_all_clear(incident)
+            await await_all_clear(incident)
         last_failure = max(answer.sent for answer in incident.users.answers if answer.version != GOOD_PAIR)
         during_harm = [health for ended, health in readings if ended < last_failure - 2]
         assert during_harm
         assert all(health["affectsUsers"] for health in during_harm), during_harm
-        assert actions == ["trigger", "resolve"]
+        # Flagger ends the revert in its next passes, and replaces the good pods again.
+        await asyncio.sleep(150 if controller == "flagger" else 20)
         await incident.status()
-        assert not (await incident.read_health())["affectsUsers"]
+        health, chat = await incident.read_health(), await channels.messages(incident.api, name)
+        assert (health["state"], health["affectsUsers"]) == ("idle", False), health
+        assert len(await channels.pages(incident.api, name)) == 1
+        assert sum("the earlier alarm no longer applies" in message for message in chat) == 1
 
 
 STORIES = {

@@ -91,7 +91,8 @@ class CanaryDiscovery:
         self._claims[route.ref] = dataclasses.replace(claim, route=route)
         self._primaries.clear()
         at_zero = all(status.at_zero for status in self._store.statuses(canary.backends))
-        phase = discovery.find_phase(at_zero=at_zero, staged=canary.stage_driven, workload=workload, stable=stable)
+        staged = canary.stage_driven and not self._is_finished(canary.ref, workload)
+        phase = discovery.find_phase(at_zero=at_zero, staged=staged, workload=workload, stable=stable)
         self._store.put_canary(
             dataclasses.replace(canary, phase=phase, resource_version=route.resource_version, observed_traffic_end=None)
         )
@@ -443,7 +444,8 @@ class CanaryDiscovery:
             # Rules for opt-in and internal users are often not part of the chart, so they outlive the canary.
             at_zero, is_named = True, False
         staged = is_named and discovery.uses_stage_driver(route)
-        phase = discovery.find_phase(at_zero=at_zero, staged=staged, workload=workload, stable=stable)
+        has_stages = staged and not self._is_finished(_canary_ref(route.ref), workload)
+        phase = discovery.find_phase(at_zero=at_zero, staged=has_stages, workload=workload, stable=stable)
         canary = discovery.build_canary(route, backends, workload, stable, phase)
         labels = self._find_labels(backends.canary)
         canary = dataclasses.replace(
@@ -467,6 +469,11 @@ class CanaryDiscovery:
         """Whether the canary is held, or gets a weight back when its limit ends."""
         is_held = canary.is_held or (canary.current_hold is not None and bool(canary.current_hold.requested))
         return is_held or bool(revisions.find_owner_weights(self._store.revisions(canary.ref), canary))
+
+    def _is_finished(self, ref: CanaryRef, workload: Workload | None) -> bool:
+        """A finished canary that keeps its pods is no new release when a revert gives stable another version."""
+        finished = {record.template_hash for record in self._store.revisions(ref) if record.finish is not None}
+        return workload is not None and workload.template_hash in finished
 
     def _has_weight(self, backends: CanaryBackends) -> bool:
         statuses = (status for status in self._store.statuses(backends) if status.has_consent)

@@ -104,6 +104,22 @@ async def test_with_the_stage_driver_a_new_image_in_the_stable_deployment_finish
         assert await weights_by_rule(setup) == AFTER_FINISH
 
 
+async def test_a_finished_canary_with_pods_is_no_new_release_after_a_revert(cluster, setup, tmp_path, pullback):
+    """Behind Traefik, the canary keeps its pods. Here, a deployment gives them back."""
+    canary = NAME, "-n", setup.namespace
+    await discovered_canary.create_release(setup, weight=100, stage_driver="true")
+    async with kubelet(cluster, setup), running(cluster, tmp_path, wait=True):
+        await eventually(lambda: _equals(phases(setup), ["Analysing"]))
+        assert (await pullback("finish", *canary, "--yes"))[0] == 0
+        await eventually(lambda: _equals(phases(setup), ["Promoted"]))
+        await setup.merge(DEPLOYMENTS, CANARY, {"spec": {"replicas": 2}})
+        assert (await pullback("revert", *canary, "--yes"))[0] == 0
+        await eventually(lambda: _equals(phases(setup), ["Reverted"]))
+        _, status, _ = await pullback("status", *canary)
+    assert "in analysis" not in status, status
+    assert (await setup.replicas(CANARY), await weights_by_rule(setup)) == (2, AFTER_FINISH)
+
+
 async def _has_released_its_fields(setup):
     return all(one["manager"] != "pullback" for one in (await setup.get(ROUTES, NAME))["metadata"]["managedFields"])
 
