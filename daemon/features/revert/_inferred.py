@@ -13,8 +13,9 @@ from daemon.core.cluster.policy import recorded_stable
 from daemon.features.revert import _entries
 from daemon.features.revert._entries import NO_ENTRY, Entry
 from daemon.features.revert.facts import RevertFacts
+from daemon.model.canary import read_spec_hash
 from daemon.model.configuration import RecordedVersion
-from daemon.model.revision import CanaryRevision, PodTemplate, newest
+from daemon.model.revision import CanaryRevision, PodTemplate, RevisionPhase, newest
 from daemon.model.version import have_same_checksums
 
 
@@ -115,11 +116,14 @@ def _list_recorded(facts: RevertFacts, deployed: PodTemplate) -> list[Entry]:
 def _describe_stable_deployment(facts: RevertFacts, deployed: PodTemplate) -> Entry:
     """Without a controller, the records have the templates of the canary. Only their images lead to stable."""
     promoted = newest(record for record in facts.revisions if record.promoted_at is not None)
-    if promoted is None or not promoted.identity.has_images_of(deployed.identity):
+    if promoted is None:
         return _entries.of_template(deployed)
-    # The numbers of a template that has returned show whether that was an undo.
-    is_undo = promoted.milestones.is_undo and not deployed.earlier_numbers
-    return _entries.of_template(deployed, promoted.revision, is_undo=is_undo)
+    # The history can have dropped a template before it returned. Otherwise its numbers show whether that was an undo.
+    is_back = read_spec_hash(promoted.stable_content) == deployed.identity.spec_hash
+    is_released = promoted.identity.has_images_of(deployed.identity)
+    is_undo = promoted.phase is RevisionPhase.REVERTED if is_back else is_released and promoted.milestones.is_undo
+    revision = promoted.revision if is_released else ""
+    return _entries.of_template(deployed, revision, is_undo=is_undo and not deployed.earlier_numbers)
 
 
 def _list_served(facts: RevertFacts) -> list[Entry]:

@@ -298,3 +298,19 @@ async def test_a_promotion_that_still_runs_is_reverted(kind, phase):
     history = begin(promote(kind(FLAGGER, V1), V2), V3)
     change_canary(history, phase=phase)
     assert (await history.plan_revert()).choice.name == "app:2"
+
+
+async def test_without_a_controller_an_undo_counts_also_if_the_history_had_dropped_its_version():
+    history = promote(ConfiguredHistory(Controller.NONE, V1, "plain", history_limit=1), V2)
+    history.restart()
+    history.commit(V1, to_stable=True)
+    list_all = history._stable.list
+
+    async def list_renumbered(*_):
+        replica_sets, _ = await list_all()
+        for replica_set in replica_sets:
+            replica_set["metadata"]["annotations"].pop("deployment.kubernetes.io/revision-history")
+        return replica_sets, ""
+
+    history._stable.list = list_renumbered
+    assert (await history.plan_revert()).is_undone
