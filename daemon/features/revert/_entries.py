@@ -76,9 +76,9 @@ def describe_workload(workload: Workload) -> PodTemplate:
     return PodTemplate("", 0, workload.template_hash, workload.all_images, {}, content_hash=workload.content_hash)
 
 
-def describe_unknown(name: str) -> PodTemplate:
-    """Of a version of which only a name is left. It equals no other."""
-    return PodTemplate("", 0, name, (name,), {})
+def describe_unknown(*names: str) -> PodTemplate:
+    """Of a version of which only its images or another name are left. It equals no known one."""
+    return PodTemplate("", 0, "", names, {})
 
 
 NO_ENTRY = of_template(describe_unknown("the previous version"))

@@ -102,8 +102,12 @@ def _list_recorded(facts: RevertFacts, deployed: PodTemplate) -> list[Entry]:
     if not facts.canary.has_controller:
         return [_describe_stable_deployment(facts, deployed)]
 
+    images = {record.revision: record.images for record in facts.revisions}
+
     def describe(revision: recorded_stable.StableRevision) -> Entry:
-        template = find_named(facts, revision.name, deployed) or _entries.describe_unknown(f"revision {revision.name}")
+        # Without a ReplicaSet, its images still show that a canary can be its return.
+        dropped = _entries.describe_unknown(*images.get(revision.name, [f"revision {revision.name}"]))
+        template = find_named(facts, revision.name, deployed) or dropped
         return _entries.of_template(template, revision.name, is_undo=revision.is_undo, is_trusted=True)
 
     serving, *earlier = map(describe, recorded_stable.list_revisions(facts.canary, facts.revisions))

@@ -125,3 +125,13 @@ async def test_control_an_undo_whose_chart_has_a_random_annotation(history):
     commit(history, 2, checksum="c")
     history.notice()
     assert (await history.plan_revert()).choice.is_deployed
+
+
+async def test_an_undo_is_not_rolled_back_after_the_history_has_dropped_its_version(history):
+    limit_history(history, 1)
+    promote(history, 3, checksum="b")
+    history.restart()
+    history.settle()
+    commit(history, 2, checksum="c")
+    history.notice()
+    assert (await revert(history))[0] == "app:2"
