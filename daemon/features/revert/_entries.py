@@ -76,6 +76,11 @@ def describe_workload(workload: Workload) -> PodTemplate:
     return PodTemplate("", 0, workload.template_hash, workload.all_images, {}, content_hash=workload.content_hash)
 
 
+def describe_dropped(known: PodTemplate | RecordedVersion, images: tuple[str, ...]) -> PodTemplate:
+    """For a comparison with a template that a revert cannot write, or must not choose."""
+    return PodTemplate("", 0, known.template_hash, images, {}, content_hash=known.content_hash)
+
+
 def describe_unknown(*names: str) -> PodTemplate:
     """Of a version of which only its images or another name are left. It equals no known one."""
     return PodTemplate("", 0, "", names, {})

@@ -91,9 +91,7 @@ def _add_template(facts: RevertFacts, recorded: RecordedVersion, serving: PodTem
         return is_own, have_same_checksums(template, recorded), template == serving
 
     same = (template for template in (*reversed(facts.history), serving) if template.identity.matches(recorded.version))
-    dropped = PodTemplate(
-        "", 0, recorded.template_hash, recorded.version.images, {}, content_hash=recorded.content_hash
-    )
+    dropped = _entries.describe_dropped(recorded, recorded.version.images)
     return _entries.of_log(recorded, max(same, key=rank, default=dropped))
 
 
@@ -101,7 +99,6 @@ def _list_recorded(facts: RevertFacts, deployed: PodTemplate) -> list[Entry]:
     """The first one serves."""
     if not facts.canary.has_controller:
         return [_describe_stable_deployment(facts, deployed)]
-
     images = {record.revision: record.images for record in facts.revisions}
 
     def describe(revision: recorded_stable.StableRevision) -> Entry:
@@ -152,7 +149,7 @@ def _find_original(facts: RevertFacts, stable: PodTemplate) -> PodTemplate:
     candidates = same_content or same_version or possible_originals
     if len({template.version for template in candidates}) == 1:
         return candidates[-1]
-    return PodTemplate("", 0, stable.template_hash, stable.images, {}, content_hash=stable.content_hash)
+    return _entries.describe_dropped(stable, stable.images)
 
 
 def _is_created_later(template: PodTemplate, other: PodTemplate | CanaryRevision) -> bool:
@@ -160,11 +157,11 @@ def _is_created_later(template: PodTemplate, other: PodTemplate | CanaryRevision
 
 
 def _list_older(facts: RevertFacts, oldest: Entry) -> list[Entry]:
-    """Templates from before all sources. They can have been stable, so a return to one of them counts as an undo."""
+    """Templates from before all sources. A return to one of them is an undo, but they can have failed as canaries."""
     # If the history had dropped the oldest one before it returned, its number is too high. The records have a time.
     older = (template for template in facts.history if min(template.numbers) < min(oldest.template.numbers))
     return [
-        _entries.of_template(template)
+        _entries.of_template(_entries.describe_dropped(template, template.images))
         for template in sorted(older, key=lambda template: -min(template.numbers))
         if not any(_is_created_later(template, record) for record in facts.revisions)
     ]

@@ -314,3 +314,15 @@ async def test_without_a_controller_an_undo_counts_also_if_the_history_had_dropp
 
     history._stable.list = list_renumbered
     assert (await history.plan_revert()).is_undone
+
+
+async def test_a_template_from_before_the_records_is_no_way_past_a_failed_version():
+    history = ReleaseHistory(ARGO, V1)
+    with history.unobserved():
+        begin(history, V3).fail()
+        promote(history, V1).restart()
+        history.settle()
+        promote(history, V2).restart()
+        history.settle()
+    history.page()
+    assert (await promote(history, (4, 1)).plan_revert()).choice.name == "app:2"
