@@ -107,7 +107,7 @@ class DetectionTask:
             return None
         if not (self._acts_on_all or canary.detection_acts or self._monitor.profile(canary).acts):
             return None
-        records = self._store.revision_rollbacks(canary)
+        records = [record for record in self._store.records(canary.ref) if record.revision == canary.revision]
         active = any(not record.is_finished for record in records)
         earlier = [record for record in records if record.trigger is Trigger.DETECTION]
         # A record that does not name its version stands for its whole revision.
