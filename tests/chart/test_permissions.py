@@ -21,8 +21,9 @@ EVIDENCE: Permissions = {"configmaps": {"get"}}
 ONLY_BY_PEOPLE = {
     ("features/revert/clients/_config_maps.py", "configmaps", "patch"),
     ("features/revert/clients/_primary.py", "configmaps", "patch"),
+    ("features/revert/clients/__init__.py", "pods", "delete"),
 }
-"""The chart must not allow these calls (invariant 24). `test_config_map_writers.py` tests their guards."""
+"""The chart must not allow these calls. `test_config_map_writers.py` and `test_config_clients.py` test their guards."""
 
 ANNOTATED = ROUTES | {"rollouts.argoproj.io"}
 """The objects with annotations of people if there is no Canary."""

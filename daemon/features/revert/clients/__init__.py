@@ -143,8 +143,11 @@ class KubernetesRevertClient:
         return await KubernetesConfigClient(self._client).read_pod_starts(stable)
 
     async def delete_pod(self, canary: Canary, name: str) -> None:
+        actor = self._find_actor(canary)
+        if not actor.is_user:
+            raise errors.Rejected("only a person's command deletes a pod")
         with contextlib.suppress(errors.NotFound):
-            await self._client.delete(self._find_actor(canary), PODS, canary.workload_namespace, name)
+            await self._client.delete(actor, PODS, canary.workload_namespace, name)
 
     async def write_config_map(self, canary: Canary, change: ConfigWrite) -> None:
         _, workload = await self._adapter(canary).read_workload(canary)

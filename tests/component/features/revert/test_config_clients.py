@@ -97,6 +97,18 @@ async def test_the_daemon_writes_no_config_map_whatever_its_role_allows(setup, c
         await KubernetesRevertClient(client, lambda _: daemon).write_config_map(canary, RESTORE)
 
 
+async def test_only_a_person_deletes_a_pod(setup, client, canary):
+    pods = "/api/v1/namespaces/{}/pods"
+    pod = {"apiVersion": "v1", "kind": "Pod", "metadata": {"name": "stale"}, "spec": pod_spec("app:1", "settings")}
+    await setup.create(pods, pod)
+    with pytest.raises(errors.Rejected, match="only a person"):
+        await KubernetesRevertClient(client, lambda _: Actor(setup.namespace)).delete_pod(canary, "stale")
+    assert len((await setup.get(pods, ""))["items"]) == 1
+    for _ in range(2):  # the pod can be gone already
+        await KubernetesRevertClient(client, lambda _: USER).delete_pod(canary, "stale")
+    assert (await setup.get(pods, ""))["items"] == []
+
+
 async def test_a_commit_during_the_confirmation_is_not_overwritten(setup, client, canary):
     await setup.merge(CONFIG_MAPS, "settings", config_map("settings", "corrected"))
     with pytest.raises(errors.Conflict):
