@@ -177,9 +177,9 @@ def add_suffix(name: str, recorded: RecordedVersion | None) -> str:
     return f"{name}+{recorded.suffix}" if name and recorded is not None and recorded.suffix else name
 
 
-def are_few(pods: Sequence[str], replicas: int) -> bool:
-    """Whether they may stop at once. The controller replaces more than half of the pods in turn."""
-    return 2 * len(pods) <= replicas
+def are_few(pods: Sequence[str], ready_pods: int) -> bool:
+    """Whether they may stop at once, because at least half of the ready pods keep serving."""
+    return 2 * len(pods) <= ready_pods
 
 
 def name_keys(keys: Sequence[str]) -> str:

@@ -51,6 +51,11 @@ class RevertFacts:
         return self.state.canary
 
     @property
+    def stable_workload(self) -> Workload:
+        """The ReplicaSet or the Deployment of the stable pods."""
+        return self.canary.own_stable_workload or self.state.stable or self.state.workload
+
+    @property
     def rollbacks_in_force(self) -> list[Rollback]:
         return [record for record in self.rollbacks if not (record.is_rehearsal or record.released_by)]
 

@@ -80,7 +80,7 @@ class ProtectedHistory(LoggedHistory, ConfiguredHistory):
     """``pod-0`` stands for the stable pods that are as old as their version."""
 
     def __init__(self, *arguments, **options):
-        self.deleted_pods, self._pod_settings, self._evictions = [], {}, 0
+        self.deleted_pods, self._pod_settings, self._evictions, self.unready_pods = [], {}, 0, 0
         super().__init__(*arguments, **options)
         self._pod_starts, self._pod_settings = {"pod-0": samples.after(0)}, {"pod-0": self._canary_setting}
 
@@ -93,6 +93,11 @@ class ProtectedHistory(LoggedHistory, ConfiguredHistory):
     def _promote(self):
         self._pod_settings = {"pod-0": self._canary_setting}
         super()._promote()
+
+    async def read(self, canary):
+        state = await super().read(canary)
+        stable = dataclasses.replace(self._stable.read(), ready_replicas=len(self._pod_starts) - self.unready_pods)
+        return dataclasses.replace(state, canary=dataclasses.replace(state.canary, own_stable_workload=stable))
 
     async def delete_pod(self, _canary, name):
         self.deleted_pods.append(name)

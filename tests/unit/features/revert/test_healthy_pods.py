@@ -71,6 +71,14 @@ async def test_more_than_half_of_the_pods_do_not_stop_at_once(history):
     assert (history.served, history.deleted_pods) == ({GOOD}, [])
 
 
+async def test_the_only_ready_pod_is_not_deleted(history):
+    history.evict()
+    history.unready_pods = 1
+    await history.revert()
+    history.settle()
+    assert (history.served, history.deleted_pods) == ({GOOD}, [])
+
+
 async def test_a_person_who_may_not_delete_pods_restarts_them(history):
     history.evict()
     history.delete_pod = mock.AsyncMock(side_effect=errors.Rejected("forbidden"))
