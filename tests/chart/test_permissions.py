@@ -21,7 +21,7 @@ EVIDENCE: Permissions = {"configmaps": {"get"}}
 ONLY_BY_PEOPLE = {
     ("features/revert/clients/_config_maps.py", "configmaps", "patch"),
     ("features/revert/clients/_primary.py", "configmaps", "patch"),
-    ("features/revert/clients/__init__.py", "pods", "delete"),
+    ("features/revert/clients/__init__.py", "pods/eviction", "create"),
 }
 """The chart must not allow these calls. `test_config_map_writers.py` and `test_config_clients.py` test their guards."""
 
@@ -221,6 +221,8 @@ def calls(path: Path) -> Iterator[tuple[str, str]]:
         verb, kind = node.func.attr, (named or node.args)[0]
         if verb == "tail":
             yield "pods/log", "get"
+        if verb == "evict":
+            yield "pods/eviction", "create"
         if verb not in VERBS or not isinstance(kind, ast.Name):
             continue
         resource = getattr(resources, kind.id, None)
@@ -241,7 +243,7 @@ def test_every_call_of_the_daemon_is_allowed() -> None:
         for resource, verb in calls(path):
             made.setdefault(resource, set()).add(verb)
             if (path.relative_to(ROOT / "daemon").as_posix(), resource, verb) in ONLY_BY_PEOPLE:
-                assert verb not in may[resource]
+                assert verb not in may.get(resource, set())
                 continue
             permissions = PEOPLE["approver"] | EVIDENCE if path.parent.name == "actions" else may
             assert verb in permissions.get(resource, set()), f"{path.name}: {verb} {resource}"

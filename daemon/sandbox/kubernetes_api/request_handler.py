@@ -170,6 +170,9 @@ class RequestHandler:
             force=request.query.get("force") == "true",
         )
         body = await _body(request)
+        if target.subresource == "eviction":  # the sandbox has no disruption budgets
+            self.writer.delete(target, {}, options)
+            return _json_response(encode({"kind": "Status", "apiVersion": "v1", "status": "Success"}), 201)
         if target.verb == "create":
             return self._object_response(
                 request, target, self.writer.create(target, _require_object(body), options), 201

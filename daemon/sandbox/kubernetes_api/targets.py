@@ -12,6 +12,7 @@ COLLECTION_VERBS = {"GET": "list", "POST": "create", "DELETE": "deletecollection
 OBJECT_VERBS = {"GET": "get", "PUT": "update", "PATCH": "patch", "DELETE": "delete"}
 SUBRESOURCE_VERBS = {"GET": "get", "PUT": "update", "PATCH": "patch"}
 LOG_VERBS = {"GET": "get"}
+_EVICTION_VERBS = {"POST": "create"}
 TRUE = frozenset({"1", "true", "True", "TRUE", "t", "T"})
 
 
@@ -73,10 +74,11 @@ def parse_target(catalog: Catalog, method: str, path: str, *, watch: bool) -> Ta
 def _verb(resource: Resource, version: str, method: str, name: str, subresource: str) -> str:
     if subresource:
         status, scale = version in resource.status, resource.scale
-        if not {"status": status, "scale": scale, "log": resource.logs}.get(subresource, False):
+        known = {"status": status, "scale": scale, "log": resource.logs, "eviction": resource.plural == "pods"}
+        if not known.get(subresource, False):
             raise UnknownPathError
     verbs = SUBRESOURCE_VERBS if subresource else OBJECT_VERBS if name else COLLECTION_VERBS
-    verbs = LOG_VERBS if subresource == "log" else verbs
+    verbs = {"log": LOG_VERBS, "eviction": _EVICTION_VERBS}.get(subresource, verbs)
     verb = verbs.get(method)
     if verb is None:
         raise method_not_allowed()

@@ -16,7 +16,7 @@ from daemon.kubernetes.adapters import ADAPTERS
 from daemon.kubernetes.client import KubernetesClient
 from daemon.model import annotations as model_annotations
 from daemon.model.canary import Canary, CanaryRef, Revert, Workload, read_spec_hash
-from daemon.model.resources import DEPLOYMENTS, PODS, Resource
+from daemon.model.resources import DEPLOYMENTS, Resource
 from daemon.model.revision import PodTemplate, RevertState
 from daemon.model.route import PatchOperation
 from daemon.model.version import RESTARTED_AT
@@ -147,7 +147,7 @@ class KubernetesRevertClient:
         if not actor.is_user:
             raise errors.Rejected("only a person's command deletes a pod")
         with contextlib.suppress(errors.NotFound):
-            await self._client.delete(actor, PODS, canary.workload_namespace, name)
+            await self._client.evict(actor, canary.workload_namespace, name)
 
     async def write_config_map(self, canary: Canary, change: ConfigWrite) -> None:
         _, workload = await self._adapter(canary).read_workload(canary)

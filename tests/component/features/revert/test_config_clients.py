@@ -109,6 +109,18 @@ async def test_only_a_person_deletes_a_pod(setup, client, canary):
     assert (await setup.get(pods, ""))["items"] == []
 
 
+async def test_a_disruption_budget_keeps_its_pod(setup, cluster, client, canary):
+    pods = "/api/v1/namespaces/{}/pods"
+    pod = {"apiVersion": "v1", "kind": "Pod", "metadata": {"name": "stale"}, "spec": pod_spec("app:1", "settings")}
+    await setup.create(pods, pod)
+    cluster.emulator.faults.fail(
+        429, "Cannot evict pod as it would violate the pod's disruption budget", subresource="eviction"
+    )
+    with pytest.raises(errors.RateLimited):
+        await KubernetesRevertClient(client, lambda _: USER).delete_pod(canary, "stale")
+    assert len((await setup.get(pods, ""))["items"]) == 1
+
+
 async def test_a_commit_during_the_confirmation_is_not_overwritten(setup, client, canary):
     await setup.merge(CONFIG_MAPS, "settings", config_map("settings", "corrected"))
     with pytest.raises(errors.Conflict):

@@ -79,9 +79,10 @@ async def test_the_only_ready_pod_is_not_deleted(history):
     assert (history.served, history.deleted_pods) == ({GOOD}, [])
 
 
-async def test_a_person_who_may_not_delete_pods_restarts_them(history):
+@pytest.mark.parametrize("refusal", [errors.Rejected("forbidden"), errors.Unavailable("two budgets"), TimeoutError()])
+async def test_a_revert_restarts_the_pods_if_it_may_not_evict_one(history, refusal):
     history.evict()
-    history.delete_pod = mock.AsyncMock(side_effect=errors.Rejected("forbidden"))
+    history.delete_pod = mock.AsyncMock(side_effect=refusal)
     await history.revert()
     history.settle()
     assert history.served == {GOOD}
