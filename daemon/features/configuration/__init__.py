@@ -27,5 +27,6 @@ An example for a Rollout, with the newest entry first:
     the team commits pool=5               v2 (an undo), v2+3fa1c2, v2, v1              none
     v3 gets all requests in one pass      v3, v2 (an undo), v2+3fa1c2, v2              --to v2
 
+An entry without an analysis gets its record and its bake from ``features.history``.
 ``features.revert._inferred`` adds the entries that the log lacks, from records and ReplicaSets.
 """

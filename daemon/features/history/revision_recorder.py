@@ -5,17 +5,19 @@ record does not show enough. All replicas write. Each write adds to the latest v
 """
 
 import asyncio
+import dataclasses
 import datetime
 from collections import defaultdict
 
 from daemon import errors, protocols
 from daemon.concurrency import backoff
+from daemon.core.cluster.policy import discovery
 from daemon.core.cluster.policy.revisions import find_current
 from daemon.core.cluster.store import Store
 from daemon.core.rollback.policy.application_alerts import is_page_after_promotion
 from daemon.core.rollback.policy.rollback_records import limit_originals
 from daemon.core.rollback.snapshot import SnapshotBuilder
-from daemon.features.history.policy import annotations, revision_updates, timeline
+from daemon.features.history.policy import _deployments, annotations, revision_updates, timeline
 from daemon.features.history.policy.revision_updates import RevisionObservation
 from daemon.features.history.policy.timeline import PendingEntries
 from daemon.model.alert import Alert, AlertSource
@@ -39,6 +41,7 @@ from daemon.model.route import OriginalValue, RouteStatus, list_zero_patches
 from daemon.model.stable_update import count_earlier_pods, is_ahead_of_controller
 from daemon.model.verdict import VerdictResult
 from daemon.model.webhook_silence import needs_sign
+from daemon.parsing import formats
 from daemon.protocols import Observer
 from daemon.rollouts.controllers import controller_of
 
@@ -151,7 +154,7 @@ class RevisionRecorder:
         highest = max((version for version in versions if version.isdigit()), key=int, default="")
         workload, stable = self._store.workload(canary), self._store.stable_workload(canary)
         has_primary = controller_of(canary).traits.copies_to_stable
-        return RevisionObservation(
+        observation = RevisionObservation(
             now=self._clock.now(),
             canary=canary,
             workload=workload,
@@ -165,6 +168,20 @@ class RevisionRecorder:
             stable_content=stable.content_hash if stable is not None and has_primary else "",
             is_restored=is_ahead_of_controller(canary, workload, stable) and not count_earlier_pods(canary, stable),
         )
+        return self._add_deployment(observation)
+
+    def _add_deployment(self, observation: RevisionObservation) -> RevisionObservation:
+        canary, workload, stable = observation.canary, observation.workload, observation.stable
+        is_held = self._snapshots.active_rollback(canary, None) is not None and not canary.is_removed
+        if is_held or (stable is not None and not discovery.is_unused(workload, stable)):
+            return observation
+        since = formats.add_seconds(observation.now, -observation.bake_seconds)
+        deployed = stable or workload
+        deployment = _deployments.find(canary, deployed, self._store.revisions(canary.ref), since)
+        if deployment is None:
+            return observation
+        known_as = self._store.stable_version(canary)
+        return dataclasses.replace(observation, workload=deployed, known_as=known_as, deployment=deployment)
 
     def _find_opt_in_rules(self, canary: Canary) -> tuple[OriginalValue, ...] | None:
         patches = list_zero_patches(self._snapshots.route_statuses(canary))

@@ -232,11 +232,9 @@ class QueryService:
 
     def version(self, canary: Canary) -> str:
         """Returns the version of the revision. The workload can already have the next one."""
-        revisions = self._store.revisions(canary.ref)
-        recorded = next((one.version for one in revisions if one.revision == canary.revision), "")
         if canary.phase not in _SETTLED_PHASES:
-            return self._store.version(canary) or recorded
-        return recorded or self._store.stable_version(canary) or self._store.version(canary)
+            return self._store.version(canary)
+        return self._store.recorded_version(canary) or self._store.stable_version(canary) or self._store.version(canary)
 
     def weight(self, canary: Canary) -> float:
         """Returns the weight in percent. It comes from the controller's status only if the routes are unknown."""

@@ -93,7 +93,8 @@ class Incident:
 
     @property
     def phase(self):
-        return self.api.read("canaries.flagger.app", NAME, NAMESPACE).get("status", {}).get("phase")
+        canary = self.api.read("canaries.flagger.app", NAME, NAMESPACE) or {}
+        return canary.get("status", {}).get("phase")
 
     @property
     def rollbacks(self):

@@ -16,7 +16,7 @@ from daemon.core.cluster.policy.revisions import (
     is_new_run,
 )
 from daemon.core.correlation import missed_alerts
-from daemon.features.history.policy import timeline
+from daemon.features.history.policy import _deployments, timeline
 from daemon.features.history.policy.annotations import advance_value, record_annotations, unbound_advance
 from daemon.features.history.policy.timeline import PendingEntries
 from daemon.model.canary import PRIMARY_CHANGING, Canary, CanaryPhase, Workload, read_spec_hash
@@ -71,6 +71,8 @@ class RevisionObservation:
     """``Workload.content_hash`` of Flagger's primary."""
     is_restored: bool = dataclasses.field(default=False, kw_only=True)
     """All pods of Flagger's primary have the version of a revert that has not ended."""
+    deployment: _deployments.Deployment | None = dataclasses.field(default=None, kw_only=True)
+    """Stable has got a version without an analysis. ``workload`` and ``known_as`` are then those of stable."""
 
 
 # -- which record
@@ -92,7 +94,7 @@ def plan_new_record(
     if any(record.template_hash == workload.template_hash for record in known):
         return None
     is_bound = bool(canary.revision) and any(record.revision == canary.revision for record in known)
-    if not asked and (is_bound or canary.phase not in ANALYSED_PHASES):
+    if not (asked or observed.deployment) and (is_bound or canary.phase not in ANALYSED_PHASES):
         return None  # the controller has not started the analysis of this template
     return NewRevision(
         namespace=canary.ref.namespace,
@@ -115,6 +117,7 @@ def update_record(
 ) -> CanaryRevision:
     known = tuple(records)
     updated = _start_analysis(_return_to_pending(record, observed), known, observed)
+    updated = _record_deployment(updated, observed)
     updated = _record_opt_in_rules(_record_weight(updated, observed), observed)
     updated = _record_failed_checks(updated, observed.canary)
     updated = _record_configuration(updated, observed.canary)
@@ -201,6 +204,26 @@ def _record_start(started: CanaryRevision, record: CanaryRevision, observed: Rev
         record.milestones, closed_at=None, is_undo=canary.is_way_back, has_failed_checks=False
     )
     return dataclasses.replace(started, milestones=milestones)
+
+
+def _record_deployment(record: CanaryRevision, observed: RevisionObservation) -> CanaryRevision:
+    """Such a release begins and ends at once. An earlier attempt has left nothing that still applies."""
+    if observed.deployment is None or record.template_hash != observed.deployment.template_hash:
+        return record
+    entry, replaced, _ = observed.deployment
+    deployed = dataclasses.replace(
+        record,
+        route_annotations=discovery.build_route_annotations(observed.canary),
+        revision=entry.revision,
+        attempt=record.attempt + 1,
+        started_at=entry.recorded_at,
+        stable_template=replaced.revision,
+        stable_content=replaced.content_hash,
+        version_suffix=entry.suffix,
+        weights=(),
+        checks=(),
+    )
+    return _promote(deployed, observed, entry.recorded_at, "promoted: stable has got it without an analysis")
 
 
 def _keep_replaced_version(

@@ -211,6 +211,13 @@ def begin_bake(service: Service, memory: ReleaseMemory) -> Judgement:
     return _set_baselines(service if repaired is memory.baselines else service.restart(), memory, repaired)
 
 
+def begin_bake_at_once(service: Service, memory: ReleaseMemory) -> Judgement:
+    """No analysis has taken a baseline, so it is the past of the version that the deployment replaces."""
+    taken = baselines.complete(memory.baselines, service.sources, {}, needed=baselines.FEWEST_REQUESTS)
+    service, memory, _ = _set_baselines(service, memory, taken)
+    return begin_bake(service, memory)
+
+
 def judge_promoted(
     service: Service, memory: ReleaseMemory, limits: DetectionLimits, at: datetime.datetime
 ) -> Judgement:
