@@ -2,7 +2,7 @@
 
 import datetime
 import functools
-from collections.abc import Mapping, Sequence
+from collections.abc import Callable, Mapping, Sequence
 
 from daemon import protocols, redaction
 from daemon.app import _gitops
@@ -73,13 +73,15 @@ def build_leader_task_runner(
     observer: protocols.Observer,
     release_tasks: Sequence[LeaderTask],
     revision_recorder: RevisionRecorder | None = None,
+    *,
+    find_harm: Callable[[Canary], str] = lambda _canary: "",
 ) -> LeaderTaskRunner:
     """``release_tasks`` manage the releases of canaries without a controller."""
     notes = _build_owner_notes(settings, dependencies, client, revision_recorder)
     recorder = RecordUpdater(store=view.store, rollback_client=KubernetesRollbackClient(client))
     tasks = [
         *release_tasks,
-        _build_configuration_task(settings, dependencies, view, client),
+        _build_configuration_task(settings, dependencies, view, client, find_harm),
         *_build_cause_tasks(settings, dependencies, view, client, recorder, revision_recorder),
         *_build_rollback_tasks(settings, dependencies, view, client, recorder, notes),
         *_build_follow_up_tasks(settings, dependencies, view, client, recorder),
@@ -114,7 +116,11 @@ def build_leader_task_runner(
 
 
 def _build_configuration_task(
-    settings: Settings, dependencies: Dependencies, view: ClusterView, client: KubernetesClient
+    settings: Settings,
+    dependencies: Dependencies,
+    view: ClusterView,
+    client: KubernetesClient,
+    find_harm: Callable[[Canary], str],
 ) -> LeaderTask:
     acts = {name: detection.mode is DetectionMode.ACT for name, detection in settings.detections.items()}
 
@@ -127,6 +133,7 @@ def _build_configuration_task(
         revisions=KubernetesRevisionClient(client),
         is_protected=is_protected,
         clock=dependencies.clock,
+        find_harm=find_harm,
     )
 
 

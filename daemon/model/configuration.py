@@ -78,6 +78,8 @@ class Leftover(_Stored, frozen=True):
     """When the last of these ConfigMaps got other content."""
     pods: tuple[str, ...] = ()
     """The stable pods that have started with that content."""
+    harm: str = ""
+    """How requests have failed while those pods served, outside a bake. It stays until the last of them is gone."""
 
     @property
     def is_shared(self) -> bool:
@@ -120,6 +122,10 @@ class ConfigHistory(_Stored, frozen=True):
     @property
     def left_changes(self) -> tuple[ConfigChange, ...]:
         return self.leftover.changes if self.leftover is not None else ()
+
+    @property
+    def left_harm(self) -> str:
+        return self.leftover.harm if self.leftover is not None else ""
 
     @property
     def stable_names(self) -> list[str]:

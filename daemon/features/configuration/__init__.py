@@ -12,6 +12,7 @@ The log is a ``ConfigHistory``. Its rules:
    number, hides no undo.
 4. What a stopped or undone release has written into a ConfigMap of stable is a leftover, until neither that ConfigMap
    nor a stable pod has it. A revert restores the content, waits until it has stayed, and replaces only those pods.
+   A leftover is a remark, and pages only if requests fail while stable pods have it.
 5. The log names what keeps a revert from restoring a ConfigMap, such as another workload or a refused copy. Then each
    text names the commit instead.
 6. A page belongs to the entry that served at its time. No revert succeeds by doing nothing while that entry serves.

@@ -73,6 +73,15 @@ class Rollout:
         del self.pods[name]
         await self.setup.delete(PODS, name)
 
+    async def replace_stable_pod(self, name, successor):
+        """The status of its ReplicaSet has one ready pod less meanwhile."""
+        status = f"{argo.NAME}-{self._stable}/status"
+        await self.delete_pod(name)
+        await self.setup.merge(REPLICA_SETS, status, {"status": {"readyReplicas": 1, "availableReplicas": 1}})
+        await asyncio.sleep(3)
+        await self.start_pod(successor, self._stable)
+        await self.setup.merge(REPLICA_SETS, status, {"status": {"readyReplicas": 2, "availableReplicas": 2}})
+
     async def serve(self):
         while True:
             await asyncio.sleep(0.5)

@@ -63,7 +63,9 @@ def follow(leftover: Leftover, observed: Observation) -> Leftover | None:
     )
     if replaced_at is not None and not pods:
         return None
-    return replace(leftover, replaced_at=replaced_at, pods=tuple(pods[:_MAX_PODS]))
+    # A new leader has not seen the service well, so its silence ends nothing.
+    harm = (leftover.harm or observed.harm) if pods else ""
+    return replace(leftover, replaced_at=replaced_at, pods=tuple(pods[:_MAX_PODS]), harm=harm)
 
 
 def _find_replacement(leftover: Leftover, observed: Observation) -> datetime.datetime | None:

@@ -116,6 +116,13 @@ def _has_had_outage_alarm(record: CanaryRevision) -> bool:
     return any(key.startswith((*_DURING_OUTAGE, *_AFTER_ROLLBACK)) for key in keys)
 
 
+def _end_leftover(moment: Moment) -> Account | None:
+    if moment.canary.configuration.left_harm:
+        return None
+    news = "no stable pod has the left content any more"
+    return ends.describe(moment.canary.ref, news, "The earlier alarm no longer applies.")
+
+
 def _end_neighbor(moment: Moment) -> Account | None:
     if neighbor_page.find_paged(moment.record, moment.canary) is not None:
         return None
@@ -271,6 +278,7 @@ _ENDS: Mapping[tuple[str, ...], End] = {
     ("empty-rule-",): End(_end_empty_rule, WATCH_SECONDS),
     _DURING_OUTAGE: End(_end_outage),
     _AFTER_ROLLBACK: End(_end_by_successor),
+    ("left-content-",): End(_end_leftover),
     ("neighbor-",): End(_end_neighbor),
     ("firing-", "further-"): End(_end_noted_alerts),
     ("standstill-",): End(_end_standstill, WATCH_SECONDS),

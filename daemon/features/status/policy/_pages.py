@@ -19,9 +19,9 @@ from daemon.model.revision import CanaryRevision, newest
 from daemon.model.rollback import Rollback
 
 _NOTHING_SENT = DeliveryState("status", "")
-_OF_ROLLBACKS = frozenset({"staying-pods", "ends of pages"})
-"""The account of the rollback tells what these finders find."""
-_FINDERS = {name: find for name, find in select_finders(ChannelStyle.INCIDENT).items() if name not in _OF_ROLLBACKS}
+_OF_OTHER_CAUSES = frozenset({"staying-pods", "ends of pages", "left-content"})
+"""The account of the rollback, or that of the left configuration, tells what these finders find."""
+_FINDERS = {name: find for name, find in select_finders(ChannelStyle.INCIDENT).items() if name not in _OF_OTHER_CAUSES}
 
 
 def find_pages(

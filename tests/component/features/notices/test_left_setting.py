@@ -2,10 +2,13 @@
 
 import asyncio
 
+import pytest
+
+from tests.support.builders import objects as builders
 from tests.support.cluster import argo_rollout_setup as argo
 from tests.support.cluster import incident_setup
 from tests.support.cluster.incident_setup import NAMESPACE, CountingPod
-from tests.support.cluster.scripted_rollout import BAD, GOOD, Rollout
+from tests.support.cluster.scripted_rollout import BAD, FIRST, GOOD, Rollout
 from tests.support.servers.request_pods import served
 
 SUCCESSOR = "successor"
@@ -48,3 +51,54 @@ def test_the_pod_is_the_first_cause_and_its_restart_the_next_step(tmp_path):
     assert cause in health["causes"][0]["text"]
     assert health["why"].count(cause) == 1
     assert "may not help" not in f"{story} {health['why']}"
+
+
+@pytest.mark.parametrize("is_committed", [False, True])
+@pytest.mark.parametrize("setting", ["bad", "harmless"])
+def test_outside_a_bake_the_pod_pages_only_if_requests_fail(tmp_path, is_committed, setting):
+    async def scenario(incident, setup):
+        pods, pager, path = (
+            [CountingPod(0) for _ in range(6)],
+            incident.servers.pager,
+            f"canaries/{NAMESPACE}/{argo.NAME}",
+        )
+        async with served(*pods):
+            rollout = Rollout(incident, setup, pods)
+            await rollout.create()
+            users = asyncio.create_task(rollout.serve())
+            await asyncio.sleep(60)
+            await rollout.release(BAD, setting)
+            await asyncio.sleep(5)
+            await incident.daemon.deliver(
+                builders.alert(NAMESPACE, argo.NAME, starts_at=incident.loop.now().isoformat())
+            )
+            await incident.wait_for(lambda: incident.pages)
+            await rollout.enter("Degraded", BAD)
+            await asyncio.sleep(200)
+            await rollout.replace_stable_pod(f"{FIRST}-0", SUCCESSOR)
+            if is_committed:
+                await asyncio.sleep(5)
+                await rollout.commit(FIRST, "first")
+                await rollout.enter("Healthy", FIRST)
+            await asyncio.sleep(120)
+            health = (await incident.read(path))["health"]
+            assert f"have started with that content: {SUCCESSOR}." in str(health["causes"])
+            if setting == "harmless":
+                assert (len(incident.pages), health["affectsUsers"]) == (1, False)
+                return
+
+            assert len(incident.pages) == 2
+            assert (health["state"], health["causes"][0]["name"]) == ("action-required", "left-configuration")
+            assert health["why"].startswith("Users are affected")
+            assert health["command"].startswith("kubectl delete pod" if is_committed else "pullback revert")
+            assert f"`{health['command']}`" in pager.events[-1]["payload"]["summary"]
+
+            await rollout.commit(FIRST, "first")
+            await asyncio.sleep(5)
+            await rollout.replace_stable_pod(SUCCESSOR, "restarted")
+            await incident.wait_for(lambda: incident.pages[-1] not in pager.incidents, within=60)
+            assert not (await incident.read(path))["health"]["affectsUsers"]
+            await incident.wait_for(lambda: "no stable pod has the left content" in incident.chat[-1], within=60)
+            users.cancel()
+
+    incident_setup.simulate(scenario, tmp_path)
