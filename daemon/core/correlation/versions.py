@@ -5,6 +5,7 @@ from collections.abc import Collection, Iterable, Mapping
 from daemon.core.correlation import _roles
 from daemon.model.alert import Alert, LabelNames
 from daemon.model.canary import Canary, Workload
+from daemon.model.configuration import ConfigHistory
 from daemon.model.revision import CanaryRevision
 from daemon.model.rollback import AlertRecord, Rollback
 from daemon.rollouts.start_times import (  # noqa: F401 - also importable from this module
@@ -81,6 +82,13 @@ def recorded_versions(records: Iterable[CanaryRevision | Rollback]) -> frozenset
     for one in records:
         found.update((one.version, *map(_tag_without_digest, one.images if isinstance(one, CanaryRevision) else ())))
     return frozenset(found) - UNKNOWN_VALUES
+
+
+def logged_versions(log: ConfigHistory) -> frozenset[str]:
+    """The image tags that stable has run. The first version of a service has no record."""
+    return (
+        frozenset(_tag_without_digest(image) for entry in log.stable for image in entry.version.images) - UNKNOWN_VALUES
+    )
 
 
 def is_reported_by_caller(labels: Mapping[str, str]) -> bool:
