@@ -180,3 +180,34 @@ def test_a_rollout_that_switches_in_one_pass_pages_for_its_failed_requests(tmp_p
 
     assert "fails after its promotion" in page
     assert page.endswith("`pullback revert summit-server -n shop --to v1`")
+
+
+def test_a_late_alert_about_a_version_without_a_record_spares_the_next_canary(tmp_path):
+    async def scenario(service):
+        service.deploy(PRIMARY, "2")
+        await asyncio.sleep(30)
+        service.deploy(CANARY, "3")
+        await asyncio.sleep(20)
+        service.route(20)
+        await asyncio.sleep(20)
+        assert await alert(service.incident, version="1") == "IGNORE names-another-version"
+        assert await alert(service.incident, version="3", fingerprint="b2") == "ROLL_BACK alert-fires"
+
+    pipeline_service.run(scenario, tmp_path)
+
+
+def test_the_advice_names_no_other_version_than_its_command(tmp_path):
+    async def scenario(service):
+        await service.release("2")
+        service.deploy(PRIMARY, "3")  # the canary still has pods, so this version gets no record
+        await asyncio.sleep(60)
+        await service.release("4")
+        await alert(service.incident)
+        await service.incident.wait_for(lambda: service.incident.pages)
+        health = (await service.incident.read())["health"]
+        assert (health["nextStep"], health["command"]) == (
+            "Bring the last good version back.",
+            f"{REVERT} --to podinfo:3",
+        )
+
+    pipeline_service.run(scenario, tmp_path)
