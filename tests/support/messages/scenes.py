@@ -496,6 +496,10 @@ def _settings():
     yield "A release with a new Secret fails", Scene("", _SUCCEEDED, rollback=page, record=digests, **tracked)
     shared = Scene("", _FAILED, rollback=rollback, other_records=configurations.stopped(), **_ARGO)
     yield "Stable shares the ConfigMap of a rolled-back setting", shared
+    harmful = configurations.left(pods=("podinfo-7d9c-x2",), harm="480 of 1,600 requests failed, against none before")
+    stored = {"other_records": harmful, "configuration": harmful[0].configuration}
+    yield "A stable pod fails with that setting", Scene("left-content", _FAILED, **stored, **_ARGO)
+    yield "That pod is gone", Scene("ends of alarms", _FAILED, sent=("left-content-1",), **_ARGO)
 
 
 def build_scenes():

@@ -119,7 +119,7 @@ def _has_had_outage_alarm(record: CanaryRevision) -> bool:
 def _end_leftover(moment: Moment) -> Account | None:
     if moment.canary.configuration.left_harm:
         return None
-    news = "no stable pod has the left content any more"
+    news = "the stable pods that failed are gone"
     return ends.describe(moment.canary.ref, news, "The earlier alarm no longer applies.")
 
 

@@ -98,7 +98,7 @@ def test_outside_a_bake_the_pod_pages_only_if_requests_fail(tmp_path, is_committ
             await rollout.replace_stable_pod(SUCCESSOR, "restarted")
             await incident.wait_for(lambda: incident.pages[-1] not in pager.incidents, within=60)
             assert not (await incident.read(path))["health"]["affectsUsers"]
-            await incident.wait_for(lambda: "no stable pod has the left content" in incident.chat[-1], within=60)
+            await incident.wait_for(lambda: "the stable pods that failed are gone" in incident.chat[-1], within=60)
             users.cancel()
 
     incident_setup.simulate(scenario, tmp_path)
