@@ -440,7 +440,7 @@ class CanaryDiscovery:
         at_zero = all(status.at_zero for status in self._store.statuses(backends) if status.has_consent)
         is_named = not at_zero or any(self._names_canary(one, backends) for one in reaching)
         recorded = self._find_described_revision(route.ref)
-        if at_zero and discovery.is_overtaken(workload, stable, recorded):
+        if at_zero and discovery.is_overtaken(workload, stable, self._store.revisions(_canary_ref(route.ref))):
             workload = None
         if workload is None and discovery.was_promoted(recorded, stable) and not self._has_weight(backends):
             # Rules for opt-in and internal users are often not part of the chart, so they outlive the canary.

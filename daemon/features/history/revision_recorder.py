@@ -172,13 +172,12 @@ class RevisionRecorder:
 
     def _add_deployment(self, observation: RevisionObservation) -> RevisionObservation:
         canary, workload, stable = observation.canary, observation.workload, observation.stable
-        is_held = self._snapshots.active_rollback(canary, None) is not None and not canary.is_removed
-        if is_held or (stable is not None and not discovery.is_unused(workload, stable)):
-            return observation
+        records, deployed = self._store.revisions(canary.ref), stable or workload
         since = formats.add_seconds(observation.now, -observation.bake_seconds)
-        deployed = stable or workload
-        deployment = _deployments.find(canary, deployed, self._store.revisions(canary.ref), since)
-        if deployment is None:
+        if (deployment := _deployments.find(canary, deployed, records, since)) is None:
+            return observation
+        is_held = self._snapshots.active_rollback(canary, None) is not None and not canary.is_removed
+        if is_held or (workload and stable and not discovery.is_unused(workload, stable, records)):
             return observation
         known_as = self._store.stable_version(canary)
         return dataclasses.replace(observation, workload=deployed, known_as=known_as, deployment=deployment)

@@ -223,19 +223,20 @@ def _is_deployed_later(workload: Workload, stable: Workload) -> bool:
     return (changed_at - stable_changed_at).total_seconds() > _ONE_DEPLOYMENT_SECONDS
 
 
-def is_unused(workload: Workload | None, stable: Workload) -> bool:
-    """Whether the canary's Deployment stands for no release: it has no pods, and no version that waits for them."""
-    if workload is None:
-        return True
-    is_left_over = _is_deployed_later(stable, workload) or workload.has_images_of(stable)
-    return is_left_over and not (workload.replicas or _is_deployed_later(workload, stable))
+def is_unused(workload: Workload, stable: Workload, records: Iterable[CanaryRevision]) -> bool:
+    """Whether a canary Deployment at 0% is only left over. Otherwise its version can be waiting for pods or traffic."""
+    promoted = {record.template_hash for record in records if record.promoted_at}
+    has_ended = workload.template_hash in promoted or not workload.replicas
+    is_behind = _is_deployed_later(stable, workload) or workload.has_images_of(stable)
+    return has_ended and is_behind and not _is_deployed_later(workload, stable)
 
 
-def is_overtaken(workload: Workload | None, stable: Workload | None, record: CanaryRevision | None) -> bool:
-    """Whether stable has got the revision of ``record`` past the canary's Deployment, which then counts as removed."""
-    if workload is None or stable is None or record is None or record.promoted_at is None:
+def is_overtaken(workload: Workload | None, stable: Workload | None, records: Sequence[CanaryRevision]) -> bool:
+    """Whether stable has got the newest revision past the canary's Deployment, which then counts as removed."""
+    latest = newest(records)
+    if workload is None or stable is None or latest is None or latest.promoted_at is None:
         return False
-    return record.template_hash != workload.template_hash and is_unused(workload, stable)
+    return latest.template_hash != workload.template_hash and is_unused(workload, stable, records)
 
 
 def was_promoted(record: CanaryRevision | None, stable: Workload | None) -> bool:

@@ -5,8 +5,8 @@ that. Its newest entry is such a *deployment* if all of these hold:
 
 1. It is new. A first version, a restart and an undo are not, and neither is a version whose bake would be over.
 2. No record shows its release.
-3. No release runs. The recorder also checks that no canary has pods, or is held at 0% by a rollback, because the new
-   record gives the canary another revision.
+3. No release runs. The recorder also checks that no canary waits at 0% or is held there by a rollback, because the
+   new record gives the canary another revision.
 """
 
 import datetime

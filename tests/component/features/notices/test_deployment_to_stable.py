@@ -17,6 +17,11 @@ async def never_release(_service):
     return "1"
 
 
+async def keep_canary(service):
+    await service.release("2")
+    return "2"
+
+
 async def remove_canary(service):
     await service.release("2")
     service.remove_canary()
@@ -49,7 +54,9 @@ async def expect_all_clear(incident):
     assert not (await incident.read())["health"]["affectsUsers"]
 
 
-@pytest.mark.parametrize("past", [never_release, remove_canary, scale_canary_down, roll_back_and_remove_canary])
+@pytest.mark.parametrize(
+    "past", [never_release, keep_canary, remove_canary, scale_canary_down, roll_back_and_remove_canary]
+)
 @pytest.mark.parametrize("change", ["image", "setting"])
 def test_a_bad_deployment_has_one_page_whose_revert_ends_the_harm(tmp_path, past, change):
     async def scenario(service):
@@ -149,7 +156,7 @@ def test_it_does_not_end_the_rollback_of_a_canary_that_still_exists(tmp_path):
     pipeline_service.run(scenario, tmp_path)
 
 
-@pytest.mark.parametrize("past", [never_release, scale_canary_down])
+@pytest.mark.parametrize("past", [never_release, keep_canary, scale_canary_down])
 def test_the_next_canary_is_a_release_of_its_own(tmp_path, past):
     async def scenario(service):
         await past(service)
@@ -199,7 +206,9 @@ def test_a_late_alert_about_a_version_without_a_record_spares_the_next_canary(tm
 def test_the_advice_names_no_other_version_than_its_command(tmp_path):
     async def scenario(service):
         await service.release("2")
-        service.deploy(PRIMARY, "3")  # the canary still has pods, so this version gets no record
+        service.deploy(CANARY, "4")
+        await asyncio.sleep(20)
+        service.deploy(PRIMARY, "3")  # a canary waits, so this version gets no record
         await asyncio.sleep(60)
         await service.release("4")
         await alert(service.incident)
