@@ -26,7 +26,7 @@ from daemon.model.verdict import CanaryVerdict, VerdictState, write_verdict
 from daemon.routing import routes
 from daemon.settings import Settings
 from tests.support.builders import objects, revision_samples, samples
-from tests.support.messages import sight
+from tests.support.messages import configurations, sight
 
 _NUMBERS = "9 of 30 requests failed"
 _ROLLOUT = {"controller": Controller.ARGO, "progress": RolloutProgress((RolloutStep(10, is_pause=True),))}
@@ -153,6 +153,13 @@ def _returned_pods():
     return Release(CanaryPhase.FAILED, verdict=_outage(OutagePhase.UNRECOVERED), rollback=rollback)
 
 
+def _harmful_leftover():
+    (log,) = configurations.left(pods=("podinfo-x2",), harm=_NUMBERS)
+    release = Release(CanaryPhase.FAILED, configuration=log.configuration)
+    release.view.store.put_revision(log)
+    return release
+
+
 _PAGES = {
     "rollback": (_NUMBERS, lambda: Release(rollback=_detected(RollbackPhase.ZEROED, zeroed_at=_ago(59)))),
     "escalation": (_NUMBERS, lambda: Release(rollback=_detected(RollbackPhase.ESCALATED))),
@@ -170,6 +177,7 @@ _PAGES = {
     "lost-sight": ("HTTP 403", lambda: Release(**sight.lost(is_overdue=True))),
     "broken-neighbors": (_NUMBERS, _held_for_neighbor),
     "staying-pods": ("started the canary's pods again", _returned_pods),
+    "left-content": (_NUMBERS, _harmful_leftover),
     "outages": ("has no ready pod", lambda: Release(stable_pods=0)),
 }
 """By the kind of page: its main fact, and a release that causes it."""
