@@ -108,8 +108,11 @@ class RevisionRecorder:
 
     def add_entries(self, ref: CanaryRef, template: str, entries: PendingEntries) -> None:
         """Adds to the record of the revision with this pod template, or to ``CURRENT_REVISION``."""
-        if self._store.canary(ref) is None:
+        if (canary := self._store.canary(ref)) is None:
             return
+        # The write can be a minute later. An open gate of this revision must not reach the record of the next one.
+        if template == CURRENT_REVISION and (current := find_current(self._store.revisions(ref), canary)):
+            template = current.template_hash
         before = self._pending[ref].get(template, PendingEntries())
         self._pending[ref][template] = timeline.merge_pending(before, entries)
         self.enqueue(ref)
