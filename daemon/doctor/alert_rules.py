@@ -16,6 +16,7 @@ from daemon.doctor.promql import Expression
 from daemon.doctor.promql_analysis import Labels
 from daemon.model.alert import CANARY_ALERT_PREFIX, AlertAction, DefaultMode
 from daemon.parsing.formats import duration_or_default, format_duration
+from daemon.parsing.lenient import at, list_mappings, mapping, sequence
 from daemon.request_metrics import unanswered
 
 RULE_KINDS = ("PrometheusRule", "VMRule")
@@ -115,20 +116,12 @@ def _locate_group(document: Document, path: Path) -> str:
 
 def _iterate_rules(document: Document) -> Iterator[tuple[Document, Path, float | None, Mapping[str, Any]]]:
     """Document, path, interval of the group, and body of each rule."""
-    if not isinstance(document.data, Mapping):
-        return
-    prefix: Path = ("spec",) if document.kind in RULE_KINDS else ()
-    parent = document.data.get("spec") if prefix else document.data
-    groups = parent.get("groups") if isinstance(parent, Mapping) else None
-    for group_index, group in enumerate(groups if isinstance(groups, list) else ()):
-        if not isinstance(group, Mapping):
-            continue
+    prefix = ("spec",) if document.kind in RULE_KINDS else ()
+    for group_index, group in list_mappings(mapping(at(document.data, *prefix)), "groups"):
         interval = duration_or_default(group["interval"], 60.0) if group.get("interval") else None
-        rules = group.get("rules")
-        for index, rule in enumerate(rules if isinstance(rules, list) else ()):
-            if isinstance(rule, Mapping):
-                labels = _to_texts(group.get("labels")) | _to_texts(rule.get("labels"))
-                yield document, (*prefix, "groups", group_index, "rules", index), interval, {**rule, "labels": labels}
+        for index, rule in list_mappings(group, "rules"):
+            labels = _to_texts(group.get("labels")) | _to_texts(rule.get("labels"))
+            yield document, (*prefix, "groups", group_index, "rules", index), interval, {**rule, "labels": labels}
 
 
 def _read_alerting_rule(
@@ -165,7 +158,7 @@ def _parse_expression(text: Any) -> tuple[Expression | None, str]:
 
 
 def _to_texts(values: Any) -> dict[str, str]:
-    return {str(name): str(value) for name, value in values.items()} if isinstance(values, Mapping) else {}
+    return {str(name): str(value) for name, value in mapping(values).items()}
 
 
 # -- rules
@@ -364,9 +357,7 @@ def _compare_error_thresholds(
 
 def _find_allowed_error_rate(metric: Mapping[str, Any]) -> float | None:
     """The error rate (0 to 1) that a metric of a Canary allows. None if it measures something else."""
-    limits = metric.get("thresholdRange")
-    if not isinstance(limits, Mapping):
-        return None
+    limits = mapping(metric.get("thresholdRange"))
     minimum, maximum = limits.get("min"), limits.get("max")
     scale: float | None = 100.0 if metric.get("name") == "request-success-rate" else None
     if query := metric.get("query"):
@@ -392,19 +383,17 @@ def _measures_latency(metric: Mapping[str, Any]) -> bool:
 
 def to_rule_file(answer: Mapping[str, Any]) -> dict[str, Any]:
     """Converts the answer of Prometheus' ``/api/v1/rules``."""
-    data = answer.get("data")
-    groups = data.get("groups") if isinstance(data, Mapping) else None
     return {"groups": [
         {"name": group.get("name"), "interval": group.get("interval"),
-         "rules": list(map(_to_rule, group.get("rules") or ()))}
-        for group in (groups if isinstance(groups, list) else ()) if isinstance(group, Mapping)
+         "rules": list(map(_to_rule, sequence(group.get("rules"))))}
+        for _, group in list_mappings(mapping(answer.get("data")), "groups")
     ]}  # fmt: skip
 
 
 def _to_rule(rule: Mapping[str, Any]) -> dict[str, Any]:
-    common = {"expr": rule.get("query"), "labels": rule.get("labels") or {}}
+    common = {"expr": rule.get("query"), "labels": mapping(rule.get("labels"))}
     if rule.get("type") == "recording":
         return {"record": rule.get("name"), **common}
-    annotations = rule.get("annotations") or {}
+    annotations = mapping(rule.get("annotations"))
     common |= {_OF_VMALERT: rule[_OF_VMALERT]} if _OF_VMALERT in rule else {}
     return {"alert": rule.get("name"), "for": rule.get("duration"), "annotations": annotations, **common}

@@ -30,6 +30,7 @@ from daemon.model.alert_routing import (
     matches_route,
 )
 from daemon.parsing.formats import duration_or_default, format_duration
+from daemon.parsing.lenient import at, mapping
 
 __all__ = ["GROUP_BY_ALL", "UNKNOWN", "RouteMatch", "examine", "find_routes", "is_configuration",
            "is_pullback_receiver", "predict_labels", "separates_canaries"]  # fmt: skip
@@ -44,7 +45,7 @@ _COMMON_LABELS = frozenset({"alertname", "severity", "namespace", "cluster"})
 
 
 def is_configuration(document: Document) -> bool:
-    return not document.kind and isinstance(document.data, Mapping) and "route" in document.data
+    return not document.kind and "route" in mapping(document.data)
 
 
 def examine(document: Document, rules: Rules, context: DoctorContext) -> list[Finding]:
@@ -247,8 +248,7 @@ def _examine_watchdog(document: Document, context: DoctorContext) -> Iterator[Fi
 
 
 def _examine_receiver(document: Document, receiver: str, context: DoctorContext) -> Iterator[Finding]:
-    shared = document.data.get("global")
-    inherited = {"http_config": shared.get("http_config")} if isinstance(shared, Mapping) else {}
+    inherited = {"http_config": at(document.data, "global", "http_config")}
     for index, body in list_mappings(document.data, "receivers"):
         for webhook_index, webhook in list_mappings(body, "webhook_configs"):
             if body.get("name") != receiver or not calls_pullback(receiver, webhook):
@@ -270,14 +270,13 @@ def _examine_receiver(document: Document, receiver: str, context: DoctorContext)
 
 
 def _examine_webhook(where: str, webhook: Mapping[str, Any], context: DoctorContext) -> Iterator[Finding]:
-    http_config = webhook.get("http_config")
-    config = http_config if isinstance(http_config, Mapping) else {}
-    tls = config.get("tls_config")
+    config = mapping(webhook.get("http_config"))
+    tls = mapping(config.get("tls_config"))
     has_credentials = (
         bool({"authorization", "basic_auth", "bearer_token", "bearer_token_file", "oauth2"} & set(config))
         or bool(urllib.parse.urlsplit(str(webhook.get("url") or "")).password)
         or (webhook.get("url") or HIDDEN_URL) == HIDDEN_URL
-        or (isinstance(tls, Mapping) and bool(tls.get("cert_file") or tls.get("cert")))
+        or bool(tls.get("cert_file") or tls.get("cert"))
     )
     if not has_credentials and not context.anonymous_alertmanager:
         yield fail(

@@ -19,6 +19,7 @@ from daemon.model.canary import Canary, CanaryRef
 from daemon.model.resources import ObjectKind
 from daemon.model.route import CanaryBackends, Route, RouteRef, ServiceSubsets, used_backends
 from daemon.parsing.formats import duration_or_default
+from daemon.parsing.lenient import mapping, sequence
 from daemon.routing import routes
 from daemon.routing.backends import CANARY_ANNOTATION, STABLE_ANNOTATION, has_canary_annotation
 from daemon.routing.kinds import ROUTE_KINDS, gateway_api, istio
@@ -40,8 +41,7 @@ class FlaggerCanary:
 
     @property
     def analysis(self) -> Mapping[str, Any]:
-        found = self.spec.get("analysis") or self.spec.get("canaryAnalysis")
-        return found if isinstance(found, Mapping) else {}
+        return mapping(self.spec.get("analysis") or self.spec.get("canaryAnalysis"))
 
     @property
     def interval(self) -> float | None:
@@ -80,12 +80,10 @@ def read_canaries(documents: Sequence[Document]) -> list[FlaggerCanary]:
     for index, document in enumerate(documents):
         if document.kind == "Canary" and str(document.data.get("apiVersion", "")).startswith("flagger.app/"):
             key = (document.namespace, document.name)
-            spec = document.data.get("spec")
-            known = found.get(key)
-            merged = _merge(known.spec if known else {}, spec if isinstance(spec, Mapping) else {})
+            known = found.get(key, FlaggerCanary(*key, spec={}, parts=()))
+            merged = _merge(known.spec, mapping(document.data.get("spec")))
             path = ("spec", "canaryAnalysis" if "canaryAnalysis" in merged else "analysis")
-            parts = (*(known.parts if known else ()), (document, path))
-            found[key] = FlaggerCanary(*key, merged, parts)
+            found[key] = FlaggerCanary(*key, merged, (*known.parts, (document, path)))
         elif _is_webhook_list(document.data):
             spec = {"analysis": {"webhooks": document.data}}
             found["", f"webhooks {index}"] = FlaggerCanary("", "", spec, ((document, ()),))
@@ -93,7 +91,7 @@ def read_canaries(documents: Sequence[Document]) -> list[FlaggerCanary]:
 
 
 def _is_webhook_list(data: Any) -> bool:
-    return isinstance(data, list) and bool(data) and all(
+    return bool(sequence(data)) and all(
         isinstance(one, Mapping) and "url" in one and ("type" in one or "timeout" in one) for one in data
     )  # fmt: skip
 
@@ -110,7 +108,7 @@ def _merge(first: Mapping[str, Any], second: Mapping[str, Any]) -> dict[str, Any
 
 
 def _filter_mappings(values: Any) -> list[Mapping[str, Any]]:
-    return [one for one in values if isinstance(one, Mapping)] if isinstance(values, list) else []
+    return [one for one in sequence(values) if isinstance(one, Mapping)]
 
 
 # -- a store, so that the examinations find canaries as the daemon does

@@ -16,6 +16,7 @@ from daemon import errors
 from daemon.doctor._kubernetes_yaml import KubernetesLoader, TabLoader
 from daemon.options import decode_text
 from daemon.parsing import strict_yaml
+from daemon.parsing.lenient import at, mapping
 
 Path = tuple[str | int, ...]
 """Keys and indexes that lead to a value of a document."""
@@ -36,7 +37,7 @@ class Document:
 
     @property
     def kind(self) -> str:
-        return str(self.data.get("kind") or "") if isinstance(self.data, Mapping) else ""
+        return str(at(self.data, "kind") or "")
 
     @property
     def name(self) -> str:
@@ -48,11 +49,11 @@ class Document:
 
     @property
     def labels(self) -> Mapping[str, Any]:
-        return self._read_map("labels")
+        return mapping(self._metadata.get("labels"))
 
     @property
     def annotations(self) -> Mapping[str, Any]:
-        return self._read_map("annotations")
+        return mapping(self._metadata.get("annotations"))
 
     def with_namespace(self, namespace: str) -> "Document":
         """The same document. A Kubernetes object without a namespace gets this one."""
@@ -71,14 +72,9 @@ class Document:
         name = " ".join(filter(None, (self.kind, f"{self.namespace}/{self.name}".strip("/"))))
         return " ".join(filter(None, (place, name, format_path(path))))
 
-    def _read_map(self, field: str) -> Mapping[str, Any]:
-        found = self._metadata.get(field)
-        return found if isinstance(found, Mapping) else {}
-
     @property
     def _metadata(self) -> Mapping[str, Any]:
-        found = self.data.get("metadata") if isinstance(self.data, Mapping) else None
-        return found if isinstance(found, Mapping) else {}
+        return mapping(at(self.data, "metadata"))
 
 
 @dataclasses.dataclass(frozen=True, slots=True)

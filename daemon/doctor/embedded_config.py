@@ -10,6 +10,7 @@ from daemon import errors
 from daemon.doctor import documents
 from daemon.doctor.documents import Document
 from daemon.model.alert_routing import format_matcher
+from daemon.parsing.lenient import mapping
 
 _ROUTE = ("route", "routes", 0)
 _SECTIONS = frozenset({"route", "groups", "scrape_configs"})
@@ -40,8 +41,7 @@ def _read_embedded(document: Document) -> Iterator[Document]:
             yield OperatorConfig(document.source, {**config, "route": root}, original=document)
         case {"kind": "ConfigMap" | "Secret"}:
             for field in ("data", "stringData"):
-                files = document.data.get(field)
-                for name, text in files.items() if isinstance(files, Mapping) else ():
+                for name, text in mapping(document.data.get(field)).items():
                     is_encoded = (document.kind, field) == ("Secret", "data")
                     yield from _read_file(document.locate(field, name), str(text), is_encoded=is_encoded)
 
@@ -51,7 +51,7 @@ def _read_file(source: str, text: str, *, is_encoded: bool) -> list[Document]:
         found = documents.parse_yaml(source, base64.b64decode(text).decode() if is_encoded else text)
     except (errors.ConfigurationError, ValueError):
         return []  # the object is then listed as not checked
-    return [one for one in found if isinstance(one.data, Mapping) and _SECTIONS & one.data.keys()]
+    return [one for one in found if _SECTIONS & mapping(one.data).keys()]
 
 
 def _convert(value: Any, field: str = "") -> Any:

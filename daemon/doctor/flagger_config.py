@@ -19,6 +19,7 @@ from daemon.model.annotations import PROFILE
 from daemon.model.gate import SHORT_WEBHOOK_PATHS, GateProfile, find_short_webhook
 from daemon.model.resources import DEPLOYMENT
 from daemon.parsing.formats import duration_or_default, format_duration
+from daemon.parsing.lenient import at, mapping, sequence
 
 _TEMPLATE = re.compile(r"\{\{[^}]*\}\}")
 _INTERVAL_TEMPLATE = re.compile(r"\{\{-?\s*interval\s*-?\}\}")
@@ -122,8 +123,7 @@ def _examine_gates(canary: FlaggerCanary, context: DoctorContext) -> Iterator[Fi
 
 
 def _examine_target(canary: FlaggerCanary) -> Iterator[Finding]:
-    target = canary.spec.get("targetRef")
-    kind = str(target.get("kind") or "") if isinstance(target, Mapping) else ""
+    kind = str(at(canary.spec, "targetRef", "kind") or "")
     gates = [one for one in canary.webhooks if not is_hold_only(one)]
     if kind in {"", DEPLOYMENT} or not any(calls_pullback(gates, gate) for gate in _GATES):
         return
@@ -209,8 +209,7 @@ def _examine_timeout(canary: FlaggerCanary, index: int, webhook: Mapping[str, An
 
 def _runs_load_test(webhook: Mapping[str, Any]) -> bool:
     text = f"{webhook.get('name')} {webhook.get('url')}".lower()
-    metadata = webhook.get("metadata")
-    return any(word in text for word in _LOAD_TEST_WORDS) or (isinstance(metadata, Mapping) and "cmd" in metadata)
+    return any(word in text for word in _LOAD_TEST_WORDS) or "cmd" in mapping(webhook.get("metadata"))
 
 
 def _examine_total_timeout(canary: FlaggerCanary) -> Iterator[Finding]:
@@ -248,7 +247,7 @@ def examine_analysis(
 def read_metric_templates(documents: Sequence[Document]) -> dict[tuple[str, str], str]:
     """The queries of all MetricTemplates, by namespace and name."""
     return {
-        (one.namespace, one.name): str((one.data.get("spec") or {}).get("query") or "")
+        (one.namespace, one.name): str(at(one.data, "spec", "query") or "")
         for one in documents if one.kind == "MetricTemplate"
     }  # fmt: skip
 
@@ -305,8 +304,7 @@ def _examine_weights(canary: FlaggerCanary, context: DoctorContext) -> Iterator[
 
 def find_weights(analysis: Mapping[str, Any]) -> tuple[float, ...]:
     """The weights that Flagger sets, ascending."""
-    listed = analysis.get("stepWeights")
-    if isinstance(listed, list) and listed:
+    if listed := sequence(analysis.get("stepWeights")):
         return tuple(float(one) for one in listed if isinstance(one, int))
     step, maximum = analysis.get("stepWeight"), analysis.get("maxWeight")
     if not isinstance(step, int) or step < 1:

@@ -68,7 +68,7 @@ class Answer:
             found = json.loads(self.text)
         except (ValueError, RecursionError):
             return {}
-        return found if isinstance(found, dict) else {}
+        return dict(lenient.mapping(found))
 
 
 async def get(
@@ -152,8 +152,7 @@ async def _read_alertmanager(
     status = answer.json()
     finding = _examine_answer("Alertmanager", url, answer, _read_text(status, "versionInfo", "version"))
     config = _read_text(status, "config", "original")
-    cluster = status.get("cluster")
-    peers = len(list(list_mappings(cluster, "peers"))) if isinstance(cluster, Mapping) else 0
+    peers = len(list(list_mappings(lenient.mapping(status.get("cluster")), "peers")))
     return _parse_config(f"{hide_credentials(url)}/api/v2/status", config), [finding], peers
 
 

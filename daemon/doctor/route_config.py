@@ -14,7 +14,7 @@ from daemon.doctor.examination import DoctorContext, Finding, fail, not_checked,
 from daemon.kubernetes.client import KubernetesClient
 from daemon.model.canary import Canary
 from daemon.model.route import Backend, CanaryBackends, Route, RouteRef, RouteStatus
-from daemon.parsing.lenient import mapping
+from daemon.parsing.lenient import list_mappings, list_texts, mapping, sequence
 from daemon.rollouts.controllers import controller_of
 from daemon.routing import routes
 from daemon.routing.backends import STABLE_ANNOTATION, base_name, infer_backends, is_canary_name, is_stable_name
@@ -63,10 +63,10 @@ def _find_duplicate_hosts(documents: Sequence[Document]) -> Iterator[Finding]:
         if document.kind != "VirtualService":
             continue
         spec = mapping(document.data.get("spec"))
-        for host in _to_texts(spec.get("hosts")):
+        for host in list_texts(spec, "hosts"):
             # A short name means a Service in the namespace of the object.
             namespace = document.namespace if "." not in host else ""
-            for gateway in _to_texts(spec.get("gateways")) or [_MESH_GATEWAY]:
+            for gateway in list_texts(spec, "gateways") or (_MESH_GATEWAY,):
                 key = (namespace, f"{host} at gateway {gateway}")
                 objects_by_host[key].setdefault((document.namespace, document.name), document)
     for (_, host), objects in sorted(objects_by_host.items()):
@@ -125,12 +125,9 @@ def _iterate_rules(document: Document) -> Iterator[tuple[Path, Mapping[str, Any]
     spec = mapping(document.data.get("spec"))
     is_istio = document.kind == "VirtualService"
     for section in _VIRTUAL_SERVICE_SECTIONS if is_istio else ("rules",):
-        rules = spec.get(section)
-        for index, body in enumerate(rules if isinstance(rules, list) else ()):
-            if isinstance(body, Mapping):
-                listed = body.get("route" if is_istio else "backendRefs")
-                entries = list(map(mapping, listed)) if isinstance(listed, list) else []
-                yield ("spec", section, index), body, entries
+        for index, body in list_mappings(spec, section):
+            entries = sequence(body.get("route" if is_istio else "backendRefs"))
+            yield ("spec", section, index), body, list(map(mapping, entries))
 
 
 def _examine_rules(
@@ -287,10 +284,6 @@ def _iterate_names(entry: Mapping[str, Any]) -> Iterator[str]:
             yield str(destination["subset"])
     elif entry.get("name"):
         yield str(entry["name"])
-
-
-def _to_texts(value: object) -> list[str]:
-    return [str(one) for one in value] if isinstance(value, list) else []
 
 
 # -- canaries

@@ -10,6 +10,7 @@ from daemon.doctor.examination import DoctorContext, Finding, fail, not_checked,
 from daemon.model.alert import AlertAction
 from daemon.model.alert_routing import find_pullback_receivers, find_routes, list_mappings, list_texts
 from daemon.model.resources import CONTROLLER_KINDS
+from daemon.parsing.lenient import mapping
 from daemon.routing.kinds import ROUTE_KINDS
 
 _KINDS = (*ROUTE_KINDS, *CONTROLLER_KINDS, *RULE_KINDS, "MetricTemplate", "DestinationRule", "Deployment",
@@ -62,7 +63,7 @@ def examine_inputs(found: Sequence[Document], *, has_scripts: bool) -> Iterator[
 
 
 def _has_rules(document: Document) -> bool:
-    return document.kind in RULE_KINDS or (isinstance(document.data, Mapping) and "groups" in document.data)
+    return document.kind in RULE_KINDS or "groups" in mapping(document.data)
 
 
 def _is_known(document: Document) -> bool:

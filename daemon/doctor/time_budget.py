@@ -10,7 +10,7 @@ Noise, low traffic, and counters that start with the first error can add to it.
 import dataclasses
 import math
 import re
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Iterator, Sequence
 from typing import Any
 
 from daemon.doctor import alertmanager_config, promql_analysis
@@ -20,6 +20,7 @@ from daemon.doctor.examination import DoctorContext, Finding, fail, ok, warn
 from daemon.doctor.promql import Expression
 from daemon.model.alert import AlertAction
 from daemon.parsing.formats import duration_or_default, format_duration
+from daemon.parsing.lenient import at, list_mappings, mapping
 
 ERROR_RATES = (0.05, 1.0)
 """The budget applies to the first one."""
@@ -273,8 +274,7 @@ def _find_problems(document: Document, *, has_rules: bool) -> Iterator[Finding]:
             "samples",
             "scrape_interval: 15s for their job",
         )  # fmt: skip
-    alerting = document.data.get("alerting")
-    if not (isinstance(alerting, Mapping) and alerting.get("alertmanagers")):
+    if not at(document.data, "alerting", "alertmanagers"):
         report = fail if has_rules else warn
         yield report(
             "prometheus/no-alertmanager",
@@ -289,12 +289,9 @@ def read_scrape_interval(documents: Sequence[Document]) -> float | None:
     """Seconds. The global interval, or the longest one if every job has its own. None without a configuration."""
     for document in documents:
         if is_prometheus_config(document):
-            default = duration_or_default(_read_global(document).get("scrape_interval"), _DEFAULT_INTERVAL_SECONDS)
-            jobs = document.data.get("scrape_configs")
-            intervals = [
-                duration_or_default(job.get("scrape_interval"), default)
-                for job in (jobs if isinstance(jobs, list) else ()) if isinstance(job, Mapping)
-            ]  # fmt: skip
+            default = duration_or_default(at(document.data, "global", "scrape_interval"), _DEFAULT_INTERVAL_SECONDS)
+            jobs = list_mappings(document.data, "scrape_configs")
+            intervals = [duration_or_default(job.get("scrape_interval"), default) for _, job in jobs]
             return default if default in intervals or not intervals else max(intervals)
     return None
 
@@ -302,15 +299,10 @@ def read_scrape_interval(documents: Sequence[Document]) -> float | None:
 def _read_evaluation_interval(documents: Sequence[Document]) -> float | None:
     for document in documents:
         if is_prometheus_config(document):
-            return duration_or_default(_read_global(document).get("evaluation_interval"), _DEFAULT_INTERVAL_SECONDS)
+            return duration_or_default(at(document.data, "global", "evaluation_interval"), _DEFAULT_INTERVAL_SECONDS)
     return None
 
 
 def is_prometheus_config(document: Document) -> bool:
-    data = document.data
-    return isinstance(data, Mapping) and ("scrape_configs" in data or "global" in data) and "route" not in data
-
-
-def _read_global(document: Document) -> Mapping[str, Any]:
-    found = document.data.get("global")
-    return found if isinstance(found, Mapping) else {}
+    data = mapping(document.data)
+    return ("scrape_configs" in data or "global" in data) and "route" not in data

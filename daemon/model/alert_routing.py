@@ -10,6 +10,9 @@ from collections.abc import Iterator, Mapping, Sequence
 from typing import Any
 
 from daemon.parsing.formats import duration_or_default
+from daemon.parsing.lenient import list_mappings as list_mappings  # noqa: PLC0414 - also imported from here
+from daemon.parsing.lenient import list_texts as list_texts  # noqa: PLC0414 - also imported from here
+from daemon.parsing.lenient import mapping
 from daemon.parsing.matchers import Matcher, parse_route_matchers
 
 Path = tuple[str | int, ...]
@@ -42,17 +45,6 @@ class RouteMatch:
 
 
 _DEFAULTS = RouteMatch((), "", (), 30.0, 300.0, 14400.0, is_muted=False, is_certain=True)
-
-
-def list_mappings(parent: Mapping[str, Any], field: str) -> Iterator[tuple[int, Mapping[str, Any]]]:
-    """The objects of a list with their indexes."""
-    items = parent.get(field)
-    return ((at, one) for at, one in enumerate(items if isinstance(items, list) else ()) if isinstance(one, Mapping))
-
-
-def list_texts(parent: Mapping[str, Any], field: str) -> tuple[str, ...]:
-    items = parent.get(field)
-    return tuple(map(str, items)) if isinstance(items, list) else ()
 
 
 # -- receivers
@@ -160,8 +152,7 @@ def _read_matchers(route: Mapping[str, Any]) -> Iterator[Matcher | None]:
     for text in listed if isinstance(listed, Sequence) else ():
         yield from _parse(str(text))
     for field, operator in (("match", "="), ("match_re", "=~")):
-        values = route.get(field)
-        for label, value in values.items() if isinstance(values, Mapping) else ():
+        for label, value in mapping(route.get(field)).items():
             plain = "" if value is None else str(value).lower() if isinstance(value, bool) else str(value)
             yield from _parse(format_matcher(str(label), operator, plain))
 

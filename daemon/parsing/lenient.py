@@ -1,6 +1,6 @@
 """Reads decoded JSON or YAML that can contain anything. A missing value, or one of another type, is empty."""
 
-from collections.abc import Mapping
+from collections.abc import Iterator, Mapping
 from typing import Any
 
 
@@ -22,6 +22,15 @@ def text(value: object) -> str:
 def string_map(value: object) -> dict[str, str]:
     """The entries of an object whose values are strings."""
     return {key: entry for key, entry in mapping(value).items() if isinstance(entry, str)}
+
+
+def list_mappings(parent: Mapping[str, Any], field: str) -> Iterator[tuple[int, Mapping[str, Any]]]:
+    """The objects of a list with their indexes."""
+    return ((index, entry) for index, entry in enumerate(sequence(parent.get(field))) if isinstance(entry, Mapping))
+
+
+def list_texts(parent: Mapping[str, Any], field: str) -> tuple[str, ...]:
+    return tuple(map(str, sequence(parent.get(field))))
 
 
 def at(value: object, *path: str) -> Any:
