@@ -17,6 +17,7 @@ from daemon.doctor.promql_analysis import Labels
 from daemon.model.alert import CANARY_ALERT_PREFIX, AlertAction, DefaultMode
 from daemon.parsing.formats import duration_or_default, format_duration
 from daemon.parsing.lenient import at, list_mappings, mapping, sequence
+from daemon.parsing.promql_syntax import Selector
 from daemon.request_metrics import unanswered
 
 RULE_KINDS = ("PrometheusRule", "VMRule")
@@ -65,6 +66,14 @@ class AlertingRule:
         """Labels whose values do not depend on the expression."""
         fixed = {name: text for name, text in self.labels.items() if "{{" not in text}
         return {**fixed, "alertname": self.name}
+
+    @property
+    def selected_values(self) -> dict[str, str]:
+        """The label values that all selectors of the expression require."""
+        return {} if self.expression is None else promql_analysis.find_selected_values(self.expression)
+
+    def find_selectors(self, recordings: promql_analysis.Recordings) -> list[Selector]:
+        return [] if self.expression is None else promql_analysis.find_selectors(self.expression, recordings)
 
     def has_label(self, name: str) -> bool:
         """Whether the alert has this label with a value."""
@@ -189,7 +198,7 @@ def examine_rules(rules: Rules, context: DoctorContext, scrape_interval: float |
 def _examine_correlation(rule: AlertingRule, context: DoctorContext) -> Iterator[Finding]:
     names = context.labels
     is_auto = context.fallback is DefaultMode.AUTO
-    selectors = promql_analysis.find_selectors(rule.expression, {}) if is_auto and rule.expression else []
+    selectors = rule.find_selectors({}) if is_auto else []
     selected = {one.label for selector in selectors for one in selector.matchers if one.operator == "="}
 
     def has(*labels: str) -> bool:
@@ -199,19 +208,19 @@ def _examine_correlation(rule: AlertingRule, context: DoctorContext) -> Iterator
     has_workload = has(*names.canary, *names.workload, *names.application, *names.pod, *names.route)
     if (has_workload and has_namespace) or has(*names.version, *names.host):
         return
+    missing = "a namespace" if has_workload else "the canary"
     needs_namespace = any(map(rule.has_label, (*names.canary, *names.workload)))
     if is_auto and rule.name.startswith(CANARY_ALERT_PREFIX) and not needs_namespace:
         yield warn(
             "rules/no-correlation", rule.locate("expr"), f"{rule.name} does not name "
-            f"{'a namespace' if has_workload else 'the canary'}, so it has an effect only while it fits exactly one "
-            "active canary", "a canary or workload with its namespace, a version, or a host",
+            f"{missing}, so it has an effect only while it fits exactly one active canary",
+            "a canary or workload with its namespace, a version, or a host",
             "aggregate by namespace, workload and version, with the label names of your metrics",
         )  # fmt: skip
         return
     if has_namespace and context.fallback is DefaultMode.SINGLE_ACTIVE:
         return
-    labels = {*rule.labels, *rule.result_labels.names} if rule.result_labels.is_exact else set(rule.labels)
-    missing = "a namespace" if has_workload else "the canary"
+    labels = {*rule.labels, *rule.result_labels.exact_names}
     yield fail(
         "rules/no-correlation", rule.locate("expr"), f"{rule.name} has the labels "
         f"{', '.join(['alertname', *sorted(labels)])}. They do not name {missing}, so Pullback rolls nothing back",
@@ -309,13 +318,20 @@ def _examine_duration(
 # -- thresholds
 
 
+def _find_error_thresholds(rules: Rules, context: DoctorContext) -> list[tuple[float, AlertingRule]]:
+    """The rules that roll back at an error rate, with that rate."""
+    return [
+        (threshold, rule)
+        for rule in rules.alerts
+        if rule.expression is not None
+        and context.find_action(rule.fixed_labels) is AlertAction.ROLLBACK
+        and (threshold := promql_analysis.find_error_threshold(rule.expression, rules.recordings)) is not None
+    ]
+
+
 def examine_thresholds(rules: Rules, canaries: Sequence[FlaggerCanary], context: DoctorContext) -> list[Finding]:
     """Compares the thresholds of rollback alerts with those of the Canaries' metrics."""
-    error_rules = {
-        threshold: rule for rule in rules.alerts
-        if rule.expression is not None and context.find_action(rule.fixed_labels) is AlertAction.ROLLBACK
-        and (threshold := promql_analysis.find_error_threshold(rule.expression, rules.recordings)) is not None
-    }  # fmt: skip
+    error_rules = dict(_find_error_thresholds(rules, context))
     relative_latency_rule = next(
         (rule for rule in rules.alerts if rule.expression is not None
          and promql_analysis.is_quantile(rule.expression, rules.recordings)

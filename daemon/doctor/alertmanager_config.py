@@ -4,7 +4,7 @@ import urllib.parse
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Any
 
-from daemon.doctor import other_receivers, promql_analysis
+from daemon.doctor import other_receivers
 from daemon.doctor.alert_rules import AlertingRule, Rules
 from daemon.doctor.documents import Document
 from daemon.doctor.examination import (
@@ -115,7 +115,7 @@ def predict_labels(rule: AlertingRule, context: DoctorContext) -> dict[str, str]
     """The labels of the rule's alerts, with ``UNKNOWN`` for values from the expression."""
     names = context.labels
     correlated = (*names.namespace, *names.canary, *names.workload, *names.application, *names.version, *names.host)
-    selected = {} if rule.expression is None else promql_analysis.find_selected_values(rule.expression)
+    selected = rule.selected_values
     result_labels = rule.result_labels.names if rule.result_labels.is_exact else {*correlated, *selected}
     values = {name: selected.get(name, UNKNOWN) for name in result_labels} | dict.fromkeys(rule.labels, UNKNOWN)
     own = {name: value for name, value in values.items() if rule.has_label(name)}

@@ -228,6 +228,11 @@ class Labels:
     names: frozenset[str]
     added: frozenset[str] = frozenset()
 
+    @property
+    def exact_names(self) -> frozenset[str]:
+        """Empty unless all labels are known."""
+        return self.names if self.is_exact else frozenset()
+
     def has(self, name: str) -> bool:
         return name in self.names if self.is_exact else name in self.added or name not in self.names
 
@@ -248,7 +253,7 @@ class Labels:
 
     def intersect(self, other: "Labels") -> "Labels":
         if self.is_exact:
-            return other.keep(self.names) if not other.is_exact else Labels(True, self.names & other.names)
+            return other.keep(self.names)
         if other.is_exact:
             return self.keep(other.names)
         return Labels(False, self.names | other.names, self.added & other.added)

@@ -3,7 +3,7 @@
 import dataclasses
 from collections.abc import Iterator, Mapping, Sequence
 
-from daemon.doctor import alertmanager_config, promql_analysis, time_budget
+from daemon.doctor import alertmanager_config, time_budget
 from daemon.doctor.alert_rules import RULE_KINDS, AlertingRule, Rules
 from daemon.doctor.documents import Document
 from daemon.doctor.examination import DoctorContext, Finding, fail, not_checked, warn
@@ -144,20 +144,19 @@ def _reaches_pullback(labels: Mapping[str, str], configs: Sequence[Document]) ->
 
 
 def _mentions_canary(rule: AlertingRule, rules: Rules) -> bool:
-    selectors = [] if rule.expression is None else promql_analysis.find_selectors(rule.expression, rules.recordings)
+    selectors = rule.find_selectors(rules.recordings)
     values = [f"{one.label} {one.value}" for selector in selectors for one in selector.matchers]
-    grouped = rule.result_labels.names if rule.result_labels.is_exact else ()
+    grouped = rule.result_labels.exact_names
     return any("canary" in text.lower() for text in (rule.name, *rule.labels, *rule.labels.values(), *grouped, *values))
 
 
 def _measures_application(rule: AlertingRule, rules: Rules, context: DoctorContext) -> bool:
     """Whether it measures requests for each workload, Service, host or version."""
-    if rule.expression is None or not time_budget.measures_requests(rule, rules):
+    if not time_budget.measures_requests(rule, rules):
         return False
     names = context.labels
     identifying = {*names.workload, *names.application, *names.version, *names.host, *names.route} - {"job"}
-    grouped = rule.result_labels.names if rule.result_labels.is_exact else ()
-    return not identifying.isdisjoint({*grouped, *rule.labels, *promql_analysis.find_selected_values(rule.expression)})
+    return not identifying.isdisjoint({*rule.result_labels.exact_names, *rule.labels, *rule.selected_values})
 
 
 def _list_names(rules: Sequence[AlertingRule]) -> str:

@@ -14,7 +14,7 @@ from collections.abc import Iterator, Sequence
 from typing import Any
 
 from daemon.doctor import alertmanager_config, promql_analysis
-from daemon.doctor.alert_rules import AlertingRule, Rules
+from daemon.doctor.alert_rules import AlertingRule, Rules, _find_error_thresholds
 from daemon.doctor.documents import Document
 from daemon.doctor.examination import DoctorContext, Finding, fail, ok, warn
 from daemon.doctor.promql import Expression
@@ -129,11 +129,7 @@ def examine_time_budget(rules: Rules, paths: Sequence[TimePath], context: Doctor
 
 def _find_error_rules(rules: Rules, context: DoctorContext) -> list[AlertingRule]:
     """Rules that roll back at an error rate. Those that measure requests have priority over others."""
-    found = [
-        rule for rule in rules.alerts
-        if rule.expression is not None and context.find_action(rule.fixed_labels) is AlertAction.ROLLBACK
-        and promql_analysis.find_error_threshold(rule.expression, rules.recordings) is not None
-    ]  # fmt: skip
+    found = [rule for _, rule in _find_error_thresholds(rules, context)]
     return [rule for rule in found if measures_requests(rule, rules)] or found
 
 
@@ -142,9 +138,7 @@ def measures_requests(rule: AlertingRule, rules: Rules) -> bool:
 
 
 def _find_metrics(rule: AlertingRule, rules: Rules) -> set[str]:
-    if rule.expression is None:
-        return set()
-    return {one.metric for one in promql_analysis.find_selectors(rule.expression, rules.recordings)}
+    return {selector.metric for selector in rule.find_selectors(rules.recordings)}
 
 
 # -- segments
