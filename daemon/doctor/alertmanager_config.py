@@ -28,6 +28,7 @@ from daemon.model.alert_routing import (
     find_routes,
     list_mappings,
     matches_route,
+    read_url,
 )
 from daemon.parsing.formats import duration_or_default, format_duration
 from daemon.parsing.lenient import at, mapping
@@ -270,12 +271,12 @@ def _examine_receiver(document: Document, receiver: str, context: DoctorContext)
 
 
 def _examine_webhook(where: str, webhook: Mapping[str, Any], context: DoctorContext) -> Iterator[Finding]:
-    config = mapping(webhook.get("http_config"))
+    url, config = read_url(webhook), mapping(webhook.get("http_config"))
     tls = mapping(config.get("tls_config"))
     has_credentials = (
         bool({"authorization", "basic_auth", "bearer_token", "bearer_token_file", "oauth2"} & set(config))
-        or bool(urllib.parse.urlsplit(str(webhook.get("url") or "")).password)
-        or (webhook.get("url") or HIDDEN_URL) == HIDDEN_URL
+        or bool(urllib.parse.urlsplit(url).password)
+        or url == HIDDEN_URL
         or bool(tls.get("cert_file") or tls.get("cert"))
     )
     if not has_credentials and not context.anonymous_alertmanager:

@@ -14,6 +14,7 @@ from daemon.doctor.documents import Document, Path
 from daemon.doctor.examination import DoctorContext, Finding, fail, ok, warn
 from daemon.features.helm import policy as helm_follow_up
 from daemon.kubernetes import workload_client
+from daemon.kubernetes.flagger import is_hold_only
 from daemon.kubernetes.services import read_service
 from daemon.model.canary import Canary, CanaryRef
 from daemon.model.resources import ObjectKind
@@ -58,6 +59,15 @@ class FlaggerCanary:
     @property
     def webhooks(self) -> list[Mapping[str, Any]]:
         return _filter_mappings(self.analysis.get("webhooks"))
+
+    @property
+    def webhooks_without_holds(self) -> list[Mapping[str, Any]]:
+        return [webhook for webhook in self.webhooks if not is_hold_only(webhook)]
+
+    @property
+    def shown_namespace(self) -> str:
+        """For a command: a placeholder if the documents name no namespace."""
+        return self.namespace or "NAMESPACE"
 
     @property
     def metrics(self) -> list[Mapping[str, Any]]:

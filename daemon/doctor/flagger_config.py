@@ -13,7 +13,13 @@ from daemon.doctor.canaries import FlaggerCanary
 from daemon.doctor.documents import Document
 from daemon.doctor.examination import FLAGGER_PATH, MAX_ROLLBACK_SECONDS, DoctorContext, Finding, fail, ok, warn
 from daemon.doctor.promql import Expression, LabelMatcher, Selector
-from daemon.kubernetes.flagger import ANALYSIS_SKIPPED, COUNTED_WEBHOOKS, is_hold_only, starts_without_gate
+from daemon.kubernetes.flagger import (
+    ANALYSIS_SKIPPED,
+    COUNTED_WEBHOOKS,
+    read_webhook_type,
+    read_webhook_url,
+    starts_without_gate,
+)
 from daemon.model.alert import LabelNames
 from daemon.model.annotations import PROFILE
 from daemon.model.gate import SHORT_WEBHOOK_PATHS, GateProfile, find_short_webhook
@@ -53,12 +59,12 @@ def examine_webhooks(canary: FlaggerCanary, context: DoctorContext) -> list[Find
 
 
 def webhook_type(webhook: Mapping[str, Any]) -> str:
-    return str(webhook.get("type") or "rollout")
+    return read_webhook_type(webhook)
 
 
 def is_pullback_webhook(webhook: Mapping[str, Any]) -> bool:
     """The path identifies Pullback; its Service can have any name."""
-    url = str(webhook.get("url") or "")
+    url = read_webhook_url(webhook)
     return FLAGGER_PATH in urllib.parse.urlsplit(url).path + "/" or find_short_webhook(url) is not None
 
 
@@ -73,7 +79,7 @@ def hide_credentials(url: str) -> str:
 
 
 def _examine_rollback_webhook(canary: FlaggerCanary) -> Iterator[Finding]:
-    command = f"pullback hooks -n {canary.namespace or 'NAMESPACE'}"
+    command = f"pullback hooks -n {canary.shown_namespace}"
     if not calls_pullback(canary.webhooks, "rollback"):
         yield fail(
             "hooks/no-rollback-hook", canary.locate("webhooks"), "no webhook of type rollback calls Pullback: after a "
@@ -92,7 +98,7 @@ def _examine_rollback_webhook(canary: FlaggerCanary) -> Iterator[Finding]:
 
 
 def _uses_gates(canary: FlaggerCanary) -> bool:
-    types = {webhook_type(one) for one in canary.webhooks if is_pullback_webhook(one) and not is_hold_only(one)}
+    types = {webhook_type(one) for one in canary.webhooks_without_holds if is_pullback_webhook(one)}
     return bool(types - {"rollback", "event", "post-rollout"})
 
 
@@ -111,10 +117,10 @@ def _examine_gates(canary: FlaggerCanary, context: DoctorContext) -> Iterator[Fi
             canary.locate("webhooks"),
             "no pre-rollout webhook calls Pullback: the A/B test or the mirror begins before the checks have passed",
             "a webhook of type pre-rollout to Pullback",
-            f"pullback protect {canary.namespace or 'NAMESPACE'}/{canary.name} --gates",
+            f"pullback protect {canary.shown_namespace}/{canary.name} --gates",
         )
     for gate in _GATES:
-        if not calls_pullback([one for one in canary.webhooks if not is_hold_only(one)], gate):
+        if not calls_pullback(canary.webhooks_without_holds, gate):
             yield warn(
                 f"hooks/no-{gate}", canary.locate("webhooks"), f"no {gate} webhook calls Pullback: this gate is "
                 "always open",
@@ -124,8 +130,7 @@ def _examine_gates(canary: FlaggerCanary, context: DoctorContext) -> Iterator[Fi
 
 def _examine_target(canary: FlaggerCanary) -> Iterator[Finding]:
     kind = str(at(canary.spec, "targetRef", "kind") or "")
-    gates = [one for one in canary.webhooks if not is_hold_only(one)]
-    if kind in {"", DEPLOYMENT} or not any(calls_pullback(gates, gate) for gate in _GATES):
+    if kind in {"", DEPLOYMENT} or not any(calls_pullback(canary.webhooks_without_holds, gate) for gate in _GATES):
         return
     yield warn(
         "hooks/unsupported-target", canary.locate("webhooks"), f"the target is a {kind}: Pullback reads the pod "
@@ -135,7 +140,7 @@ def _examine_target(canary: FlaggerCanary) -> Iterator[Finding]:
 
 
 def _examine_path(canary: FlaggerCanary, index: int, webhook: Mapping[str, Any]) -> Iterator[Finding]:
-    path = urllib.parse.urlsplit(str(webhook.get("url") or "")).path
+    path = urllib.parse.urlsplit(read_webhook_url(webhook)).path
     type_ = webhook_type(webhook)
     if SHORT_WEBHOOK_PATHS.get(path, path.partition(FLAGGER_PATH)[2]) != type_:
         yield fail(
@@ -183,7 +188,7 @@ def _examine_type(canary: FlaggerCanary, index: int, webhook: Mapping[str, Any])
             "hooks/counted", canary.locate("webhooks", index, "type"), f"Flagger counts a {type_} webhook without an "
             "answer as a failed check: while Pullback is unavailable, healthy canaries fail",
             "only confirm-traffic-increase, which runs the same checks and waits",
-            f"remove this webhook, as `pullback hooks -n {canary.namespace or 'NAMESPACE'}` does",
+            f"remove this webhook, as `pullback hooks -n {canary.shown_namespace}` does",
         )  # fmt: skip
 
 

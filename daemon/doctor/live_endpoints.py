@@ -26,6 +26,7 @@ from daemon.doctor.documents import Document
 from daemon.doctor.examination import DoctorContext, Finding, fail, not_checked, ok, warn
 from daemon.doctor.flagger_config import hide_credentials
 from daemon.features.notices import notifiers
+from daemon.kubernetes.flagger import read_webhook_url
 from daemon.model.alert_routing import list_mappings
 from daemon.parsing import lenient, promql
 from daemon.parsing.formats import format_duration
@@ -415,9 +416,8 @@ async def examine_webhook_endpoints(documents: Sequence[Document], session: aioh
     others = 0
     for canary in canaries.read_canaries(documents):
         for index, webhook in enumerate(canary.webhooks):
-            url = str(webhook.get("url") or "")
             if flagger_config.is_pullback_webhook(webhook):
-                locations.setdefault(url, canary.locate("webhooks", index, "url"))
+                locations.setdefault(read_webhook_url(webhook), canary.locate("webhooks", index, "url"))
             else:
                 others += 1
     results = await asyncio.gather(*(_examine_webhook_url(session, url, where) for url, where in locations.items()))

@@ -261,7 +261,7 @@ def is_hold_only(webhook: Mapping[str, Any]) -> bool:
 
 def _read_webhook_types(analysis: Mapping[str, Any], *, hold_only: bool) -> list[str]:
     own_webhooks = filter(_calls_pullback, _list_webhooks(analysis))
-    return [_read_type(webhook) for webhook in own_webhooks if is_hold_only(webhook) is hold_only]
+    return [read_webhook_type(webhook) for webhook in own_webhooks if is_hold_only(webhook) is hold_only]
 
 
 def _read_team_webhooks(analysis: Mapping[str, Any]) -> tuple[TeamWebhook, ...]:
@@ -270,7 +270,7 @@ def _read_team_webhooks(analysis: Mapping[str, Any]) -> tuple[TeamWebhook, ...]:
         if not _calls_pullback(webhook):
             timeout = formats.duration_or_default(str(webhook.get("timeout") or ""), _DEFAULT_WEBHOOK_SECONDS)
             attempts = 1 + (_read_integer(webhook.get("retries")) or 0)
-            found.append(TeamWebhook(str(webhook.get("name") or ""), _read_type(webhook), attempts * timeout))
+            found.append(TeamWebhook(str(webhook.get("name") or ""), read_webhook_type(webhook), attempts * timeout))
     return tuple(found)
 
 
@@ -278,13 +278,17 @@ def _list_webhooks(analysis: Mapping[str, Any]) -> list[Mapping[str, Any]]:
     return [webhook for webhook in analysis.get("webhooks") or () if isinstance(webhook, dict)]
 
 
-def _read_type(webhook: Mapping[str, Any]) -> str:
+def read_webhook_type(webhook: Mapping[str, Any]) -> str:
     # Flagger's default type is rollout.
     return str(webhook.get("type") or "rollout")
 
 
+def read_webhook_url(webhook: Mapping[str, Any]) -> str:
+    return str(webhook.get("url") or "")
+
+
 def _calls_pullback(webhook: Mapping[str, Any]) -> bool:
-    type_, url = _read_type(webhook), str(webhook.get("url") or "")
+    type_, url = read_webhook_type(webhook), read_webhook_url(webhook)
     return url.partition("?")[0].endswith(WEBHOOK_PATH + type_) or find_short_webhook(url) == type_
 
 

@@ -50,9 +50,14 @@ _DEFAULTS = RouteMatch((), "", (), 30.0, 300.0, 14400.0, is_muted=False, is_cert
 # -- receivers
 
 
+def read_url(webhook: Mapping[str, Any]) -> str:
+    """A URL in a file counts as hidden."""
+    return str(webhook.get("url") or HIDDEN_URL)
+
+
 def calls_pullback(receiver: str, webhook: Mapping[str, Any]) -> bool:
     """If the URL is hidden, the name of the receiver decides."""
-    url = str(webhook.get("url") or HIDDEN_URL)
+    url = read_url(webhook)
     if url == HIDDEN_URL:
         return "pullback" in receiver.lower()
     return url.partition("?")[0].rstrip("/").endswith(WEBHOOK_PATH)
@@ -61,7 +66,7 @@ def calls_pullback(receiver: str, webhook: Mapping[str, Any]) -> bool:
 def find_pullback_receivers(config: Mapping[str, Any]) -> dict[str, str]:
     """The URL of each receiver that calls a Pullback, by its name."""
     return {
-        str(receiver.get("name")): str(webhook.get("url") or HIDDEN_URL)
+        str(receiver.get("name")): read_url(webhook)
         for _, receiver in list_mappings(config, "receivers")
         for _, webhook in list_mappings(receiver, "webhook_configs")
         if calls_pullback(str(receiver.get("name")), webhook)

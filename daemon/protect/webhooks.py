@@ -32,7 +32,7 @@ def read(canary: Mapping[str, Any]) -> list[Webhook]:
 
 def is_own(webhook: Webhook, service: str) -> bool:
     """``service`` is NAME.NAMESPACE of the daemon. Other services also have short paths such as ``/rollback``."""
-    url = urllib.parse.urlsplit(str(webhook.get("url") or ""))
+    url = urllib.parse.urlsplit(flagger.read_webhook_url(webhook))
     return flagger.WEBHOOK_PATH in url.path or f"{url.hostname}.".startswith(f"{service}.")
 
 
