@@ -134,7 +134,7 @@ def _examine_rules(
     document: Document, context: DoctorContext, other_writer: str, shared_paths: frozenset[str]
 ) -> Iterator[Finding]:
     is_supported = document.kind in ROUTE_KINDS
-    closed_paths = _find_closed_paths(document, context) if is_supported else frozenset()
+    closed_paths = _find_closed_paths(_inspect(document, context)) if is_supported else frozenset()
     for path, body, entries in _iterate_rules(document):
         where, name = document.locate(*path), format_path(path[1:])
         if document.kind in _GATEWAY_KINDS and entries and all(one.get("weight") == 0 for one in entries):
@@ -192,10 +192,15 @@ def _examine_single_destination(
     )  # fmt: skip
 
 
-def _find_closed_paths(document: Document, context: DoctorContext) -> frozenset[str]:
+def _find_closed_paths(status: RouteStatus) -> frozenset[str]:
     """The paths that a rollback of Pullback closes, as far as names identify the backends."""
-    status = _inspect(document, context)
     return frozenset(change.path for change in status.zero.changes) if status.zero else frozenset()
+
+
+def _list_left_open(status: RouteStatus) -> list[str]:
+    """The paths that still send requests to the canary after a rollback."""
+    closed_paths = _find_closed_paths(status)
+    return [path.path for path in status.paths if path.fraction > 0 and path.path not in closed_paths]
 
 
 def _examine_writability(document: Document, context: DoctorContext) -> Iterator[Finding]:
@@ -209,13 +214,9 @@ def _examine_writability(document: Document, context: DoctorContext) -> Iterator
             f"one of {', '.join(sorted(ROUTE_KINDS))}", "remove this rule, or use a supported kind",
         )  # fmt: skip
         return
-    closed_paths = _find_closed_paths(document, context)
     yield from _find_foreign_backends(document)
-    for path in _inspect(document, context).paths:
-        if path.fraction > 0 and path.path not in closed_paths:
-            yield _report_open_path(
-                document.locate("spec"), path.path, "add the stable destination to this rule, with weight 0"
-            )
+    for path in _list_left_open(_inspect(document, context)):
+        yield _report_open_path(document.locate("spec"), path, "add the stable destination to this rule, with weight 0")
 
 
 def _report_open_path(where: str, path: str, fix: str) -> Finding:
@@ -337,12 +338,9 @@ def _find_open_paths(canary: Canary, store: DocumentStore) -> Iterator[Finding]:
     for route in store.store.routes(canary):
         if route.ref.kind in _KINDS_WITH_RULE_CHECKS:
             continue
-        status = routes.inspect(route, canary.backends)
-        closed_paths = {change.path for change in status.zero.changes} if status.zero else set()
-        for path in status.paths:
-            if path.fraction > 0 and path.path not in closed_paths:
-                where = store.routes[route.ref].locate()
-                yield _report_open_path(where, path.path, f"{STABLE_ANNOTATION}: SERVICE on this object")
+        for path in _list_left_open(routes.inspect(route, canary.backends)):
+            where = store.routes[route.ref].locate()
+            yield _report_open_path(where, path, f"{STABLE_ANNOTATION}: SERVICE on this object")
 
 
 # -- routes in namespaces that Pullback does not watch
