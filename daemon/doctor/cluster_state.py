@@ -249,9 +249,9 @@ class ClusterState:
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class _Listing:
-    """``items`` is None if the resource is not installed. ``refusal`` is set if the caller may not list it."""
+    """``refusal`` is set if the caller may not list the resource."""
 
-    items: Sequence[Mapping[str, Any]] | None
+    items: Sequence[Mapping[str, Any]]
     refusal: str = ""
 
 
@@ -266,24 +266,22 @@ async def read_cluster(settings: Settings, client: KubernetesClient) -> ClusterS
     served: set[str] = set()
     lister = Lister(client, settings.kubernetes.namespaces)
     kinds = (*versions_by_kind.values(), (SERVICES,))
-    *listings, (_, of_services) = await gather(_list_first_version(lister, versions) for versions in kinds)
+    *listings, (_, services) = await gather(_list_first_version(lister, versions) for versions in kinds)
     for (kind, versions), (version, listing) in zip(versions_by_kind.items(), listings, strict=True):
-        if listing.items is not None:
-            served.add(f"{versions[0].plural}.{versions[0].group}")
-        if version is not None and kind in _EXAMINED_KINDS:
-            documents += [Document(_SOURCE, {"apiVersion": version.api_version, "kind": kind, **item})
-                          for item in listing.items or ()]  # fmt: skip
         findings.append(_examine_resource(versions[0], version, listing))
-    services = of_services.items or ()
-    documents += [Document(_SOURCE, {"apiVersion": "v1", "kind": SERVICES.kind, **item}) for item in services]
+        if version is None:
+            continue
+        served.add(f"{versions[0].plural}.{versions[0].group}")
+        if kind in _EXAMINED_KINDS:
+            identity = {"apiVersion": version.api_version, "kind": kind}
+            documents += [Document(_SOURCE, {**identity, **item}) for item in listing.items]
+    documents += [Document(_SOURCE, {"apiVersion": "v1", "kind": SERVICES.kind, **item}) for item in services.items]
     return ClusterState(tuple(documents), tuple(findings), frozenset(served))
 
 
 async def _list_first_version(lister: Lister, versions: Sequence[Resource]) -> tuple[Resource | None, _Listing]:
     """The first version that the API server serves, with its objects."""
     version, objects, refusal = await lister.list_kind(versions)
-    if version is None:
-        return None, _Listing(None)
     if refusal is not None:
         return version, _Listing((), str(refusal))
     return version, _Listing([received.document for received in objects if not received.problem])
