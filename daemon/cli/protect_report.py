@@ -6,6 +6,7 @@ from collections.abc import Iterable, Sequence
 
 from daemon.cli import terminal
 from daemon.model.alert import CANARY_ALERT_PREFIX
+from daemon.parsing.text import abridge
 from daemon.protect.canary_plan import CanaryPlan
 from daemon.protect.changes import Change
 from daemon.protect.fleet import Fleet
@@ -23,7 +24,7 @@ def describe_found(fleet: Fleet) -> str:
         "Alertmanager": fleet.alertmanager,
     }
     if fleet.deleted:
-        found["deleted canaries"] = _abridge(sorted(map(str, fleet.deleted)))
+        found["deleted canaries"] = abridge(sorted(map(str, fleet.deleted)), _SHOWN_NAMES)
     return "\n".join(["Found:", *terminal.align((name, str(one or "none")) for name, one in found.items())])
 
 
@@ -47,7 +48,7 @@ def list_warnings(plans: Sequence[CanaryPlan]) -> list[str]:
     texts = [(one, text) for one in plans for text in one.warnings]
     texts += [(one, f"protect adds no alert rules: {one.no_alerts}") for one in plans if one.no_alerts]
     texts += [(one, f"protect changes nothing: {one.missing}") for one in plans if not one.is_possible]
-    return [f"{_abridge(names)}: {text}" if plans[1:] else text for text, names in _group(texts).items()]
+    return [f"{abridge(names, _SHOWN_NAMES)}: {text}" if plans[1:] else text for text, names in _group(texts).items()]
 
 
 def describe_one(fleet: Fleet) -> str:
@@ -110,7 +111,3 @@ def _group(texts: Iterable[tuple[CanaryPlan, str]]) -> dict[str, list[str]]:
 
 def _wrap(text: str) -> list[str]:
     return textwrap.wrap(text, _WIDTH, subsequent_indent="    ", break_long_words=False, break_on_hyphens=False)
-
-
-def _abridge(names: Sequence[str]) -> str:
-    return ", ".join(names[:_SHOWN_NAMES]) + (f" and {len(names) - _SHOWN_NAMES} more" if names[_SHOWN_NAMES:] else "")

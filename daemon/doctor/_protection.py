@@ -9,6 +9,7 @@ from daemon.doctor.examination import Finding, FindingSeverity, fail, not_checke
 from daemon.model import _protection
 from daemon.model.canary import Canary
 from daemon.model.webhook_silence import find_silence
+from daemon.parsing.text import abridge
 from daemon.settings import Settings
 
 
@@ -25,8 +26,7 @@ def examine(canaries: Iterable[Canary], now: datetime.datetime, *, is_running: b
         else:
             yield fail("protection/missing", where, found.detail, "a working signal", found.fix)
     if others:
-        more = f" and {len(others) - 1} more" if others[1:] else ""
-        reason = f"Pullback has no evidence about {others[0]}{more}"
+        reason = f"Pullback has no evidence about {abridge(others, 1)}"
         yield not_checked("protection/not-checked", "cluster", reason, f"pullback protect {others[0]}")
 
 
@@ -43,8 +43,7 @@ def examine_recipients(settings: Settings, store: Store) -> Iterator[Finding]:
     has_channels = any(one.get("kind") != "kubernetes-events" for one in settings.notices.channels.values())
     canaries = (one for one in store.canaries() if not one.is_drill and (has_channels or _protection.is_expected(one)))
     if silent := sorted(one.ref for one in canaries if not settings.recipients(one, store.workload(one))):
-        more = f" and {len(silent) - 3} more" if silent[3:] else ""
-        observed = f"nobody would be notified of a rollback of {', '.join(map(str, silent[:3]))}{more}"
+        observed = f"nobody would be notified of a rollback of {abridge(silent, 3)}"
         yield warn("channels/nobody", "notices.channels", observed, "", "add a channel that selects each canary")
 
 

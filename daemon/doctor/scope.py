@@ -11,6 +11,7 @@ from daemon.model.alert import AlertAction
 from daemon.model.alert_routing import find_pullback_receivers, find_routes, list_mappings, list_texts
 from daemon.model.resources import CONTROLLER_KINDS
 from daemon.parsing.lenient import mapping
+from daemon.parsing.text import abridge
 from daemon.routing.kinds import ROUTE_KINDS
 
 _KINDS = (*ROUTE_KINDS, *CONTROLLER_KINDS, *RULE_KINDS, "MetricTemplate", "DestinationRule", "Deployment",
@@ -160,6 +161,4 @@ def _measures_application(rule: AlertingRule, rules: Rules, context: DoctorConte
 
 
 def _list_names(rules: Sequence[AlertingRule]) -> str:
-    names = list(dict.fromkeys(rule.name for rule in rules))
-    more = f" and {len(names) - _MAX_NAMES} more" if len(names) > _MAX_NAMES else ""
-    return ", ".join(names[:_MAX_NAMES]) + more
+    return abridge(list(dict.fromkeys(rule.name for rule in rules)), _MAX_NAMES)

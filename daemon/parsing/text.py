@@ -1,6 +1,7 @@
 """Cleans and truncates texts of unknown origin before they are sent or printed."""
 
 import re
+from collections.abc import Sequence
 
 ELLIPSIS = "…"
 
@@ -45,6 +46,12 @@ def truncate_line(text: str, limit: int) -> str:
 def quote_line(text: str, limit: int) -> str:
     """Foreign text as the end of a sentence. It has no backticks, because they mark the commands of Pullback."""
     return truncate_line(text.replace("`", "'"), limit).rstrip(".")
+
+
+def abridge(names: Sequence[object], limit: int) -> str:
+    """The first ``limit`` names, and the number of the others: ``a, b and 3 more``."""
+    more = f" and {len(names) - limit} more" if len(names) > limit else ""
+    return ", ".join(map(str, names[:limit])) + more
 
 
 def truncate_bytes(text: str, max_bytes: int) -> str:
