@@ -130,7 +130,7 @@ def parse_age(text: str) -> datetime.timedelta:
 
 
 def parse_count(text: str) -> int:
-    if not (text.isascii() and text.isdigit() and int(text) > 0):
+    if not (formats.is_digits(text) and int(text) > 0):
         raise argparse.ArgumentTypeError(f"expected a number from 1, got {text!r}")
     return int(text)
 

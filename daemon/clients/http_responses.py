@@ -15,6 +15,7 @@ from collections.abc import AsyncIterable, Callable, Collection, Mapping
 import aiohttp
 
 from daemon import errors, protocols
+from daemon.parsing import formats
 
 DEFAULT_RETRY_SECONDS = 30.0
 """Pause after a 429 without a valid ``Retry-After``."""
@@ -48,7 +49,7 @@ def error_for_status(
 def retry_after(headers: Mapping[str, str], now: datetime.datetime) -> float:
     """Seconds of ``Retry-After`` (a number or a date, RFC 9110 10.2.3), between one second and one hour."""
     value = headers.get("Retry-After", "").strip()
-    if value.isascii() and value.isdigit():
+    if formats.is_digits(value):
         return _limit_pause(float(value[:9]))
     try:
         time = email.utils.parsedate_to_datetime(value)

@@ -215,7 +215,7 @@ def _read_saved_deadline(annotations: Mapping[str, str]) -> SavedDeadline | None
     value = str(stored.read_annotation(annotations, SAVED_DEADLINE) or "")
     if value == ABSENT:
         return SavedDeadline(None)
-    is_valid = value.isascii() and value.isdigit() and len(value) <= _MAX_DEADLINE_DIGITS
+    is_valid = formats.is_digits(value) and len(value) <= _MAX_DEADLINE_DIGITS
     return SavedDeadline(int(value)) if is_valid else None
 
 

@@ -49,7 +49,7 @@ def _read_template(replica_set: Mapping[str, Any]) -> PodTemplate:
     workload: Workload = deployments.read_deployment({"metadata": metadata, "spec": {"template": template}})
     return PodTemplate(
         replica_set=metadata["name"],
-        number=int(number) if number.isascii() and number.isdigit() else 0,
+        number=int(number) if formats.is_digits(number) else 0,
         template_hash=workload.template_hash,
         images=workload.all_images,
         document=template,
@@ -63,7 +63,7 @@ def _read_template(replica_set: Mapping[str, Any]) -> PodTemplate:
 
 def _read_earlier_numbers(annotations: Mapping[str, Any]) -> tuple[int, ...]:
     listed = ",".join(text(annotations.get(f"{name}-history")) for name in _REVISION_ANNOTATIONS)
-    return tuple(int(number) for number in listed.split(",") if number.isascii() and number.isdigit())
+    return tuple(int(number) for number in listed.split(",") if formats.is_digits(number))
 
 
 def _remove_role_metadata(template: dict[str, Any], added: str) -> None:

@@ -43,6 +43,11 @@ def add_seconds(time: datetime.datetime, seconds: float) -> datetime.datetime:
         return _MAX_TIME
 
 
+def is_digits(text: str) -> bool:
+    """Whether it consists of 0 to 9. ``str.isdigit`` also accepts characters that ``int`` refuses, such as ²."""
+    return text.isascii() and text.isdigit()
+
+
 def parse_duration(text: str) -> float:
     """Seconds of ``250ms``, ``30s``, ``1h30m`` or ``7d``. A number without a unit means seconds. Raises ValueError."""
     stripped = text.strip()

@@ -16,6 +16,7 @@ from aiohttp import web
 from daemon.compat.names import OUTPUT, TRIGGERS
 from daemon.model.canary import CanaryFilter, CanaryRef
 from daemon.model.rollback import RollbackFilter, RollbackPhase, Trigger
+from daemon.parsing import formats
 from daemon.server.dependencies import Dashboard, HealthChecker, Queries, Subscription
 
 Authorize = Callable[[web.Request], web.StreamResponse | None]
@@ -211,7 +212,7 @@ def _parse_time(name: str, value: str | None) -> datetime.datetime | None:
 def _parse_number(name: str, value: str | None, *, least: int = 1, most: int) -> int | None:
     if value is None:
         return None
-    if not (len(value) < 10 and value.isascii() and value.isdigit() and least <= int(value) <= most):
+    if not (len(value) < 10 and formats.is_digits(value) and least <= int(value) <= most):
         raise BadQueryError(f"{name}: expected a number from {least} to {most}, got {value[:64]!r}")
     return int(value)
 
