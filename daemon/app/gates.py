@@ -66,7 +66,7 @@ def build_check_runner(
             session=session,
             client=client,
             clock=dependencies.clock,
-            prometheus_url=settings.gates.prometheus_url or settings.proof.prometheus_url,
+            prometheus_url=settings.prometheus_url_for_checks,
             alerts=build_alert_query(settings, session, lambda _: True, of_all_receivers=True),
             prometheus_access=settings.prometheus_access,
             find_canaries=find_canaries,

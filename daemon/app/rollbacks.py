@@ -102,7 +102,7 @@ def build_alert_poller(
         observer=observer,
         read_start=alerts.read_latest_start,
     )
-    url = settings.proof.prometheus_url or settings.gates.prometheus_url
+    url = settings.prometheus_url_for_signals
     prometheus = PrometheusApi(session, url, settings.prometheus_access, polling.timeout) if url else None
     external_labels = tuple(settings.correlation.external_labels.items())
     selection = dataclasses.replace(polling.selection, external_labels=external_labels)
@@ -164,7 +164,7 @@ def build_sources(
     """What reads the pods of canaries, and the gateways. None for a source that is not used."""
     configured = settings.detection
     metrics = PodMetricsClient(session, timeout=configured.timeout, families=configured.families, cpu_time=cpu_time)
-    url = settings.proof.prometheus_url or settings.gates.prometheus_url
+    url = settings.prometheus_url_for_signals
     scraped = ScrapedPorts(PrometheusApi(session, url, settings.prometheus_access, configured.timeout)) if url else None
     pods = KubernetesPodClient(client, port=configured.port, path=configured.path, scraped=scraped)
     gateways = configured.used_gateways

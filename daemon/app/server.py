@@ -156,7 +156,7 @@ def _criteria(settings: Settings, gates: GateService) -> Callable[[Canary, float
 
 def build_canary_metrics(settings: Settings, session: aiohttp.ClientSession) -> DescribedCanaryMetrics | None:
     """None without a Prometheus."""
-    url = settings.gates.prometheus_url or settings.proof.prometheus_url
+    url = settings.prometheus_url_for_checks
     if not url:
         return None
     return DescribedCanaryMetrics(

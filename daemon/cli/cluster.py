@@ -115,7 +115,7 @@ async def limit_to_permitted(settings: Settings, client: KubernetesClient, names
             answers = await asyncio.gather(*lists, return_exceptions=True)
         return not any(isinstance(answer, errors.Rejected) for answer in answers)
 
-    scopes = settings.kubernetes.namespaces or (None,)
+    scopes = settings.kubernetes.scopes
     if len(scopes) > 1 and await may_read(None):
         return settings
     answers = await asyncio.gather(*map(may_read, scopes))

@@ -89,7 +89,7 @@ async def _warn_if_stopped(settings: Settings, client: KubernetesClient) -> bool
 async def _read_rejected_webhooks(
     settings: Settings, client: KubernetesClient, namespace: str | None
 ) -> list[event_recorder.WebhookRejection]:
-    namespaces = (namespace,) if namespace else settings.kubernetes.namespaces or (None,)
+    namespaces = (namespace,) if namespace else settings.kubernetes.scopes
     try:
         return await event_recorder.list_rejections(client, namespaces)
     except errors.ExternalError as error:

@@ -343,7 +343,7 @@ def _examine_readability(view: ClusterView) -> list[Finding]:
 async def examine_rejected_webhooks(settings: Settings, client: KubernetesClient) -> list[Finding]:
     """Reads the Events of the last hour in which the daemon reports rejected webhooks."""
     try:
-        rejected = await event_recorder.list_rejections(client, settings.kubernetes.namespaces or (None,))
+        rejected = await event_recorder.list_rejections(client, settings.kubernetes.scopes)
     except errors.ExternalError as error:
         return [warn(
             "hooks/rejected-unknown", "cluster", f"cannot read whether webhooks were rejected: {error}",

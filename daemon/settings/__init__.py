@@ -162,6 +162,16 @@ class Settings(pydantic_settings.BaseSettings):
         return dataclasses.replace(self.prometheus.access, cluster_labels=self.correlation.external_labels)
 
     @property
+    def prometheus_url_for_checks(self) -> str:
+        """For checks, charts and generated rules. Empty without a Prometheus."""
+        return self.gates.prometheus_url or self.proof.prometheus_url
+
+    @property
+    def prometheus_url_for_signals(self) -> str:
+        """For questions about alert rules and scraped pods. Empty without a Prometheus."""
+        return self.proof.prometheus_url or self.gates.prometheus_url
+
+    @property
     def dry_run_warning(self) -> str:
         """Empty unless ``rollback.dry_run`` is on."""
         return "dry run: alerts roll back no canary (rollback.dry_run)" if self.rollback.dry_run else ""

@@ -121,6 +121,11 @@ class KubernetesSettings(Group):
     """Whether the leader writes the ConfigMap ``pullback-settings`` into each namespace with canaries. It has no URLs
     and no credentials. Commands read it if you may not read the configuration. The chart's default is true."""
 
+    @property
+    def scopes(self) -> tuple[str | None, ...]:
+        """What to list or watch: each of the namespaces, or None for the whole cluster."""
+        return self.namespaces or (None,)
+
     @pydantic.field_validator("namespaces", "trusted_route_namespaces")
     @classmethod
     def _check_namespaces(cls, namespaces: tuple[str, ...]) -> tuple[str, ...]:
