@@ -89,13 +89,12 @@ async def _read_user(client: KubernetesClient, expected_user: str | None) -> str
 
 
 def _result_document(reading: CanaryReading, canary: dict[str, Any]) -> dict[str, Any]:
-    profile = reading.status.profile
     return {
         "namespace": canary["namespace"],
         "name": canary["name"],
         "revision": canary["revision"],
         "approval": canary["approval"],
-        "approvals": profile.promotion.approvals if profile is not None else None,
+        "approvals": cluster._count_required_approvals(reading.status),
         "gate": canary["gates"][GATE],
     }
 
@@ -131,7 +130,7 @@ def describe_analysis(status: CanaryStatus, canary: dict[str, Any], now: datetim
         "checks": [one | {"age": _age(one["at"], now)} for one in recorded.get("checks", [])],
         "alerts": canary["alerts"],
         "pause": canary["pause"],
-        "approvals": status.profile.promotion.approvals if status.profile is not None else None,
+        "approvals": cluster._count_required_approvals(status),
         "approval": canary["approval"],
         "gate": canary["gates"][GATE],
     }

@@ -62,7 +62,6 @@ async def _pause(
     """The third value is the GitOps object that states ``spec.paused`` of a Rollout."""
     async with cluster.connect(settings) as client:
         user = annotations.limit_text(await cluster.read_user_or_login(client))
-        values = ("true", user, annotations.limit_text(reason) or None, None)
         owner: FieldOwner | None = None
 
         async def plan() -> AnnotationChange:
@@ -71,7 +70,7 @@ async def _pause(
             if not canary.hold_webhook_types:
                 user_actions.require_gate_webhooks(canary)
             owner = owner or await _gitops.warn_about_pause(_gitops.build_owners(settings, client), canary)
-            return AnnotationChange(canary, {} if canary.paused else dict(zip(_PAUSE, values, strict=True)))
+            return AnnotationChange(canary, {} if canary.paused else _begin_pause(user, reason))
 
         change, canary = await cluster.change_annotations(client, plan)
         await _apply_to_rollout(client, canary)
@@ -80,6 +79,14 @@ async def _pause(
         "by": canary.paused_by or None, "reason": canary.paused_reason or None,
     }  # fmt: skip
     return document, canary.controller, owner
+
+
+def _begin_pause(user: str, reason: str) -> dict[str, str | None]:
+    return dict(zip(_PAUSE, ("true", user, annotations.limit_text(reason) or None, None), strict=True))
+
+
+def _end_pause(canary: Canary) -> dict[str, str | None]:
+    return dict.fromkeys(_PAUSE if canary.paused else ())
 
 
 def run_resume(options: argparse.Namespace) -> int:
@@ -103,7 +110,7 @@ async def _resume(settings: Settings, ref: CanaryRef, *, end_alert_pauses: bool,
 
         async def plan() -> AnnotationChange:
             canary = await cluster.read_canary(settings, client, ref)
-            changes: dict[str, str | None] = dict.fromkeys(_PAUSE if canary.paused else ())
+            changes = _end_pause(canary)
             if canary.is_held:
                 changes |= holds.end_by_hand(canary, await cluster.read_user_or_login(client))
             if end_alert_pauses:
@@ -263,7 +270,7 @@ def _describe_promotion(reading: CanaryReading, canary: dict[str, Any]) -> dict[
         "advance": canary["advance"],
         "next": _next_weight(reading.status),
         "criteria": list(profile.rollout) if profile is not None else [],
-        "approvals": profile.promotion.approvals if profile is not None else None,
+        "approvals": cluster._count_required_approvals(reading.status),
         "gate": canary["gates"]["confirm-traffic-increase"],
         "controller": canary["controller"],
     }

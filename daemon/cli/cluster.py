@@ -201,6 +201,19 @@ def no_canary(ref: CanaryRef) -> errors.PullbackError:
     return errors.PullbackError(f"no canary {ref.name} in namespace {ref.namespace}")
 
 
+def _require_canary(view: ClusterView, ref: CanaryRef) -> Canary:
+    """Raises PullbackError if there is no such canary."""
+    canary = view.store.canary(ref)
+    if canary is None:
+        raise no_canary(ref)
+    return canary
+
+
+def _count_required_approvals(status: CanaryStatus) -> int | None:
+    """None if the profile of the canary is unknown."""
+    return status.profile.promotion.approvals if status.profile is not None else None
+
+
 # -- one canary
 
 
@@ -246,9 +259,7 @@ async def read_for_rollback(
 async def _find_by_routes(settings: Settings, client: KubernetesClient, ref: CanaryRef) -> tuple[Canary, ClusterView]:
     """Without a controller, the routes define a canary, and they can be in any namespace."""
     view = await read_cluster(await limit_to_permitted(settings, client, ref.namespace), client)
-    if (canary := view.store.canary(ref)) is None:
-        raise no_canary(ref)
-    return canary, view
+    return _require_canary(view, ref), view
 
 
 def _is_watched(settings: Settings, ref: CanaryRef) -> bool:

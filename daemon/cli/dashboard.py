@@ -27,7 +27,6 @@ from daemon.features.limit.policy import holds
 from daemon.features.status.query_service import CanaryStatus, QueryService
 from daemon.kubernetes import rollback_client
 from daemon.kubernetes.client import KubernetesClient
-from daemon.model import annotations
 from daemon.model._git_changes import Commit
 from daemon.model.canary import Canary, CanaryRef
 from daemon.model.resources import CONFIG_MAPS
@@ -142,14 +141,14 @@ class DashboardActions:
         )
 
     def _pause(self, status: CanaryStatus, asked: ActionRequest) -> tuple[str, Mapping[str, Any]]:
-        values = ("true", self._user, annotations.limit_text(asked.reason) or None, None)
-        written = {name: value for name, value in zip(canary_commands._PAUSE, values, strict=True) if value}
+        changes = canary_commands._begin_pause(self._user, asked.reason)
+        written = {name: value for name, value in changes.items() if value}
         effect = "The weight of the canary does not rise until you resume it. Alerts still roll it back."
         return effect, {_object(status): _annotations(written)}
 
     def _resume(self, status: CanaryStatus, asked: ActionRequest) -> tuple[str, Mapping[str, Any]]:  # noqa: ARG002
         changes = holds.end_by_hand(status.canary, self._user)
-        changes |= dict.fromkeys(canary_commands._PAUSE if status.canary.paused else ())
+        changes |= canary_commands._end_pause(status.canary)
         if not changes:
             raise errors.PullbackError(f"{status.canary.ref} is not paused")
         return "The analysis continues.", {_object(status): _annotations(changes)}

@@ -148,9 +148,7 @@ def run_plan(options: argparse.Namespace) -> int:
     settings = cluster.load_daemon_settings(options, checks_access=False)
     ref = arguments.read_canary_ref(options, settings)
     view, is_complete = asyncio.run(_read_permitted(settings, ref.namespace))
-    canary = view.store.canary(ref)
-    if canary is None:
-        raise cluster.no_canary(ref)
+    canary = cluster._require_canary(view, ref)
     snapshot, controller = view.snapshots.observe(ref), controller_of(canary)
     if refusal := preconditions.check_stable_ready(snapshot):
         raise errors.PullbackError(f"{ref}: {refusal.detail}")

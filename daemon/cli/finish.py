@@ -163,9 +163,7 @@ async def _request_finish(settings: Settings, client: KubernetesClient, canary: 
 
 async def _read_progress(settings: Settings, client: KubernetesClient, ref: CanaryRef) -> FinishProgress:
     view = await cluster.read_cluster(settings, client)
-    canary = view.store.canary(ref)
-    if canary is None:
-        raise cluster.no_canary(ref)
+    canary = cluster._require_canary(view, ref)
     dependencies = Dependencies()
     gate_service = cluster.build_gate_service(view, settings)
     task = gates.build_finish_task(settings, dependencies, view, client, gate_service)

@@ -67,9 +67,8 @@ def _own(rollbacks: Sequence[_Json], canary: _Json) -> list[_Json]:
 
 def _format_canary(canary: _Json, rollbacks: Sequence[_Json], width: int) -> str:
     health, own = canary["health"], _own(rollbacks, canary)
-    since = f" since {messages.describe_time(health['since'])}" if health["since"] else ""
     version = f" {_name_version(canary)}" if canary["version"] and not _is_idle(canary) else ""
-    title = terminal.wrap_words(f"{_ref(canary)}{version}: {_state(canary)}{since}", width)
+    title = terminal.wrap_words(f"{_ref(canary)}{version}: {status_report._describe_state(health)}", width)
     rows = [
         ("users", _describe_users(canary)),
         *(("why", paragraph) for paragraph in _split_why(health)),
@@ -161,9 +160,8 @@ def _describe_rollback(rollback: _Json) -> str:
 
 def _describe_setup(canary: _Json) -> Iterator[_Row]:
     protection = canary["protection"]
-    signals = f" by {' and '.join(protection['signals'])}" if protection["signals"] else ""
-    detail = f": {protection['detail']}" if protection["fix"] or not signals else ""
-    yield "protection", f"{protection['state']}{signals}{detail}"
+    detail = f": {protection['detail']}" if protection["fix"] or not protection["signals"] else ""
+    yield "protection", f"{status_report._label_protection(protection)}{detail}"
     if protection["fix"] and protection["fix"] != canary["health"]["command"]:
         yield "protection", f"To fix it: {protection['fix']}"
     if not _is_in_trouble(canary):

@@ -82,9 +82,7 @@ async def _wait(settings: Settings, ref: CanaryRef, timeout: float) -> tuple[Res
         view = await cluster.read_cluster(settings, client)
         is_running = not await read_downtime(settings, client)
         while True:
-            canary = view.store.canary(ref)
-            if canary is None:
-                raise cluster.no_canary(ref)
+            canary = cluster._require_canary(view, ref)
             workload = view.store.workload(canary)
             if workload is None:
                 raise errors.PullbackError(f"{ref}: cannot find the workload {canary.workload}")
