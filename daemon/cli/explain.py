@@ -17,6 +17,7 @@ from daemon.model.canary import CanaryRef
 from daemon.model.decision import Decision, Reason, Verdict
 from daemon.model.resources import Resource
 from daemon.model.rollback import RollbackFilter, RollbackPhase, Trigger
+from daemon.model.route import list_zero_patches
 from daemon.options import decode_text
 from daemon.parsing import text
 from daemon.rollouts.controllers import controller_of
@@ -78,8 +79,8 @@ def _explain_alert(
     would_write = decision.verdict is Verdict.ROLL_BACK and decision.reason is Reason.ALERT_FIRES
     writes = [
         f"{change.route} {change.path}: {change.before:g}% -> {change.after:g}%"
-        for route in snapshot.routes if route.zero is not None
-        for change in route.zero.changes
+        for patch in list_zero_patches(snapshot.routes)
+        for change in patch.changes
     ] if would_write else []  # fmt: skip
     return _describe_decision(
         alert.fingerprint, alert.name, decision, rule=rule, ref=match.ref, matched_by=match.detail, writes=writes
@@ -158,13 +159,12 @@ def run_plan(options: argparse.Namespace) -> int:
     ]
     document += [
         {
-            "route": str(route.zero.route),
-            "changes": [{"path": one.path, "before": one.before, "after": one.after} for one in route.zero.changes],
-            "patch": [operation.as_json() for operation in route.zero.operations],
-            "command": messages.patch_command(route.zero),
+            "route": str(patch.route),
+            "changes": [{"path": one.path, "before": one.before, "after": one.after} for one in patch.changes],
+            "patch": [operation.as_json() for operation in patch.operations],
+            "command": messages.patch_command(patch),
         }
-        for route in routes
-        if route.zero is not None
+        for patch in list_zero_patches(routes)
     ]
     if document:
         table = "\n".join(map(_format_patch, document))

@@ -96,8 +96,7 @@ async def _check(settings: Settings, ref: CanaryRef) -> FinishProgress:
     if scene.rollback is not None:
         raise errors.PullbackError(f"{ref}: Rollback {scene.rollback} is active")
     has_had_all = scene.record is not None and revisions.has_reached_full(scene.record)
-    revision, staged = canary.staged_weight or ("", 0.0)
-    has_passed_stages = revision == canary.revision and staged >= 100
+    has_passed_stages = canary.reached_stage >= 100
     if canary.stage_driven and not has_passed_stages and not _runs_same_version(progress):
         has_had_all = False  # another client has set that weight, and the stages continue
     if not progress.is_finished and not progress.has_begun and (scene.weight or 0) < 100 and not has_had_all:

@@ -389,12 +389,8 @@ def check_write_accepted(snapshot: CanarySnapshot) -> Decision | None:
 
 def check_deadline(snapshot: CanarySnapshot) -> Decision | None:
     """0% must be proved within ``rollback.deadline``."""
-    request, record = snapshot.request, snapshot.record
-    if (
-        request is None
-        or snapshot.zero.proof is not None
-        or (record is not None and record.timeline.proved_at is not None)
-    ):
+    request = snapshot.request
+    if request is None or not snapshot.awaits_proof:
         return None
     seconds = (snapshot.now - request.received_at).total_seconds()
     if seconds < snapshot.limits.deadline:

@@ -23,6 +23,7 @@ from daemon.model.annotations import MAX_ALERT_PAUSES
 from daemon.model.canary import NO_REVISION, Canary
 from daemon.model.decision import CanarySnapshot, Decision, Reason, Verdict
 from daemon.model.rollback import RollbackPhase
+from daemon.model.route import list_zero_patches
 from daemon.model.steps import (
     AbortRollout,
     AddAlertPause,
@@ -143,7 +144,7 @@ def _plan_zero(snapshot: CanarySnapshot, canary: Canary, *, is_stable_ready: boo
     is_due = controller.needs_abort(canary, is_stable_ready=is_stable_ready) or _abort_delay(snapshot, canary) == 0
     aborts = [AbortRollout(canary.ref, canary.revision)] if is_due and not _has_next_template(snapshot) else []
     routes = snapshot.routes if is_stable_ready and controller.wait_before_zero(snapshot, canary) is None else ()
-    return [*aborts, *(SetRouteToZero(route.zero, canary.backends) for route in routes if route.zero is not None)]
+    return [*aborts, *(SetRouteToZero(patch, canary.backends) for patch in list_zero_patches(routes))]
 
 
 def plan_alert_pauses(snapshot: CanarySnapshot) -> tuple[Step, ...]:
