@@ -4,6 +4,7 @@ import argparse
 import asyncio
 import dataclasses
 import pathlib
+from collections.abc import Sequence
 from typing import Any
 
 from daemon import errors
@@ -108,7 +109,7 @@ def _describe_decision(
     rule: PolicyRule | None = None,
     ref: CanaryRef | None = None,
     matched_by: str = "",
-    writes: list[str] | None = None,
+    writes: Sequence[str] = (),
 ) -> dict[str, Any]:
     return {
         "fingerprint": fingerprint,
@@ -119,7 +120,7 @@ def _describe_decision(
         "verdict": decision.verdict.value,
         "reason": decision.reason.value,
         "detail": decision.detail,
-        "wouldWrite": writes or [],
+        "wouldWrite": list(writes),
     }
 
 

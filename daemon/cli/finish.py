@@ -99,7 +99,7 @@ async def _check(settings: Settings, ref: CanaryRef) -> FinishProgress:
     has_passed_stages = canary.reached_stage >= 100
     if canary.stage_driven and not has_passed_stages and not _runs_same_version(progress):
         has_had_all = False  # another client has set that weight, and the stages continue
-    if not progress.is_finished and not progress.has_begun and (scene.weight or 0) < 100 and not has_had_all:
+    if not progress.has_begun and (scene.weight or 0) < 100 and not has_had_all:
         weight = "at an unknown weight" if scene.weight is None else f"at {scene.weight:g}%"
         raise errors.PullbackError(
             f"{ref}: the canary is {weight}, and finish needs 100%: "

@@ -233,8 +233,10 @@ async def _mark_released(
 def _identify(view: ClusterView, rollback: Rollback) -> JudgedVersion | None:
     """For a record of an earlier release of Pullback. None if the workload has another pod template by now."""
     canary = view.store.canary(rollback.canary)
-    record = view.snapshots.template_record(canary) if canary is not None else None
-    if canary is None or record is None or record.revision != rollback.revision:
+    if canary is None:
+        return None
+    record = view.snapshots.template_record(canary)
+    if record is None or record.revision != rollback.revision:
         return None
     return overrules.identify(canary, view.store.workload(canary))
 

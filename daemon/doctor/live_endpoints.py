@@ -287,7 +287,7 @@ async def _examine_metrics(proof: ProofSettings, api: PrometheusApi) -> list[Fin
 def _parse_config(source: str, text: str) -> list[Document]:
     """Empty if the text is not a YAML mapping."""
     try:
-        return [one for one in documents.parse_yaml(source, text) if isinstance(one.data, Mapping)] if text else []
+        return [one for one in documents.parse_yaml(source, text) if isinstance(one.data, Mapping)]
     except errors.ConfigurationError:
         return []
 
@@ -386,12 +386,12 @@ def _examine_ages(where: str, metrics: str, settings: Settings) -> Iterator[Find
             f"at most {format_duration(maximum)}", "check its permission to list and watch, and its connection to "
             "the API server",
         )  # fmt: skip
-    if ages and not stale:
-        yield ok("daemon/watches", where, f"{len(ages)} watches; oldest message {max(ages.values()):.0f} s ago")
     if not ages:
         yield warn(
             "daemon/no-metrics", where, "no metric pullback_watch_age_seconds", "metrics of Pullback", "check the URL"
         )
+    elif not stale:
+        yield ok("daemon/watches", where, f"{len(ages)} watches; oldest message {max(ages.values()):.0f} s ago")
     watchdog, timeout = _WATCHDOG_AGE.search(metrics), settings.policy.watchdog_timeout
     if watchdog and settings.policy.watchdog_alertname and not float(watchdog["age"]) <= timeout:
         yield fail(

@@ -93,6 +93,8 @@ _EVENTS = {
 
 def build_timeline(run: DrillRun) -> list[dict[str, Any]]:
     """The events that happened, with seconds since the previous event and since the alert."""
+    if run.alert_sent_at is None:
+        return []
     times: dict[str, datetime.datetime | None] = {"sent": run.alert_sent_at}
     if run.rollback is not None:
         timeline = run.rollback.timeline
@@ -104,7 +106,7 @@ def build_timeline(run: DrillRun) -> list[dict[str, Any]]:
     previous = run.alert_sent_at
     for event in _EVENTS:
         time = times.get(event)
-        if time is None or previous is None or run.alert_sent_at is None:
+        if time is None:
             continue
         events.append({
             "event": event, "at": formats.format_time(time), "seconds": _seconds(previous, time),

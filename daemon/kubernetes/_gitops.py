@@ -73,8 +73,10 @@ async def find_field_owner(
 
 
 def _find_definer(state: GitOpsState, document: Mapping[str, Any]) -> str:
-    if state.managed_by or state.parent:
-        return state.managed_by or f"Application {state.parent:.253}"
+    if state.managed_by:
+        return state.managed_by
+    if state.parent:
+        return f"Application {state.parent:.253}"
     fields = kind.read_metadata(state.owner.kind.value, document)
     named = _field_owner.find_named_owners(fields["ref"], fields["labels"], {}, "")
     return next((str(one) for one in named if one.kind is FollowUpKind.KUSTOMIZATION), "")

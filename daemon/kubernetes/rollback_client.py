@@ -287,8 +287,10 @@ def _read_failure(section: Mapping[str, Any]) -> ControllerFailure | None:
 
 def _read_drill_result(section: Any) -> DrillResult | None:
     at = status_fields.read_time(section, "at")
-    outcome = status_fields.read_enum(DrillOutcome, section.get("outcome"), None) if at is not None else None
-    if at is None or outcome is None:
+    if at is None:
+        return None
+    outcome = status_fields.read_enum(DrillOutcome, section.get("outcome"), None)
+    if outcome is None:
         return None
     return DrillResult(outcome, at, status_fields.read_text(section, "message"))
 

@@ -165,8 +165,10 @@ def _write_cleanup(cleanup: Cleanup) -> dict[str, Any]:
 def read_cleanup(section: Any, namespace: str) -> Cleanup | None:
     """``namespace`` is the namespace of the ``Rollback``. An unknown state counts as a missing section."""
     at = read_time(section, "at")
-    state = read_enum(CleanupState, section.get("state"), None) if at is not None else None
-    if at is None or state is None:
+    if at is None:
+        return None
+    state = read_enum(CleanupState, section.get("state"), None)
+    if state is None:
         return None
     return Cleanup(
         state=state,

@@ -54,9 +54,8 @@ async def plan(
             ]  # fmt: skip
             removal.changes += webhooks.plan(client, document, kept)
         removal.changes += _plan_annotations(client, canary)
-    is_last = installation is None or all(map(is_selected, installation.protected))
-    is_last = is_last and is_complete and not has_others(store, is_selected)
     marked = installation.protected if installation is not None else set()
+    is_last = all(map(is_selected, marked)) and is_complete and not has_others(store, is_selected)
     are_needs_known = is_complete and not has_others(store, lambda ref: is_selected(ref) or ref in marked)
     namespaces: set[str] | None = None if is_last else set()
     if installation is not None and is_last:

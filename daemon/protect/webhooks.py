@@ -82,11 +82,13 @@ def add(
     webhooks = []
     for webhook in present:
         own = built.get(webhook_type(webhook)) if is_own(webhook, service) else None
-        if own is not None:
-            missing.discard(own["type"])
+        if own is None:
+            webhooks.append(webhook)
+            continue
+        missing.discard(own["type"])
         is_outdated = password and f"//{namespace}:{password}@" not in str(webhook.get("url"))
-        muted = {"muteAlert": True, **webhook} if own is not None and "muteAlert" in own else webhook
-        webhooks.append({**muted, "url": own["url"]} if own is not None and is_outdated else muted)
+        muted = {"muteAlert": True, **webhook} if "muteAlert" in own else webhook
+        webhooks.append({**muted, "url": own["url"]} if is_outdated else muted)
     return [*webhooks, *(one for type_, one in built.items() if type_ in missing)]
 
 

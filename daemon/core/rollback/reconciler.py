@@ -227,8 +227,10 @@ class Reconciler:
         """Adds a guard to a drift correction: every replica tries to write it, and only the one that succeeds reports
         it.
         """
-        route = self._store.route(step.patch.route) if isinstance(step, SetRouteToZero) else None
-        if route is None or not isinstance(step, SetRouteToZero):
+        if not isinstance(step, SetRouteToZero):
+            return step
+        route = self._store.route(step.patch.route)
+        if route is None:
             return step
         return dataclasses.replace(step, patch=routes.add_tests(route, step.patch))
 

@@ -117,12 +117,14 @@ class ArgoRolloutsAdapter:
         """An abort belongs to its revision. With a late watch, the response can be about the next one."""
         fields: dict[str, Any] = dict(argo_rollouts.read_control_fields(document))
         rollout = argo_rollouts.parse_rollout(document)
-        if rollout is not None and current is not None and _has_moved_on(rollout, current):
+        if rollout is None or current is None:
+            return update_known(document, current, **fields)
+        if _has_moved_on(rollout, current):
             fields |= {name: getattr(rollout.canary, name) for name in _REVISION_FIELDS}
-        if rollout is not None and not rollout.rollback_window and current is not None and current.traffic is not None:
+        if not rollout.rollback_window and current.traffic is not None:
             fields["traffic"] = dataclasses.replace(current.traffic, is_in_rollback_window=False)
-        if rollout is not None and (progress := rollout.canary.progress) is not None:
-            is_scaling = current is not None and current.progress is not None and current.progress.is_scaling
+        if (progress := rollout.canary.progress) is not None:
+            is_scaling = current.progress is not None and current.progress.is_scaling
             fields["progress"] = dataclasses.replace(progress, is_scaling=is_scaling)
         return update_known(document, current, **fields)
 
