@@ -10,6 +10,7 @@ import yaml
 from daemon import errors, redaction, settings
 from daemon.features.gates import checks
 from daemon.features.notices import notifiers
+from daemon.parsing.lenient import list_mappings
 
 _CHART_KEYS = frozenset({"config", "rbac", "image", "secrets", "secretFiles", "replicas", "networkPolicy"})
 _SECRETS_PATH = "/etc/pullback/secrets"
@@ -25,14 +26,12 @@ def check(values: dict[str, Any], source: str) -> settings.Settings:
     """The files of ``secretFiles`` exist only in the pod, so placeholders stand for them. Raises ConfigurationError."""
     if misplaced := sorted(values.keys() & settings.Settings.model_fields.keys()):
         raise errors.ConfigurationError(f"{source}: {misplaced[0]}: in values of the chart, settings are below config")
-    entries = values.get("secretFiles")
     with tempfile.TemporaryDirectory() as folder:
         text = yaml.safe_dump(values.get("config"))
         placeholder = pathlib.Path(folder, "secret")
         placeholder.write_text("https://placeholder.invalid/", encoding="utf-8")
-        for entry in entries if isinstance(entries, list) else ():
-            if isinstance(entry, dict):
-                text = text.replace(f"{_SECRETS_PATH}/{entry.get('name')}\n", f"{placeholder}\n")
+        for _, entry in list_mappings(values, "secretFiles"):
+            text = text.replace(f"{_SECRETS_PATH}/{entry.get('name')}\n", f"{placeholder}\n")
         loaded = settings.parse(text, f"{source}: config")
         notifiers.validate(loaded.notices.channels)
         checks.validate(

@@ -93,7 +93,7 @@ async def find_installation(client: KubernetesClient, options: argparse.Namespac
 
 def parse_installation(config_map: Mapping[str, Any]) -> Settings:
     """The settings in the ConfigMap of the daemon. Raises ConfigurationError."""
-    data, namespace = config_map.get("data") or {}, config_map["metadata"]["namespace"]
+    data, namespace = mapping(config_map.get("data")), config_map["metadata"]["namespace"]
     source = f"ConfigMap {namespace}/{config_map['metadata']['name']}"
     found = configuration.parse(data.get(_CONFIG_KEY, ""), source, None, data.get(configuration.DISCOVERED_FILE, ""))
     # A ConfigMap must not select the cluster that a command acts on.

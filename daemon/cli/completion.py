@@ -17,6 +17,7 @@ from daemon.cli import arguments, parser
 from daemon.kubernetes.client import KubernetesClient
 from daemon.model.resources import CANARIES, CANARY_REVISIONS, ROLLBACKS, Resource
 from daemon.model.rollback import FINISHED
+from daemon.parsing.lenient import at, text
 
 _CANARY = {
     "bash": "_pullback_canaries",
@@ -119,10 +120,10 @@ async def _list(client: KubernetesClient, resource: Resource, namespace: str | N
 
 
 def _is_active(rollback: dict[str, Any]) -> bool:
-    return (rollback.get("status") or {}).get("phase") not in {phase.value for phase in FINISHED}
+    return at(rollback, "status", "phase") not in {phase.value for phase in FINISHED}
 
 
 def _names_in_spec(records: Sequence[dict[str, Any]]) -> set[str]:
     """The canaries of Rollback and CanaryRevision objects. Only their CRD checks the names."""
-    names = {str(((one.get("spec") or {}).get("canaryRef") or {}).get("name") or "") for one in records}
+    names = {text(at(record, "spec", "canaryRef", "name")) for record in records}
     return {one for one in names if _NAME.fullmatch(one)}

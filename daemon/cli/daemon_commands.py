@@ -12,6 +12,7 @@ from daemon.cli.terminal import ProgressLine
 from daemon.kubernetes import flagger
 from daemon.model.resources import Resource
 from daemon.parsing import _yaml_writer, strict_yaml
+from daemon.parsing.lenient import mapping
 from daemon.server.authentication import WebhookAuthenticator, webhook_password
 from daemon.settings import Settings
 
@@ -97,7 +98,7 @@ async def _read_secret(settings: Settings, secret: str) -> str:
             f"kubectl -n {namespace} exec deployment/pullback -- pullback hooks -n NAMESPACE"
         ) from error
     try:
-        value = base64.b64decode((found.get("data") or {})[_KEY]).decode().strip()
+        value = base64.b64decode(mapping(found.get("data"))[_KEY]).decode().strip()
     except (KeyError, ValueError):
         value = ""
     if not value:

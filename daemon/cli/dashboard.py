@@ -32,6 +32,7 @@ from daemon.model.canary import Canary, CanaryRef
 from daemon.model.resources import CONFIG_MAPS
 from daemon.model.route import list_zero_patches
 from daemon.parsing import text
+from daemon.parsing.lenient import mapping
 from daemon.server.api import DashboardServer, QueryApi
 from daemon.server.authentication import LocalAccess
 from daemon.server.dependencies import HealthStatus
@@ -355,7 +356,7 @@ class ActionApi:
             found = await self._client.get(CONFIG_MAPS, request.match_info["namespace"], request.match_info["name"])
         except errors.PullbackError as error:
             return web.json_response({"error": str(error)}, status=404 if isinstance(error, errors.NotFound) else 403)
-        return web.json_response({"files": found.get("data") or {}})
+        return web.json_response({"files": mapping(found.get("data"))})
 
 
 async def _answer(request: web.Request, run: Any) -> web.Response:

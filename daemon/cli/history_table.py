@@ -9,6 +9,7 @@ from daemon.features.notices.policy.accounts.words import without_statistics
 from daemon.model.decision import without_reason
 from daemon.model.rollback import Trigger
 from daemon.parsing import text
+from daemon.parsing.lenient import at
 
 _EMPTY = "no rollbacks"
 _MIN_WIDTH_FOR_VERSIONS, _MAX_VERSION_WIDTH, _MIN_REASON_WIDTH = 100, 20, 40
@@ -67,8 +68,8 @@ def _to_row(rollback: dict[str, Any]) -> dict[str, Any]:
         "canary": f"{rollback['namespace']}/{rollback['canary']}",
         "received": rollback["received"][:19].replace("T", " "),
         "version": terminal.fit_to_width(rollback["version"] or "", _MAX_VERSION_WIDTH),
-        "cleanup": rollback["cleanup"]["state"] if rollback["cleanup"] else None,
-        "evidence": rollback["evidence"]["configMap"] if rollback["evidence"] else None,
+        "cleanup": at(rollback, "cleanup", "state"),
+        "evidence": at(rollback, "evidence", "configMap"),
         "secondsToZero": terminal.format_seconds(rollback["secondsToZero"]),
         "secondsToProof": terminal.format_seconds(rollback["secondsToProof"]),
         "followUps": ", ".join(f"{one['kind']} {one['state']}" for one in rollback["followUps"]),

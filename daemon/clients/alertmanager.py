@@ -20,7 +20,7 @@ from daemon.clients.access import Access
 from daemon.model.alert import Alert, AlertGroup, MalformedAlert, is_drill
 from daemon.model.alert_routing import list_mappings
 from daemon.parsing import formats, json_reader, strict_yaml
-from daemon.parsing.lenient import mapping
+from daemon.parsing.lenient import at, mapping
 from daemon.parsing.text import ELLIPSIS, without_credentials
 
 # -- webhooks, payload version 4
@@ -360,7 +360,7 @@ def _parse_configuration(text: str) -> Mapping[str, Any]:
         config = strict_yaml.load(text, "the configuration of Alertmanager")
     except errors.ConfigurationError as error:
         raise errors.Rejected(str(error)) from error
-    return config if isinstance(config, dict) else {}
+    return mapping(config)
 
 
 def read_credentials(
@@ -376,7 +376,7 @@ def _to_webhooks(
     """Webhooks with the selected alerts, newest first. An alert that several peers have occurs once."""
     alerts: dict[object, Any] = {}
     for position, alert in enumerate(alert for response in responses.values() for alert in response):
-        if not isinstance(alert, dict) or not isinstance(alert.get("labels"), dict):
+        if not isinstance(at(alert, "labels"), dict):
             alerts[position] = alert  # the parser reports it
         elif is_selected({str(name): str(value) for name, value in alert["labels"].items()}):
             key = str(alert.get("fingerprint") or position), str(alert.get("startsAt"))

@@ -13,6 +13,7 @@ from daemon.clients import http_responses
 from daemon.clients.access import ANONYMOUS, Access
 from daemon.clients.http_client import HttpResponse
 from daemon.parsing import json_reader
+from daemon.parsing.lenient import sequence
 from daemon.parsing.text import truncate_line, without_credentials
 from daemon.request_metrics.description import select_cluster
 
@@ -115,8 +116,7 @@ class PrometheusApi:
 
 def describe_missing_data(document: Mapping[str, Any]) -> str:
     """Empty for a complete answer. If a store fails, VictoriaMetrics sets ``isPartial``, and Thanos adds a warning."""
-    listed = document.get("warnings")
-    warnings = [one for one in map(str, listed if isinstance(listed, list) else ()) if _HINT_PREFIX not in one]
+    warnings = [one for one in map(str, sequence(document.get("warnings"))) if _HINT_PREFIX not in one]
     if not warnings and not document.get("isPartial"):
         return ""
     return truncate_line(without_credentials(": ".join(["the answer is partial", *warnings[:1]])), _MAX_ERROR_LENGTH)

@@ -19,6 +19,7 @@ from daemon.kubernetes.workload_client import read_deployment
 from daemon.model.resources import CANARIES, DEPLOYMENTS, Resource
 from daemon.ownership import USER
 from daemon.parsing import formats
+from daemon.parsing.lenient import at, mapping
 from daemon.routing.backends import STABLE_ANNOTATION
 
 NAME = routes.NAME
@@ -136,7 +137,7 @@ class TestCanary:
         if not self._identity or not self.has_controller:
             return False
         canaries, _ = await self._client.list(CANARIES, self._namespace, labels=f"{LABEL}=true")
-        if not any((one.get("status") or {}).get("phase") == "Initializing" for one in canaries):
+        if not any(at(canary, "status", "phase") == "Initializing" for canary in canaries):
             return False
         await self.write_phase("Progressing", self._identity, now)
         return True
@@ -175,7 +176,7 @@ class TestCanary:
             items, _ = await self._client.list(resource, self._namespace, labels=f"{LABEL}=true")
             for item in items:
                 metadata = item["metadata"]
-                annotations = metadata.get("annotations") or {}
+                annotations = mapping(metadata.get("annotations"))
                 found.append(DrillObject(
                     resource, metadata["name"], metadata["uid"], str(annotations.get(ID_ANNOTATION) or ""),
                     formats.parse_time(annotations.get(EXPIRES_ANNOTATION)),

@@ -32,6 +32,7 @@ from daemon.model.rollback import NewRollback, RollbackPhase, StatusPatch, Timel
 from daemon.model.rollback_status import DrillOutcome, DrillResult
 from daemon.ownership import USER
 from daemon.parsing import formats
+from daemon.parsing.lenient import list_texts
 from daemon.parsing.text import without_credentials
 from daemon.settings import Settings
 
@@ -157,7 +158,7 @@ class AlertSender:
 def _describe_alert(alert: Mapping[str, Any]) -> str:
     receivers = ", ".join(str(one["name"]) for one in alert["receivers"]) or "none"
     status = alert["status"]
-    silences, inhibitors = ([str(one) for one in status.get(key) or ()] for key in ("silencedBy", "inhibitedBy"))
+    silences, inhibitors = list_texts(status, "silencedBy"), list_texts(status, "inhibitedBy")
     muted = f", silenced by {', '.join(silences)}" if silences else ""
     muted += f", inhibited by {', '.join(inhibitors)}" if inhibitors else ""
     return f"receivers of the alert: {receivers}{muted}"

@@ -188,7 +188,7 @@ def _find_parent(owner: GitOpsOwner, annotations: Mapping[str, str], labels: Map
 
 def _find_application_set(document: Mapping[str, Any]) -> str:
     references = kind.mapping(document.get("metadata")).get("ownerReferences")
-    for reference in map(kind.mapping, references if isinstance(references, list) else ()):
+    for reference in map(kind.mapping, kind.sequence(references)):
         if reference.get("kind") == "ApplicationSet":
             return f"ApplicationSet {kind.text(reference.get('name'))}"
     return ""
@@ -217,9 +217,9 @@ def _has_in_inventory(owner: GitOpsOwner, spec: Mapping[str, Any], status: Mappi
 
 def _read_suspension(owner: GitOpsOwner, annotation: str | None) -> Suspension | None:
     """An invalid annotation counts as absent, because other people can write it too."""
-    fields = names.SUSPENSION.upgrade(_decode(annotation or "null"))
-    holders = fields.get("holders") if isinstance(fields, dict) else None
-    if not isinstance(fields, dict) or not isinstance(holders, list):
+    fields = kind.mapping(names.SUSPENSION.upgrade(_decode(annotation or "null")))
+    holders = fields.get("holders")
+    if not isinstance(holders, list):
         return None
     # Pullback only suspends an Application if self-healing is on.
     original = fields.get("original") if owner.kind is not FollowUpKind.APPLICATION else True

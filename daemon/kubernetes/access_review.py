@@ -4,6 +4,7 @@ from daemon import errors
 from daemon.kubernetes.client import KubernetesClient
 from daemon.model.resources import Resource
 from daemon.ownership import USER, Actor
+from daemon.parsing.lenient import at
 
 _REVIEWS = Resource("authorization.k8s.io", "v1", "selfsubjectaccessreviews", "SelfSubjectAccessReview")
 
@@ -22,7 +23,7 @@ async def is_allowed(
     }
     body = {"apiVersion": _REVIEWS.api_version, "kind": _REVIEWS.kind, "spec": {"resourceAttributes": attributes}}
     review = await client.create(actor, _REVIEWS, None, body)
-    return bool((review.get("status") or {}).get("allowed"))
+    return bool(at(review, "status", "allowed"))
 
 
 async def require(client: KubernetesClient, verb: str, resource: Resource, namespace: str, name: str = "") -> None:

@@ -18,6 +18,7 @@ from daemon.model.revision import PodTemplate, RevertState
 from daemon.model.rollout_steps import Enforcement
 from daemon.model.route import ServiceSubsets
 from daemon.ownership import Actor
+from daemon.parsing.lenient import mapping
 
 Json = Mapping[str, Any]
 SubsetLookup = Callable[[str, str], ServiceSubsets | None]
@@ -130,7 +131,7 @@ def update_known(document: Json, current: Canary | None, **fields: Any) -> Canar
     version = str(metadata.get("resourceVersion", ""))
     if version != current.resource_version and is_not_newer(version, current.resource_version):
         return current
-    annotations = model_annotations.read(metadata.get("annotations") or {})
+    annotations = model_annotations.read(mapping(metadata.get("annotations")))
     return dataclasses.replace(current, resource_version=version, **annotations, **fields)
 
 

@@ -9,6 +9,7 @@ from typing import Any
 from daemon import errors
 from daemon.kubernetes.client import KubernetesClient
 from daemon.kubernetes.listing import Lister
+from daemon.kubernetes.status_fields import read_text
 from daemon.model.alert import DRILL_ID_LABEL, Alert
 from daemon.model.canary import Canary, CanaryRef
 from daemon.model.decision import Decision
@@ -116,7 +117,7 @@ class EventRecorder:
 def read_ignored_drill(event: Mapping[str, Any], drill_id: str) -> str:
     """Why the alert of this drill was ignored. Empty if the Event is about something else."""
     annotations = mapping(mapping(event.get("metadata")).get("annotations"))
-    return str(event.get("message") or "") if annotations.get(DRILL_ID) == drill_id else ""
+    return read_text(event, "message") if annotations.get(DRILL_ID) == drill_id else ""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
@@ -156,9 +157,9 @@ async def _list_rejection_events(client: KubernetesClient, scopes: list[str | No
 
 def read_rejection(event: Mapping[str, Any]) -> WebhookRejection:
     """Missing and invalid fields are empty."""
-    involved = mapping(event.get("involvedObject"))
+    involved = event.get("involvedObject")
     return WebhookRejection(
-        canary=CanaryRef(str(involved.get("namespace") or ""), str(involved.get("name") or "")),
-        at=text.to_single_line(str(event.get("lastTimestamp") or "")),
-        message=text.to_single_line(str(event.get("message") or "")),
+        canary=CanaryRef(read_text(involved, "namespace"), read_text(involved, "name")),
+        at=text.to_single_line(read_text(event, "lastTimestamp")),
+        message=text.to_single_line(read_text(event, "message")),
     )

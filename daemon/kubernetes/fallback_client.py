@@ -12,6 +12,7 @@ from daemon.model.canary import CanaryRef, Workload
 from daemon.model.resources import SERVICES
 from daemon.ownership import Actor
 from daemon.parsing import json_reader
+from daemon.parsing.lenient import at, mapping, sequence
 
 ORIGINAL_SELECTOR = "pullback.dev/original-selector"
 """JSON of the selector before the redirect, written together with the new selector. It is on the Service, so that the
@@ -74,17 +75,16 @@ class KubernetesFallbackClient:
 
 
 def _read_selector(service: Mapping[str, Any]) -> dict[str, Any]:
-    selector = (service.get("spec") or {}).get("selector")
-    return dict(selector) if isinstance(selector, Mapping) else {}
+    return dict(mapping(at(service, "spec", "selector")))
 
 
 def _read_annotation(service: Mapping[str, Any]) -> str:
-    return str(stored.read_annotation(service["metadata"].get("annotations") or {}, ORIGINAL_SELECTOR) or "")
+    return str(stored.read_annotation(mapping(service["metadata"].get("annotations")), ORIGINAL_SELECTOR) or "")
 
 
 def _describe_difference(canary_service: Mapping[str, Any], stable_service: Mapping[str, Any]) -> str:
     """Why requests would fail after a redirect. Empty if they would not."""
-    canary_spec, stable_spec = canary_service.get("spec") or {}, stable_service.get("spec") or {}
+    canary_spec, stable_spec = mapping(canary_service.get("spec")), mapping(stable_service.get("spec"))
     for spec, name in ((canary_spec, "the canary's Service"), (stable_spec, "the stable Service")):
         if spec.get("type") == "ExternalName" or not spec.get("selector"):
             return f"{name} selects no pods"
@@ -93,7 +93,7 @@ def _describe_difference(canary_service: Mapping[str, Any], stable_service: Mapp
 
 
 def _read_ports(spec: Mapping[str, Any]) -> list[tuple[Any, ...]]:
-    ports = (port for port in spec.get("ports") or () if isinstance(port, Mapping))
+    ports = (port for port in sequence(spec.get("ports")) if isinstance(port, Mapping))
     return sorted(
         (
             port.get("port"), str(port.get("targetPort") or port.get("port")), port.get("protocol") or "TCP",

@@ -14,7 +14,7 @@ from daemon.model.canary import Canary, CanaryPhase, CanaryRef, SavedDeadline, S
 from daemon.model.controller_failure import ControllerFailure, FailureKind
 from daemon.model.gate import WebhookType, find_short_webhook
 from daemon.parsing import formats
-from daemon.parsing.lenient import string_map
+from daemon.parsing.lenient import mapping, sequence, string_map
 
 SAVED_DEADLINE = "pullback.dev/saved-progress-deadline"
 """``spec.progressDeadlineSeconds`` before Pullback shortened it. ``ABSENT`` if it was not set."""
@@ -76,7 +76,7 @@ def read_canary(document: Mapping[str, Any]) -> Canary:
     workload = str(target.get("name") or "")
     annotations = metadata.get("annotations") or {}
     conditions = status.get("conditions") or [{}]
-    suspended, configs = bool(spec.get("suspend")), status.get("trackedConfigs")
+    suspended, configs = bool(spec.get("suspend")), mapping(status.get("trackedConfigs"))
     phase, digests = _PHASES.get(str(status.get("phase") or ""), CanaryPhase.UNKNOWN), _digest_configs(configs)
     webhook_types = frozenset(_read_webhook_types(analysis, hold_only=False))
     # In other phases, Flagger also renews the time of its status while it waits.
@@ -108,7 +108,7 @@ def read_canary(document: Mapping[str, Any]) -> Canary:
         config_hash=_hash_configs(configs),
         config_digests=digests,
         stable_config_digests=digests if phase in {CanaryPhase.INITIALIZED, CanaryPhase.SUCCEEDED} else "",
-        tracked_configs=tuple(sorted(configs)) if isinstance(configs, dict) else (),
+        tracked_configs=tuple(sorted(configs)),
         checksum=compute_checksum(status),
         webhook_types=webhook_types,
         hold_webhook_types=frozenset(_read_webhook_types(analysis, hold_only=True)) - webhook_types,
@@ -193,10 +193,9 @@ def _read_skipped_analysis(annotations: Mapping[str, str]) -> SkippedAnalysis | 
     if not value:
         return None
     try:
-        fields = json.loads(value)
+        fields = mapping(json.loads(value))
     except (TypeError, ValueError, RecursionError):
-        fields = None
-    fields = fields if isinstance(fields, dict) else {}
+        fields = {}
     originals = fields.get("originals")
     if not isinstance(originals, dict):
         originals = {"skipAnalysis": None}
@@ -236,18 +235,17 @@ def _read_weight_steps(analysis: Mapping[str, Any]) -> tuple[float, ...]:
     step, maximum = _read_integer(analysis.get("stepWeight")), _read_integer(analysis.get("maxWeight")) or 100
     if step and step > 0:
         return tuple(float(min(weight, 100)) for weight in range(step, min(maximum, 100) + step, step))
-    weights = analysis.get("stepWeights")
-    return tuple(sorted(float(one) for one in weights if isinstance(one, int))) if isinstance(weights, list) else ()
+    return tuple(sorted(float(weight) for weight in sequence(analysis.get("stepWeights")) if isinstance(weight, int)))
 
 
-def _hash_configs(configs: Any) -> str:
-    if not isinstance(configs, dict) or not configs:
+def _hash_configs(configs: Mapping[str, Any]) -> str:
+    if not configs:
         return ""
     return hashlib.sha256(json.dumps(configs, sort_keys=True).encode()).hexdigest()[:10]
 
 
-def _digest_configs(configs: Any) -> str:
-    if not isinstance(configs, dict) or not configs:
+def _digest_configs(configs: Mapping[str, Any]) -> str:
+    if not configs:
         return ""
     secrets = {name: value for name, value in configs.items() if name.startswith("secret/")}
     config_maps = {name: value for name, value in configs.items() if name not in secrets}
@@ -255,8 +253,7 @@ def _digest_configs(configs: Any) -> str:
 
 
 def is_hold_only(webhook: Mapping[str, Any]) -> bool:
-    metadata = webhook.get("metadata")
-    return webhook.get("type") in HOLD_WEBHOOKS and isinstance(metadata, dict) and HOLD_ONLY.items() <= metadata.items()
+    return webhook.get("type") in HOLD_WEBHOOKS and HOLD_ONLY.items() <= mapping(webhook.get("metadata")).items()
 
 
 def _read_webhook_types(analysis: Mapping[str, Any], *, hold_only: bool) -> list[str]:

@@ -28,7 +28,7 @@ async def list_templates(client: KubernetesClient, namespace: str, owner_uid: st
     owned = [
         replica_set for replica_set in replica_sets
         if any(owner.get("controller") and owner.get("uid") == owner_uid
-               for owner in replica_set["metadata"].get("ownerReferences") or ())
+               for owner in sequence(replica_set["metadata"].get("ownerReferences")))
     ]  # fmt: skip
     return tuple(sorted(parse_readable(_read_template, owned), key=lambda template: template.number))
 
@@ -41,7 +41,7 @@ def _read_template(replica_set: Mapping[str, Any]) -> PodTemplate:
     revision = labels.get(argo_rollouts.POD_HASH, "")
     for label in _CONTROLLER_LABELS & labels.keys():
         del labels[label]
-    annotations = metadata.get("annotations") or {}
+    annotations = mapping(metadata.get("annotations"))
     if revision:
         _remove_role_metadata(template, text(annotations.get(_EPHEMERAL_METADATA)))
         _remove_anti_affinity(template["spec"])

@@ -178,7 +178,7 @@ def _to_autoscaler(resource: Resource, document: Mapping[str, Any], original: st
 
 
 def _read_annotations(document: Mapping[str, Any]) -> Mapping[str, str]:
-    return document["metadata"].get("annotations") or {}
+    return mapping(document["metadata"].get("annotations"))
 
 
 def _find_resource(autoscaler: PausedAutoscaler) -> Resource:

@@ -138,8 +138,7 @@ class DeployedRelease(HelmRevision):
 
     @property
     def description(self) -> str:
-        description = lenient.mapping(self.body.get("info")).get("description")
-        return description if isinstance(description, str) else ""
+        return lenient.text(lenient.at(self.body, "info", "description"))
 
 
 @dataclasses.dataclass(frozen=True, slots=True)

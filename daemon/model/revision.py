@@ -20,6 +20,7 @@ from daemon.model.resources import FLAGGER_CANARY, ObjectKind
 from daemon.model.route import OriginalValue
 from daemon.model.verdict import CanaryVerdict, VerdictState, closes_gates, read_verdict
 from daemon.model.version import RESTARTED_AT, ConfigSources, Version, find_sources, template_hash
+from daemon.parsing.lenient import mapping
 
 _OF_PERSON = re.compile(r"(paused|resumed|advance|approval)\b|.* clicked ")
 """The keys of entries. Pullback records its own actions under the same kind."""
@@ -408,12 +409,12 @@ class PodTemplate:
 
     @property
     def config_sources(self) -> ConfigSources:
-        return find_sources(self.document.get("spec") or {})
+        return find_sources(mapping(self.document.get("spec")))
 
     def restart(self, at: datetime.datetime) -> "PodTemplate":
         """The same version with new pods, as after ``kubectl rollout restart``."""
-        metadata = self.document.get("metadata") or {}
-        annotations = {**(metadata.get("annotations") or {}), RESTARTED_AT: at.isoformat()}
+        metadata = mapping(self.document.get("metadata"))
+        annotations = {**mapping(metadata.get("annotations")), RESTARTED_AT: at.isoformat()}
         document = {**self.document, "metadata": {**metadata, "annotations": annotations}}
         return dataclasses.replace(self, document=document, template_hash=template_hash(document))
 
@@ -423,7 +424,7 @@ class PodTemplate:
 
     @property
     def labels(self) -> Mapping[str, str]:
-        return (self.document.get("metadata") or {}).get("labels") or {}
+        return mapping(mapping(self.document.get("metadata")).get("labels"))
 
     @property
     def version(self) -> tuple[str, ...]:

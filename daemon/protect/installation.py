@@ -50,14 +50,14 @@ class Installation:
         self.settings = settings
         self.namespace: str = config_map["metadata"]["namespace"]
         self.name: str = config_map["metadata"]["name"]
-        self._data: Mapping[str, str] = config_map.get("data") or {}
+        self._data: Mapping[str, str] = mapping(config_map.get("data"))
 
     def __str__(self) -> str:
         return f"{self.namespace}/{self.name}"
 
     @property
     def discovered(self) -> dict[str, Any]:
-        return yaml.safe_load(self._data.get(DISCOVERED_FILE, "")) or {}
+        return _load_discovered(self._data)
 
     @property
     def protected(self) -> set[CanaryRef]:
@@ -95,7 +95,7 @@ class Installation:
             return False
         labels = ",".join(f"{name}={value}" for name, value in string_map(at(spec, "selector", "matchLabels")).items())
         for pod in await changes.find_all(self.client, PODS, self.namespace, labels):
-            killed_at = formats.parse_time(at(pod, "metadata", "deletionTimestamp") or "")
+            killed_at = formats.parse_time(at(pod, "metadata", "deletionTimestamp"))
             is_running = at(pod, "status", "phase") == "Running" and (killed_at is None or now < killed_at)
             if is_running and _read_checksums(pod) != _read_checksums(spec["template"]):
                 return True
@@ -116,7 +116,7 @@ class Installation:
             raise MissingError("the chart has no secrets.flagger.webhookSecrets; see docs/how-to/upgrade.md")
         # The chart mounts each entry as .../SECRET/KEY.
         name, key = flagger.secret_files[0].parent.name, flagger.secret_files[0].name
-        data = (await changes.find(self.client, _SECRETS, self.namespace, name) or {}).get("data") or {}
+        data = mapping(at(await changes.find(self.client, _SECRETS, self.namespace, name), "data"))
         if key not in data:
             raise MissingError(f"there is no Secret {self.namespace}/{name} with the key {key}")
         return webhook_password(decode_text(base64.b64decode(data[key])).strip(), namespace)
@@ -136,7 +136,7 @@ class Installation:
     def _plan_edit(self, description: str, edit: Edit) -> Change:
         async def write() -> None:
             current = await self.client.get(CONFIG_MAPS, self.namespace, self.name)
-            present = yaml.safe_load(at(current, "data", DISCOVERED_FILE) or "") or {}
+            present = _load_discovered(mapping(current.get("data")))
             if (wanted := edit(present)) != present:
                 data = {DISCOVERED_FILE: _yaml_writer.dump(dict(wanted)) if wanted else None}
                 await self.client.merge(USER, CONFIG_MAPS, self.namespace, self.name, _guard(current, data=data))
@@ -207,6 +207,10 @@ class Installation:
         if policy := await changes.find(self.client, NETWORK_POLICIES, self.namespace, f"{self.name}-monitoring"):
             planned.append(changes.deletion(self.client, NETWORK_POLICIES, policy))
         return planned
+
+
+def _load_discovered(data: Mapping[str, str]) -> dict[str, Any]:
+    return yaml.safe_load(data.get(DISCOVERED_FILE, "")) or {}
 
 
 def _name_mark(ref: CanaryRef) -> str:

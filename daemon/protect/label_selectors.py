@@ -21,9 +21,9 @@ def selects(selector: Any, labels: Mapping[str, str]) -> bool:
 
 def satisfy(selector: Mapping[str, Any]) -> dict[str, str]:
     """Labels that a label selector selects."""
-    required = [one for one in selector.get("matchExpressions") or () if one["operator"] in {"In", "Exists"}]
+    required = [one for one in sequence(selector.get("matchExpressions")) if one["operator"] in {"In", "Exists"}]
     chosen = {one["key"]: (one.get("values") or ["pullback"])[0] for one in required}
-    return chosen | dict(selector.get("matchLabels") or {})
+    return chosen | string_map(selector.get("matchLabels"))
 
 
 async def read_namespace(client: KubernetesClient, name: str) -> dict[str, str]:

@@ -69,10 +69,10 @@ def find_url(program: str, services: Sequence[Service], preferred_namespace: str
 
 def _find_port(ports_by_name: Mapping[str, set[int]], service: Service) -> int | None:
     metadata = service["metadata"]
-    labels = {**(metadata.get("labels") or {}), **(service["spec"].get("selector") or {})}
+    labels = {**mapping(metadata.get("labels")), **mapping(service["spec"].get("selector"))}
     names = " ".join((metadata["name"], *(labels.get(one, "") for one in _NAME_LABELS)))
     usual = {port for name, ports in ports_by_name.items() if name in names for port in ports}
-    ports = service["spec"].get("ports") or ()
+    ports = sequence(service["spec"].get("ports"))
     return next((one["port"] for one in ports if usual & {one["port"], one.get("targetPort")}), None)
 
 
@@ -164,7 +164,7 @@ class Endpoint:
                 raise
             return {}
         document = strict_yaml.load(read_text(read_mapping(answer, section), field), f"the configuration of {self}")
-        return document if isinstance(document, dict) else {}
+        return mapping(document)
 
     async def call(self, method: str, path: str, body: Any = None, **query: str) -> Any:
         """The JSON of the answer. Raises ExternalError."""

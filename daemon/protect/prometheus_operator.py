@@ -5,7 +5,7 @@ from collections.abc import Mapping, Sequence
 from typing import Any
 
 from daemon.model.resources import Resource
-from daemon.parsing.lenient import at, text
+from daemon.parsing.lenient import at, mapping, text
 from daemon.protect import changes, label_selectors
 from daemon.protect.changes import Change, MissingError
 from daemon.protect.installation import ADDED_FOR, Installation
@@ -50,7 +50,7 @@ class Operator:
     async def place(self, resource: Resource, subject: str) -> tuple[str, dict[str, str]]:
         """The namespace and the labels of an object about the namespace ``subject``. Raises MissingError."""
         field = _FIELDS[resource]
-        labels = label_selectors.satisfy(self.spec.get(f"{field}Selector") or {})
+        labels = label_selectors.satisfy(mapping(self.spec.get(f"{field}Selector")))
         is_confined = self.enforced_label or (
             resource != PROMETHEUS_RULES and self.spec.get("ignoreNamespaceSelectors")
         )

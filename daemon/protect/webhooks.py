@@ -12,6 +12,7 @@ from daemon.model.gate import WebhookType
 from daemon.model.resources import CANARIES
 from daemon.model.route import PatchOperation
 from daemon.ownership import USER
+from daemon.parsing.lenient import at, mapping, sequence
 from daemon.protect.changes import Change
 
 Webhook = Mapping[str, Any]
@@ -27,7 +28,7 @@ _STATE_ANNOTATIONS = (
 
 
 def read(canary: Mapping[str, Any]) -> list[Webhook]:
-    return list((canary["spec"].get("analysis") or {}).get("webhooks") or ())
+    return list(sequence(at(canary, "spec", "analysis", "webhooks")))
 
 
 def is_own(webhook: Webhook, service: str) -> bool:
@@ -98,7 +99,7 @@ def plan(client: KubernetesClient, canary: Mapping[str, Any], wanted: Sequence[W
         return []
     written = [webhook_type(one) for one in wanted if one not in present]
     types = written or [webhook_type(one) for one in present if one not in wanted]
-    changed = {key: value for key, value in (analysis or {}).items() if key != "webhooks"}
+    changed = {key: value for key, value in mapping(analysis).items() if key != "webhooks"}
     changed |= {"webhooks": list(wanted)} if wanted else {}
     namespace, name = metadata["namespace"], metadata["name"]
 

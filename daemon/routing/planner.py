@@ -6,7 +6,7 @@ none. So a weight is enough where a stable backend is in the same rule, and the 
 """
 
 import dataclasses
-from collections.abc import Collection, Iterable, Iterator, Sequence
+from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 
 from daemon.model.resources import CANARIES, ROLLOUTS
 from daemon.model.route import (
@@ -23,6 +23,7 @@ from daemon.model.route import (
     WeightedBackend,
 )
 from daemon.model.weights import AllZero
+from daemon.parsing.lenient import mapping
 from daemon.routing.backends import StableReplacements, role_of, role_of_entry
 from daemon.routing.ports import find_stable_port
 from daemon.routing.route_plan import (
@@ -389,8 +390,8 @@ def _is_unchanged(entry: WeightedBackend, original: OriginalValue) -> bool:
     return bool(written) and written == entry.native and bool(original.value)
 
 
-def _written_values(original: OriginalValue) -> dict[str, object]:
-    return original.replaced_with if isinstance(original.replaced_with, dict) else {}
+def _written_values(original: OriginalValue) -> Mapping[str, object]:
+    return mapping(original.replaced_with)
 
 
 def _roles(rule: Rule, backends: CanaryBackends) -> list[Role]:

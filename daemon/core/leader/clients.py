@@ -9,6 +9,7 @@ from daemon.kubernetes.object_parser import object_parser
 from daemon.model.resources import LEASES, LeaderElectionRecord
 from daemon.ownership import DAEMON
 from daemon.parsing import formats
+from daemon.parsing.lenient import at, mapping
 
 
 class KubernetesLeaseClient:
@@ -57,11 +58,10 @@ def read_lease(document: Mapping[str, Any]) -> LeaderElectionRecord:
 
     Raises Unavailable without a resource version, because such a response does not come from an API server.
     """
-    metadata, spec = document.get("metadata"), document.get("spec")
-    version = metadata.get("resourceVersion") if isinstance(metadata, dict) else None
+    version = at(document, "metadata", "resourceVersion")
     if not version:
         raise errors.Unavailable("lease: expected a Lease with a resourceVersion")
-    spec = spec if isinstance(spec, dict) else {}
+    spec = mapping(document.get("spec"))
     return LeaderElectionRecord(
         holder=str(spec.get("holderIdentity") or ""),
         duration_seconds=_read_count(spec.get("leaseDurationSeconds")),

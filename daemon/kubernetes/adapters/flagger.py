@@ -16,6 +16,7 @@ from daemon.model.resources import CANARIES, DEPLOYMENT, DEPLOYMENTS, Resource
 from daemon.model.revision import RevertState
 from daemon.model.rollout_steps import Enforcement
 from daemon.ownership import Actor
+from daemon.parsing.lenient import at, mapping
 
 
 class FlaggerAdapter:
@@ -127,5 +128,5 @@ def _may_shorten_interval(document: Mapping[str, Any]) -> bool:
 
 def _read_analysis_fields(document: Mapping[str, Any]) -> dict[str, Any]:
     """The fields that ``skip_analysis`` can change, with the names of ``flagger.SKIP_ANALYSIS_FIELDS``."""
-    spec = document.get("spec") or {}
-    return {**spec, "interval": (spec.get("analysis") or {}).get("interval")}
+    spec = mapping(document.get("spec"))
+    return {**spec, "interval": at(spec, "analysis", "interval")}

@@ -15,6 +15,7 @@ import msgspec
 from daemon import errors
 from daemon.concurrency.time_slices import TimeSlices
 from daemon.parsing import json_reader
+from daemon.parsing.lenient import mapping
 
 _FLATTENED_DEPTH = json_reader.MAX_DEPTH + 8
 """Levels that are kept of a list or event that is too deep. An object in it still counts as too deep."""
@@ -189,11 +190,9 @@ def error_for_response(status: int, headers: Mapping[str, str], raw: bytes, requ
 def _read_status_object(raw: bytes) -> tuple[str, str]:
     """Reason and message of a ``Status`` object. Other responses are quoted as the message."""
     try:
-        status = json_reader.loads(raw)
+        status = mapping(json_reader.loads(raw))
     except json_reader.MalformedJsonError:
         return "", raw[:_MAX_QUOTED_LENGTH].decode(errors="replace").strip()
-    if not isinstance(status, dict):
-        return "", ""
     if isinstance(status.get("object"), dict):
         status = status["object"]
     return str(status.get("reason") or ""), str(status.get("message") or "")
