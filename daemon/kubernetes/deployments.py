@@ -5,7 +5,7 @@ import hashlib
 import json
 import re
 from collections.abc import Mapping
-from typing import Any
+from typing import Any, NamedTuple
 
 from daemon.kubernetes.client import KubernetesClient
 from daemon.kubernetes.object_parser import object_parser
@@ -30,6 +30,33 @@ _FLAGGER_ID = "flagger-id"
 """Flagger gives the stable pod template a new value with each promotion."""
 
 
+class _Pods(NamedTuple):
+    """The numbers of pods in the spec and in the status."""
+
+    desired: int
+    total: int
+    updated: int
+    ready: int
+    available: int
+    is_observed: bool
+    """Whether the status is about the current pod template."""
+
+    @property
+    def earlier(self) -> int:
+        """All pods count until the controller has observed the template."""
+        total = max(self.total, self.ready)
+        return max(0, total - self.updated) if self.is_observed else total
+
+    def describe_pending(self) -> str:
+        if not self.is_observed:
+            return "its controller has not observed the new template yet"
+        if self.updated < self.desired:
+            return f"{self.updated} of {self.desired} pods run the new template"
+        if self.total > self.updated:
+            return f"{self.total - self.updated} pods of the previous version still run"
+        return f"{self.available} of {self.updated} pods are available" if self.available < self.updated else ""
+
+
 @object_parser("Deployment")
 def read_deployment(document: Mapping[str, Any]) -> Workload:
     metadata = document["metadata"]
@@ -37,31 +64,34 @@ def read_deployment(document: Mapping[str, Any]) -> Workload:
     status = document.get("status") or {}
     template = spec.get("template") or {}
     pod_spec = template.get("spec") or {}
-    replicas, hash_ = spec.get("replicas"), template_hash(template)
-    revert = _read_revert(metadata)
+    pods, hash_ = _count_pods(document), template_hash(template)
+    annotations = string_map(metadata.get("annotations"))
+    revert = _read_revert(annotations)
+    revision = status.get("currentPodHash") if pods.is_observed else None
+    changes = template_changed_at(metadata), _rolled_out_at(metadata, status)
     updates = (formats.parse_time(at(one, "lastUpdateTime")) for one in sequence(status.get("conditions")))
     return Workload(
         namespace=metadata.get("namespace", ""),
         name=metadata["name"],
         labels=dict((template.get("metadata") or {}).get("labels") or {}),
         images=_read_images(pod_spec, "containers"),
-        replicas=1 if replicas is None else int(replicas),
-        ready_replicas=int(status.get("readyReplicas") or 0),
-        generation=int(metadata.get("generation") or 0),
+        replicas=pods.desired,
+        ready_replicas=pods.ready,
+        generation=_read_count(metadata, "generation"),
         template_hash=hash_,
         resource_version=str(metadata.get("resourceVersion", "")),
-        revision_number=str((metadata.get("annotations") or {}).get(REVISION_NUMBER) or ""),
+        revision_number=annotations.get(REVISION_NUMBER, ""),
         has_status=bool(status.get("observedGeneration")),
-        template_changed_at=min(filter(None, (template_changed_at(metadata), _rolled_out_at(document))), default=None),
+        template_changed_at=min(filter(None, changes), default=None),
         init_images=_read_images(pod_spec, "initContainers"),
-        pending_rollout=describe_pending_rollout(document),
+        pending_rollout=pods.describe_pending(),
         revert=revert if revert is not None and revert.template_hash == hash_ else None,
-        undone_revert=revert if revert is not None and _is_undone(revert, hash_, document) else None,
+        undone_revert=revert if revert is not None and _is_undone(revert, hash_, revision) else None,
         uid=str(metadata.get("uid", "")),
-        earlier_pods=_count_earlier_pods(document),
+        earlier_pods=pods.earlier,
         selector=dict((spec.get("selector") or {}).get("matchLabels") or {}),
         content_hash=_hash_content(template),
-        declared_workloads=read_declared_workloads(string_map(metadata.get("annotations")), metadata["name"]),
+        declared_workloads=read_declared_workloads(annotations, metadata["name"]),
         settled_at=max(filter(None, updates), default=None),
         creation_failure=_read_creation_failure(status),
         config_sources=find_sources(pod_spec),
@@ -106,34 +136,38 @@ def _list_template_owners(metadata: Mapping[str, Any]) -> list[Mapping[str, Any]
     ]
 
 
-def _rolled_out_at(document: Mapping[str, Any]) -> datetime.datetime | None:
+def _rolled_out_at(metadata: Mapping[str, Any], status: Mapping[str, Any]) -> datetime.datetime | None:
     """When all pods first ran the current template. Unlike ``managedFields``, this stays after a change of replicas."""
-    status = document.get("status") or {}
-    is_observed = status.get("observedGeneration") == document["metadata"].get("generation")
+    is_observed = status.get("observedGeneration") == metadata.get("generation")
     if not is_observed or not status.get("replicas") or status["replicas"] != status.get("updatedReplicas"):
         return None
     completed = (one for one in status.get("conditions") or () if one.get("reason") == "NewReplicaSetAvailable")
     return next((formats.parse_time(one.get("lastUpdateTime")) for one in completed), None)
 
 
-def _is_observed(document: Mapping[str, Any]) -> bool:
-    observed = str((document.get("status") or {}).get("observedGeneration") or "0")  # a string in a Rollout
-    return observed.isdigit() and int(observed) >= int(document["metadata"].get("generation") or 0)
+def _count_pods(document: Mapping[str, Any]) -> _Pods:
+    desired, status = at(document, "spec", "replicas"), mapping(document.get("status"))
+    observed = str(status.get("observedGeneration") or "0")  # a string in a Rollout
+    return _Pods(
+        desired=1 if desired is None else int(desired),
+        total=_read_count(status, "replicas"),
+        updated=_read_count(status, "updatedReplicas"),
+        ready=_read_count(status, "readyReplicas"),
+        available=_read_count(status, "availableReplicas"),
+        is_observed=observed.isdigit() and int(observed) >= _read_count(document["metadata"], "generation"),
+    )
 
 
-def _is_undone(revert: Revert, current_hash: str, document: Mapping[str, Any]) -> bool:
+def _read_count(fields: Mapping[str, Any], name: str) -> int:
+    """Kubernetes leaves a number out if it is 0."""
+    return int(fields.get(name) or 0)
+
+
+def _is_undone(revert: Revert, current_hash: str, revision: str | None) -> bool:
     """An apply leaves the defaults that a revert has written into a Rollout. They do not change its revision."""
-    revision = (document.get("status") or {}).get("currentPodHash") if _is_observed(document) else None
     is_replaced = current_hash == revert.replaced_template_hash or revision == revert.revision
     # Without a replaced template, the revert has only given the same version new pods.
     return is_replaced and bool(revert.replaced_template_hash) and current_hash != revert.template_hash
-
-
-def _count_earlier_pods(document: Mapping[str, Any]) -> int:
-    """All pods count until the controller has observed the template."""
-    status = document.get("status") or {}
-    total = max(int(status.get("replicas") or 0), int(status.get("readyReplicas") or 0))
-    return max(0, total - int(status.get("updatedReplicas") or 0)) if _is_observed(document) else total
 
 
 def describe_pending_rollout(document: Mapping[str, Any]) -> str:
@@ -141,17 +175,7 @@ def describe_pending_rollout(document: Mapping[str, Any]) -> str:
 
     Empty if the rollout is complete.
     """
-    spec, status = document.get("spec") or {}, document.get("status") or {}
-    desired = 1 if spec.get("replicas") is None else int(spec["replicas"])
-    if not _is_observed(document):
-        return "its controller has not observed the new template yet"
-    updated, total = int(status.get("updatedReplicas") or 0), int(status.get("replicas") or 0)
-    if updated < desired:
-        return f"{updated} of {desired} pods run the new template"
-    if total > updated:
-        return f"{total - updated} pods of the previous version still run"
-    available = int(status.get("availableReplicas") or 0)
-    return f"{available} of {updated} pods are available" if available < updated else ""
+    return _count_pods(document).describe_pending()
 
 
 def write_revert(revert: Revert) -> str:
@@ -168,9 +192,9 @@ def write_revert(revert: Revert) -> str:
     })  # fmt: skip
 
 
-def _read_revert(metadata: Mapping[str, Any]) -> Revert | None:
+def _read_revert(annotations: Mapping[str, str]) -> Revert | None:
     """None without a valid annotation. It can be about an earlier template."""
-    value = (metadata.get("annotations") or {}).get(REVERTED)
+    value = annotations.get(REVERTED)
     if not value:
         return None
     try:
