@@ -80,7 +80,7 @@ async def _find_targets(
 ) -> AsyncIterator[tuple[str, Json, int]]:
     """Name, pod and port. The metrics of a sidecar need no mTLS."""
     for url in map(yarl.URL, dict.fromkeys(filter(None, urls))):
-        for found in (await _port_forward.find_pods(client, url.host or "", url.port or 0))[:1]:
+        for found in (await _port_forward.find_pods_at(client, url))[:1]:
             yield f"{url.host}:{url.port}", await client.get(PODS, found.namespace, found.pod), found.port
     for canary in canaries:
         profile, workload = settings.gates.profile_of(canary), store.stable_workload(canary) or store.workload(canary)

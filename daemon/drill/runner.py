@@ -233,7 +233,7 @@ async def run_drill(settings: Settings, options: DrillOptions) -> DrillRun:
 async def _find_replicas(client: KubernetesClient, text: str) -> list[str]:
     """Replicas of Alertmanager do not share alerts, and the daemon can poll any of them."""
     url = yarl.URL(text)
-    pods = await _port_forward.find_pods(client, url.host or "", url.port or 0) if url.scheme == "http" else []
+    pods = await _port_forward.find_pods_at(client, url) if url.scheme == "http" else []
     if len(pods) < 2 or POD_NAMESPACE_FILE.exists():
         return [text]
     return [str(url.with_host(_port_forward.name_pod(one)).with_port(one.port)) for one in pods]

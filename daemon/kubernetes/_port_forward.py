@@ -9,6 +9,7 @@ from collections.abc import AsyncIterator, Mapping
 from typing import Any, NamedTuple
 
 import aiohttp
+import yarl
 from aiohttp.abc import AbstractResolver, ResolveResult
 
 from daemon import errors
@@ -65,6 +66,10 @@ async def find_pods(client: KubernetesClient, host: str, port: int) -> list[PodP
         if wanted in ([], [pod["metadata"]["name"]]) and read_mapping(pod, "status").get("phase") == "Running"
         and not pod["metadata"].get("deletionTimestamp") and (number := _find_port(pod, target))
     ]  # fmt: skip
+
+
+async def find_pods_at(client: KubernetesClient, url: yarl.URL) -> list[PodPort]:
+    return await find_pods(client, url.host or "", url.port or 0)
 
 
 def _find_port(pod: Mapping[str, Any], target: int | str) -> int:

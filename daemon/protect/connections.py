@@ -85,7 +85,7 @@ async def plan_monitoring(installation: Installation, endpoints: Mapping[str, En
     for name, endpoint in endpoints.items():
         if own is None or endpoint is None or not endpoint.namespace:
             continue
-        for found in (await _port_forward.find_pods(client, endpoint.url.host or "", endpoint.url.port or 0))[:1]:
+        for found in (await _port_forward.find_pods_at(client, endpoint.url))[:1]:
             pod = await client.get(PODS, found.namespace, found.pod)
             target = Target(name, pod, found.port, [string_map(at(pod, "metadata", "labels"))], {})
             planned += await network_policies.plan(installation, own, target)
@@ -98,12 +98,13 @@ async def _find_ports(installation: Installation, pod: MeasuredPod, reader: Endp
         return [yarl.URL(one).port or 0 for one in pod.endpoints]
     unknown = []
     for url in map(yarl.URL, pod.guesses):
+        port = url.port or 0
         if reader is None:
-            return [url.port or 0]
+            return [port]
         try:
             text = await reader.of_pod(pod.namespace, pod.name, url).read_text()
             if read_counters(text, (), installation.settings.detection.families):
-                return [url.port or 0]
+                return [port]
         except errors.ExternalError as error:
-            unknown += [url.port or 0] if isinstance(error, errors.Unavailable) else []
+            unknown += [port] if isinstance(error, errors.Unavailable) else []
     return unknown[:1]

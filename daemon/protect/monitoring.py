@@ -14,7 +14,7 @@ from daemon import errors
 from daemon.clients import http_responses
 from daemon.clients.access import ANONYMOUS, Access
 from daemon.clients.prometheus_api import describe_missing_data
-from daemon.kubernetes._port_forward import PodPort, find_pods, name_pod
+from daemon.kubernetes._port_forward import PodPort, find_pods_at, name_pod
 from daemon.kubernetes.client import KubernetesClient
 from daemon.kubernetes.status_fields import read_mapping, read_text
 from daemon.kubernetes.transport.connection import ApiConnection
@@ -144,7 +144,7 @@ class Endpoint:
     async def find_replicas(self, client: KubernetesClient) -> list["Endpoint"]:
         """Each pod of a Service, because replicas of Alertmanager do not share alerts."""
         url = self.url
-        pods = await find_pods(client, url.host or "", url.port or 0) if self.namespace and url.scheme == "http" else []
+        pods = await find_pods_at(client, url) if self.namespace and url.scheme == "http" else []
         replicas = [self.of_pod(one.namespace, one.pod, url.with_port(one.port)) for one in pods]
         for one in replicas:
             one.access = self.access
