@@ -19,8 +19,8 @@ from daemon.model.weights import FULL_PERCENT, exceeds, is_same_weight
 from daemon.parsing import formats
 from daemon.parsing.lenient import mapping, sequence
 from daemon.routing import planner
-from daemon.routing.kinds import ROUTE_KINDS
 from daemon.routing.planner import Split, _RuleFinder
+from daemon.routing.routes import _build_patch
 
 _LAST_APPLIED = "kubectl.kubernetes.io/last-applied-configuration"
 _FROM_FIRST_INDEX = re.compile(r"/\d+(/.*)?$")
@@ -62,8 +62,7 @@ def limit_weights(
             # The write can fail, so the copy stays valid with the present percentage too.
             percents = {split.percent(weights) for weights in (split.weights, wanted) if weights != owned}
             copies.append(_with_state(copy or _new_copy(route, rule, split, now), percents, manifest))
-    plan = planner.plan_splits(route, targets)
-    patch = ROUTE_KINDS[route.ref.kind].patch(route, plan) if plan.edits else None
+    patch = _build_patch(route, planner.plan_splits(route, targets))
     return LimitedWeights(tuple(copies), patch)
 
 
