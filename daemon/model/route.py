@@ -70,6 +70,10 @@ class WeightedBackend:
     writable: bool = True
     """False if the entry follows from another object, for example from the main Ingress."""
 
+    def leads_to(self, service: Service) -> bool:
+        """With any subset."""
+        return self.backend is not None and self.backend.key == service
+
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Mirror:

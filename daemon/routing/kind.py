@@ -337,7 +337,7 @@ class BackendPatcher(abc.ABC):
 
     def _find_port(self, entry: WeightedBackend, replacement: Backend) -> dict[str, Any]:
         """The field ``port`` if it must change, because the object uses the other Service only on other ports."""
-        if entry.backend is not None and entry.backend.key == replacement.key:
+        if entry.leads_to(replacement.key):
             return {}
         if replacement not in self._ports:
             ports = (native.get("port") for native in self._find_references(replacement))

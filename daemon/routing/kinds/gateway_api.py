@@ -257,7 +257,7 @@ def _describe_pending(parent: Mapping[str, Any], route: Route) -> str:
     """Why one gateway may still use an earlier generation. Empty if it has applied this one."""
     generation = route.generation
     conditions = {text(one.get("type")): one for one in map(mapping, sequence(parent.get("conditions")))}
-    name = _parent_name(parent, route.ref.namespace)
+    name = _parent_name(parent, route)
     if _REQUIRED_CONDITION not in conditions:
         return f"{name} has not accepted generation {generation}"
     for kind in (_REQUIRED_CONDITION, *_OPTIONAL_CONDITIONS):
@@ -282,10 +282,8 @@ def _is_current_parent(key: tuple[str, ...], current: set[tuple[str, ...]]) -> b
     return any(key[:3] == one[:3] and (key[3] == one[3] or "" in {key[3], one[3]}) for one in current)
 
 
-def _parent_name(parent: Mapping[str, Any], namespace: str) -> str:
+def _parent_name(parent: Mapping[str, Any], route: Route) -> str:
     """``Gateway infra/public, listener https (example.net/gateway-controller)``"""
-    found = mapping(parent.get("parentRef"))
-    section = text(found.get("sectionName"))
-    where = f"{text(found.get('namespace')) or namespace}/{text(found.get('name')) or '?'}"
-    named = f"{text(found.get('kind')) or 'Gateway'} {where}{f', listener {section}' if section else ''}"
+    kind, namespace, name, section = _parent_key(parent.get("parentRef"), route)
+    named = f"{kind} {namespace}/{name or '?'}{f', listener {section}' if section else ''}"
     return f"{named} ({text(parent.get('controllerName')) or 'unnamed controller'})"

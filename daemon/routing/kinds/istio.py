@@ -166,10 +166,10 @@ def _delegates(spec: Mapping[str, Any], namespace: str) -> frozenset[RouteRef]:
 
 
 def _hostnames(spec: Mapping[str, Any], namespace: str, cluster_domain: str) -> Iterator[str]:
-    for host in sequence(spec.get("hosts")):
-        if isinstance(host, str) and host.startswith("*."):
+    for host in map(text, sequence(spec.get("hosts"))):
+        if host.startswith("*."):
             yield host
-        elif isinstance(host, str) and host and "*" not in host:
+        elif host and "*" not in host:
             yield host
             service = resolve_host(host, namespace, cluster_domain)
             if service is not None:
@@ -205,7 +205,7 @@ class _Patcher(BackendPatcher):
     def _find_host(self, entry: WeightedBackend, backend: Backend) -> str:
         """The host in the spelling that the object uses for this backend, else in the spelling of the old host."""
         host = text(entry.native.get("host"))
-        if entry.backend is not None and entry.backend.key == backend.key:
+        if entry.leads_to(backend.key):
             return host
         if used := self._find_references(backend):
             return text(used[0].get("host"))

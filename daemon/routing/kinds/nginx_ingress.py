@@ -112,23 +112,27 @@ class CanaryAnnotations:
     def value(self, name: str) -> str | None:
         return self.annotations.get(self.key(name))
 
+    def text(self, name: str) -> str:
+        """Empty if the annotation is absent."""
+        return self.annotations.get(self.key(name), "")
+
     def path(self, name: str) -> str:
         """The public name of a path: without the prefix if it is the default one."""
         return name if self.prefix == DEFAULT_PREFIX else self.key(name)
 
     @property
     def total(self) -> int:
-        return max(_integer(self.value(TOTAL) or "") or 0, 100)
+        return max(_integer(self.text(TOTAL)) or 0, 100)
 
     @property
     def weight(self) -> int:
         """An unreadable weight counts as 100%, because a running controller can still apply the previous weight."""
-        stated = _integer(self.value(WEIGHT) or "")
+        stated = _integer(self.text(WEIGHT))
         return self.total if stated is None else min(max(stated, 0), self.total)
 
     @property
     def releases_sessions(self) -> bool:
-        return (self.value(SESSIONS) or "").strip() == RELEASED_SESSIONS
+        return self.text(SESSIONS).strip() == RELEASED_SESSIONS
 
 
 # -- parsing
@@ -214,7 +218,7 @@ def _canary_rules(canaries: list[CanaryAnnotations], paths: Iterable[_Path]) -> 
             )
             yield _canary_rule(canary, WEIGHT, shared, ClosedBy.BACKENDS)
             for name in (HEADER, COOKIE):
-                if (canary.value(name) or "").strip():
+                if canary.text(name).strip():
                     yield _canary_rule(canary, name, only, ClosedBy.KIND)
             if not canary.releases_sessions:
                 # Only the main Ingress defines sessions, but Flagger copies its annotations to the canary Ingress.
