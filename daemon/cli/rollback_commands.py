@@ -243,7 +243,7 @@ def _identify(view: ClusterView, rollback: Rollback) -> JudgedVersion | None:
 
 def _retry_command(canary: Canary | None) -> str:
     """Starts another analysis of a revision that its controller has given up. Empty for all other canaries."""
-    if canary is None or not (canary.phase is CanaryPhase.FAILED or canary.abort_requested):
+    if canary is None or not canary.is_given_up:
         return ""
     return controller_of(canary).commands(canary).retry
 

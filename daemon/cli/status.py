@@ -284,7 +284,7 @@ async def _read_revisions(settings: Settings, ref: CanaryRef, revision: str | No
         one for one in parse_readable(revision_client.read_revision, objects)
         if one.canary == ref and revision in {None, one.revision, one.name} and not one.generation
     ]  # fmt: skip
-    records.sort(key=lambda one: one.started_at or one.created_at, reverse=True)
+    records.sort(key=lambda one: one.began_at, reverse=True)
     return [query_service.revision_document(one) for one in records]
 
 

@@ -25,7 +25,7 @@ from daemon.features.status.policy.comparison_views import list_rows
 from daemon.features.status.query_service import interruptions_document
 from daemon.kubernetes.revision_client import KubernetesRevisionClient
 from daemon.model import _protection
-from daemon.model.canary import PRIMARY_CHANGING, Canary, CanaryRef
+from daemon.model.canary import Canary, CanaryRef
 from daemon.model.comparison import WRITE_SECONDS, read_comparison
 from daemon.model.revision import CanaryRevision, RevisionPhase
 from daemon.parsing import formats, text
@@ -93,7 +93,7 @@ async def _wait(settings: Settings, ref: CanaryRef, timeout: float) -> tuple[Res
             await read_measurements(client, view.store, [canary])
             health = _read_health(settings, view, view.store.canary(ref) or canary, is_running=is_running)
             waited = loop.time() - started
-            has_started |= canary.is_under_analysis or canary.phase in PRIMARY_CHANGING
+            has_started |= canary.is_releasing
             # A new ConfigMap or Secret changes no pod template, so the result can still be that of the last release.
             is_settled = _is_noticed(canary, waited) or waited >= timeout
             is_current = has_started or is_settled or not canary.config_hash

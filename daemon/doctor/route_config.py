@@ -324,7 +324,7 @@ def _examine_provider(canary: Canary, document: Document, store: DocumentStore) 
             "moves only as they start again", "enough stable pods for all traffic until the release ends",
             "remove dynamicStableScale, or accept the delay",
         )  # fmt: skip
-    for field in canary.traffic.blocking_fields if canary.traffic is not None else ():
+    for field in canary.blocking_fields:
         versions = " (up to Argo Rollouts 1.9.1)" if field == "abortScaleDownDelaySeconds" else ""
         yield warn(
             "canary/abort-stops", document.locate("spec", "strategy", "canary", field),

@@ -307,6 +307,11 @@ class CanaryRevision:
         return Version(self.images, "")
 
     @property
+    def began_at(self) -> datetime.datetime:
+        """The start of its analysis. Before that, the creation of the record."""
+        return self.started_at or self.created_at
+
+    @property
     def is_ended(self) -> bool:
         return self.phase in ENDED_PHASES
 
@@ -369,7 +374,7 @@ def changes(before: CanaryRevision, after: CanaryRevision) -> Changes:
 
 def newest(records: Iterable[CanaryRevision]) -> CanaryRevision | None:
     """The revision that started last."""
-    return max(records, key=lambda one: (one.started_at or one.created_at, one.created_at, one.name), default=None)
+    return max(records, key=lambda one: (one.began_at, one.created_at, one.name), default=None)
 
 
 # -- reverts to the pod template of an earlier revision

@@ -10,6 +10,11 @@ from daemon.model.canary import Canary
 from daemon.model.rollout_steps import HeldAt, RolloutProgress
 
 
+def read_progress(canary: Canary) -> RolloutProgress:
+    """Without steps if the controller reports none."""
+    return canary.progress or RolloutProgress()
+
+
 def find(canary: Canary, *, restarts: bool) -> int:
     """The step after which the traffic would rise. ``restarts`` returns the Rollout to its first weight.
 
@@ -17,7 +22,7 @@ def find(canary: Canary, *, restarts: bool) -> int:
     checks, it is the last pause that the Rollout has reached, else a pause at its first weight, else its last complete
     weight. A step that lowers the weight counts as a check, because a hold must neither delay nor undo it.
     """
-    progress, held = canary.progress or RolloutProgress(), canary.current_held_at
+    progress, held = read_progress(canary), canary.current_held_at
     steps = progress.steps
     if not steps:
         return 0

@@ -26,7 +26,7 @@ _NOTICE = datetime.timedelta(seconds=10)
 
 
 def plan_hold(canary: Canary, limit: TrafficLimit, now: datetime.datetime) -> Enforcement:
-    progress = canary.progress or RolloutProgress()
+    progress = _hold_step.read_progress(canary)
     if not canary.is_under_analysis or canary.abort_requested or canary.is_in_rollback_window:
         return Enforcement(is_paused=_plan_spec_pause(canary, progress, is_needed=False))
     held = canary.current_held_at
@@ -52,13 +52,13 @@ def plan_hold(canary: Canary, limit: TrafficLimit, now: datetime.datetime) -> En
 
 def has_pause_step(canary: Canary) -> bool:
     """Whether the Rollout can wait without ``spec.paused``."""
-    progress = canary.progress or RolloutProgress()
+    progress = _hold_step.read_progress(canary)
     return _is_pause(progress, _hold_step.find(canary, restarts=False))
 
 
 def is_in_checks(canary: Canary) -> bool:
     """Whether the Rollout still has checks to run at its weight. The limit task stops it when they have passed."""
-    progress = canary.progress or RolloutProgress()
+    progress = _hold_step.read_progress(canary)
     step = _hold_step.find(canary, restarts=False)
     return step > progress.index or progress.running_check is not None
 

@@ -65,10 +65,10 @@ def find_expired_revisions(
         by_canary[record.canary].append(record)
     expired = []
     for found in by_canary.values():
-        newest_first = sorted(found, key=lambda one: (one.started_at or one.created_at, one.name), reverse=True)
+        newest_first = sorted(found, key=lambda one: (one.began_at, one.name), reverse=True)
         promoted = [one for one in newest_first if one.phase is RevisionPhase.PROMOTED][:2]
         for index, record in enumerate(newest_first[1:], start=1):
-            age = now - (record.started_at or record.created_at)
+            age = now - record.began_at
             is_old = index >= retention.max_records or age > retention.max_age
             if is_old and record.is_ended and record not in promoted and not record.closed_rules:
                 expired.append(record)

@@ -67,12 +67,13 @@ class ArgoRollouts:
     def commands(self, canary: Canary) -> ControllerCommands:
         name = f"{canary.ref.name} -n {canary.ref.namespace}"
         stop = [abort_command(canary)] if canary.is_under_analysis and not canary.abort_requested else []
-        if canary.paused_in_controller and (stop or canary.abort_requested):
+        is_stoppable = canary.is_under_analysis or canary.abort_requested
+        if canary.paused_in_controller and is_stoppable:
             stop.append(_merge_command("rollouts.argoproj.io", canary.ref.name, canary, {"spec": {"paused": None}}))
-        if (blocking := _blocking_fields(canary)) and (stop or canary.abort_requested) and self.reported_weight(canary):
+        if (blocking := canary.blocking_fields) and is_stoppable and self.reported_weight(canary):
             patch = {"spec": {"strategy": {"canary": dict.fromkeys(blocking)}}}
             stop.append(_merge_command("rollouts.argoproj.io", canary.ref.name, canary, patch))
-        if canary.is_in_rollback_window and (stop or canary.abort_requested):
+        if canary.is_in_rollback_window and is_stoppable:
             stop.insert(0, _merge_command("rollouts.argoproj.io", canary.ref.name, canary, _END_ROLLBACK_WINDOW))
         if must_switch_service(canary):
             stop.insert(0, _merge_command("services", canary.switched_service, canary, select_stable(canary)))
@@ -166,7 +167,7 @@ class ArgoRollouts:
             return None
         ready, needed = (stable.ready_replicas, stable.replicas) if stable is not None else (0, 0)
         detail = f"{ready} of {needed} stable pods are ready, and Argo Rollouts moves the traffic as they start"
-        if blocking := _blocking_fields(canary):
+        if blocking := canary.blocking_fields:
             detail += f", but it stops at an earlier step until {' and '.join(blocking)} is removed from the Rollout"
         if self.has_failed(canary):
             return None if ready >= needed else Wait(detail)
@@ -237,10 +238,6 @@ def must_switch_service(canary: Canary) -> bool:
 def select_stable(canary: Canary) -> dict[str, object]:
     """The merge patch that points a Service at the stable pods."""
     return {"spec": {"selector": {ROLLOUT_REVISION_LABEL: canary.promoted_revision}}}
-
-
-def _blocking_fields(canary: Canary) -> tuple[str, ...]:
-    return () if canary.traffic is None else canary.traffic.blocking_fields
 
 
 def _merge_command(resource: str, name: str, canary: Canary, patch: object) -> str:

@@ -150,7 +150,7 @@ def check_canary_active(snapshot: CanarySnapshot) -> Decision | None:
     canary = snapshot.canary
     if canary is None:
         return Decision(Verdict.IGNORE, Reason.NO_ACTIVE_CANARY, "the canary object does not exist")
-    if canary.is_under_analysis or canary.phase in PRIMARY_CHANGING or _succession.has_held_fix(snapshot):
+    if canary.is_releasing or _succession.has_held_fix(snapshot):
         return None
     is_raised = not all(route.at_zero for route in snapshot.routes)
     is_unread = not snapshot.receives_no_traffic and not controller_of(canary).reports_zero(canary)
@@ -267,7 +267,7 @@ def _advise_revert(snapshot: CanarySnapshot) -> str:
 def can_restore_routes(snapshot: CanarySnapshot) -> bool:
     """Whether opt-in rules that lead to the canary again would find pods (invariant 9)."""
     canary, workload = snapshot.canary, snapshot.workload
-    if canary is not None and (canary.phase is CanaryPhase.FAILED or canary.abort_requested):
+    if canary is not None and canary.is_given_up:
         return False
     return workload is None or not workload.has_status or workload.can_serve
 
