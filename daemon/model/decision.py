@@ -312,6 +312,16 @@ class CanarySnapshot:
         return is_closed and all(route.at_zero for route in self.routes)
 
     @property
+    def is_by_replicas(self) -> bool:
+        """The canary exists, and has no weight."""
+        return self.canary is not None and self.canary.is_by_replicas
+
+    @property
+    def has_recorded_zero(self) -> bool:
+        """The record of the active rollback says that the routes have been at zero."""
+        return self.record is not None and self.record.timeline.zeroed_at is not None
+
+    @property
     def awaits_proof(self) -> bool:
         """A rollback is active, and zero is not proved yet."""
         is_recorded = self.record is not None and self.record.timeline.proved_at is not None

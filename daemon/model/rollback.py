@@ -204,6 +204,10 @@ class Rollback:
     def started_at(self) -> datetime.datetime:
         return self.timeline.started_at or self.timeline.received_at or self.created_at
 
+    def is_open_for(self, *, dry_run: bool) -> bool:
+        """Whether such a rollback may write into this record. A dry run and a real rollback never share one."""
+        return not self.is_finished and self.dry_run is dry_run
+
     def has_same_progress(self, other: "Rollback") -> bool:
         """Whether both have the same progress towards zero. Leader tasks write their fields independently of it."""
         blank: dict[str, Any] = {"resource_version": "", "evidence": None, "cleanup": None, "notices": (),

@@ -60,7 +60,7 @@ class EventHandlers:
     def handle_deleted_record(self, ref: CanaryRef, name: str) -> None:
         """Deleting the record of an active rollback ends the rollback."""
         state = self._states.get(ref)
-        if state is not None and state.request is not None and state.request.record_name == name:
+        if state is not None and state.record_name == name:
             state.end_rollback()
 
     def _has_work(self, ref: CanaryRef) -> bool:

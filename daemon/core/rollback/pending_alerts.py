@@ -220,7 +220,7 @@ def _has_room(canary: Canary | None, planned: Collection[Step], step: Step) -> b
 def _gate_step(snapshot: CanarySnapshot, pending: PendingAlert, decision: Decision) -> Step | None:
     """Returns the step that pauses or resumes the canary. ``None`` if nothing has to be written."""
     canary, alert = snapshot.canary, pending.alert
-    if canary is not None and canary.is_by_replicas:
+    if snapshot.is_by_replicas:
         return None
     if not alert.firing:
         return resolved_alerts.plan_resolution(snapshot, alert, pending.rule, decision)

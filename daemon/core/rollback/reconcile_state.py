@@ -60,6 +60,11 @@ class ReconcileState:
         return self.rollback.request if self.rollback is not None else None
 
     @property
+    def record_name(self) -> str | None:
+        """That of the active rollback. The record may not exist yet."""
+        return self.rollback.request.record_name if self.rollback is not None else None
+
+    @property
     def is_recorded(self) -> bool:
         """Whether a rollback is active, and its record exists."""
         return self.rollback is not None and self.rollback.is_recorded

@@ -244,7 +244,7 @@ class Reconciler:
         request, record, canary = state.request, find_record(state, observed), observed.canary
         if request is None or record is None:
             return self._snapshots.add_state(observed, state)
-        if not record.is_finished and record.dry_run is request.dry_run:
+        if record.is_open_for(dry_run=request.dry_run):
             if not state.is_recorded:
                 state.apply(active_rollback.Recorded(record.name, exists=True))
         elif record.is_finished and (state.is_recorded or rollback_plan.is_covered(record, request)):
@@ -273,7 +273,7 @@ class Reconciler:
 
     def _is_open(self, step: CreateRollback) -> bool:
         record = self._store.record(step.rollback.canary, step.rollback.name)
-        return record is not None and not record.is_finished and record.dry_run is step.rollback.dry_run
+        return record is not None and record.is_open_for(dry_run=step.rollback.dry_run)
 
     # -- after the steps
 

@@ -55,7 +55,7 @@ class ReturnGuard:
         records, stable = self._store.records(ref), self._store.stable_workload(canary)
         inherited, reason = _succession.find_inheritance(canary, workload, records, revisions)
         inherited = inherited or returned_revision.find_renamed(canary, workload, stable, records, revisions)
-        is_held = active and active.revision == canary.revision and not _succession.has_other_configs(active, canary)
+        is_held = active and not _succession.is_for_other_release(active, canary)
         if inherited is not None and not is_held and self._inherited.get(ref) != inherited.uid:
             self._inherited[ref] = inherited.uid
             self._begin(canary, inherited, reason)

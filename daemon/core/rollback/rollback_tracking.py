@@ -19,7 +19,7 @@ def track_rollback(state: ReconcileState, observed: CanarySnapshot) -> None:
 
 def find_record(state: ReconcileState, observed: CanarySnapshot) -> Rollback | None:
     """The record of the active rollback."""
-    name = state.request.record_name if state.request is not None else None
+    name = state.record_name
     return next((record for record in observed.records if record.name == name), None)
 
 

@@ -147,7 +147,7 @@ class ZeroProver:
                     await self._prove(ref, canary, state)
 
     def _has_recorded_proof(self, state: ReconcileState) -> bool:
-        name = state.request.record_name if state.request else ""
+        name = state.record_name
         records = self._store.records(state.ref)
         return any(record.name == name and record.timeline.proved_at is not None for record in records)
 
@@ -174,7 +174,7 @@ class ZeroProver:
 
     def _find_routes(self, canary: Canary, state: ReconcileState) -> list[Route]:
         """Includes the routes without a path to the canary, because the rollback has replaced their backend."""
-        name = state.request.record_name if state.request else ""
+        name = state.record_name
         originals = [
             original for one in self._store.records(canary.ref) if one.name == name for original in one.originals
         ]

@@ -51,7 +51,7 @@ def check_fix_had_requests(snapshot: CanarySnapshot, alert: Alert) -> Decision |
         return None  # its own rollback has ended its traffic
     for record in snapshot.records:
         zeroed_at = record.timeline.zeroed_at
-        is_earlier = record.revision != canary.revision or _succession.has_other_configs(record, canary)
+        is_earlier = _succession.is_for_other_release(record, canary)
         if is_earlier and zeroed_at and not record.dry_run and zeroed_at < alert.starts_at < zeroed_at + window:
             return Decision(
                 Verdict.IGNORE, Reason.ALERT_OLDER_THAN_REVISION,

@@ -45,6 +45,11 @@ def has_other_configs(rollback: AnyRollback, canary: Canary | None) -> bool:
     return rollback.checksum not in {"", canary.checksum}
 
 
+def is_for_other_release(rollback: AnyRollback, canary: Canary) -> bool:
+    """Whether the canary has another revision, or other ConfigMaps or Secrets, than the rollback."""
+    return rollback.revision != canary.revision or has_other_configs(rollback, canary)
+
+
 def is_replaced(
     rollback: AnyRollback, canary: Canary | None, workload: Workload | None, stable: Workload | None, tolerance: float
 ) -> bool:
@@ -115,8 +120,7 @@ def plan_weight_request(snapshot: CanarySnapshot) -> tuple[RequestWeight, ...]:
     if canary is None or canary.stage_driven or not awaits_pods(snapshot):
         return ()
     raised = _find_raised(canary, snapshot.routes) or _find_raised(canary, _find_undone(snapshot))
-    has_arrived = snapshot.record is not None and snapshot.record.timeline.zeroed_at is not None
-    if not (raised and has_arrived):
+    if not (raised and snapshot.has_recorded_zero):
         return ()
     # A deployment writes its route objects one after the other, so the rules of the earlier ones are known already.
     request = canary.advance_request

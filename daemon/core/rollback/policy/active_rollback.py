@@ -214,7 +214,7 @@ def _add_revision(rollback: ActiveRollback, cluster: CanarySnapshot) -> ActiveRo
 def _add_results(rollback: ActiveRollback, executed: Executed) -> ActiveRollback:
     snapshot, request, corrections = executed.snapshot, rollback.request, rollback.corrections
     writes, abort = rollback.writes, rollback.abort
-    is_by_replicas = snapshot.canary is not None and snapshot.canary.is_by_replicas
+    is_by_replicas = snapshot.is_by_replicas
     # A fix brings its own weight, which waits for its pods. Nobody has undone the rollback.
     is_fix = snapshot.canary is not None and rollback.request.revision not in {"", snapshot.canary.revision}
     for result in executed.results:

@@ -57,7 +57,7 @@ def check_alert_start(snapshot: CanarySnapshot, alert: Alert) -> Decision | None
     ended = (
         record.timeline.next_revision_began_at
         for record in snapshot.records
-        if record.revision != canary.revision or _succession.has_other_configs(record, canary)
+        if _succession.is_for_other_release(record, canary)
     )
     started_at = max([canary.analysis_started_at, *(time for time in ended if time is not None)])
     if started_at - alert.starts_at > datetime.timedelta(seconds=snapshot.limits.clock_tolerance):
@@ -226,8 +226,7 @@ def check_no_promotion(snapshot: CanarySnapshot) -> Decision | None:
             "phase Failed with the canary at 100%: the promotion failed and the stable version has the new template, "
             f"so no traffic is moved; {_advise_revert(snapshot)}",
         )  # fmt: skip
-    was_zero = snapshot.record is not None and snapshot.record.timeline.zeroed_at is not None
-    if snapshot.promotion.is_finishing and not snapshot.routes_at_zero and not was_zero:
+    if snapshot.promotion.is_finishing and not snapshot.routes_at_zero and not snapshot.has_recorded_zero:
         return Decision(
             Verdict.ESCALATE, Reason.PROMOTION_IN_PROGRESS,
             f"the stable Deployment {canary.stable_workload} takes over this version, so no traffic is moved; "

@@ -80,7 +80,7 @@ def plan_rollback(snapshot: CanarySnapshot, decision: Decision, fallback: Fallba
         is_after_promotion = decision.reason is Reason.REVISION_PROMOTED and snapshot.promotion.bake_ends_at is not None
         if decision.verdict is not Verdict.IGNORE or decision.reason is Reason.DRY_RUN or is_after_promotion:
             steps.append(CreateRollback(build_record(snapshot, request)))
-    elif not record.is_finished and record.dry_run is request.dry_run:
+    elif record.is_open_for(dry_run=request.dry_run):
         patch = build_status_patch(snapshot, request, record, decision)
         if patch:
             steps.append(UpdateRollback(record, patch))

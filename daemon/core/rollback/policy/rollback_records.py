@@ -117,7 +117,7 @@ def next_record_name(canary: Canary, records: Iterable[Rollback], *, dry_run: bo
     used = {
         record.name
         for record in records
-        if record.is_finished or record.dry_run is not dry_run or _succession.has_other_configs(record, canary)
+        if not record.is_open_for(dry_run=dry_run) or _succession.has_other_configs(record, canary)
     }
     ordinal = 1
     while record_name(canary.ref, canary.revision, ordinal) in used:
