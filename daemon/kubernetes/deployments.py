@@ -64,7 +64,8 @@ def read_deployment(document: Mapping[str, Any]) -> Workload:
     status = document.get("status") or {}
     template = spec.get("template") or {}
     pod_spec = template.get("spec") or {}
-    pods, hash_ = _count_pods(document), template_hash(template)
+    images = _read_images(pod_spec, "containers")
+    pods, hash_ = _count_pods(metadata, spec, status), template_hash(template)
     annotations = string_map(metadata.get("annotations"))
     revert = _read_revert(annotations)
     revision = status.get("currentPodHash") if pods.is_observed else None
@@ -74,7 +75,7 @@ def read_deployment(document: Mapping[str, Any]) -> Workload:
         namespace=metadata.get("namespace", ""),
         name=metadata["name"],
         labels=dict((template.get("metadata") or {}).get("labels") or {}),
-        images=_read_images(pod_spec, "containers"),
+        images=images,
         replicas=pods.desired,
         ready_replicas=pods.ready,
         generation=_read_count(metadata, "generation"),
@@ -90,7 +91,7 @@ def read_deployment(document: Mapping[str, Any]) -> Workload:
         uid=str(metadata.get("uid", "")),
         earlier_pods=pods.earlier,
         selector=dict((spec.get("selector") or {}).get("matchLabels") or {}),
-        content_hash=_hash_content(template),
+        content_hash=_hash_content(template, images),
         declared_workloads=read_declared_workloads(annotations, metadata["name"]),
         settled_at=max(filter(None, updates), default=None),
         creation_failure=_read_creation_failure(status),
@@ -109,12 +110,12 @@ def _read_creation_failure(status: Mapping[str, Any]) -> str:
     return ""
 
 
-def _hash_content(template: Mapping[str, Any]) -> str:
+def _hash_content(template: Mapping[str, Any], images: tuple[str, ...]) -> str:
     """Without labels and the names of roles. Annotations count, because charts put checksums of ConfigMaps there."""
     annotations = {**mapping(mapping(template.get("metadata")).get("annotations")), RESTARTED_AT: "", _FLAGGER_ID: ""}
     spec = mapping(template.get("spec"))
     # In the name of an image, such as app:stable, that word is a real difference.
-    texts = _without_roles(spec) + " ".join(_read_images(spec, "containers")), _without_roles(annotations)
+    texts = _without_roles(spec) + " ".join(images), _without_roles(annotations)
     return "/".join(hashlib.sha256(text.encode()).hexdigest()[:16] for text in texts)
 
 
@@ -145,8 +146,8 @@ def _rolled_out_at(metadata: Mapping[str, Any], status: Mapping[str, Any]) -> da
     return next((formats.parse_time(one.get("lastUpdateTime")) for one in completed), None)
 
 
-def _count_pods(document: Mapping[str, Any]) -> _Pods:
-    desired, status = at(document, "spec", "replicas"), mapping(document.get("status"))
+def _count_pods(metadata: Mapping[str, Any], spec: Mapping[str, Any], status: Mapping[str, Any]) -> _Pods:
+    desired = spec.get("replicas")
     observed = str(status.get("observedGeneration") or "0")  # a string in a Rollout
     return _Pods(
         desired=1 if desired is None else int(desired),
@@ -154,7 +155,7 @@ def _count_pods(document: Mapping[str, Any]) -> _Pods:
         updated=_read_count(status, "updatedReplicas"),
         ready=_read_count(status, "readyReplicas"),
         available=_read_count(status, "availableReplicas"),
-        is_observed=observed.isdigit() and int(observed) >= _read_count(document["metadata"], "generation"),
+        is_observed=observed.isdigit() and int(observed) >= _read_count(metadata, "generation"),
     )
 
 
@@ -175,7 +176,8 @@ def describe_pending_rollout(document: Mapping[str, Any]) -> str:
 
     Empty if the rollout is complete.
     """
-    return _count_pods(document).describe_pending()
+    spec, status = mapping(document.get("spec")), mapping(document.get("status"))
+    return _count_pods(document["metadata"], spec, status).describe_pending()
 
 
 def write_revert(revert: Revert) -> str:

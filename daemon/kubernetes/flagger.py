@@ -78,7 +78,8 @@ def read_canary(document: Mapping[str, Any]) -> Canary:
     conditions = status.get("conditions") or [{}]
     suspended, configs = bool(spec.get("suspend")), mapping(status.get("trackedConfigs"))
     phase, digests = _PHASES.get(str(status.get("phase") or ""), CanaryPhase.UNKNOWN), _digest_configs(configs)
-    webhook_types = frozenset(_read_webhook_types(analysis, hold_only=False))
+    own_webhooks = list(filter(_calls_pullback, _list_webhooks(analysis)))
+    webhook_types = frozenset(_read_webhook_types(own_webhooks, hold_only=False))
     # In other phases, Flagger also renews the time of its status while it waits.
     is_stepping = phase in {CanaryPhase.PROGRESSING, CanaryPhase.PROMOTING}
     last_step = status.get("lastTransitionTime") if is_stepping else conditions[0].get("lastUpdateTime")
@@ -111,7 +112,7 @@ def read_canary(document: Mapping[str, Any]) -> Canary:
         tracked_configs=tuple(sorted(configs)),
         checksum=compute_checksum(status),
         webhook_types=webhook_types,
-        hold_webhook_types=frozenset(_read_webhook_types(analysis, hold_only=True)) - webhook_types,
+        hold_webhook_types=frozenset(_read_webhook_types(own_webhooks, hold_only=True)) - webhook_types,
         is_drill=suspended and annotations.get(DRILL) == "true",
         labels=string_map(metadata.get("labels")),
         analysis=_read_failed_checks(analysis, status),
@@ -256,8 +257,7 @@ def is_hold_only(webhook: Mapping[str, Any]) -> bool:
     return webhook.get("type") in HOLD_WEBHOOKS and HOLD_ONLY.items() <= mapping(webhook.get("metadata")).items()
 
 
-def _read_webhook_types(analysis: Mapping[str, Any], *, hold_only: bool) -> list[str]:
-    own_webhooks = filter(_calls_pullback, _list_webhooks(analysis))
+def _read_webhook_types(own_webhooks: list[Mapping[str, Any]], *, hold_only: bool) -> list[str]:
     return [read_webhook_type(webhook) for webhook in own_webhooks if is_hold_only(webhook) is hold_only]
 
 
