@@ -17,7 +17,7 @@ from daemon.model.rollback import Rollback, Trigger
 from daemon.model.rollback_status import EvidenceRecord, evidence_config_map_name, shorten_name
 from daemon.ownership import Actor
 from daemon.parsing import formats, json_reader
-from daemon.parsing.lenient import mapping
+from daemon.parsing.lenient import at, mapping, sequence
 from daemon.parsing.patterns import Pattern
 from daemon.redaction import RedactionTimeoutError, Redactor, remove_control_characters
 
@@ -127,13 +127,13 @@ def build_config_map(record: Rollback, evidence: EvidenceRecord, data: Mapping[s
 
 
 def belongs_to(record: Rollback, existing: Mapping[str, Any]) -> bool:
-    owners = existing["metadata"].get("ownerReferences") or ()
+    owners = sequence(at(existing, "metadata", "ownerReferences"))
     return any(owner.get("uid") == record.uid for owner in owners)
 
 
 def belongs_to_predecessor(record: Rollback, existing: Mapping[str, Any]) -> bool:
     """Whether it belongs to a deleted rollback of the same name. Kubernetes will delete it soon."""
-    owners = existing["metadata"].get("ownerReferences") or ()
+    owners = sequence(at(existing, "metadata", "ownerReferences"))
     return any((owner.get("kind"), owner.get("name")) == (ROLLBACKS.kind, record.name) for owner in owners)
 
 
@@ -321,4 +321,4 @@ async def redact_logs(
 
 
 def _pod_template(workload: Mapping[str, Any] | None) -> Mapping[str, Any] | None:
-    return None if workload is None else (workload.get("spec") or {}).get("template") or {}
+    return None if workload is None else mapping(at(workload, "spec", "template"))

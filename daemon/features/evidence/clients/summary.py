@@ -17,6 +17,7 @@ from daemon.features.evidence.clients.collector import CollectedEvidence
 from daemon.model.canary import Canary
 from daemon.model.rollback import Rollback
 from daemon.parsing import formats
+from daemon.parsing.lenient import at, mapping, sequence, text
 from daemon.redaction import REDACTED, Redactor
 
 # -- summary.txt and events.txt
@@ -58,7 +59,7 @@ def write_summary(
 
 def write_events(events: Iterable[Json], max_events: int, redactor: Redactor) -> str:
     """The newest ``max_events`` in the order of their time, each on one line."""
-    unique = {str((event.get("metadata") or {}).get("uid") or id(event)): event for event in events}
+    unique = {str(at(event, "metadata", "uid") or id(event)): event for event in events}
     ordered = sorted(unique.values(), key=_last_seen)
     newest = ordered[-max_events:] if max_events else []
     lines = [f"... cut: {len(ordered) - len(newest)} older events ..."] if len(newest) < len(ordered) else []
@@ -70,51 +71,49 @@ def _describe_workload(role: str, name: str, workload: Json | None) -> Iterator[
     if workload is None:
         yield f"{role:<11} {name}: could not be read"
         return
-    spec, status = workload.get("spec") or {}, workload.get("status") or {}
-    containers = ((spec.get("template") or {}).get("spec") or {}).get("containers") or ()
-    yield f"{role:<11} {name}: {int(status.get('readyReplicas') or 0)} of {spec.get('replicas', 1)} pods ready"
-    for one in containers:
+    spec, ready = mapping(workload.get("spec")), int(at(workload, "status", "readyReplicas") or 0)
+    yield f"{role:<11} {name}: {ready} of {spec.get('replicas', 1)} pods ready"
+    for one in sequence(at(spec, "template", "spec", "containers")):
         yield f"{'':<11} {one.get('name')}: {one.get('image')}"
 
 
 def describe_pod(pod: Json, redactor: Redactor) -> Iterator[str]:
-    status = pod.get("status") or {}
+    status = mapping(pod.get("status"))
     phase = status.get("phase") or "Unknown"
     ready = "ready" if collector.is_ready(pod) else "not ready"
     deleting = ", being deleted" if pod["metadata"].get("deletionTimestamp") else ""
     yield f"pod {collector.pod_name(pod)}: {phase}, {ready}, restarts {collector.count_restarts(pod)}{deleting}"
-    node = (pod.get("spec") or {}).get("nodeName") or "none"
+    node = at(pod, "spec", "nodeName") or "none"
     yield f"  created {pod['metadata'].get('creationTimestamp')}, node {node}"
     if status.get("reason") or status.get("message"):
-        yield f"  {status.get('reason') or ''}: {_redact_line(status.get('message'), redactor)}"
-    for condition in status.get("conditions") or ():
-        if condition.get("status") != "True" and (condition.get("reason") or condition.get("message")):
-            reason = f"{condition.get('reason') or ''} {_redact_line(condition.get('message'), redactor)}".strip()
+        yield f"  {text(status.get('reason'))}: {_redact_line(status.get('message'), redactor)}"
+    for condition in sequence(status.get("conditions")):
+        reason = f"{text(condition.get('reason'))} {_redact_line(condition.get('message'), redactor)}".strip()
+        if reason and condition.get("status") != "True":
             yield f"  condition {condition.get('type')} {condition.get('status')}: {reason}"
     for field, one in collector.container_statuses(pod):
         kind = "init container" if field == "initContainerStatuses" else "container"
         ready = "ready" if one.get("ready") else "not ready"
         yield f"  {kind} {one.get('name')}: {ready}, restarts {int(one.get('restartCount') or 0)}, {one.get('image')}"
-        yield from _describe_state("now", one.get("state") or {}, redactor)
-        yield from _describe_state("before", one.get("lastState") or {}, redactor)
+        yield from _describe_state("now", mapping(one.get("state")), redactor)
+        yield from _describe_state("before", mapping(one.get("lastState")), redactor)
 
 
 def _describe_state(when: str, states: Json, redactor: Redactor) -> Iterator[str]:
     for kind, state in states.items():
-        parts = [f"    {when:<6} {kind}", str((state or {}).get("reason") or "")]
+        parts = [f"    {when:<6} {kind}", text(at(state, "reason"))]
         if kind == "terminated":
             signal = state.get("signal")
             parts.append(f"exit code {state.get('exitCode', 0)}" + (f", signal {signal}" if signal else ""))
             parts.append(f"{state.get('startedAt') or '?'} to {state.get('finishedAt') or '?'}")
-        elif state and state.get("startedAt"):
-            parts.append(f"since {state['startedAt']}")
+        elif started_at := at(state, "startedAt"):
+            parts.append(f"since {started_at}")
         yield " ".join(part for part in parts if part)
-        if state and state.get("message"):
-            yield from (f"           | {line}" for line in _redact(state["message"], redactor).splitlines())
+        yield from (f"           | {line}" for line in _redact(at(state, "message"), redactor).splitlines())
 
 
 def _describe_event(event: Json, redactor: Redactor) -> str:
-    involved, series = event.get("involvedObject") or {}, event.get("series") or {}
+    involved = mapping(event.get("involvedObject"))
     last_seen = _last_seen(event)
     return "  ".join(
         (
@@ -123,27 +122,26 @@ def _describe_event(event: Json, redactor: Redactor) -> str:
             f"{involved.get('kind') or '-'}/{involved.get('name') or '-'}",
             str(event.get("reason") or "-"),
             _redact_line(event.get("message"), redactor) or "-",
-            f"x{series.get('count') or event.get('count') or 1}",
+            f"x{at(event, 'series', 'count') or event.get('count') or 1}",
         )
     )
 
 
 def _last_seen(event: Json) -> datetime.datetime:
     """Each component that writes events fills in other time fields."""
-    metadata, series = event.get("metadata") or {}, event.get("series") or {}
     times = (
-        series.get("lastObservedTime"),
+        at(event, "series", "lastObservedTime"),
         event.get("lastTimestamp"),
         event.get("eventTime"),
         event.get("firstTimestamp"),
-        metadata.get("creationTimestamp"),
+        at(event, "metadata", "creationTimestamp"),
     )
     return next((time for one in times if (time := formats.parse_time(one)) is not None), _UNKNOWN_TIME)
 
 
 def _redact(message: object, redactor: Redactor) -> str:
-    text = redactor.redact(str(message or ""))
-    return text if len(text) <= _MAX_MESSAGE_LENGTH else text[:_MAX_MESSAGE_LENGTH] + " ... cut ..."
+    redacted = redactor.redact(text(message))
+    return redacted if len(redacted) <= _MAX_MESSAGE_LENGTH else redacted[:_MAX_MESSAGE_LENGTH] + " ... cut ..."
 
 
 def _redact_line(message: object, redactor: Redactor) -> str:
@@ -191,8 +189,8 @@ def _compare(stable: Mapping[str, Any] | None, canary: Mapping[str, Any] | None,
 def _write_yaml(template: Mapping[str, Any] | None, redactor: "_TemplateRedactor") -> list[str]:
     if template is None:
         return []
-    text: str = yaml.dump(redactor.redact(template), Dumper=_Dumper, sort_keys=True, allow_unicode=True, width=4096)
-    return text.splitlines()
+    dump: str = yaml.dump(redactor.redact(template), Dumper=_Dumper, sort_keys=True, allow_unicode=True, width=4096)
+    return dump.splitlines()
 
 
 class _TemplateRedactor:
@@ -254,8 +252,8 @@ class _Dumper(yaml.SafeDumper):
         return True
 
 
-def _represent_text(dumper: yaml.SafeDumper, text: str) -> yaml.ScalarNode:
-    return dumper.represent_scalar("tag:yaml.org,2002:str", text, style="|" if "\n" in text else None)
+def _represent_text(dumper: yaml.SafeDumper, value: str) -> yaml.ScalarNode:
+    return dumper.represent_scalar("tag:yaml.org,2002:str", value, style="|" if "\n" in value else None)
 
 
 _Dumper.add_representer(str, _represent_text)
