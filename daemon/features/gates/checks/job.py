@@ -34,6 +34,7 @@ from daemon.model.gate import CheckResult, CheckTarget
 from daemon.model.resources import CONFIG_MAPS, JOBS, PODS
 from daemon.ownership import Actor
 from daemon.parsing import formats, strict_yaml
+from daemon.parsing.lenient import at, mapping, sequence
 from daemon.redaction import RedactionTimeoutError, Redactor
 
 # -- the Job template
@@ -249,7 +250,7 @@ class JobCheck:
         deadline = loop.time() + self._options.timeout - self._age(job)
         interval = _MIN_INTERVAL_SECONDS
         while (completion := _read_completion(job)) is None:
-            if (job.get("status") or {}).get("ready") and job["metadata"]["uid"] not in self._started:
+            if at(job, "status", "ready") and job["metadata"]["uid"] not in self._started:
                 self._started.append(job["metadata"]["uid"])
             if loop.time() >= deadline:
                 break
@@ -279,7 +280,7 @@ class JobCheck:
 
     async def _read_template(self, namespace: str) -> str:
         config_map = await self._client.get(CONFIG_MAPS, namespace, self._options.config_map)
-        data = config_map.get("data") or {}
+        data = mapping(config_map.get("data"))
         if self._options.key not in data:
             existing = ", ".join(sorted(data))[:200] or "none"
             raise errors.Rejected(f"{self._template_place(namespace)}: no such key; existing keys: {existing}")
@@ -316,7 +317,7 @@ class JobCheck:
         metadata = job["metadata"]
         selector = f"batch.kubernetes.io/job-name={metadata['name']}"
         pods, _ = await self._client.list(PODS, metadata["namespace"], labels=selector, limit=_MAX_PODS)
-        obstacles = [_find_obstacle(pod.get("status") or {}) for pod in pods]
+        obstacles = [_find_obstacle(mapping(pod.get("status"))) for pod in pods]
         if pods:
             return f"could not run: {obstacles[0]}" if all(obstacles) else ""
         is_late = completion is None or completion[1].startswith("DeadlineExceeded")
@@ -329,23 +330,28 @@ class JobCheck:
 
 def _find_obstacle(status: Mapping[str, Any]) -> str:
     """What the cluster reports about a pod that it has not started, or has stopped. Empty for other pods."""
-    for condition in status.get("conditions") or ():
+    for condition in sequence(status.get("conditions")):
         if (condition.get("type"), condition.get("status")) in {
             ("DisruptionTarget", "True"),
             ("PodScheduled", "False"),
         }:
             return str(condition.get("reason") or condition["type"])
-    for container in (*(status.get("initContainerStatuses") or ()), *(status.get("containerStatuses") or ())):
-        for state in (container.get("state") or {}).values():
+    for container in _list_containers(status):
+        for state in mapping(container.get("state")).values():
             if state.get("reason") in _OBSTACLES:
                 return str(state["reason"])
     reason = str(status.get("reason") or "")  # such as Evicted or OutOfcpu
     return "" if reason == "DeadlineExceeded" else reason
 
 
+def _list_containers(status: Mapping[str, Any]) -> list[Mapping[str, Any]]:
+    """The statuses of a pod's containers, those of its init containers first."""
+    return [*sequence(status.get("initContainerStatuses")), *sequence(status.get("containerStatuses"))]
+
+
 def _require_revision(job: Mapping[str, Any], target: CheckTarget) -> Mapping[str, Any]:
     """Raises Rejected for a Job that Pullback has not created for this revision."""
-    annotations = job["metadata"].get("annotations") or {}
+    annotations = mapping(at(job, "metadata", "annotations"))
     if stored.read_annotation(annotations, REVISION_ANNOTATION) != revision_value(target):
         raise errors.Rejected(f"Job {job['metadata']['name']} exists and does not belong to this revision")
     return job
@@ -353,7 +359,7 @@ def _require_revision(job: Mapping[str, Any], target: CheckTarget) -> Mapping[st
 
 def _read_completion(job: Mapping[str, Any]) -> tuple[bool, str] | None:
     """Whether the Job has succeeded, and the reason of its failure. None while it runs."""
-    for condition in (job.get("status") or {}).get("conditions") or ():
+    for condition in sequence(at(job, "status", "conditions")):
         if condition.get("status") == "True" and condition.get("type") in {"Complete", "Failed"}:
             reason = ": ".join(filter(None, (condition.get("reason"), condition.get("message"))))
             return condition["type"] == "Complete", reason or "Failed"
@@ -393,8 +399,8 @@ async def read_log_end(client: KubernetesClient, namespace: str, job: str, redac
 
 def _choose_container(pod: Mapping[str, Any]) -> str:
     """The container that has failed, or else the first one."""
-    status = pod.get("status") or {}
-    for one in (*(status.get("initContainerStatuses") or ()), *(status.get("containerStatuses") or ())):
-        if ((one.get("state") or {}).get("terminated") or {}).get("exitCode"):
+    status = mapping(pod.get("status"))
+    for one in _list_containers(status):
+        if at(one, "state", "terminated", "exitCode"):
             return str(one["name"])
     return str(pod["spec"]["containers"][0]["name"])

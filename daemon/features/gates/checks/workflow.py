@@ -7,6 +7,7 @@ import asyncio
 import datetime
 import re
 import ssl
+from collections.abc import Mapping
 from typing import Annotated, Any, Literal, Self
 
 import aiohttp
@@ -39,6 +40,7 @@ from daemon.kubernetes.workload_client import read_deployment
 from daemon.model.gate import CheckResult, CheckTarget
 from daemon.model.resources import DEPLOYMENTS
 from daemon.options import HttpUrl, KindOptions, Secret, SecretFile, require_exactly_one
+from daemon.parsing.lenient import at, mapping, text
 
 KIND = "workflow"
 
@@ -145,9 +147,9 @@ class WorkflowCheck:
         document = await self._client.get(DEPLOYMENTS, target.canary.workload_namespace, name)
         if read_deployment(document).template_hash != target.template_hash:
             raise _UndecidedError(f"the Deployment {name} has changed in the meantime")
-        metadata = ((document.get("spec") or {}).get("template") or {}).get("metadata") or {}
+        metadata = at(document, "spec", "template", "metadata")
         part, key = ("labels", source.label) if source.label else ("annotations", source.annotation)
-        return str((metadata.get(part) or {}).get(key) or ""), f"{part} {key} of the pod template"
+        return text(at(metadata, part, str(key))), f"{part} {key} of the pod template"
 
     async def _read_image_label(self, target: CheckTarget, label: str) -> tuple[str, str]:
         images = filter_images(target.images, self._options.commit.image)
@@ -185,7 +187,7 @@ class GitHubClient:
                 return runs
         raise errors.Rejected(f"{self._name}: more than {_RUNS_PER_PAGE * _MAX_PAGES} runs of one commit")
 
-    async def _read_page(self, commit: str, page: int) -> dict[str, Any]:
+    async def _read_page(self, commit: str, page: int) -> Mapping[str, Any]:
         query = {"filter": "latest", "per_page": str(_RUNS_PER_PAGE), "page": str(page)}
         base = yarl.URL(self._options.api_url.rstrip("/") + f"/repos/{self._options.repo}/commits/{commit}/check-runs")
         token = "" if self._token is None else self._token.read()
@@ -196,8 +198,7 @@ class GitHubClient:
         answer = await self._get(base.with_query(query), headers)
         if answer.status != 200:
             raise self._problem(commit, answer)
-        document = answer.json(self._name)
-        return document if isinstance(document, dict) else {}
+        return mapping(answer.json(self._name))
 
     async def _get(self, url: yarl.URL, headers: dict[str, str]) -> HttpResponse:
         """GitHub redirects if a repository was renamed or transferred. The token goes to no other host."""
