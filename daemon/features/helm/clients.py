@@ -31,7 +31,7 @@ from daemon.model.gitops import DeployedRelease, HelmRelease, HelmRevision, Next
 from daemon.model.resources import Resource
 from daemon.model.route import CanaryBackends, PatchOperation
 from daemon.ownership import Actor
-from daemon.parsing import formats, json_reader, strict_yaml
+from daemon.parsing import formats, json_reader, lenient, strict_yaml
 from daemon.routing import routes
 from daemon.routing.kinds import ROUTE_KINDS
 
@@ -115,9 +115,8 @@ class HelmClient:
         changed_routes: tuple[str, ...] = ()
         if backends is not None:
             manifest, changed_routes = set_manifest_to_zero(manifest, self._zero_planners(release.namespace, backends))
-        base_info = base.body.get("info")
         info = {
-            **(base_info if isinstance(base_info, dict) else {}),
+            **lenient.mapping(base.body.get("info")),
             "last_deployed": formats.format_time(at),
             "status": "deployed",
             "description": revision.description,
@@ -172,15 +171,14 @@ def _read_deployed(secret: Mapping[str, Any]) -> DeployedRelease:
         number=read_number(secret),
         status=read_status(secret),
         body=decode(secret),
-        labels=dict(secret["metadata"].get("labels") or {}),
+        labels=dict(_read_labels(secret)),
     )
 
 
 def _build_superseded_patch(secret: Mapping[str, Any], at: datetime.datetime) -> dict[str, Any]:
     """The merge patch. Unlike Helm's update, it fails if another client has changed the Secret."""
     body = decode(secret)
-    info = body.get("info")
-    body["info"] = {**(info if isinstance(info, dict) else {}), "status": "superseded"}
+    body["info"] = {**lenient.mapping(body.get("info")), "status": "superseded"}
     return {
         "metadata": {
             "resourceVersion": secret["metadata"]["resourceVersion"],
@@ -200,13 +198,17 @@ def secret_name(release: str, number: int) -> str:
 
 def read_number(secret: Mapping[str, Any]) -> int:
     """The number of the revision. 0 if Helm has not written the Secret."""
-    version = str(((secret.get("metadata") or {}).get("labels") or {}).get("version", ""))
+    version = str(_read_labels(secret).get("version", ""))
     return int(version) if version.isascii() and version.isdigit() and len(version) < 10 else 0
 
 
 def read_status(secret: Mapping[str, Any]) -> str:
     """Helm's status of the revision."""
-    return str(((secret.get("metadata") or {}).get("labels") or {}).get("status", ""))
+    return str(_read_labels(secret).get("status", ""))
+
+
+def _read_labels(secret: Mapping[str, Any]) -> Mapping[str, Any]:
+    return lenient.mapping(lenient.at(secret, "metadata", "labels"))
 
 
 def build_labels(
@@ -234,9 +236,9 @@ def encode(body: Mapping[str, Any]) -> str:
 
 def decode(secret: Mapping[str, Any]) -> dict[str, Any]:
     """The release as JSON. Raises Rejected for an invalid Secret, because a retry cannot succeed."""
-    name = str((secret.get("metadata") or {}).get("name", ""))
+    name = lenient.text(lenient.at(secret, "metadata", "name"))
     try:
-        raw = base64.b64decode(base64.b64decode((secret.get("data") or {})["release"]), validate=True)
+        raw = base64.b64decode(base64.b64decode(lenient.mapping(secret.get("data"))["release"]), validate=True)
         # Early versions of Helm did not compress releases.
         text = _decompress(raw) if raw.startswith(_GZIP_HEADER) else raw
         body = json_reader.loads(text, values=_MAX_RELEASE_VALUES)
@@ -275,27 +277,27 @@ def set_manifest_to_zero(manifest: str, planners: Mapping[str, ZeroPlanner]) -> 
         if planners.keys().isdisjoint(_KIND.findall(parts[index])):
             continue  # avoids the parsing of most documents
         document = _parse_document(parts[index])
-        planner = planners.get(str(document.get("kind"))) if document is not None else None
-        operations = planner(document) if planner is not None and document is not None else ()
-        if document is None or not operations:
+        planner = planners.get(str(document.get("kind")))
+        operations = planner(document) if planner is not None else ()
+        if not operations:
             continue
         try:
             text = json.dumps(routes.apply_patch(document, operations), indent=2)
         except (IndexError, KeyError, TypeError, ValueError):
             continue
         parts[index] = f"{_read_leading_comments(parts[index])}{text}\n"
-        changed.append(f"{document.get('kind')} {(document.get('metadata') or {}).get('name')}")
+        changed.append(f"{document.get('kind')} {lenient.at(document, 'metadata', 'name')}")
     return "".join(parts), tuple(changed)
 
 
-def _parse_document(text: str) -> dict[str, Any] | None:
+def _parse_document(text: str) -> Mapping[str, Any]:
+    """Empty unless the text is a YAML object that is safe to load."""
     try:
         if not _is_safe_to_load(text):
-            return None
-        document = yaml.load(text, Loader=_LOADER)  # noqa: S506 - a safe loader
+            return {}
+        return lenient.mapping(yaml.load(text, Loader=_LOADER))  # noqa: S506 - a safe loader
     except strict_yaml.PARSE_ERRORS:
-        return None
-    return document if isinstance(document, dict) else None
+        return {}
 
 
 def _is_safe_to_load(text: str) -> bool:

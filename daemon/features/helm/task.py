@@ -89,8 +89,7 @@ class HelmTask:
             return None
         for name in [record.name for record in reversed(self._store.records(ref))]:
             record = self._store.record(ref, name)
-            turn = self._next_turn(record, value) if record is not None else HelmAction.NONE
-            if record is None or turn is HelmAction.NONE:
+            if record is None or (turn := self._next_turn(record, value)) is HelmAction.NONE:
                 continue
             leadership.check()
             begun = policy.start_follow_up(record, FollowUpKind.HELM, str(value), self._clock.now())
