@@ -20,6 +20,7 @@ from daemon.features.notices.notifiers import NotifierDependencies
 from daemon.model.account import Advice
 from daemon.model.notice import Fact, NoticeSummary
 from daemon.parsing import json_reader
+from daemon.parsing.lenient import at
 from daemon.parsing.text import clean, to_single_line, truncate, truncate_line, utf16_length
 
 # -- texts
@@ -30,8 +31,11 @@ DRY_RUN = "DRY RUN"
 
 def format_title(summary: NoticeSummary) -> str:
     """The title on one line, with a prefix if the rollback is a dry run."""
-    title = to_single_line(summary.title) or f"Rollback of {summary.namespace}/{summary.canary}"
-    return title if not summary.dry_run or DRY_RUN in title else f"{DRY_RUN}: {title}"
+    return mark_dry_run(to_single_line(summary.title) or f"Rollback of {summary.namespace}/{summary.canary}", summary)
+
+
+def mark_dry_run(line: str, summary: NoticeSummary) -> str:
+    return line if not summary.dry_run or DRY_RUN in line else f"{DRY_RUN}: {line}"
 
 
 class Body(NamedTuple):
@@ -106,12 +110,9 @@ class PostResponse:
     def field(self, *path: str) -> Any:
         """A value in the JSON object of the response. None if it does not exist, or if the body is not JSON."""
         try:
-            value = json_reader.loads(self.body)
+            return at(json_reader.loads(self.body), *path)
         except ValueError:
             return None
-        for name in path:
-            value = value.get(name) if isinstance(value, dict) else None
-        return value
 
 
 class HttpClient:

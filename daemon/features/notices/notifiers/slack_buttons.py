@@ -19,6 +19,7 @@ from daemon.model.canary import CanaryRef
 from daemon.model.notice import MAX_BUTTON_TARGET_LENGTH, Button, Click, ClickRefusedError, Dialog, Reply
 from daemon.options import Secret
 from daemon.parsing import json_reader
+from daemon.parsing.lenient import mapping
 
 # -- the Socket Mode connection
 #
@@ -185,7 +186,7 @@ def _decode(message: aiohttp.WSMessage) -> Mapping[str, Any]:
         envelope = json_reader.loads(message.data) if message.type is aiohttp.WSMsgType.TEXT else None
     except ValueError:
         return {}
-    return envelope if isinstance(envelope, dict) else {}
+    return mapping(envelope)
 
 
 # -- clicks and confirmed dialogs
