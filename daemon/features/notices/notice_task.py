@@ -174,6 +174,10 @@ def _keep_finished(notice: Notice, update: UpdateDelivery) -> UpdateDelivery:
     return update_unless_finished
 
 
+def _replace_state(states: Sequence[DeliveryState], new: DeliveryState) -> tuple[DeliveryState, ...]:
+    return *(state for state in states if state.channel != new.channel), new
+
+
 class RollbackNoticeTask:
     """Sends the notices of rollbacks to one channel."""
 
@@ -223,13 +227,18 @@ class RollbackNoticeTask:
     async def _send_due(self, ref: CanaryRef, name: str, leadership: Leadership) -> None:
         for _ in range(_MAX_NOTICES):
             record = self._store.record(ref, name)
-            due = self._plan_next(record) if record is not None else ()
-            if record is not None and not due and self._is_abandoned(record):
-                leadership.check()
-                await self._update(record, lambda one: dataclasses.replace(one, pending=(), error=""))
-            if record is None or not due:
+            if record is None:
+                return
+            due = self._plan_next(record)
+            if not due:
+                await self._forget_abandoned(record, leadership)
                 return
             await self._send(record, due, leadership)
+
+    async def _forget_abandoned(self, record: Rollback, leadership: Leadership) -> None:
+        if self._is_abandoned(record):
+            leadership.check()
+            await self._update(record, lambda state: dataclasses.replace(state, pending=(), error=""))
 
     def _plan_next(self, record: Rollback) -> tuple[Notice, ...]:
         """New notices come before those whose delivery only remains to be stored."""
@@ -271,9 +280,7 @@ class RollbackNoticeTask:
 
     async def _update(self, record: Rollback, change: Callable[[DeliveryState], DeliveryState]) -> DeliveryState:
         def change_record(latest: Rollback) -> StatusPatch:
-            state = change(self._delivery_state(latest))
-            others = tuple(one for one in latest.notices if one.channel != state.channel)
-            return StatusPatch(notices=(*others, state))
+            return StatusPatch(notices=_replace_state(latest.notices, change(self._delivery_state(latest))))
 
         return self._delivery_state(await self._recorder.update(record.canary, record.name, change_record))
 
@@ -310,8 +317,7 @@ class RevisionNotices:
         async def update(change: Callable[[DeliveryState], DeliveryState]) -> DeliveryState:
             def change_record(latest: CanaryRevision) -> CanaryRevision:
                 state = change(self.delivery_state(latest))
-                others = tuple(one for one in latest.notices if one.channel != state.channel)
-                return dataclasses.replace(latest, notices=(*others, state))
+                return dataclasses.replace(latest, notices=_replace_state(latest.notices, state))
 
             return self.delivery_state(await self._recorder.update(record.canary, record.name, change_record))
 
@@ -377,11 +383,11 @@ class PromotionNoticeTask:
         return None
 
     def _find_unreported(self, ref: CanaryRef) -> list[CanaryRevision]:
-        if not is_selected(self._selector, self._store, ref, self._severity):
-            return []
         now, canary = self._clock.now(), self._store.canary(ref)
-        stable = self._store.stable_workload(canary) if canary is not None else None
-        if canary is None or (stable is not None and stable.has_status and stable.pending_rollout):
+        if canary is None or not is_selected(self._selector, self._store, ref, self._severity):
+            return []
+        stable = self._store.stable_workload(canary)
+        if stable is not None and stable.has_status and stable.pending_rollout:
             return []  # the stable version is changing
         return [
             one

@@ -112,7 +112,7 @@ class RejectedWebhookObserver(Observer):
         self._recorder = recorder
         self._store = store
         self._clock = clock
-        self._pending: asyncio.Queue[RejectedWebhook] = asyncio.Queue(_MAX_PENDING)
+        self._pending: asyncio.Queue[tuple[CanaryRef, RejectedWebhook]] = asyncio.Queue(_MAX_PENDING)
         self._reported: OrderedDict[CanaryRef, datetime.datetime] = OrderedDict()
 
     def webhook_rejected(self, rejected: RejectedWebhook) -> None:
@@ -126,7 +126,7 @@ class RejectedWebhookObserver(Observer):
         self._reported.move_to_end(ref)
         if len(self._reported) > _MAX_REPORTED:
             self._reported.popitem(last=False)
-        self._pending.put_nowait(rejected)
+        self._pending.put_nowait((ref, rejected))
 
     def find_last_report(self, ref: CanaryRef) -> datetime.datetime | None:
         return self._reported.get(ref)
@@ -134,8 +134,8 @@ class RejectedWebhookObserver(Observer):
     async def run(self) -> None:
         """Runs until cancelled."""
         while True:
-            rejected = await self._pending.get()
-            canary = self._store.canary(rejected.canary) if rejected.canary is not None else None
+            ref, rejected = await self._pending.get()
+            canary = self._store.canary(ref)
             if canary is None:
                 continue
             try:
@@ -151,7 +151,7 @@ class RejectedWebhookObserver(Observer):
         If the rollback webhook is rejected, Flagger raises the weight again and again.
         """
         records = reversed(self._store.records(canary.ref))
-        record = next((one for one in records if one.is_active and not one.dry_run), None)
+        record = next((one for one in records if one.is_active), None)
         if record is None:
             return
         namespace = canary.ref.namespace
