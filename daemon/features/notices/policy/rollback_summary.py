@@ -18,7 +18,7 @@ from daemon.features.notices.policy.rollback_state import find_state, has_reason
 from daemon.model.canary import Canary, CanaryRef
 from daemon.model.decision import NO_TRAFFIC_CHANGE_REASONS, Reason
 from daemon.model.notice import MAX_BUTTON_TARGET_LENGTH, Button, Fact, Link, NoticeSummary, RollbackState, Severity
-from daemon.model.rollback import Rollback
+from daemon.model.rollback import AlertRecord, Rollback
 from daemon.model.rollback_status import evidence_config_map_name
 from daemon.parsing.text import without_credentials
 
@@ -85,8 +85,9 @@ def _mark_rehearsal(record: Rollback) -> str:
     return f"DRY RUN: {drill}" if record.dry_run else drill
 
 
-def _alert_annotations(record: Rollback) -> Mapping[str, str]:
-    return record.alert.annotations if record.alert else {}
+def _read_alert(record: Rollback) -> AlertRecord:
+    """Without an alert, all its texts are empty."""
+    return record.alert or AlertRecord("", record.started_at, labels={}, annotations={})
 
 
 def _first_value(annotations: Mapping[str, str], names: Iterable[str]) -> str:
@@ -97,16 +98,16 @@ def _first_value(annotations: Mapping[str, str], names: Iterable[str]) -> str:
 
 
 def _list_facts(record: Rollback) -> Iterator[tuple[str, str]]:
-    alert, timeline, annotations = record.alert, record.timeline, _alert_annotations(record)
-    yield "Alert", alert.labels.get("alertname", "") if alert else ""
-    yield "Value", _first_value(annotations, _VALUE_ANNOTATIONS)
-    yield "Threshold", _first_value(annotations, _THRESHOLD_ANNOTATIONS)
+    alert, timeline = _read_alert(record), record.timeline
+    yield "Alert", alert.labels.get("alertname", "")
+    yield "Value", _first_value(alert.annotations, _VALUE_ANNOTATIONS)
+    yield "Threshold", _first_value(alert.annotations, _THRESHOLD_ANNOTATIONS)
     yield "Release", versions.describe_revision(record.version, record.revision)
     yield "Reason", notice_plan.describe_reason(record)
     yield "Progress", record.message
     yield "Requested by", record.requested_by
     yield "Traffic before", ", ".join(f"{one.before:g}% on {one.route} {one.path}" for one in record.weights[:5])
-    if alert is not None:
+    if record.alert is not None:
         yield "Firing → received", _describe_duration(alert.starts_at, record.started_at)
     yield "Received → 0%", _describe_duration(record.started_at, timeline.zeroed_at)
     yield "Received → proved", _describe_duration(record.started_at, timeline.proved_at)
@@ -119,7 +120,7 @@ def _list_facts(record: Rollback) -> Iterator[tuple[str, str]]:
         yield "Cleanup", f"{record.cleanup.state}: {record.cleanup.detail}"
     for follow_up in record.follow_ups:
         yield str(follow_up.kind), f"{follow_up.state}: {follow_up.detail}"
-    yield "Canary found by", alert.matched_by if alert else ""
+    yield "Canary found by", alert.matched_by
 
 
 def _describe_duration(since: datetime.datetime, until: datetime.datetime | None) -> str:
@@ -145,31 +146,31 @@ def _evidence_config_map(record: Rollback) -> str:
     """
     if record.evidence is not None:
         return record.evidence.config_map
-    return "" if record.is_finished or record.dry_run else evidence_config_map_name(record.name)
+    return evidence_config_map_name(record.name) if record.is_active else ""
 
 
 # -- links
 
 
 def _list_links(record: Rollback, options: SummaryOptions) -> tuple[Link, ...]:
-    alert, annotations = record.alert, _alert_annotations(record)
+    alert = _read_alert(record)
     dashboard = string.Template(options.dashboard).safe_substitute(
         namespace=urllib.parse.quote(record.namespace, safe=""),
         canary=urllib.parse.quote(record.canary.name, safe=""),
         revision=urllib.parse.quote(record.revision, safe=""),
     )
     candidates = (
-        ("Runbook", _first_value(annotations, _RUNBOOK_ANNOTATIONS)),
-        ("Dashboard", _first_value(annotations, _DASHBOARD_ANNOTATIONS) or dashboard),
-        ("Alert", alert.generator_url if alert else ""),
-        ("Alertmanager", alert.external_url if alert else ""),
+        ("Runbook", _first_value(alert.annotations, _RUNBOOK_ANNOTATIONS)),
+        ("Dashboard", _first_value(alert.annotations, _DASHBOARD_ANNOTATIONS) or dashboard),
+        ("Alert", alert.generator_url),
+        ("Alertmanager", alert.external_url),
     )
     return tuple(Link(name, without_credentials(url)) for name, url in candidates if is_link(url))
 
 
 def is_link(url: str) -> bool:
     """Whether the URL is safe to show as a link: http or https, with a host, without spaces and markup characters."""
-    if not url or len(url) > _MAX_URL_LENGTH:
+    if len(url) > _MAX_URL_LENGTH:
         return False
     if any(character.isspace() or ord(character) < 33 or character in "<>\"'|`" for character in url):
         return False
@@ -184,7 +185,7 @@ def is_link(url: str) -> bool:
 
 
 def _list_buttons(record: Rollback, *, can_revert: bool) -> Iterator[Button]:
-    if not (record.is_finished or record.released_by or record.dry_run):
+    if record.is_active and not record.released_by:
         yield Button.RELEASE
     if can_revert:
         yield Button.REVERT
