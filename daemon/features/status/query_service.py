@@ -275,7 +275,7 @@ class QueryService:
         found = []
         async for record in iterate_in_slices(self._store.all_revisions()):
             for gate in revision_notices.closed_gates(record, self._store.canary(record.canary)):
-                since = gate.closed_since or gate.at
+                since = revision_notices.read_closing_time(gate)
                 found.append((record.canary, gate.hook, max(0.0, (now - since).total_seconds())))
         return found
 

@@ -168,7 +168,7 @@ def _end_by_replacement(moment: Moment, since: datetime.datetime, version: str) 
 def _end_needed_commit(moment: Moment) -> Account | None:
     """A commit of the version that runs changes no pod template, so only a later release shows that Git has moved."""
     canary, note = moment.canary, _git_notes.find((moment.record,), _git_notes.REVERT)
-    successor = moment.find_successor(note.last_at or note.at) if note is not None else None
+    successor = moment.find_successor(alarms.read_last_time(note)) if note is not None else None
     if successor is None or successor is not newest(moment.revisions):
         return None
     reverted_name = canary.workload if canary.has_controller else canary.stable_workload
@@ -254,7 +254,7 @@ def _is_reached(moment: Moment) -> bool:
 
 def _keeps_its_stage(moment: Moment) -> bool:
     note = _git_notes.find((moment.record,), ENFORCED_STAGE)
-    return note is None or moment.now - (note.last_at or note.at) > _SYNC_TIME
+    return note is None or moment.now - alarms.read_last_time(note) > _SYNC_TIME
 
 
 def _has_open_gates(moment: Moment) -> bool:

@@ -50,7 +50,7 @@ def find_ends_of_alarms(facts: ReleaseFacts) -> Iterator[DueNotice]:
 
 def is_open(facts: ReleaseFacts, record: CanaryRevision, note: TimelineEntry) -> bool:
     """Whether the alarm about an entry of the timeline is due. Unlike other causes, the entry outlasts its trouble."""
-    if facts.now - (note.last_at or note.at) > _due.MAX_AGE:
+    if facts.now - alarms.read_last_time(note) > _due.MAX_AGE:
         return False
     has_ended = alarms.end_key(f"{note.key}-{record.attempt}") in facts.delivery(record).finished_keys
     end = _alarm_ends.find_end(note.key)

@@ -4,7 +4,7 @@ from collections.abc import Iterator, Mapping, Sequence
 
 from daemon.core.cluster.policy.new_pods import find_new_pods
 from daemon.core.cluster.policy.standstill import Obstacle, find_standstill
-from daemon.features.notices.policy import _due
+from daemon.features.notices.policy import _due, alarms
 from daemon.features.notices.policy.accounts import pod_starts, standstills
 from daemon.model.account import Account
 from daemon.model.canary import Canary, CanaryPhase, Workload
@@ -66,5 +66,4 @@ def describe_end(record: CanaryRevision, canary: Canary, rollbacks: Sequence[Rol
 
 def _has_failed(record: CanaryRevision, canary: Canary, rollbacks: Sequence[Rollback]) -> bool:
     is_stopped = record.revision == canary.revision and (canary.abort_requested or canary.phase is CanaryPhase.FAILED)
-    is_rolled_back = any(rollback.is_active and rollback.revision == record.revision for rollback in rollbacks)
-    return is_stopped or is_rolled_back or record.phase is RevisionPhase.FAILED
+    return is_stopped or alarms.is_rolled_back(record.revision, rollbacks) or record.phase is RevisionPhase.FAILED

@@ -6,7 +6,8 @@ from collections.abc import Sequence
 
 from daemon.model.canary import PRIMARY_CHANGING, Canary, Workload
 from daemon.model.notice import DeliveryState, Notice
-from daemon.model.revision import CanaryRevision, newest
+from daemon.model.revision import CanaryRevision, RevisionPhase, TimelineEntry, newest
+from daemon.model.rollback import Rollback
 
 _ENDED = "-ended"
 _MAX_TIMES = 5
@@ -60,3 +61,21 @@ def is_switched_off(
 def is_current(record: CanaryRevision, canary: Canary) -> bool:
     """Whether the record is that of the canary's release, and that release has not ended."""
     return record.revision == canary.revision and not record.is_ended
+
+
+def is_analysed(record: CanaryRevision, canary: Canary) -> bool:
+    """Like ``is_current``, but its analysis has also begun."""
+    return record.revision == canary.revision and record.phase is RevisionPhase.ANALYSING
+
+
+def is_rolled_back(revision: str, rollbacks: Sequence[Rollback]) -> bool:
+    return any(rollback.is_active and rollback.revision == revision for rollback in rollbacks)
+
+
+def read_weight(record: CanaryRevision) -> float:
+    """The last recorded weight, or 0."""
+    return record.weights[-1].weight if record.weights else 0.0
+
+
+def read_last_time(entry: TimelineEntry) -> datetime.datetime:
+    return entry.last_at or entry.at

@@ -13,6 +13,7 @@ from daemon.core.cluster.policy.revert_targets import find_last_good
 from daemon.core.cluster.policy.revisions import has_changed_only_config
 from daemon.core.correlation import missed_alerts, versions
 from daemon.core.rollback.policy.messages import pullback_command, revert_command
+from daemon.features.notices.policy import alarms
 from daemon.features.notices.policy.accounts import alerts, config_maps, outages, releases, sight
 from daemon.features.notices.policy.accounts.ends import describe_recovery
 from daemon.features.notices.policy.rollback_state import find_state
@@ -74,7 +75,11 @@ def closed_gates(record: CanaryRevision, canary: Canary | None) -> tuple[GateRec
     if waiting and not canary.has_controller:
         waiting |= frozenset(ACCEPTANCE_GATES)  # at 0%, nothing counts their failures
     closed = [gate for gate in record.gates if gate.hook in waiting and gate.closed_since is not None]
-    return tuple(sorted(closed, key=lambda gate: (gate.closed_since or gate.at, gate.hook)))
+    return tuple(sorted(closed, key=lambda gate: (read_closing_time(gate), gate.hook)))
+
+
+def read_closing_time(gate: GateRecord) -> datetime.datetime:
+    return gate.closed_since or gate.at
 
 
 def gate_notice_key(record: CanaryRevision, gate: GateRecord) -> str:
@@ -91,7 +96,7 @@ def gate_notice_time(
     if gate.reason == Reason.CHECK_UNDECIDED:
         delay = min(delay, _UNDECIDED_SECONDS)
     is_request = requests_approvals and waits_for_approval(gate)
-    due_at = gate.at if is_request else formats.add_seconds(gate.closed_since or gate.at, delay)
+    due_at = gate.at if is_request else formats.add_seconds(read_closing_time(gate), delay)
     is_rejected = gate.reason == Reason.CHECK_FAILED and (gate.hook in ACCEPTANCE_GATES or has_failed_first_check)
     return min(due_at, gate.at + _FAILED_CHECK_DELAY) if is_rejected else due_at
 
@@ -115,7 +120,7 @@ def build_gate_notice(
     now: datetime.datetime,
 ) -> Notice | None:
     """``None`` for an incident service."""
-    closed_since = gate.closed_since or gate.at
+    closed_since = read_closing_time(gate)
     key, is_request = gate_notice_key(record, gate), waits_for_approval(gate)
     if is_request:
         account = releases.describe_approval_request(record, gate)
@@ -157,7 +162,7 @@ def build_difference_notice(
     check = record.detection
     if check is None or not (check.verdict.is_struck or (check.verdict.is_lasting and not canary.is_hold_ended)):
         return None
-    if record.is_ended or record.revision != canary.revision or not canary.is_under_analysis:
+    if not alarms.is_current(record, canary) or not canary.is_under_analysis:
         return None
     kind, account = _describe_difference(check.verdict, record, canary, limit(canary))
     key, intended = f"{kind}-{record.attempt}", ", ".join(canary.intended_changes)
@@ -229,9 +234,8 @@ def release_notice_key(record: CanaryRevision, canary: Canary, now: datetime.dat
 
 def must_be_finished(record: CanaryRevision, canary: Canary) -> bool:
     """Whether a canary of the stage driver has 100%. A person must then make its version the stable one."""
-    if not canary.stage_driven or record.phase is not RevisionPhase.ANALYSING or record.revision != canary.revision:
-        return False
-    return bool(record.weights) and is_same_weight(record.weights[-1].weight, FULL_PERCENT)
+    has_all_requests = is_same_weight(alarms.read_weight(record), FULL_PERCENT)
+    return canary.stage_driven and alarms.is_analysed(record, canary) and has_all_requests
 
 
 def has_passed_gates(record: CanaryRevision, canary: Canary) -> bool:
@@ -285,7 +289,8 @@ def build_promotion_notice(
         # The revert has ended before this release, which replaces the version that the revert has restored.
         is_revert, previous = False, None
     new, old = image_versions(record), image_versions(previous) if previous is not None else ""
-    can_revert = not (is_revert or record.milestones.is_undo or has_changed_only_config(canary, [record]))
+    is_way_back = is_revert or record.milestones.is_undo
+    can_revert = not (is_way_back or has_changed_only_config(canary, [record]))
     started_at = record.started_at or promoted_at
     duration = describe_duration(max(0.0, (promoted_at - started_at).total_seconds()))
     target = find_last_good(canary, records) if record.revision == canary.revision else None
@@ -298,7 +303,7 @@ def build_promotion_notice(
         can_revert=can_revert,
         command=revert_command(canary, target),
     )
-    if is_revert or record.milestones.is_undo:
+    if is_way_back:
         account = config_maps.add_left(account, canary)
     elif reason := sight.explain_unjudged(canary, record):
         account = sight.add_unjudged(account, reason)
@@ -350,7 +355,7 @@ def summarize_stages(record: CanaryRevision, now: datetime.datetime | None = Non
 
 def _last_results(entries: Iterable[TimelineEntry]) -> Iterator[str]:
     """The last entry of each check. The timeline starts a new entry for a check at every stage."""
-    last = {one.key.rpartition(" ")[0]: one.text for one in sorted(entries, key=lambda one: one.last_at or one.at)}
+    last = {one.key.rpartition(" ")[0]: one.text for one in sorted(entries, key=alarms.read_last_time)}
     yield from (text for _, text in sorted(last.items()))
 
 
