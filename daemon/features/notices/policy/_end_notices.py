@@ -38,7 +38,7 @@ def find_ends_of_alarms(facts: ReleaseFacts) -> Iterator[DueNotice]:
     for record in facts.revisions:
         delivery = facts.delivery(record)
         is_old = delivery.delivered_at is not None and facts.now - delivery.delivered_at > _MAX_ALARM_AGE
-        if not delivery.delivered or (is_old and record is not newest(facts.revisions)):
+        if is_old and record is not newest(facts.revisions):
             continue
         ended: dict[tuple[Account, float], list[str]] = {}
         for key in alarms.list_open(delivery):
