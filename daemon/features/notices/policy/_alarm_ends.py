@@ -9,6 +9,7 @@ from typing import NamedTuple
 
 from daemon.core.cluster.policy import standstill
 from daemon.core.cluster.policy.empty_routes import Destinations, find_empty, has_stable_pods
+from daemon.core.cluster.policy.verdicts import read_verdict
 from daemon.core.correlation import missed_alerts
 from daemon.features.notices.policy import alarms, neighbor_page, revision_notices
 from daemon.features.notices.policy.accounts import ends, outages, releases, standstills, words
@@ -220,11 +221,9 @@ def _end_invalid_spec(moment: Moment) -> Account | None:
 
 
 def _is_cleared(moment: Moment) -> bool:
-    if moment.record.detection is None or moment.canary.is_held:
-        return False
-    verdict = moment.record.detection.verdict
+    verdict = read_verdict(moment.record)
     has_finding = verdict.is_struck or verdict.is_lasting or verdict.memory.silence
-    return verdict.state is VerdictState.HEALTHY and not has_finding
+    return verdict.state is VerdictState.HEALTHY and not has_finding and not moment.canary.is_held
 
 
 def _is_read(moment: Moment) -> bool:

@@ -17,7 +17,7 @@ from daemon.features.notices.policy.accounts import (
     ends,
     rollbacks,
 )
-from daemon.features.notices.policy.rollback_state import find_state
+from daemon.features.notices.policy.rollback_state import find_analysis, find_state
 from daemon.model.account import Account
 from daemon.model.notice import (
     ChannelStyle,
@@ -64,7 +64,7 @@ def find_ends_of_pages(facts: ReleaseFacts) -> Iterator[DueNotice]:
         is_open = page.phase is RollbackPhase.FAILED and find_state(page) is RollbackState.ACTION_REQUIRED
         if not is_open or facts.now - page.started_at > _MAX_PAGE_AGE:
             continue
-        record = newest(record for record in facts.revisions if record.revision == page.revision)
+        record = find_analysis(page, facts.revisions)
         if record is None or not (told := page.notice(facts.delivery(record).channel)) or not told.delivered:
             continue
         key = f"page-{zlib.crc32(page.name.encode())}"

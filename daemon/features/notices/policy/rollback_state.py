@@ -1,8 +1,11 @@
 """Reads from the record of a rollback how far it is, and whether it needs a person."""
 
+from collections.abc import Iterable
+
 from daemon.core.cluster.policy.bake_failures import has_reason as has_reason  # noqa: PLC0414 - exported
 from daemon.model.decision import NO_TRAFFIC_CHANGE_REASONS, Reason
 from daemon.model.notice import RollbackState
+from daemon.model.revision import CanaryRevision, newest
 from daemon.model.rollback import Rollback, RollbackPhase
 
 
@@ -15,6 +18,11 @@ def find_state(record: Rollback) -> RollbackState:
     if record.phase is RollbackPhase.ESCALATED:
         return RollbackState.ACTION_REQUIRED
     return RollbackState.AT_ZERO if record.timeline.zeroed_at else RollbackState.IN_PROGRESS
+
+
+def find_analysis(record: Rollback, revisions: Iterable[CanaryRevision]) -> CanaryRevision | None:
+    """The record of the revision that was rolled back."""
+    return newest(revision for revision in revisions if revision.revision == record.revision)
 
 
 def is_after_promotion(record: Rollback) -> bool:

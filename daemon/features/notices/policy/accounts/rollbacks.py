@@ -17,13 +17,13 @@ from daemon.features.notices.policy.accounts import (
     outages,
     words,
 )
-from daemon.features.notices.policy.rollback_state import find_state, has_reason, is_after_promotion
+from daemon.features.notices.policy.rollback_state import find_analysis, find_state, has_reason, is_after_promotion
 from daemon.model.account import Account, Advice
 from daemon.model.canary import PRIMARY_CHANGING, Canary, CanaryPhase, Workload
 from daemon.model.configuration import add_suffix
 from daemon.model.decision import UNKNOWN_PREFIX, UNWATCHED_ROUTES, Reason, RollbackRequest, without_reason
 from daemon.model.notice import RollbackState
-from daemon.model.revision import CanaryRevision, newest
+from daemon.model.revision import CanaryRevision
 from daemon.model.rollback import UNDONE_REVERT, AlertRecord, Rollback, RollbackPhase, Trigger
 from daemon.model.stable_update import count_earlier_pods
 from daemon.model.weights import FULL_PERCENT, is_same_weight
@@ -188,7 +188,7 @@ def _describe_progress(record: Rollback, canary: Canary, facts: CanaryFacts) -> 
     else:
         if_wrong = advice.retry(canary, _IF_WRONG, is_rollback_active=not record.is_finished)
 
-    analysis = newest(revision for revision in facts.revisions if revision.revision == record.revision)
+    analysis = find_analysis(record, facts.revisions)
     title, step = f"{version} is being rolled back", advice.DEPLOY_FIX
     is_under_way = find_state(record) is RollbackState.IN_PROGRESS
     if is_under_way:

@@ -2,6 +2,7 @@
 
 from collections.abc import Sequence
 
+from daemon.core.cluster.policy.verdicts import read_verdict
 from daemon.core.rollback.policy.messages import pullback_command
 from daemon.features.notices.policy.accounts import advice, releases, words
 from daemon.model import _protection
@@ -51,12 +52,12 @@ def describe_replacement(sight: CanarySight, ref: CanaryRef) -> Account | None:
 
 def explain_unjudged(canary: Canary, record: CanaryRevision) -> str:
     """Why a promoted version has had no verdict. Empty if it has had one, or if nobody has asked for one."""
-    verdict = record.detection.verdict if record.detection is not None else None
-    if not _protection.is_expected(canary) or (verdict is not None and not verdict.is_unjudged):
+    verdict = read_verdict(record)
+    if not _protection.is_expected(canary) or not verdict.is_unjudged:
         return ""
     if canary.is_promoted_without_users:
         return "users first reach it now, so Pullback can only page or revert"
-    return (verdict.evidence if verdict is not None else "") or "no requests were compared"
+    return verdict.evidence or "no requests were compared"
 
 
 def add_unjudged(promotion: Account, reason: str) -> Account:

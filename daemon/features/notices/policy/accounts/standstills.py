@@ -3,7 +3,7 @@
 import shlex
 
 from daemon.core.cluster.policy.standstill import Obstacle, Standstill
-from daemon.features.notices.policy.accounts import advice, words
+from daemon.features.notices.policy.accounts import advice, canary_pods, words
 from daemon.features.notices.policy.accounts.pod_starts import describe_object
 from daemon.model.account import Account, Advice
 from daemon.model.canary import PRIMARY_CHANGING, Canary, CanaryPhase, Workload
@@ -56,8 +56,7 @@ def describe_invalid_spec(canary: Canary) -> Account | None:
 
 def _advise_on_stable(canary: Canary, stable: Workload | None) -> list[Advice]:
     """Flagger releases even the fix for these pods only without an analysis."""
-    labels = (stable.selector or stable.labels) if stable is not None else {}
-    selector = ",".join(f"{name}={value}" for name, value in sorted(labels.items()))
+    selector = canary_pods.select(stable)
     command = shlex.join(["kubectl", "describe", "replicasets,pods", "-l", selector, "-n", canary.workload_namespace])
     if canary.phase in {CanaryPhase.PROGRESSING, CanaryPhase.WAITING_PROMOTION}:
         finish = advice.finish(canary, "If the new version is their fix, finish the release.")
