@@ -13,7 +13,7 @@ from daemon.features.status.policy.canary_health import HealthState
 from daemon.model._protection import ProtectionState
 from daemon.model.account import Account
 from daemon.model.canary import PRIMARY_CHANGING, Canary, CanaryPhase, Workload
-from daemon.model.decision import GateAnswer
+from daemon.model.decision import Decision, GateAnswer
 from daemon.model.limit import TrafficLimit
 from daemon.model.revision import CanaryRevision, CheckRecord, EntryKind
 from daemon.model.rollback import Rollback
@@ -87,36 +87,58 @@ class StatusFacts:
         return ends.describe_recovery(self.rollback, self.record, self.canary)
 
     @functools.cached_property
-    def is_rolled_back(self) -> bool:
-        """Whether ``rollback`` explains what users get."""
+    def effective_rollback(self) -> Rollback | None:
+        """``rollback``, if it explains what users get."""
         if self.rollback is None or self.is_withdrawn or self.recovery is not None:
-            return False
-        return rollbacks.is_in_effect(self.rollback, self.canary, self.weight)
+            return None
+        return self.rollback if rollbacks.is_in_effect(self.rollback, self.canary, self.weight) else None
+
+    @property
+    def is_rolled_back(self) -> bool:
+        return self.effective_rollback is not None
 
     @functools.cached_property
     def has_failed(self) -> bool:
         """Whether Pullback or the controller has ended the release. What has held it before no longer matters."""
         return self.is_rolled_back or (self.canary.phase is CanaryPhase.FAILED and not self.is_withdrawn)
 
+    @property
+    def is_given_up(self) -> bool:
+        """Whether the release has ended without a promotion."""
+        return self.has_failed or self.is_withdrawn
+
     @functools.cached_property
     def is_running(self) -> bool:
         """Whether a revision is under analysis, and can still be promoted."""
-        return self.canary.is_under_analysis and not (self.has_failed or self.is_withdrawn)
+        return self.canary.is_under_analysis and not self.is_given_up
 
     @functools.cached_property
     def is_promoting(self) -> bool:
-        return self.canary.phase in PRIMARY_CHANGING and not (self.has_failed or self.is_withdrawn)
+        return self.canary.phase in PRIMARY_CHANGING and not self.is_given_up
+
+    @property
+    def is_under_way(self) -> bool:
+        return self.is_running or self.is_promoting
+
+    @property
+    def last_verdict(self) -> CanaryVerdict:
+        """Also after the end of the release."""
+        return self.detection.verdict if self.detection is not None else _NO_VERDICT
 
     @functools.cached_property
     def verdict(self) -> CanaryVerdict:
         """Empty after the end of the release."""
-        is_current = self.is_running or self.is_promoting
-        return self.detection.verdict if self.detection is not None and is_current else _NO_VERDICT
+        return self.last_verdict if self.is_under_way else _NO_VERDICT
+
+    @property
+    def refusal(self) -> Decision | None:
+        """Why the next gate is closed. None if it is open, or if there is none."""
+        return self.gate.decision if self.gate is not None and not self.gate.opened else None
 
     @property
     def usual_state(self) -> HealthState:
         """The state without any cause."""
-        return HealthState.PROGRESSING if self.is_running or self.is_promoting else HealthState.IDLE
+        return HealthState.PROGRESSING if self.is_under_way else HealthState.IDLE
 
     def find_entry_time(self, kind: EntryKind, prefixes: Collection[str]) -> datetime.datetime | None:
         """The time of the last timeline entry whose key has one of the ``prefixes``, of which there can be many."""

@@ -39,8 +39,8 @@ def find_running_revert(facts: StatusFacts) -> Iterator[Finding]:
 def find_rollback(facts: StatusFacts) -> Iterator[Finding]:
     """An undone revert is stored as a rollback too, and its own account knows more. So does that of a running one."""
     is_told = any(find_undone_revert(facts)) or (facts.rollback is facts.answered_page and not facts.is_for_pipeline)
-    if facts.rollback is not None and facts.is_rolled_back and not is_told:
-        yield _describe_rollback(facts.rollback, facts)
+    if facts.effective_rollback is not None and not is_told:
+        yield _describe_rollback(facts.effective_rollback, facts)
 
 
 def find_recovery(facts: StatusFacts) -> Iterator[Finding]:
@@ -76,8 +76,8 @@ def find_failure(facts: StatusFacts) -> Iterator[Finding]:
         why += f" {sentence(f'its pods were not ready: {facts.record.pod_start.detail}')}"
     if canary.is_own_abort:  # the abort comes before the record of its rollback
         why = "Pullback has aborted the release."
-        if facts.detection is not None and facts.detection.verdict.state is VerdictState.FAILING:
-            why += f" {sentence(without_statistics(facts.detection.verdict.evidence))}"
+        if facts.last_verdict.state is VerdictState.FAILING:
+            why += f" {sentence(without_statistics(facts.last_verdict.evidence))}"
     step = advice.DEPLOY_FIX
     if canary.overrule is not None and facts.rollback is not None and facts.rollback.released_by:
         why = f"The version was rolled back. {rollbacks.describe_cause(facts.rollback)}"

@@ -29,7 +29,7 @@ def find_pause(facts: StatusFacts) -> Iterator[Finding]:
         return
     person = f"Paused by {canary.paused_by or 'a person'}"
     why = sentence(f"{person}: {canary.paused_reason}" if canary.paused_reason else person)
-    if facts.has_failed or facts.is_withdrawn:
+    if facts.is_given_up:
         yield Finding(None, tell(why))
     elif alert_holds.has_lost_pause(canary):
         step = advice.roll_back(canary.ref, f"Add a pause step, and keep spec.paused out of Git. {advice.IF_HARMFUL}")
@@ -81,13 +81,13 @@ def find_failing_analysis(facts: StatusFacts) -> Iterator[Finding]:
 
 def _read_refusal(facts: StatusFacts) -> Reason | None:
     """Why the next gate is closed. None if it is open, or if nobody will ask it."""
-    canary, gate = facts.canary, facts.gate
-    if gate is None or gate.opened or facts.has_failed or facts.is_withdrawn or facts.is_promoting:
+    canary, refusal = facts.canary, facts.refusal
+    if refusal is None or facts.is_given_up or facts.is_promoting:
         return None
     is_asked = canary.analysis_skipped is None and (canary.is_drill or not canary.suspended)
     # Without a controller, the first checks run before the analysis.
-    is_due = facts.is_running or gate.decision.reason is Reason.CHECK_FAILED
-    return gate.decision.reason if is_asked and is_due else None
+    is_due = facts.is_running or refusal.reason is Reason.CHECK_FAILED
+    return refusal.reason if is_asked and is_due else None
 
 
 def _find_closing_time(facts: StatusFacts) -> datetime.datetime | None:

@@ -88,8 +88,7 @@ def _describe_analysis(facts: StatusFacts) -> Account:
 
 
 def _describe_next_gate(facts: StatusFacts) -> Account:
-    canary = facts.canary
-    refusal = facts.gate.decision if facts.gate is not None and not facts.gate.opened else None
+    canary, refusal = facts.canary, facts.refusal
     if not (canary.has_controller or canary.stage_driven):
         promote = pullback_command("promote", canary.ref, "--weight PERCENT")
         if refusal is None:
@@ -107,8 +106,7 @@ def _describe_bake(facts: StatusFacts) -> str:
     if facts.bake_ends_at is None:
         return ""
     end = f"{facts.bake_ends_at:%Y-%m-%d %H:%M:%SZ}"
-    has_baseline = facts.detection is not None and facts.detection.verdict.memory.baselines
-    if has_baseline and facts.canary.overrule is None:
+    if facts.last_verdict.memory.baselines and facts.canary.overrule is None:
         bake = f"Pullback watches it until {end}."
     else:
         bake = f"Its bake lasts until {end}. Pullback does not compare its requests, so only an alert shows errors."

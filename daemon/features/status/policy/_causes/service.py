@@ -64,11 +64,11 @@ def find_older_trouble(facts: StatusFacts) -> Iterator[Finding]:
 def _follow_open_page(page: Rollback, facts: StatusFacts) -> Iterator[Finding]:
     """The cause ``rollback`` tells of a page until the next release begins, and ``running-revert`` after a revert."""
     written = facts.reverted_workload
-    is_told = (facts.rollback is page and facts.is_rolled_back) or (written is not None and written.revert is not None)
+    is_told = facts.effective_rollback is page or (written is not None and written.revert is not None)
     is_replaced = facts.is_promoting and not count_earlier_pods(facts.canary, facts.stable)
     if not (is_told or is_replaced):
         # Without a release that can replace these pods, only a person can end the harm.
-        state = HealthState.ACTION_REQUIRED if facts.has_failed or facts.is_withdrawn else None
+        state = HealthState.ACTION_REQUIRED if facts.is_given_up else None
         account = tell(rollbacks.explain_open_page(page, facts.canary), _REPLACE, affects_users=True)
         yield Finding(state, account, page.started_at, decides_pipeline=False)
 
