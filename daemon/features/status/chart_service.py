@@ -156,8 +156,7 @@ class ChartService:
         """The requests of both versions, from the canary's first failure in its last minute to its last request.
 
         None if they are unknown, or if the canary has another revision now."""
-        canary, metrics, zeroed_at = self._store.canary(record.canary), self._metrics, record.timeline.zeroed_at
-        pair = await self._select(canary) if canary and canary.revision == record.revision else None
+        pair, metrics, zeroed_at = await self._select_rolled_back(record), self._metrics, record.timeline.zeroed_at
         if metrics is None or pair is None or zeroed_at is None:
             return None
         zero = zeroed_at.timestamp()
@@ -184,8 +183,7 @@ class ChartService:
         self, record: Rollback
     ) -> tuple[datetime.datetime | None, datetime.datetime | None]:
         """Of the canary, as exact as Prometheus scrapes. None where that is unknown."""
-        canary = self._store.canary(record.canary)
-        pair = await self._select(canary) if canary is not None and canary.revision == record.revision else None
+        pair = await self._select_rolled_back(record)
         if self._metrics is None or pair is None:
             return None, None
         onset = canary_health.began_at(record).timestamp()
@@ -215,6 +213,11 @@ class ChartService:
         age = (now - min(begun, default=now)).total_seconds()
         # Whole minutes, so that requests at about the same time ask for the same range.
         return min(_OVERVIEW_SECONDS, max(2, math.ceil(age / 60)) * 60)
+
+    async def _select_rolled_back(self, record: Rollback) -> ComparedVersions | None:
+        """None if the canary has another revision now."""
+        canary = self._store.canary(record.canary)
+        return await self._select(canary) if canary is not None and canary.revision == record.revision else None
 
     async def _select(self, canary: Canary | None) -> ComparedVersions | None:
         if canary is None:

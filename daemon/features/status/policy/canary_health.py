@@ -83,8 +83,7 @@ def describe_weight(canary: Canary, weight: float, rollback: Rollback | None, re
     if not weight and canary.phase in _ENDED:
         if record is not None and record.finish is not None:
             return f"set by Pullback, because {canary.stable_workload} runs this version"
-        is_active = rollback is not None and not (rollback.dry_run or rollback.released_by)
-        if rollback is not None and is_active and rollback.timeline.zeroed_at is not None:
+        if rollback is not None and rollback.timeline.zeroed_at and not (rollback.dry_run or rollback.released_by):
             if rollback.trigger is Trigger.CONTROLLER:
                 return f"set by {canary.controller}, because the revision failed"
             return f"set by Pullback with Rollback {rollback.name}"

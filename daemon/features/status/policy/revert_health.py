@@ -17,7 +17,7 @@ def find_current_rollbacks(
 ) -> list[Rollback]:
     """Those of the canary's revision. A revert has settled them, unless the version has returned as a canary."""
     own = [one for one in records if one.revision == canary.revision]
-    if stable is not None and stable.revert is not None and stable.revert.revision == canary.revision:
+    if stable is not None and stable.is_reverting(canary.revision):
         # Stable has the version of the revert again, also if no record shows the promotion.
         own = [record for record in own if record.requested_by != UNDONE_REVERT]
     if any(one.phase is RevisionPhase.REVERTED for one in revisions if one.revision == canary.revision):

@@ -43,7 +43,7 @@ def find_alert_hold(facts: StatusFacts) -> Iterator[Finding]:
 
 def find_older_alert(facts: StatusFacts) -> Iterator[Finding]:
     """Near the promotion, a page tells of it."""
-    if not facts.canary.alert_pauses or facts.has_failed or "firing-alerts" in facts.pages:
+    if facts.has_failed or "firing-alerts" in facts.pages:
         return
     suppressed = facts.canary.suppressed_notes if facts.is_running else ()
     names = sorted({alert.alertname for alert in (*facts.canary.noted_alerts, *suppressed)})

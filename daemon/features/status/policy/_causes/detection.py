@@ -125,9 +125,8 @@ def find_doubt(facts: StatusFacts) -> Iterator[Finding]:
 
 def read_hold(facts: StatusFacts) -> Restriction | None:
     """Without its annotation, a hold only closes the gates, and a Rollout has none."""
-    if not (facts.limit.restrictions and facts.is_running):
-        return None
-    return facts.limit.find(*OVERRULABLE) if facts.canary.current_hold is not None or facts.canary.has_gates else None
+    has_effect = facts.canary.current_hold is not None or facts.canary.has_gates
+    return facts.limit.find(*OVERRULABLE) if facts.is_running and has_effect else None
 
 
 def _is_restricted(facts: StatusFacts) -> bool:
