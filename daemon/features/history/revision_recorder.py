@@ -256,8 +256,7 @@ class RevisionRecorder:
             return None
         current = find_current(records, canary)
         for record in _order_writes(records, canary):
-            is_current = current is not None and current.name == record.name
-            if await self._update(record, records, observation, is_current=is_current, skip_counts=skip_counts):
+            if await self._update(record, records, observation, is_current=record is current, skip_counts=skip_counts):
                 return None
         if any(annotations.is_advance_outdated(record, canary) for record in records):
             await self._store.put_answer(self._canaries.remove_advance_request(canary))

@@ -278,7 +278,7 @@ def _end_revision(
     canary, workload = observed.canary, observed.workload
     if record.is_ended or _is_outdated(record, canary):
         return record
-    if record.phase is RevisionPhase.ANALYSING and record.revision == canary.revision:
+    if _is_analysed(record, canary):
         if canary.phase in PRIMARY_CHANGING and workload is not None and workload.is_reverting(record.revision):
             # Flagger ends this promotion with the pods of the revert, so its end would look like a withdrawal.
             return _promote(record, observed, observed.now, "promoted: stable has begun to run it")
@@ -388,6 +388,11 @@ def _has_stable_returned(record: CanaryRevision, observed: RevisionObservation) 
     return read_spec_hash(stable.content_hash) == read_spec_hash(record.stable_content)
 
 
+def _is_analysed(record: CanaryRevision, canary: Canary) -> bool:
+    """Whether it is the record of the canary's revision, and its analysis runs."""
+    return record.phase is RevisionPhase.ANALYSING and record.revision == canary.revision
+
+
 def _is_outdated(record: CanaryRevision, canary: Canary) -> bool:
     """Whether the cache of this replica still has the canary as it was before the recorded analysis."""
     if canary.analysis_started_at is None or record.started_at is None:
@@ -419,7 +424,7 @@ def _change_phase(
 
 def _record_weight(record: CanaryRevision, observed: RevisionObservation) -> CanaryRevision:
     weight = observed.weight
-    if record.phase is not RevisionPhase.ANALYSING or record.revision != observed.canary.revision or weight is None:
+    if not _is_analysed(record, observed.canary) or weight is None:
         return record
     last = record.weights[-1] if record.weights else None
     if last is not None and (is_same_weight(last.weight, weight) or _is_older(observed.version, last.version)):
@@ -434,7 +439,7 @@ def _record_weight(record: CanaryRevision, observed: RevisionObservation) -> Can
 def _record_failed_checks(record: CanaryRevision, canary: Canary) -> CanaryRevision:
     if canary.failure is None or canary.failure.kind is not FailureKind.CHECK or _is_outdated(record, canary):
         return record
-    if record.phase is not RevisionPhase.ANALYSING or record.revision != canary.revision:
+    if not _is_analysed(record, canary):
         return record
     return dataclasses.replace(record, milestones=dataclasses.replace(record.milestones, has_failed_checks=True))
 
@@ -453,7 +458,7 @@ def _record_configuration(record: CanaryRevision, canary: Canary) -> CanaryRevis
 def _record_closing(record: CanaryRevision, observed: RevisionObservation) -> CanaryRevision:
     """Without a recorded weight, nothing else says when a release without a controller has lost its requests."""
     canary = observed.canary
-    is_current = record.phase is RevisionPhase.ANALYSING and record.revision == canary.revision
+    is_current = _is_analysed(record, canary)
     if not is_current or canary.phase is not CanaryPhase.AT_ZERO or canary.stage_driven or record.milestones.closed_at:
         return record
     if any(one.weight or _is_older(observed.version, one.version) for one in record.weights):
@@ -466,7 +471,7 @@ def _record_closing(record: CanaryRevision, observed: RevisionObservation) -> Ca
 def _record_opt_in_rules(record: CanaryRevision, observed: RevisionObservation) -> CanaryRevision:
     """Replicas with different caches must not overwrite each other, so outdated routes do not count."""
     rules = observed.opt_in_rules
-    is_current = record.phase is RevisionPhase.ANALYSING and record.revision == observed.canary.revision
+    is_current = _is_analysed(record, observed.canary)
     is_newer = observed.version != record.opt_in_version and not _is_older(observed.version, record.opt_in_version)
     if rules is None or rules == record.opt_in_rules or not (is_current and is_newer):
         return record

@@ -63,9 +63,13 @@ def _limit_key(key: str) -> str:
 
 def merge_entries(entry: TimelineEntry, repeated: TimelineEntry) -> TimelineEntry:
     """One entry for both, with the latest text and the sum of the counts."""
-    last, repeated_last = entry.last_at or entry.at, repeated.last_at or repeated.at
+    last, repeated_last = _last_time(entry), _last_time(repeated)
     text = repeated.text if repeated_last >= last else entry.text
     return dataclasses.replace(entry, text=text, count=entry.count + repeated.count, last_at=max(last, repeated_last))
+
+
+def _last_time(entry: TimelineEntry) -> datetime.datetime:
+    return entry.last_at or entry.at
 
 
 def _find_same(entries: list[TimelineEntry], entry: TimelineEntry) -> int | None:
@@ -121,7 +125,7 @@ def merge_pending(first: PendingEntries, second: PendingEntries) -> PendingEntri
 def pending_since(pending: PendingEntries, time: datetime.datetime) -> PendingEntries:
     """The entries of this time or later."""
     return PendingEntries(
-        tuple(one for one in pending.entries if (one.last_at or one.at) >= time),
+        tuple(one for one in pending.entries if _last_time(one) >= time),
         tuple(one for one in pending.gates if one.at >= time),
         tuple(one for one in pending.checks if one.at >= time),
         pending.digests,
