@@ -5,8 +5,10 @@ import datetime
 from collections.abc import Iterator
 
 from daemon.features.history.policy import timeline
-from daemon.model.canary import AdvanceRequest, Canary
+from daemon.model.canary import AdvanceRequest, Approval, Canary
 from daemon.model.revision import AnnotationRecord, CanaryRevision, EntryKind, RevisionPhase, TimelineEntry
+
+_NO_APPROVAL = Approval(revision="", by=(), expires_at=None, key="")
 
 
 def record_annotations(record: CanaryRevision, canary: Canary, now: datetime.datetime) -> CanaryRevision:
@@ -14,16 +16,16 @@ def record_annotations(record: CanaryRevision, canary: Canary, now: datetime.dat
     before = record.annotations
     if record.is_ended or record.phase is RevisionPhase.PENDING or record.revision != canary.revision:
         return record
-    approval = canary.approval
+    approval = canary.approval or _NO_APPROVAL
     # If only a name is removed, the approval of the other people keeps its age.
-    is_known = approval is not None and approval.find_earlier_approvers(before.approval) == approval.by
-    is_outdated = approval is not None and bool(approval.find_earlier_approvers(before.stale_approval))
+    approved_at = before.approval_at if approval.find_earlier_approvers(before.approval) == approval.by else now
+    is_outdated = bool(approval.find_earlier_approvers(before.stale_approval))
     advance = advance_value(canary.advance_request)
     after = AnnotationRecord(
         paused="true" if canary.paused else "",
         advance=advance,
-        approval=approval.key if approval is not None else "",
-        approval_at=None if approval is None or not approval.key else before.approval_at if is_known else now,
+        approval=approval.key,
+        approval_at=approved_at if approval.key else None,
         stale_approval=before.stale_approval if is_outdated else "",
         stale_advance=before.stale_advance if advance == before.stale_advance else "",
     )
@@ -42,14 +44,12 @@ def _describe_changes(before: AnnotationRecord, after: AnnotationRecord, canary:
         reason = f": {canary.paused_reason}" if canary.paused_reason else ""
         paused = f"paused by {canary.paused_by or 'a person'}{reason}"
         yield ("paused", paused) if after.paused else ("resumed", f"resumed by a person{because}")
-    advance, approval = canary.advance_request, canary.approval
-    is_for_revision = advance is not None and advance.revision in {"", canary.revision}
+    advance, approval = canary.advance_request, canary.approval or _NO_APPROVAL
     is_new = after.advance not in {before.advance, after.stale_advance}
-    if advance is not None and is_for_revision and is_new:
+    if advance is not None and advance.revision in {"", canary.revision} and is_new:
         person = advance.by or "an unnamed person"
         yield f"advance {after.advance}", f"soak times up to {advance.weight:g}% skipped by {person}{because}"
-    is_approved = approval is not None and approval.revision == canary.revision
-    if approval is not None and is_approved and after.approval != before.approval and after.approval:
+    if approval.revision == canary.revision and after.approval not in {"", before.approval}:
         until = f" until {approval.expires_at:%Y-%m-%d %H:%M:%SZ}" if approval.expires_at is not None else ""
         people = ", ".join(approval.by) or "an unnamed person"
         yield f"approval {after.approval}", f"revision {approval.revision} approved by {people}{until}"
@@ -69,14 +69,18 @@ def unbound_advance(canary: Canary) -> str:
 
 def is_advance_outdated(record: CanaryRevision | None, canary: Canary) -> bool:
     """Whether ``advance-to`` is older than the revision. Pullback removes it, so that people can request it again."""
-    if record is None or record.is_ended or record.revision != canary.revision or not record.annotations.stale_advance:
-        return False
-    return advance_value(canary.advance_request) == record.annotations.stale_advance
+    stale = _read_recorded(record, canary).stale_advance
+    return bool(stale) and advance_value(canary.advance_request) == stale
 
 
 def is_advance_for_revision(record: CanaryRevision | None, canary: Canary) -> bool:
     """Whether an ``advance-to`` without a revision was written during this revision, and so is for it."""
-    value = unbound_advance(canary)
-    if not value or record is None or record.is_ended or record.revision != canary.revision:
-        return False
-    return record.annotations.advance == value and record.annotations.stale_advance != value
+    value, recorded = unbound_advance(canary), _read_recorded(record, canary)
+    return bool(value) and recorded.advance == value and recorded.stale_advance != value
+
+
+def _read_recorded(record: CanaryRevision | None, canary: Canary) -> AnnotationRecord:
+    """Empty unless the record is that of the canary's release, and that release has not ended."""
+    if record is None or record.is_ended or record.revision != canary.revision:
+        return AnnotationRecord()
+    return record.annotations
