@@ -19,7 +19,7 @@ from daemon.core.rollback.snapshot import SnapshotBuilder
 from daemon.features.detection.request_monitor import RequestMonitor
 from daemon.features.history.policy import timeline
 from daemon.features.history.revision_recorder import CURRENT_REVISION, RevisionRecorder
-from daemon.features.limit._rule_writer import RuleWork, RuleWriter
+from daemon.features.limit._rule_writer import RuleWork, RuleWriter, write_all
 from daemon.features.limit.policy import limit_plan
 from daemon.features.limit.policy.holds import HoldFacts, NextHold, find_next_hold
 from daemon.features.limit.policy.limit_plan import LimitPlan
@@ -128,8 +128,7 @@ class LimitTask:
 
     def _plan(self, canary: Canary) -> LimitPlan:
         hold = self._plan_hold(canary)
-        held = canary if hold.hold == canary.hold else dataclasses.replace(canary, hold=hold.hold)
-        limit = self.snapshots.limit(held, self.states.get(canary.ref))
+        limit = self.snapshots.limit(hold.apply_to(canary), self.states.get(canary.ref))
         return limit_plan.plan_limit(canary, hold, limit, self.snapshots.weight(canary), self.clock.now())
 
     def _plan_hold(self, canary: Canary) -> NextHold:
@@ -176,7 +175,7 @@ class LimitTask:
         rules = self._rules.plan(canary, plan.limit)
         await self._report_breach(canary)
         if canary.has_controller:
-            await _both(self._lower(rules, plan.limit), self._store_limit(canary, plan))
+            await write_all(self._lower(rules, plan.limit), self._store_limit(canary, plan))
         else:
             # The annotations are first, because they are on a route and have its version as their precondition.
             await _in_turn(lambda: self._store_limit(canary, plan), lambda: self._lower(rules, plan.limit))
@@ -235,13 +234,6 @@ class LimitTask:
         self.observer.hold_changed(canary.ref, text)
         entries = timeline.PendingEntries(entries=(TimelineEntry(self.clock.now(), kind, key, text),))
         self.revision_recorder.add_entries(canary.ref, CURRENT_REVISION, entries)
-
-
-async def _both(first: Awaitable[None], second: Awaitable[None]) -> None:
-    """Neither write waits for the other, or ends with its error."""
-    for result in await asyncio.gather(first, second, return_exceptions=True):
-        if isinstance(result, BaseException):
-            raise result
 
 
 async def _in_turn(first: Callable[[], Awaitable[None]], second: Callable[[], Awaitable[None]]) -> None:

@@ -48,6 +48,9 @@ class NextHold:
     request: float | None = None
     """The weight to ask the gates for."""
 
+    def apply_to(self, canary: Canary) -> Canary:
+        return canary if self.hold == canary.hold else dataclasses.replace(canary, hold=self.hold)
+
 
 def find_next_hold(facts: HoldFacts) -> NextHold:
     canary, verdict, old = facts.canary, facts.verdict, facts.canary.current_hold

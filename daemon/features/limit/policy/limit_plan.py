@@ -40,8 +40,7 @@ def plan_limit(
     changes = write_hold(canary, hold)
     if limit.find(Cause.ROLLBACK) is not None:
         return LimitPlan(limit, Enforcement(canary.held_at), changes)
-    held = canary if hold.hold == canary.hold else dataclasses.replace(canary, hold=hold.hold)
-    enforcement = controller_of(canary).enforce(held, limit, weight or 0.0, now)
+    enforcement = controller_of(canary).enforce(hold.apply_to(canary), limit, weight or 0.0, now)
     if enforcement.held_at != canary.held_at:
         changes[annotations.HELD_AT] = enforcement.held_at.dump() if enforcement.held_at is not None else None
     if not canary.has_controller and limit.kept_weight != canary.paused_weight:
