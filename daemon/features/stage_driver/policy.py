@@ -18,7 +18,7 @@ from daemon.model.revision import CanaryRevision, Finish, RevisionPhase, newest
 from daemon.model.rollback import Rollback
 from daemon.model.route import Route, is_last_writer
 from daemon.model.steps import RestoreReplicas, ScaleCanaryToZero, Wait
-from daemon.model.weights import FULL_PERCENT, is_same_weight
+from daemon.model.weights import FULL_PERCENT, exceeds, is_same_weight
 
 RECORD_PATIENCE = datetime.timedelta(minutes=2)
 """For this time, the stage driver waits for the record of a rollback that has written the routes."""
@@ -208,10 +208,12 @@ def plan_step(state: StageInput) -> NextStep:
 
 def _plan_running(state: StageInput, weight: float) -> NextStep:
     workload = state.workload
-    if workload is not None and workload.has_status and not workload.ready_replicas:
-        return Wait(f"no pod of {workload.name} is ready")
-    if workload is not None and workload.has_status and workload.pending_rollout and is_same_weight(weight, 0):
-        return Wait(f"{workload.name}: {workload.pending_rollout}")  # ready pods can still run the previous revision
+    if workload is not None and workload.has_status:
+        if not workload.ready_replicas:
+            return Wait(f"no pod of {workload.name} is ready")
+        if workload.pending_rollout and is_same_weight(weight, 0):
+            # Ready pods can still run the previous revision.
+            return Wait(f"{workload.name}: {workload.pending_rollout}")
     if weight > 0 and state.failed:
         return StartRollback(state.failed)
     return _plan_next_stage(state, weight) if state.canary.stage_driven else _plan_advance(state, weight)
@@ -244,7 +246,7 @@ def find_pause(state: StageInput, interval: float, now: datetime.datetime) -> fl
 
 def next_stage_weight(weights: Sequence[float], weight: float) -> float:
     """The weight of the next stage; 100% after the last one."""
-    later = (stage for stage in weights if stage > weight and not is_same_weight(stage, weight))
+    later = (stage for stage in weights if exceeds(stage, weight))
     return min(later, default=FULL_PERCENT)
 
 
@@ -282,7 +284,7 @@ def _plan_advance(state: StageInput, weight: float) -> NextStep:
     canary, advance = state.canary, state.canary.advance_request
     if advance is None:
         return _plan_checks(state, weight)
-    if is_same_weight(weight, advance.weight) or weight > advance.weight:
+    if not exceeds(advance.weight, weight):
         return RemoveAdvance()
     is_valid = bool(advance.by) and bool(canary.revision) and advance.revision == canary.revision
     is_outdated = state.record is not None and state.record.annotations.stale_advance == advance_value(advance)

@@ -126,7 +126,7 @@ class StageDriver:
             case AskGates() as step:
                 await self._increase(state, step, leadership)
             case CheckHealth(health):
-                await self._is_healthy(canary, weight or 0.0, health)
+                await self._is_healthy(canary, weight, health)
             case RestartStages():
                 self._failures.pop(ref, None)  # earlier failures must not count in the restarted stages
                 leadership.check()
@@ -143,7 +143,7 @@ class StageDriver:
             case steps.Wait():
                 if self._context.is_current(canary) and not canary.stage_driven:
                     return None  # the next change of the canary starts this task again
-        failures = self._failures.get(ref, CheckFailures()).at(canary.revision, weight or 0.0)
+        failures = self._find_failures(canary, weight)
         pause = policy.find_pause(state, self._timing.interval, self._clock.now())
         return 0.0 if failures.definite and not state.failed else pause
 
@@ -183,8 +183,9 @@ class StageDriver:
             canary, self._store.routes(canary), records, now, has_lost_opt_in=self._has_lost_opt_in(canary)
         ):
             return False
-        self._zeroed[ref] = revision, since or now
-        return now - (since or now) < policy.RECORD_PATIENCE
+        since = since or now
+        self._zeroed[ref] = revision, since
+        return now - since < policy.RECORD_PATIENCE
 
     def _has_lost_opt_in(self, canary: Canary) -> bool:
         record = self._context.record(canary)
@@ -196,7 +197,7 @@ class StageDriver:
         return frozenset(kind for kind in (*ACCEPTANCE_GATES, WebhookType.ROLLOUT) if check_names(kind, profile))
 
     def _build_input(self, canary: Canary, weight: float | None, leadership: Leadership) -> StageInput:
-        failures = self._failures.get(canary.ref, CheckFailures()).at(canary.revision, weight or 0.0)
+        failures = self._find_failures(canary, weight)
         record, stable = self._context.record(canary), self._store.reachable_stable(canary)
         workload = self._store.workload(canary)
         state = StageInput(
@@ -221,6 +222,9 @@ class StageDriver:
         restarts = policy.must_restart(state, self._store.revisions(canary.ref), stable, increase)
         return dataclasses.replace(state, restarts=restarts)
 
+    def _find_failures(self, canary: Canary, weight: float | None) -> CheckFailures:
+        return self._failures.get(canary.ref, CheckFailures()).at(canary.revision, weight or 0.0)
+
     def _awaits_pods(self, canary: Canary) -> bool:
         revisions = {one.revision for one in self._store.records(canary.ref) if one.is_active}
         return bool(revisions) and revisions.isdisjoint({"", canary.revision})
@@ -232,7 +236,7 @@ class StageDriver:
         opened = frozenset(WebhookType(gate.hook) for gate in recorded if gate is not None and gate.opened)
         return opened | (known[1] if known is not None and known[0] == canary.revision else frozenset())
 
-    async def _is_healthy(self, canary: Canary, weight: float, gates: tuple[WebhookType, ...]) -> bool:
+    async def _is_healthy(self, canary: Canary, weight: float | None, gates: tuple[WebhookType, ...]) -> bool:
         """Runs the checks of these gates and counts failures.
 
         A check without a result does not count as a failure (invariant 8), but the weight is not raised either.
@@ -240,8 +244,7 @@ class StageDriver:
         healthy = True
         for gate in gates:
             answer = await self._gates.evaluate(gate, canary)
-            failures = self._failures.get(canary.ref, CheckFailures()).at(canary.revision, weight)
-            self._failures[canary.ref] = failures.add(answer.results)
+            self._failures[canary.ref] = self._find_failures(canary, weight).add(answer.results)
             if answer.opened and gate in ACCEPTANCE_GATES:
                 self._accepted[canary.ref] = (canary.revision, self._accepted_gates(canary) | {gate})
             healthy = healthy and answer.opened and answer.decision.reason is not Reason.CHECK_FAILED
