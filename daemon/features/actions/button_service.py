@@ -23,6 +23,7 @@ from daemon.features.actions.user_actions import ApprovalRequest, PlannedRevert
 from daemon.features.notices.notice_task import DeliveryQueue, RevisionNotices
 from daemon.features.notices.policy import notice_plan, revision_notices
 from daemon.features.revert import configuration
+from daemon.features.revert.policy import ChosenVersion
 from daemon.features.revert.task import Reverter, run_until_ended
 from daemon.features.status.query_service import QueryService
 from daemon.model.canary import Canary, CanaryRef
@@ -209,9 +210,9 @@ class ButtonService:
                 effect = f"The rollback of {record.canary} ends. The canary can get requests again."
                 return Dialog("Release the rollback", await self._add_warnings(effect, record))
             case Button.REVERT, Rollback() as record:
-                planned = await self._plan_revert(record, request.user, request.click.revert_target)
-                effect = await self._add_warnings(_describe_revert(planned), planned)
-                return Dialog("Revert the release", effect, requires_reason=False, choice=_choice_of(planned))
+                planned, choice = await self._plan_revert(record, request.user, request.click.revert_target)
+                effect = await self._add_warnings(_describe_revert(planned, choice), planned)
+                return Dialog("Revert the release", effect, requires_reason=False, choice=_choice_of(planned, choice))
             case Button.APPROVE, CanaryRevision() as record:
                 self._plan_approval(record, request.user, "")
                 return Dialog(
@@ -287,7 +288,7 @@ class ButtonService:
         request = ApprovalRequest(reason, record.revision)
         return user_actions.plan_approval(status, request, user, self._clock.now(), self._clock_tolerance)
 
-    async def _plan_revert(self, record: Rollback, user: str, target: str) -> PlannedRevert:
+    async def _plan_revert(self, record: Rollback, user: str, target: str) -> tuple[PlannedRevert, ChosenVersion]:
         canary = self._find_canary(record, target)
         if canary.promotion_failed:
             raise errors.PullbackError(f"{canary.ref}: the promotion has failed; only the command can revert it")
@@ -311,15 +312,15 @@ class ButtonService:
             raise errors.PullbackError(f"{canary.ref}: a deployment or a revert has already brought that version back")
         if planned.choice is None:
             raise errors.PullbackError(f"{canary.ref}: an earlier revert has already written the pod template")
-        return planned
+        return planned, planned.choice
 
     async def _revert(self, record: Rollback, user: str, click: Click) -> AsyncIterator[Reply]:
-        planned = await self._plan_revert(record, user, click.revert_target)
-        if planned.choice is None or _choice_of(planned) != click.choice:
+        planned, choice = await self._plan_revert(record, user, click.revert_target)
+        if _choice_of(planned, choice) != click.choice:
             raise errors.PullbackError(f"{record.canary} has changed since the dialog was opened; click again")
         reverter = Reverter(self._connect(user).reverts, self._clock, replaces_flagger=True, hold=self._hold)
-        suspension = await reverter.begin(planned.canary, planned.state, planned.choice, user)
-        images = ", ".join(planned.choice.template.images)
+        suspension = await reverter.begin(planned.canary, planned.state, choice, user)
+        images = ", ".join(choice.template.images)
         yield Reply(f"{user} reverts {record.canary} to {images}\n{suspension}".strip())
         try:
             async with asyncio.timeout(_REVERT_SECONDS):
@@ -372,22 +373,18 @@ def _require_active(record: Rollback) -> None:
         raise errors.PullbackError(f"{record.released_by} has already ended {name}")
 
 
-def _choice_of(planned: PlannedRevert) -> str:
-    if planned.choice is None:
-        return ""
+def _choice_of(planned: PlannedRevert, choice: ChosenVersion) -> str:
     contents = "".join(write.current.digest[:4] + write.wanted.digest[:4] for write in planned.restoration.writes)
-    return planned.choice.template.template_hash + contents
+    return choice.template.template_hash + contents
 
 
-def _describe_revert(planned: PlannedRevert) -> str:
-    if planned.choice is None:
-        return ""
-    workload, template = planned.state.workload, planned.choice.template
+def _describe_revert(planned: PlannedRevert, choice: ChosenVersion) -> str:
+    workload, template = planned.state.workload, choice.template
     if planned.is_deployed:
         return f"{', '.join(template.images)} is on its way back. Its release skips the remaining steps."
     return (
         f"{workload.name} runs {', '.join(workload.all_images)}. It returns to revision {template.number}: "
-        f"{planned.choice.name} ({planned.choice.evidence})."
+        f"{choice.name} ({choice.evidence})."
     ) + "".join(f" The revert {line}." for line in planned.restoration.describe())
 
 
