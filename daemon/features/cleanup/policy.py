@@ -143,7 +143,7 @@ def find_restorable(
     if canary is None or canary.deleting or any(record.is_active for record in known):
         return ()
     found = tuple(record for record in known if record.needs_route_restore and _has_new_revision(canary, record))
-    return found if found and _has_new_pods(workload) else ()
+    return found if _has_new_pods(workload) else ()
 
 
 def _has_new_revision(canary: Canary, record: Rollback) -> bool:

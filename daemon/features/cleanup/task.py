@@ -132,7 +132,7 @@ class CleanupTask:
         if step is not None:
             leadership.check()
             await self._store.put_answer(self._canaries.restore_deadline(ref, step.found, step.original))
-        workload = self._store.workload(canary) if canary else None
+        workload = self._find_workload(canary)
         if workload is not None and self._can_have_forgotten_autoscalers(ref, records):
             for autoscaler in await self._workloads.list_paused_autoscalers(workload):
                 leadership.check()
@@ -145,6 +145,9 @@ class CleanupTask:
         records = self._store.records(ref)
         return [one for one in records[:-1] if one.cleanup and one.cleanup.needs_restore] + list(records[-1:])
 
+    def _find_workload(self, canary: Canary | None) -> Workload | None:
+        return self._store.workload(canary) if canary else None
+
     def _is_open(self, record: Rollback) -> bool:
         canary, cleanup = self._store.canary(record.canary), record.cleanup
         if record.dry_run or not record.is_accepted:
@@ -153,7 +156,7 @@ class CleanupTask:
             return not record.is_finished or (canary is not None and canary.phase is CanaryPhase.FAILED)
         if cleanup.needs_restore or cleanup.state not in FINISHED_CLEANUPS:
             return True
-        workload = self._store.workload(canary) if canary else None
+        workload = self._find_workload(canary)
         if workload is None:
             return False
         if cleanup.state is CleanupState.KEPT and workload.replicas:
@@ -207,7 +210,7 @@ class CleanupTask:
     def _build_input(self, record: Rollback) -> cleanup_steps.CleanupInput:
         ref, now = record.canary, self._clock.now()
         canary = self._store.canary(ref)
-        workload = self._store.workload(canary) if canary else None
+        workload = self._find_workload(canary)
         routes_known = canary is not None and self._store.routes_known(canary)
         statuses = self._snapshots.route_statuses(canary)
         if canary is not None and canary.phase is CanaryPhase.FAILED and workload is not None and workload.replicas:

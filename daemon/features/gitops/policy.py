@@ -13,7 +13,7 @@ from dataclasses import dataclass, replace
 from daemon.model._field_owner import API_GROUPS
 from daemon.model.canary import CanaryRef
 from daemon.model.gitops import GitOpsOwner, GitOpsState, Suspension, WeightDrift
-from daemon.model.rollback import Rollback, RollbackPhase
+from daemon.model.rollback import Rollback
 from daemon.model.rollback_status import GITOPS, FollowUp, FollowUpKind, FollowUpState
 from daemon.model.steps import ManualAction
 
@@ -71,7 +71,8 @@ def plan_suspension(
     if state is None:
         return ManualAction(f"there is no {owner}")
     suspension = state.suspension
-    is_holder = suspension is not None and holder in suspension.holders
+    holders = suspension.holders if suspension is not None else ()
+    is_holder = holder in holders
     if suspension is not None and is_holder and not state.is_reconciling:
         return IsSuspended(suspension)
     if is_holder or was_suspended:
@@ -86,10 +87,9 @@ def plan_suspension(
             f"{owner} has no drift detection: an upgrade has raised the canary; set the weight to 0 in Git"
         )
     if state.is_reconciling:
-        others = suspension.holders if suspension is not None else ()
-        return Suspend(Suspension(state.field, (*others, holder)))
+        return Suspend(Suspension(state.field, (*holders, holder)))
     if suspension is not None:
-        return Suspend(replace(suspension, holders=(*suspension.holders, holder)))
+        return Suspend(replace(suspension, holders=(*holders, holder)))
     return NotNeeded(f"{owner} {state.inactive_reason}")
 
 
@@ -176,8 +176,7 @@ def choose_action(record: Rollback, follow_up: FollowUp, *, overtaken: bool, sus
 
 def is_holding(record: Rollback, *, overtaken: bool) -> bool:
     """Whether a rollback holds its canary at zero. ``overtaken``: the canary has another revision."""
-    has_ended = record.is_finished or overtaken or record.phase is RollbackPhase.FAILED
-    return record.is_accepted and not record.dry_run and not has_ended
+    return record.is_accepted and record.is_active and not overtaken
 
 
 def original_fields(suspension: Suspension, owner: GitOpsOwner) -> dict[str, str]:

@@ -234,9 +234,12 @@ class GitOpsTask:
 
     def _find_route(self, ref: CanaryRef, owner: GitOpsOwner) -> RouteRef | None:
         """Returns a route of the canary that this object applies."""
-        canary = self._store.canary(ref)
-        routes = self._store.own_routes(canary) if canary is not None else []
+        routes = self._list_routes(ref)
         return next((one.ref for one in routes if owner in drift.find_owners(one, self._argocd_namespace)), None)
+
+    def _list_routes(self, ref: CanaryRef) -> list[Route]:
+        canary = self._store.canary(ref)
+        return self._store.own_routes(canary) if canary is not None else []
 
     # -- resume
 
@@ -277,9 +280,7 @@ class GitOpsTask:
         return frozenset(record.uid for record in self._store.records(ref))
 
     def _find_owners(self, ref: CanaryRef) -> set[GitOpsOwner]:
-        canary = self._store.canary(ref)
-        routes = self._store.own_routes(canary) if canary is not None else []
-        return {owner for one in routes for owner in drift.find_owners(one, self._argocd_namespace)}
+        return {owner for one in self._list_routes(ref) for owner in drift.find_owners(one, self._argocd_namespace)}
 
     async def _resume_without_record(self, ref: CanaryRef, leadership: Leadership) -> None:
         uids = self._record_uids(ref)
