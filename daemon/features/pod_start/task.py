@@ -79,16 +79,19 @@ class PodStartTask:
 
     async def work(self, ref: CanaryRef, leadership: Leadership) -> float | None:
         pods, now = self._find_pods(ref), self._clock.now()
+        if pods is None:
+            self._waiting_since.pop(ref, None)
+            return None
         # Pods that crash can be ready for a moment, so only a read ends a fault.
-        needs_read = pods is not None and (not pods.are_ready or (pods.start is not None and pods.start.is_fault))
-        if pods is not None and not needs_read:
+        needs_read = not pods.are_ready or (pods.start is not None and pods.start.is_fault)
+        if not needs_read:
             await self._write(pods, None, leadership)
 
         interval = max(_READ_SECONDS, len(self._waiting_since) / _READS_PER_SECOND)
         left = interval - (now - self._waiting_since.setdefault(ref, now)).total_seconds()
-        if pods is not None and left > 0:
+        if left > 0:
             return left
-        if pods is None or not needs_read:
+        if not needs_read:
             del self._waiting_since[ref]
             return None
         self._waiting_since[ref] = now
