@@ -186,11 +186,11 @@ class HttpCheck:
             detail = f"{expected}, got no answer: {http_responses.describe(error)}"
             return self._decide_without_answer(url, target, detail, error)
         problem = self._expectation.find_problem(response)
-        if problem and (cause := self._find_other_cause(url, target, response.status)):
+        if not problem:
+            return passed(f"{request}: {response.status} in {response.seconds * 1000:.0f} ms")
+        if cause := self._find_other_cause(url, target, response.status):
             return undecided(f"cannot decide: {request}: {self._redact(problem)}; {cause}")
-        if problem:
-            return failed(f"{request}: {self._redact(problem)}")
-        return passed(f"{request}: {response.status} in {response.seconds * 1000:.0f} ms")
+        return failed(f"{request}: {self._redact(problem)}")
 
     def _find_other_cause(self, url: yarl.URL, target: CheckTarget, status: int) -> str:
         """Why an unexpected status need not be a fault of the canary. Empty if it is one."""

@@ -188,7 +188,7 @@ class PromqlCheck:
                 problem = f"Prometheus has no series for the {self._options.metric} of the canary's pods"
                 return without_data(self._options.no_data, f"{problem}; run `pullback protect`, or use kind: requests")
             result = await self._evaluate(queries)
-        if result.state is not CheckState.FAILED or result.no_data:
+        if not _is_out_of_limits(result):
             return result
         window = self._burst_window(queries)
         return dataclasses.replace(result, window=0.0 if window and await self._has_lasted(queries, window) else window)
@@ -217,7 +217,7 @@ class PromqlCheck:
             async with time_limit(TIMEOUT_MARGIN_SECONDS / 2, self._prometheus.name):
                 for number in range(_EARLIER_TIMES, 0, -1):
                     earlier = await self._evaluate(queries, now - window * number / _EARLIER_TIMES)
-                    if earlier.state is not CheckState.FAILED or earlier.no_data:
+                    if not _is_out_of_limits(earlier):
                         return False
             return True
         return False
@@ -304,6 +304,11 @@ def _compare(canary: float, stable: float, ratio: Ratio) -> CheckResult:
     if limit := _exceeded_limit(found, ratio.min, ratio.max):
         return failed(f"expected {limit} times stable, got {found:.3g} ({values})")
     return passed(f"{found:.3g} times stable ({values}), expected {_describe_limits(ratio.min, ratio.max)}")
+
+
+def _is_out_of_limits(result: CheckResult) -> bool:
+    """A check can also fail for a lack of data."""
+    return result.state is CheckState.FAILED and not result.no_data
 
 
 def _exceeded_limit(value: float, minimum: float | None, maximum: float | None) -> str:

@@ -150,8 +150,10 @@ def repeat_recorded(snapshot: GateSnapshot, webhook_type: WebhookType) -> GateAn
     is_increase = webhook_type in {WebhookType.CONFIRM_TRAFFIC_INCREASE, WebhookType.CONFIRM_PROMOTION}
     blocker = _check_limit(snapshot) if is_increase else _check_rollback(snapshot)
     gate = snapshot.record.gate(webhook_type) if snapshot.record is not None else None
-    if blocker is not None or gate is None or gate.reason not in set(Reason):
-        return blocker or closed_as_unknown("the daemon has recorded no answer of this gate")
+    if blocker is not None:
+        return blocker
+    if gate is None or gate.reason not in set(Reason):
+        return closed_as_unknown("the daemon has recorded no answer of this gate")
     if webhook_type is WebhookType.CONFIRM_PROMOTION and not gate.opened and _is_approved_after(snapshot, gate.at):
         return closed_as_unknown("the daemon has recorded no answer since the approval")
     detail = f"as the daemon recorded it at {gate.at:%H:%M:%SZ}: {gate.detail}"
@@ -350,11 +352,10 @@ def _describe_ignored_advance(canary: Canary) -> str:
 
 
 def _check_approvals(snapshot: GateSnapshot) -> GateAnswer:
-    policy = snapshot.profile.promotion if snapshot.profile is not None else None
-    if policy is None or policy.approvals == 0:
+    if snapshot.profile is None or snapshot.profile.promotion.approvals == 0:
         return open_gate(Reason.OPEN, _describe_passed(snapshot, "no approval is required"))
     decision = approvals.evaluate_approval(
-        snapshot.canary, snapshot.record, policy, snapshot.now, snapshot.clock_tolerance
+        snapshot.canary, snapshot.record, snapshot.profile.promotion, snapshot.now, snapshot.clock_tolerance
     )
     if decision.reason is Reason.APPROVED:
         return open_gate(decision.reason, decision.detail)
@@ -365,7 +366,7 @@ def _check_approvals(snapshot: GateSnapshot) -> GateAnswer:
 
 
 def _check_failures(results: Iterable[CheckStatus], now: datetime.datetime) -> GateAnswer | None:
-    failed = [one for one in results if one.result is not None and one.result.state is CheckState.FAILED]
+    failed = _with_state(results, CheckState.FAILED)
     return closed_gate(Verdict.IGNORE, Reason.CHECK_FAILED, _describe_results(failed, now)) if failed else None
 
 
@@ -377,10 +378,14 @@ def _check_results(results: Sequence[CheckStatus], now: datetime.datetime) -> Ga
     running = [one for one in results if one.result is None]
     if running:
         return closed_gate(Verdict.IGNORE, Reason.CHECK_RUNNING, _describe_results(running, now))
-    undecided = [one for one in results if one.result is not None and one.result.state is CheckState.UNDECIDED]
+    undecided = _with_state(results, CheckState.UNDECIDED)
     if undecided:
         return closed_gate(Verdict.IGNORE, Reason.CHECK_UNDECIDED, _describe_results(undecided, now))
     return None
+
+
+def _with_state(results: Iterable[CheckStatus], state: CheckState) -> list[CheckStatus]:
+    return [check for check in results if check.result is not None and check.result.state is state]
 
 
 def _relevant_results(snapshot: GateSnapshot) -> tuple[CheckStatus, ...]:
@@ -399,8 +404,7 @@ def _relevant_results(snapshot: GateSnapshot) -> tuple[CheckStatus, ...]:
 def _blocking_load(snapshot: GateSnapshot) -> tuple[CheckStatus, ...]:
     """The load test, if it runs or has failed. An unavailable load generator does not block."""
     load = snapshot.load
-    is_blocking = load is not None and (load.result is None or load.result.state is CheckState.FAILED)
-    return (load,) if load is not None and is_blocking else ()
+    return (load,) if load is not None and (load.result is None or load.result.state is CheckState.FAILED) else ()
 
 
 def _describe_results(results: Sequence[CheckStatus], now: datetime.datetime) -> str:

@@ -9,6 +9,7 @@ import datetime
 import itertools
 from collections.abc import Sequence
 
+from daemon.core.cluster.policy.verdicts import read_verdict
 from daemon.limit.restrictions import find_acceptance
 from daemon.model.canary import Canary
 from daemon.model.gate import ACCEPTANCE_GATES, CheckState, GateProfile, Stage
@@ -78,9 +79,7 @@ def _find_last_pass(profile: GateProfile, record: CanaryRevision) -> datetime.da
 
 def _has_passed_before_strike(stages: Sequence[Stage], stage: Stage, record: CanaryRevision) -> bool:
     """A strike sends the canary through its steps again. A stage that it has served and left needs no second soak."""
-    if record.detection is None:
-        return False
-    verdict, weights = record.detection.verdict, record.weights
+    verdict, weights = read_verdict(record), record.weights
     times = [strike.at for strike in verdict.strikes] + [recovery.cut_at for recovery in verdict.memory.recoveries]
     for place, (last, following) in enumerate(itertools.pairwise(weights), 1):
         has_advanced = following.weight > last.weight and any(following.since <= at for at in times)
