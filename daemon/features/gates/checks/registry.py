@@ -123,7 +123,7 @@ class AccessDeniedError(Exception):
 def read_docker_config(path: pathlib.Path) -> dict[str, Login]:
     """Logins by registry, or by registry and path. Raises OSError, or ValueError without secrets in its message."""
     document = json.loads(path.read_bytes())
-    auths = document.get("auths") if isinstance(document, dict) else None
+    auths = lenient.at(document, "auths")
     if not isinstance(auths, dict):
         raise ValueError("it has no auths")  # noqa: TRY004 - about the content of the file
     logins: dict[str, Login] = {}
@@ -296,7 +296,7 @@ class RepositoryAccess:
                 f"{what}: HTTP {answer.status}", answer.status, answer.headers, self._clock
             )
         document = answer.json(what)
-        token = document.get("token") or document.get("access_token") if isinstance(document, dict) else None
+        token = lenient.at(document, "token") or lenient.at(document, "access_token")
         if not isinstance(token, str) or not token.isascii() or not token.isprintable():
             raise errors.Unavailable(f"{what}: expected a token, got none")
         return token
@@ -359,9 +359,8 @@ class RegistryClient:
         # A registry without the referrers API has the same list under a tag.
         referrers = await self._read_optional(access, reference, f"referrers/{digest}")
         referrers = referrers or await self._read_optional(access, reference, f"manifests/{digest.replace(':', '-')}")
-        entries = referrers.get("manifests")
-        for entry in entries[:_MAX_REFERRERS] if isinstance(entries, list) else ():
-            if isinstance(entry, dict) and is_digest(str(entry.get("digest"))):
+        for entry in map(lenient.mapping, lenient.sequence(referrers.get("manifests"))[:_MAX_REFERRERS]):
+            if is_digest(str(entry.get("digest"))):
                 # The list does not always have the type of the manifest.
                 manifest = await self._read_optional(access, reference, f"manifests/{entry['digest']}")
                 if str(manifest.get("artifactType")).startswith(_SIGSTORE_BUNDLE):
@@ -378,8 +377,7 @@ class RegistryClient:
             return {}
         if answer.status != 200:
             raise errors.Unavailable(str(self._problem(reference, answer, access)))
-        document = answer.json(f"registry {reference.registry}")
-        return document if isinstance(document, dict) else {}
+        return lenient.mapping(answer.json(f"registry {reference.registry}"))
 
     def _access(self, reference: ImageReference) -> RepositoryAccess:
         return RepositoryAccess(self._session, self._clock, self._options, reference)
@@ -430,9 +428,8 @@ def _object(document: Mapping[str, Any], field: str) -> Mapping[str, Any]:
 
 
 def _first_platform(reference: ImageReference, entries: list[Any]) -> str:
-    for entry in entries:
-        platform = _object(entry, "platform") if isinstance(entry, dict) else {}
+    for entry in map(lenient.mapping, entries):
         # Attestations are entries of an index too, with an unknown platform.
-        if isinstance(entry, dict) and platform.get("os") != "unknown" and is_digest(str(entry.get("digest"))):
+        if lenient.at(entry, "platform", "os") != "unknown" and is_digest(str(entry.get("digest"))):
             return str(entry["digest"])
     raise errors.Rejected(f"registry {reference.registry}: the index of {reference.repository} names no image")
