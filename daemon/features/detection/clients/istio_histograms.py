@@ -88,7 +88,7 @@ def _write_filter(services: Collection[str]) -> str:
     return f"{_WITH_HISTOGRAMS[:-1]}{urllib.parse.quote(f'($|.*[.]({names})[.])')})"
 
 
-def _with_histogram(counters: RequestCounters, earlier: RequestCounters | None) -> RequestCounters:
-    if earlier is None or counters.buckets or counters.is_below(earlier):
+def _with_histogram(counters: RequestCounters, earlier: RequestCounters) -> RequestCounters:
+    if counters.buckets or counters.is_below(earlier):
         return counters
     return dataclasses.replace(counters, buckets=earlier.buckets, duration=earlier.duration)
