@@ -78,9 +78,9 @@ class Installation:
     async def command(self, verb, name, *options):
         return await run(self.target, "pullback", verb, f"{self.api.namespace}/{name}", *options)
 
-    async def protect(self, name):
+    async def protect(self, name, *options):
         """The first call runs alone, because it can change the configuration and restart the daemon."""
-        command = ("pullback", "protect", f"{self.api.namespace}/{name}", "--yes")
+        command = ("pullback", "protect", f"{self.api.namespace}/{name}", "--yes", *options)
         async with self.first_protection:
             if not self.configured.is_set():
                 self.configured.set()

@@ -42,7 +42,7 @@ class Users:
     def __init__(self, gateway, name, rate, *, paths=ROUND, is_employee=False, retries=False):
         self.gateway, self.name, self.rate = gateway, name, rate
         self.paths, self.asset = paths, "/"
-        self.headers = f"Host: {name}.test\r\n" + ("X-Employee: true\r\n" if is_employee else "")
+        self.headers = f"Host: {name}.test\r\n" + ("X-Canary: true\r\n" if is_employee else "")
         self.attempts = ATTEMPTS if retries else 1
         self.patience = SLOW_SECONDS if retries else PATIENCE_SECONDS
         self.answers = []

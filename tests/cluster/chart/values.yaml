@@ -1,4 +1,3 @@
-router: traefik
 image: {tag: v1}
 canary: {enabled: false, tag: v1, weight: 0}
 annotations: {}

@@ -1,4 +1,3 @@
-{{- if eq .Values.router "traefik" }}
 apiVersion: traefik.io/v1alpha1
 kind: TraefikService
 metadata:
@@ -15,4 +14,3 @@ spec:
         port: 80
         weight: {{ .Values.canary.weight }}
       {{- end }}
-{{- end }}
