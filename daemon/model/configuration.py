@@ -57,6 +57,8 @@ class RecordedVersion(_Stored, frozen=True):
     """Its last release has only restarted or relabelled it."""
     is_restored: bool = False
     """Such a release has removed what a stopped one had left. Unlike an undo, it blames no earlier stable version."""
+    is_partial: bool = False
+    """Stable has got the new content of a canary without its images, by a checksum in both templates."""
 
     @property
     def has_new_content(self) -> bool:

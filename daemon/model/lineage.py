@@ -3,6 +3,7 @@
 1. A new version goes on top.
 2. A restart or a new label renews the top.
 3. A return to a version in the stack is an *undo*. It removes all versions above that one.
+4. A *partial* version is one half of the release above it, so the way back leads past it.
 
 So the stack has no version that people have undone, and the return of such a version is a second try:
 
@@ -31,6 +32,9 @@ class LogEntry(Protocol):
         """Its release has returned to the last good version. The log can lack that one, or have another stamp."""
         ...
 
+    @property
+    def is_partial(self) -> bool: ...
+
 
 _Entry = TypeVar("_Entry", bound=LogEntry)
 
@@ -45,7 +49,8 @@ class Lineage(Generic[_Entry]):
     @property
     def way_back(self) -> tuple[_Entry, ...]:
         """The last good version, and those before it. An undo has none."""
-        return self.stack[1:] if self.undone is None else ()
+        earlier = self.stack[1:] if self.undone is None else ()
+        return tuple(entry for entry in earlier if not entry.is_partial)
 
     def after(self, entry: _Entry) -> "Lineage[_Entry]":
         depths = (depth for depth, kept in enumerate(self.stack) if kept.version.matches(entry.version))

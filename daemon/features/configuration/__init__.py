@@ -9,7 +9,7 @@ The log is a ``ConfigHistory``. Its rules:
    so it replaces the content in the entries that had it, and no revert takes it back.
 3. The entries form a stack, and a return to a version in it is an undo (``model.lineage``). The last good version is
    the one below the top. An undo has none, so no revert brings an undone version back. A stamp, such as a build
-   number, hides no undo.
+   number, hides no undo. If a checksum gives stable the content of a canary, that entry is never the last good one.
 4. What a stopped or undone release has written into a ConfigMap of stable is a leftover, until neither that ConfigMap
    nor a stable pod has it. A revert restores the content, waits until it has stayed, and replaces only those pods.
    A leftover is a remark, and pages only if requests fail while stable pods have it.

@@ -28,6 +28,10 @@ class Entry:
         return self.recorded.is_undo
 
     @property
+    def is_partial(self) -> bool:
+        return self.recorded.is_partial
+
+    @property
     def has_returned(self) -> bool:
         """Whether its own release was an undo, also one that has kept the version."""
         return self.is_undo or self.recorded.is_restored

@@ -61,6 +61,9 @@ class Service:
         self.route(None)
         self.incident.api.delete(_DEPLOYMENTS, CANARY, NAMESPACE)
 
+    def read_setting(self):
+        return self.incident.api.read("configmaps", "settings", NAMESPACE)["data"]["mode"]
+
     def read_weight(self):
         _, canary = self.incident.api.read(_ROUTES, NAME, NAMESPACE)["spec"]["http"][0]["route"]
         return canary["weight"]

@@ -17,6 +17,7 @@ class StableRevision(NamedTuple):
 
     name: str
     is_undo: bool = False
+    is_partial: bool = False
 
     @property
     def version(self) -> Version:

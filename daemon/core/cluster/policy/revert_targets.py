@@ -49,10 +49,12 @@ def find_last_good(canary: Canary, revisions: Sequence[CanaryRevision]) -> Recor
     record = newest(record for record in revisions if record.revision == canary.revision)
     if not traced.way_back or record is None:
         return None
-    serving, last_good, *older = traced.stack
+    (serving, *below), (last_good, *older) = traced.stack, traced.way_back
+    # The release can have begun after stable had got its content.
+    replaced = {entry.revision for entry in below[: below.index(last_good) + 1]}
     # The log can be a moment behind, or lack a version from a time without a leader.
     is_current = serving.release == canary.release or not canary.has_controller
-    is_confirmed = is_current and record.stable_template == last_good.revision
+    is_confirmed = is_current and record.stable_template in replaced
     # Earlier images with a new setting can be an undo too. And the records reach further back than the log.
     has_new_images = not serving.version.has_images_of(last_good.version)
     can_be_undo = has_new_images and any(serving.version.has_images_of(entry.version) for entry in older)

@@ -10,7 +10,7 @@ from daemon.model.canary import CanaryPhase
 from daemon.model.configuration import ConfigChange, ConfigHistory, Leftover, RecordedVersion
 from daemon.model.version import ABSENT
 
-_ACCEPTED_AFTER = datetime.timedelta(days=1)
+ACCEPTED_AFTER = datetime.timedelta(days=1)
 """A team that has undone the rest of the release, and keeps the content for so long, wants it."""
 _MAX_PODS = 100
 
@@ -43,7 +43,7 @@ def after_promotion(leftover: Leftover | None, promoted: RecordedVersion, observ
 
 
 def is_accepted(leftover: Leftover, observed: Observation) -> bool:
-    return observed.now - leftover.since > _ACCEPTED_AFTER and observed.canary.phase is not CanaryPhase.FAILED
+    return observed.now - leftover.since > ACCEPTED_AFTER and observed.canary.phase is not CanaryPhase.FAILED
 
 
 def follow(leftover: Leftover, observed: Observation) -> Leftover | None:
