@@ -182,8 +182,7 @@ class RevisionRecorder:
         is_held = self._snapshots.active_rollback(canary, None) is not None and not canary.is_removed
         if is_held or (workload and stable and not discovery.is_unused(workload, stable, records)):
             return observation
-        known_as = self._store.stable_version(canary)
-        return dataclasses.replace(observation, workload=deployed, known_as=known_as, deployment=deployment)
+        return dataclasses.replace(observation, known_as=self._store.stable_version(canary), deployment=deployment)
 
     def _find_opt_in_rules(self, canary: Canary) -> tuple[OriginalValue, ...] | None:
         patches = list_zero_patches(self._snapshots.route_statuses(canary))

@@ -225,10 +225,13 @@ def _is_deployed_later(workload: Workload, stable: Workload) -> bool:
 
 def is_unused(workload: Workload, stable: Workload, records: Iterable[CanaryRevision]) -> bool:
     """Whether a canary Deployment at 0% is only left over. Otherwise its version can be waiting for pods or traffic."""
-    promoted = {record.template_hash for record in records if record.promoted_at}
-    has_ended = workload.template_hash in promoted or not workload.replicas
+    own = (record for record in records if record.template_hash == workload.template_hash)
+    promoted_at = next((record.promoted_at for record in own), None)
+    # The writes of `finish` and `revert` leave no time in stable, so the record decides if there is one.
+    if promoted_at is not None and (workload.template_changed_at or promoted_at) <= promoted_at:
+        return True
     is_behind = _is_deployed_later(stable, workload) or workload.has_images_of(stable)
-    return has_ended and is_behind and not _is_deployed_later(workload, stable)
+    return is_behind and not (workload.replicas or _is_deployed_later(workload, stable))
 
 
 def is_overtaken(workload: Workload | None, stable: Workload | None, records: Sequence[CanaryRevision]) -> bool:

@@ -1,9 +1,9 @@
 """Finds a version that stable has got without an analysis, so that it gets a record and a bake (invariant 25). Pure.
 
-A pipeline can deploy straight to the stable Deployment, and Argo Rollouts can switch in one pass. Only the log shows
+A pipeline or a revert can write the stable Deployment, and Argo Rollouts can switch in one pass. Only the log shows
 that. Its newest entry is such a *deployment* if all of these hold:
 
-1. It is new. A first version, a restart and an undo are not, and neither is a version whose bake would be over.
+1. It is new. A first version and a restart are not, and neither is a version whose bake would be over.
 2. No record shows its release.
 3. No release runs. The recorder also checks that no canary waits at 0% or is held there by a rollback, because the
    new record gives the canary another revision.
@@ -15,7 +15,6 @@ from typing import NamedTuple
 
 from daemon.model.canary import Canary, CanaryPhase, Workload
 from daemon.model.configuration import RecordedVersion
-from daemon.model.lineage import Lineage
 from daemon.model.revision import CanaryRevision, RevisionPhase
 
 _BETWEEN_RELEASES = frozenset({CanaryPhase.SUCCEEDED, CanaryPhase.AT_ZERO})
@@ -24,8 +23,8 @@ _BETWEEN_RELEASES = frozenset({CanaryPhase.SUCCEEDED, CanaryPhase.AT_ZERO})
 class Deployment(NamedTuple):
     entry: RecordedVersion
     replaced: RecordedVersion
-    template_hash: str
-    """That of its record. The log has the one of a Rollout's ReplicaSet."""
+    workload: Workload
+    """Its record has this template. The log has the one of a Rollout's ReplicaSet."""
 
 
 def find(
@@ -36,11 +35,11 @@ def find(
         return None
     # The log can be a moment behind the cluster.
     present = canary.release if canary.has_controller else workload.template_hash
-    match canary.configuration.lineage:
-        case Lineage([entry, replaced, *_], None) if entry.release == present and not entry.is_repeated:
+    match canary.configuration.stable:
+        case [entry, replaced, *_] if entry.release == present and not entry.is_repeated:
             is_recorded = any(_shows_release(record, entry, replaced) for record in records)
             is_due = entry.recorded_at > since and not is_recorded
-            return Deployment(entry, replaced, workload.template_hash) if is_due else None
+            return Deployment(entry, replaced, workload) if is_due else None
     return None
 
 

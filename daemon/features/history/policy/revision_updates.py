@@ -72,7 +72,7 @@ class RevisionObservation:
     is_restored: bool = dataclasses.field(default=False, kw_only=True)
     """All pods of Flagger's primary have the version of a revert that has not ended."""
     deployment: _deployments.Deployment | None = dataclasses.field(default=None, kw_only=True)
-    """Stable has got a version without an analysis. ``workload`` and ``known_as`` are then those of stable."""
+    """Stable has got a version without an analysis. ``known_as`` is then its name."""
 
 
 # -- which record
@@ -87,7 +87,8 @@ def plan_new_record(
     observed: RevisionObservation, records: Iterable[CanaryRevision], *, asked: bool
 ) -> NewRevision | None:
     """The record to create for a revision under analysis. ``asked``: a webhook is about the next revision already."""
-    canary, workload = observed.canary, observed.workload
+    canary = observed.canary
+    workload = observed.workload if observed.deployment is None else observed.deployment.workload
     if workload is None or not workload.template_hash or canary.deleting:
         return None
     known = tuple(records)
@@ -208,9 +209,10 @@ def _record_start(started: CanaryRevision, record: CanaryRevision, observed: Rev
 
 def _record_deployment(record: CanaryRevision, observed: RevisionObservation) -> CanaryRevision:
     """Such a release begins and ends at once. An earlier attempt has left nothing that still applies."""
-    if observed.deployment is None or record.template_hash != observed.deployment.template_hash:
+    if observed.deployment is None or record.template_hash != observed.deployment.workload.template_hash:
         return record
     entry, replaced, _ = observed.deployment
+    is_undo = observed.canary.configuration.lineage.undone is not None
     deployed = dataclasses.replace(
         record,
         route_annotations=discovery.build_route_annotations(observed.canary),
@@ -222,6 +224,7 @@ def _record_deployment(record: CanaryRevision, observed: RevisionObservation) ->
         version_suffix=entry.suffix,
         weights=(),
         checks=(),
+        milestones=dataclasses.replace(record.milestones, is_undo=is_undo),
     )
     return _promote(deployed, observed, entry.recorded_at, "promoted: stable has got it without an analysis")
 

@@ -285,7 +285,7 @@ def build_promotion_notice(
     records = tuple(records)
     previous = _find_previous(record, promoted_at, records)
     is_revert = previous is not None and previous.phase is RevisionPhase.REVERTED
-    if previous and is_revert and not (canary.has_controller and record.stable_template in {"", previous.revision}):
+    if previous and is_revert and not _follows_at_once(record, previous, canary):
         # The revert has ended before this release, which replaces the version that the revert has restored.
         is_revert, previous = False, None
     new, old = image_versions(record), image_versions(previous) if previous is not None else ""
@@ -363,6 +363,11 @@ def image_versions(record: CanaryRevision) -> str:
     """The tags of the images."""
     tags = dict.fromkeys(versions.image_tag(image) or image for image in record.images)
     return record.add_suffix(", ".join(tags)) or record.revision
+
+
+def _follows_at_once(record: CanaryRevision, previous: CanaryRevision, canary: Canary) -> bool:
+    """Without a controller, stable has another template than the record of the canary that it has taken over."""
+    return record.stable_template in {"", previous.revision} if canary.has_controller else record.milestones.is_undo
 
 
 def _find_previous(

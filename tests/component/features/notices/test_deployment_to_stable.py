@@ -123,7 +123,7 @@ def test_a_second_try_of_a_reverted_version_has_its_own_page(tmp_path):
             service.deploy(PRIMARY, "1")
             await expect_all_clear(incident)
             await asyncio.sleep(120)
-        assert (len(incident.pages), service.list_promoted()) == (2, ["2"])
+        assert (len(incident.pages), service.list_promoted()) == (2, ["1", "2"])
 
     pipeline_service.run(scenario, tmp_path)
 
@@ -218,5 +218,28 @@ def test_the_advice_names_no_other_version_than_its_command(tmp_path):
             "Bring the last good version back.",
             f"{REVERT} --to podinfo:3",
         )
+
+    pipeline_service.run(scenario, tmp_path)
+
+
+@pytest.mark.parametrize("past", [keep_canary, remove_canary])
+@pytest.mark.parametrize("way", ["revert", "commit"])
+@pytest.mark.parametrize("helps", [True, False])
+def test_a_return_to_the_earlier_version_pages_if_it_has_not_helped(tmp_path, past, way, helps):
+    async def scenario(service):
+        incident = service.incident
+        await past(service)
+        service.faulty = {"2"} if helps else {"1", "2"}
+        await incident.wait_for(lambda: incident.pages, within=120)
+        if way == "revert":
+            await incident.revert()
+        else:
+            service.deploy(PRIMARY, "1")
+        await asyncio.sleep(200)
+        health = (await incident.read())["health"]
+        assert helps == ("Pullback watches it until" in health["why"])
+        assert (health["affectsUsers"], len(incident.servers.pager.incidents)) == (not helps, int(not helps))
+        assert "pullback revert" not in (health["command"] or "")
+        assert sum("was reverted" in text for text in incident.chat) == 1
 
     pipeline_service.run(scenario, tmp_path)
