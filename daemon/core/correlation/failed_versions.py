@@ -53,10 +53,13 @@ def list_versions(record: Rollback, revisions: Sequence[CanaryRevision]) -> set[
     return {record.revision, *map(without_prefix, recorded_versions([record, *records]))} - {""}
 
 
-def can_follow(alert: Alert, record: Rollback, namespace: str) -> bool:
-    """Whether the time and the ``namespace`` of an unmatched alert fit a rollback. Empty stands for any namespace."""
+def can_follow(alert: Alert, record: Rollback, namespace: str, *, is_replaced: bool = False) -> bool:
+    """Whether the time and the ``namespace`` of an unmatched alert fit a rollback. Empty stands for any namespace.
+
+    ``is_replaced``: the record is a page after a promotion, and a revert or a fix has followed its version.
+    """
     is_recent = alert.starts_at - record.started_at < _MAX_DELAY
-    return is_recent and namespace in {"", record.canary.namespace} and has_taken_traffic(record)
+    return is_recent and namespace in {"", record.canary.namespace} and (is_replaced or has_taken_traffic(record))
 
 
 def is_late(alert: Alert, reader: LabelReader, name: str, versions: set[str], *, is_removed: bool) -> bool:

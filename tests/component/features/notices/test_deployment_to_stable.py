@@ -5,6 +5,7 @@ import re
 
 import pytest
 
+from tests.support.builders import objects as builders
 from tests.support.cluster import incident_setup, pipeline_service, scripted_rollout
 from tests.support.cluster.incident_setup import PRIMARY, CountingPod
 from tests.support.cluster.pipeline_service import CANARY
@@ -241,5 +242,21 @@ def test_a_return_to_the_earlier_version_pages_if_it_has_not_helped(tmp_path, pa
         assert (health["affectsUsers"], len(incident.servers.pager.incidents)) == (not helps, int(not helps))
         assert "pullback revert" not in (health["command"] or "")
         assert sum("was reverted" in text for text in incident.chat) == 1
+
+    pipeline_service.run(scenario, tmp_path)
+
+
+@pytest.mark.parametrize("past", [keep_canary, remove_canary])
+def test_a_late_alert_about_the_reverted_version_is_no_missed_alert(tmp_path, past):
+    async def scenario(service):
+        incident = service.incident
+        await past(service)
+        service.faulty.add("2")
+        await incident.wait_for(lambda: incident.pages, within=120)
+        await incident.revert()
+        await asyncio.sleep(120)
+        late = builders.alert("shop", starts_at=incident.loop.now().isoformat())
+        late["labels"] = {"alertname": "HighErrorRate", "severity": "critical", "version": "2"}
+        assert await incident.daemon.deliver(late) == "IGNORE names-another-version"
 
     pipeline_service.run(scenario, tmp_path)
