@@ -260,3 +260,18 @@ def test_a_late_alert_about_the_reverted_version_is_no_missed_alert(tmp_path, pa
         assert await incident.daemon.deliver(late) == "IGNORE names-another-version"
 
     pipeline_service.run(scenario, tmp_path)
+
+
+def test_a_deployment_lacks_its_approval_but_its_revert_needs_none(tmp_path):
+    async def scenario(service):
+        service.deploy(PRIMARY, "2")
+        await asyncio.sleep(60)
+        await service.incident.revert()
+        await asyncio.sleep(60)
+        return [text.splitlines()[0] for text in service.incident.chat]
+
+    gates = {"profiles": {"default": {"enforce": True, "promotion": {"approval": "required"}}}}
+    assert pipeline_service.run(scenario, tmp_path, gates=gates) == [
+        "🚨 shop/podinfo was promoted to 2 without an approval",
+        "✅ shop/podinfo was reverted to 1",
+    ]

@@ -243,7 +243,8 @@ def add_open_page(promotion: Account) -> Account:
 
 def add_missing_approval(promotion: Account) -> Account:
     why = "A deployment has put this unapproved version into stable."
-    return Account(f"{promotion.title} without an approval", promotion.story, why, promotion.advice)
+    title = f"{promotion.title.removesuffix(' without a verdict')} without an approval"  # the story still says that
+    return Account(title, promotion.story, why, promotion.advice)
 
 
 def describe_held_promotion(
