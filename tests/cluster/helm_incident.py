@@ -49,6 +49,14 @@ class HelmIncident(OnCall):
         await self.helm("upgrade", "--install", self.name, str(CHART), *options)
         self.transcript.append(f"$ helm upgrade to {version} with {setting}")
 
+    async def deploy_to_stable(self, version):
+        """As a hotfix does, past the canary."""
+        (stable,) = (body for body in self.list_other_objects() if body["kind"] == "Deployment")
+        template = self._with_settings(stable, version, f"{self.name}-settings")["spec"]["template"]
+        await self.api.patch("apps/v1", "Deployment", stable["metadata"]["name"], template=template)
+        self.transcript.append(f"$ deploy {version} to stable")
+        await until(lambda: self.users.get_only(f"{version}-{GOOD}", 5), "answers of only that version", 120)
+
     def find_released(self):
         """The workload that the chart has."""
         identity = self.controller.workload_kind[1], self.controller.workload

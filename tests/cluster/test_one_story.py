@@ -34,6 +34,11 @@ async def promote(incident, version, setting):
         await incident.pullback("finish", incident.name, "-n", incident.api.namespace, "--yes")
 
 
+async def deploy_hotfix(incident, version, _setting):
+    await asyncio.sleep(30)  # the requests before it are its baseline
+    await incident.deploy_to_stable(version)
+
+
 async def watch_status(incident, readings):
     for _ in range(100):
         health = await incident.read_health()
@@ -52,9 +57,9 @@ async def await_all_clear(incident):
     raise AssertionError("the page stays open")
 
 
-async def fail_after_promotion(runner, name, *, controller, fault):
+async def fail_after_promotion(runner, name, *, controller, fault, deploy=promote):
     async with installed(runner, name, controller, "checksum") as incident:
-        await promote(incident, *FAULTS[fault])
+        await deploy(incident, *FAULTS[fault])
         database, readings = Database(incident.controller, incident.users), []
         async with background(database.break_versions(NEW) if fault == "image" else incident.trigger_fault()):
             page = await incident.read_chat("fails after its promotion")
@@ -81,6 +86,7 @@ STORIES = {
     for fault in FAULTS
     for controller in ("flagger", "argo", "none")
 }
+STORIES["story-hotfix"] = partial(fail_after_promotion, controller="none", fault="image", deploy=deploy_hotfix)
 
 
 @pytest.fixture(scope="module")

@@ -40,7 +40,12 @@ async def promote_bad_setting(runner, name, *, controller, version, first, style
         await incident.check_next_release()
 
 
-async def evict_after_rollback(runner, name, *, first, evictions=1, restart="kubectl delete"):
+async def forbid_evictions(incident):
+    spec = {"maxUnavailable": 0, "selector": {"matchLabels": {"app": incident.name}}}
+    await incident.api.create(resource("policy/v1", "PodDisruptionBudget", incident.name, spec=spec))
+
+
+async def evict_after_rollback(runner, name, *, first, evictions=1, restart="kubectl delete", has_budget=False):
     async with installed(runner, name, "argo", "checksum", pods=4) as incident:
         incident.controller.step_seconds = 60
         victims = [pod["metadata"]["name"] for pod in incident.controller.ready_pods(STABLE)[:evictions]]
@@ -52,6 +57,9 @@ async def evict_after_rollback(runner, name, *, first, evictions=1, restart="kub
             await incident.api.call("POST", f"{incident.api.path('v1', 'Pod', victim)}/eviction", eviction)
         await until(lambda: incident.users.answers[-1].status == 500, "a failed request of its successor")
         assert await incident.await_advice("pullback revert") == find_revert(page)
+        if has_budget:
+            await forbid_evictions(incident)
+            assert find_revert(await incident.read_chat("stable fails with the content")) == find_revert(page)
         if first == "commit":
             await incident.commit(STABLE)
             await incident.paste(await incident.await_advice(restart))
@@ -64,6 +72,7 @@ async def evict_after_rollback(runner, name, *, first, evictions=1, restart="kub
 
 def list_stories():
     yield "evict-most-argo", partial(evict_after_rollback, first="commit", evictions=3, restart="kubectl patch")
+    yield "evict-argo-budget", partial(evict_after_rollback, first="revert", has_budget=True)
     for first in ("commit", "revert"):
         yield f"evict-argo-{first}", partial(evict_after_rollback, first=first)
         for controller in ("flagger", "argo"):
