@@ -19,8 +19,7 @@ from tests.cluster.scenarios import FAULTS, Scenario
 from tests.cluster.target import ClusterError, named_target
 
 ATTEMPTS = 3
-# The columns of the README.
-COMPARED = ("pullback-flagger", "flagger-fastest", "pullback-argo", "argo-fastest")
+COMPARED = ("pullback-flagger", "flagger-fastest", "pullback-argo", "argo-fastest", "argo-tolerant")
 
 
 def report(text):

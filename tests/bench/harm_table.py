@@ -10,6 +10,7 @@ TITLES = {
     "pullback-argo": "Pullback with Argo Rollouts",
     "flagger-fastest": "Flagger, fastest",
     "argo-fastest": "Argo Rollouts, fastest",
+    "argo-tolerant": "Argo Rollouts, tolerant",
     "flagger-tutorial": "Flagger, tutorial",
     "argo-tutorial": "Argo Rollouts, tutorial",
 }

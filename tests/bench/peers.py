@@ -8,6 +8,7 @@ from tests.cluster.manifests import resource
 from tests.cluster.scenarios import STEPS
 
 MAX_P99_SECONDS = 0.5
+LATENCY_WINDOW = 5
 
 
 @dataclass(frozen=True)
@@ -27,10 +28,21 @@ class Setting:
     """A tuned check fails if the mean of the last five seconds is this much above that of stable."""
     checks_unready_canary: bool = False
     """By default, Flagger runs no check while the canary has no ready pod, and so finds a deadlock late."""
+    delay: int = 0
+    """Argo Rollouts begins to check the errors this long after the first weight."""
+    slow_delay: int = 0
+    slow_checks: int | None = None
+    """The same as ``delay`` and ``failed_checks``, if the latency has its own."""
 
     @property
     def tuned(self):
         return self.excess is not None
+
+    def find_patience(self, check):
+        """Its delay, and the number of its failures that ends the release. The query for silence waits by itself."""
+        if check == "latency":
+            return self.slow_delay, self.slow_checks or self.failed_checks
+        return (0, 1) if check == "silence" else (self.delay, self.failed_checks)
 
 
 def checks(namespace, name, stable_role, setting):
@@ -52,7 +64,8 @@ def checks(namespace, name, stable_role, setting):
         return added(total, f'{service},code=~"5..|499"')
 
     def mean(service):
-        return f"{added(f'{duration}_sum', service, 5)} / {added(f'{duration}_count', service, 5)}"
+        seconds, requests = (added(f"{duration}_{part}", service, LATENCY_WINDOW) for part in ("sum", "count"))
+        return f"{seconds} / {requests}"
 
     explained = f"2 * {added(total, canary)} * {failed(stable)} / {added(total, stable)}"
     # Traefik does not count its 503 for a Service without ready pods in the series of that Service.
@@ -112,17 +125,19 @@ class ArgoAlone(controllers.Argo):
         analysis = {"templates": [{"templateName": self.name}], "startingStep": 1 if self.setting.tuned else 2}
         return super().strategy() | {"analysis": analysis}
 
+    def metric(self, check, query, limit):
+        delay, failed_checks = self.setting.find_patience(check)
+        return {
+            "name": check,
+            "interval": f"{self.setting.interval}s",
+            "failureLimit": failed_checks - 1,
+            "successCondition": f"result[0] <= {limit}",
+            "provider": {"prometheus": {"address": self.prometheus, "query": query}},
+        } | ({"initialDelay": f"{delay}s"} if delay else {})
+
     def objects(self):
-        metrics = [
-            {
-                "name": check,
-                "interval": f"{self.setting.interval}s",
-                "failureLimit": self.setting.failed_checks - 1,
-                "successCondition": f"result[0] <= {limit}",
-                "provider": {"prometheus": {"address": self.prometheus, "query": query}},
-            }
-            for check, (query, limit) in checks(self.api.namespace, self.name, "stable", self.setting).items()
-        ]
+        queries = checks(self.api.namespace, self.name, "stable", self.setting)
+        metrics = [self.metric(check, query, limit) for check, (query, limit) in queries.items()]
         return [
             resource(controllers.ARGO, "AnalysisTemplate", self.name, spec={"metrics": metrics}),
             *super().objects(),
@@ -139,6 +154,8 @@ def controller_type(controller, setting, prometheus):
 SETTINGS = {
     "flagger-fastest": Setting(10, 10, 1, 20, excess=3, checks_unready_canary=True),
     "argo-fastest": Setting(1, 10, 1, 20, excess=3),
+    # The result of `tests.bench.scoreboard.peer_search`: it aborts as few healthy releases as Pullback does.
+    "argo-tolerant": Setting(1, 30, 1, 20, excess=19, slow_seconds=2.5),
     # "Traefik Canary Deployments" in the documentation of Flagger, with its built-in queries.
     "flagger-tutorial": Setting(10, 60, 10, 60),
     # "Background Analysis" in the documentation of Argo Rollouts checks twice per step of 10 minutes. Its interval and

@@ -2,10 +2,14 @@
 
 import collections
 import itertools
+import types
 
+from tests.bench import peers
 from tests.bench.harm import COMPARED, plan_releases
 from tests.bench.harm_table import CONTROLS, table
-from tests.cluster.scenarios import FAULTS
+from tests.bench.scoreboard.__main__ import Case, run_alone
+from tests.bench.scoreboard.models import PASSING
+from tests.cluster.scenarios import FAULTS, Scenario
 
 FAILED_BY_ROUND = {"pullback-argo": (44, 10, 15), "argo-fastest": (5, 5, 5)}
 COLUMNS = list(FAILED_BY_ROUND)
@@ -67,3 +71,25 @@ def test_a_median_hides_no_wrong_end_of_a_release():
 
     assert rows["slow"][0].endswith("1 of 3 promoted")
     assert rows["wrong aborts of healthy releases"] == ["1 of 6", "0 of 6"]
+
+
+def test_each_query_of_argo_rollouts_has_its_own_patience():
+    setting = peers.Setting(1, 10, 4, 20, excess=3, delay=15, slow_checks=9)
+    api = types.SimpleNamespace(namespace="shop", router=None)
+    argo = peers.ArgoAlone(api, "cart", Scenario("errors", "argo"), setting, "http://prometheus")
+
+    metrics = [argo.metric(check, "", 0) for check in ("errors", "latency", "silence")]
+
+    assert [(metric.get("initialDelay"), metric["failureLimit"]) for metric in metrics] == [
+        ("15s", 3),
+        (None, 8),
+        (None, 0),
+    ]
+
+
+def test_the_tolerant_queries_abort_a_quarter_of_the_healthy_releases_with_brief_trouble():
+    cases = (Case("passing", "shop", event.__name__, seed, False) for event in PASSING for seed in range(5))
+
+    ends = collections.Counter(run_alone(case, "argo-tolerant").end for case in cases)
+
+    assert ends == {"rolled back": 5, "promoted": 15}

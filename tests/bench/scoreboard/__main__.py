@@ -7,12 +7,14 @@
 import argparse
 import collections
 import concurrent.futures
+import functools
 import math
 import re
 import statistics
 import sys
 from typing import NamedTuple
 
+from tests.bench import peers
 from tests.bench.scoreboard import models
 from tests.bench.scoreboard.busy import report as busy_report
 from tests.bench.scoreboard.hours import incidents, release, scenarios
@@ -55,9 +57,10 @@ def run(case):
     return simulation.release(can_cut=case.can_cut)
 
 
-def run_alone(case):
+def run_alone(case, column="argo-fastest"):
     simulation = Simulation(_SERVICES_BY_NAME[case.service], _EVENTS_BY_NAME[case.event], case.seed)
-    return simulation.release(can_cut=False, build_controller=ArgoAlone)
+    controller = functools.partial(ArgoAlone, setting=peers.SETTINGS[column])
+    return simulation.release(can_cut=False, build_controller=controller)
 
 
 def _describe(kind, results):
@@ -105,7 +108,13 @@ def main():
     )
     parser.add_argument("--by", nargs="+", choices=["kind", "service", "event", "release"], default=["kind"])
     parser.add_argument("--jobs", type=int, default=2)
-    parser.add_argument("--alone", action="store_true", help="Argo Rollouts with tuned queries, without Pullback")
+    parser.add_argument(
+        "--alone",
+        nargs="?",
+        const="argo-fastest",
+        choices=["argo-fastest", "argo-tolerant"],
+        help="Argo Rollouts with these queries, without Pullback",
+    )
     parser.add_argument("--busy", action="store_true", help="200 to 20,000 requests per second, beside an alert")
     parser.add_argument("--minutes", action="store_true", help="one release with steps of a minute for each seed")
     parser.add_argument("--hours", action="store_true", help="one generated release of hours for each seed")
@@ -121,7 +130,8 @@ def main():
     if given.alone:
         chosen = [case for case in chosen if case.kind == "healthy" or not case.can_cut]
     with concurrent.futures.ProcessPoolExecutor(given.jobs) as pool:
-        results = dict(zip(chosen, pool.map(run_alone if given.alone else run, chosen), strict=True))
+        release_case = functools.partial(run_alone, column=given.alone) if given.alone else run
+        results = dict(zip(chosen, pool.map(release_case, chosen), strict=True))
     for by in given.by:
         _print_table(results, by)
 
