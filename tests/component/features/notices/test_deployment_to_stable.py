@@ -275,3 +275,19 @@ def test_a_deployment_lacks_its_approval_but_its_revert_needs_none(tmp_path):
         "🚨 shop/podinfo was promoted to 2 without an approval",
         "✅ shop/podinfo was reverted to 1",
     ]
+
+
+def test_a_rolled_back_version_gets_no_traffic_when_it_returns_after_a_deployment(tmp_path):
+    async def scenario(service):
+        await roll_back_and_remove_canary(service)
+        await asyncio.sleep(30)
+        service.deploy(PRIMARY, "3")
+        await asyncio.sleep(60)
+        service.deploy(CANARY, "2")
+        service.route(20)
+        await asyncio.sleep(1)
+        weights = [service.read_weight()]
+        await asyncio.sleep(60)
+        return [*weights, service.read_weight()]
+
+    assert pipeline_service.run(scenario, tmp_path) == [0, 0]
