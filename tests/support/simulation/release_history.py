@@ -182,7 +182,8 @@ class ReleaseHistory:
 
     def _promote(self):
         if not self._has_controller:
-            self._stable.change(spec=self._target.template["spec"])
+            released = self._target.template
+            self._stable.change(spec=released["spec"], annotations=released["metadata"]["annotations"])
             self._enter(CanaryPhase.AT_ZERO)
             return
         template = copy.deepcopy(self._target.template)

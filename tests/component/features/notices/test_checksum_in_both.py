@@ -74,3 +74,13 @@ def test_a_setting_that_has_long_outlived_its_canary_stays(tmp_path, monkeypatch
         return service.serving, service.read_setting()
 
     assert pipeline_service.run(scenario, tmp_path) == ("1+new", "new")
+
+
+def test_a_revert_needs_no_target_after_the_promotion_of_only_a_setting(tmp_path):
+    async def scenario(service):
+        await service.release("1+new")
+        await service.incident.revert()
+        await asyncio.sleep(30)
+        return service.serving, service.read_setting()
+
+    assert pipeline_service.run(scenario, tmp_path) == ("1", "")
