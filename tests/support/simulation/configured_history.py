@@ -123,6 +123,16 @@ class ConfiguredHistory(ReleaseHistory):
             self.stable_settings = {self._canary_setting}
             super()._promote()
 
+    async def write_template(self, canary, state, template, revert):
+        """Without a controller, the revert itself replaces the stable pods."""
+        written = self._stable.hash
+        await super().write_template(canary, state, template, revert)
+        if not self._has_controller and written != self._stable.hash:
+            self._replace_stable_pods()
+
+    def _replace_stable_pods(self):
+        self.stable_settings = {self._read_setting(self._stable)}
+
     def _track(self):
         name = _name_config_map(self._target)
         digest = str(sorted(self.config_maps.get(name, {}).get("data", {}).items()))

@@ -94,6 +94,10 @@ class ProtectedHistory(LoggedHistory, ConfiguredHistory):
         self._pod_settings = {"pod-0": self._canary_setting}
         super()._promote()
 
+    def _replace_stable_pods(self):
+        super()._replace_stable_pods()
+        self._pod_starts, self._pod_settings = {"pod-0": self.now()}, {"pod-0": self._read_setting(self._stable)}
+
     async def read(self, canary):
         state = await super().read(canary)
         stable = dataclasses.replace(self._stable.read(), ready_replicas=len(self._pod_starts) - self.unready_pods)

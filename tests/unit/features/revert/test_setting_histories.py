@@ -7,7 +7,7 @@ import pytest
 from daemon.model.canary import Controller
 from tests.support.simulation.configured_history import STYLES
 from tests.support.simulation.protected_history import ProtectedHistory
-from tests.support.simulation.setting_incidents import FIRST, INCIDENTS
+from tests.support.simulation.setting_incidents import FIRST, INCIDENTS, switch_in_one_pass
 
 FURTHER_SEEDS = pytest.param(range(6, 100), marks=[pytest.mark.slow, pytest.mark.nightly], id="further")
 
@@ -22,4 +22,12 @@ async def test_the_good_pair_serves_at_the_end(controller, style, incident, seed
         history = ProtectedHistory(controller, FIRST, style, history_limit=2 if seed % 2 else 10, stamp=stamp)
         good = await incident(history, random.Random(f"{seed} {style}"))
         history.settle()
+        assert history.served == {good}, "\n".join([f"seed {seed}", *history.log])
+
+
+@pytest.mark.parametrize("style", STYLES)
+async def test_a_pipeline_that_nobody_has_observed_is_reverted_too(style):
+    for seed in range(6):
+        history = ProtectedHistory(Controller.NONE, FIRST, style, history_limit=2 if seed % 2 else 10)
+        good = await switch_in_one_pass(history, random.Random(f"{seed} {style}"))
         assert history.served == {good}, "\n".join([f"seed {seed}", *history.log])
