@@ -11,6 +11,7 @@ A run is long, so it continues after a missed target, and names all of them at i
 
 import asyncio
 import datetime
+import itertools
 import json
 import math
 import shlex
@@ -37,6 +38,8 @@ INTERNAL_RATE = 5
 STEP_SECONDS = 300
 READ_SECONDS = SETTLING_SECONDS = 5
 LONGEST_INTERNAL_HARM_SECONDS, LONGEST_REVERT_SECONDS = 30, 90
+# Helm opens the rule for internal users before the canary has a pod, and Pullback can only close it afterwards.
+GAP_SECONDS = 1
 
 
 def list_versions(tool):
@@ -62,7 +65,7 @@ class Process:
         self.stable, self.first, self.faulty, self.fix = list_versions(tool)
         self.good_pair, self.bad_pair = f"{self.stable}/{GOOD}", f"{self.fix}/{FAILS_LATE}"
         self.users, self.internal = None, Users(self.api.target.gateway, self.name, INTERNAL_RATE, is_employee=True)
-        self.missed, self.revert_began = [], None
+        self.missed, self.commits, self.revert_began = [], [], None
 
     def note(self, text):
         self.team.runner.report(f"{self.name}: {text}")
@@ -95,7 +98,9 @@ class Process:
 
     async def release(self, version, setting):
         self.note(f"commit of {version} with the setting {setting}")
+        began = time.time()
         await self.team.commit(version, setting)
+        self.commits.append((began, time.time()))
         await until(
             lambda: of_version(self.internal.answers[-10:], version), f"{version} for internal users", STEP_SECONDS
         )
@@ -202,14 +207,22 @@ class Process:
         self.note(f"the last answer of another pair came {seconds:.0f} s after the revert began")
         self.expect(seconds < LONGEST_REVERT_SECONDS, "the revert was too slow, or did not last")
 
+    def list_known_gaps(self):
+        """The answers to internal users from a rule without pods, where the guide warns of them."""
+        answers = self.internal.answers
+        if self.tool == "flagger":
+            yield from itertools.takewhile(lambda answer: not answer.version, answers)
+            return
+        for began, ended in self.commits:
+            gap = [answer for answer in answers if answer.status == 503 and began <= answer.sent <= ended + GAP_SECONDS]
+            yield from (answer for answer in gap if answer.sent - gap[0].sent < GAP_SECONDS)
+
     def judge_answers(self):
         self.expect(not of_version(self.users.answers, self.faulty), f"users got {self.faulty}")
         seconds = len(of_version(self.internal.answers, self.faulty)) / INTERNAL_RATE
         self.expect(seconds <= LONGEST_INTERNAL_HARM_SECONDS, f"internal users got {self.faulty} for {seconds} s")
-        # The guide says that Flagger has no pods for internal users before the first release.
-        served = [answer.sent for answer in self.internal.answers if answer.version]
-        begins = min(served, default=0) if self.tool == "flagger" else 0
-        internal = [answer for answer in self.internal.answers if answer.sent >= begins]
+        known = set(self.list_known_gaps())
+        internal = [answer for answer in self.internal.answers if answer not in known]
         faults = {(500, f"{self.faulty}/{GOOD}"), (500, self.bad_pair)}
         for clients, answers in (("users", self.users.answers), ("internal users", internal)):
             failed = [answer for answer in answers if answer.failed and (answer.status, answer.version) not in faults]
