@@ -53,9 +53,10 @@ def test_the_pod_is_the_first_cause_and_its_restart_the_next_step(tmp_path):
     assert "may not help" not in f"{story} {health['why']}"
 
 
+@pytest.mark.parametrize("delay", [0, 25, 55, 200])
 @pytest.mark.parametrize("is_committed", [False, True])
 @pytest.mark.parametrize("setting", ["bad", "harmless"])
-def test_outside_a_bake_the_pod_pages_only_if_requests_fail(tmp_path, is_committed, setting):
+def test_outside_a_bake_the_pod_pages_only_if_requests_fail(tmp_path, is_committed, setting, delay):
     async def scenario(incident, setup):
         pods, pager, path = (
             [CountingPod(0) for _ in range(6)],
@@ -74,13 +75,13 @@ def test_outside_a_bake_the_pod_pages_only_if_requests_fail(tmp_path, is_committ
             )
             await incident.wait_for(lambda: incident.pages)
             await rollout.enter("Degraded", BAD)
-            await asyncio.sleep(200)
+            await asyncio.sleep(delay)
             await rollout.replace_stable_pod(f"{FIRST}-0", SUCCESSOR)
             if is_committed:
                 await asyncio.sleep(5)
                 await rollout.commit(FIRST, "first")
                 await rollout.enter("Healthy", FIRST)
-            await asyncio.sleep(120)
+            await asyncio.sleep(150)
             health = (await incident.read(path))["health"]
             assert f"have started with that content: {SUCCESSOR}." in str(health["causes"])
             if setting == "harmless":
