@@ -105,7 +105,7 @@ class HelmRelease:
         for version, behavior in ((STABLE, ""), (NEW, fault), (FIX, "")):
             pods[version] = manifests.pod_template("", "", Scenario(behavior, "none"), image, version)["spec"]
         documents = f"--set-json=pods={json.dumps(pods)}", f"--set-json=annotations={json.dumps(annotations)}"
-        await self.upgrade(*values, options=("--install", *documents))
+        await self.upgrade(f"router={self.api.target.router}", *values, options=("--install", *documents))
         for body in self.api.router.entries(self.name):
             await self.api.create(body)
 

@@ -1,3 +1,4 @@
+router: traefik
 image: {tag: v1}
 canary: {enabled: false, tag: v1, weight: 0}
 annotations: {}

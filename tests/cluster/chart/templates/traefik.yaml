@@ -1,3 +1,4 @@
+{{- if eq .Values.router "traefik" }}
 apiVersion: traefik.io/v1alpha1
 kind: TraefikService
 metadata:
@@ -14,3 +15,4 @@ spec:
         port: 80
         weight: {{ .Values.canary.weight }}
       {{- end }}
+{{- end }}

@@ -103,3 +103,29 @@ def test_outside_a_bake_the_pod_pages_only_if_requests_fail(tmp_path, is_committ
             users.cancel()
 
     incident_setup.simulate(scenario, tmp_path)
+
+
+def test_the_next_release_does_not_repeat_that_page(tmp_path):
+    async def scenario(incident, setup):
+        pods = [CountingPod(0) for _ in range(7)]
+        async with served(*pods):
+            rollout = Rollout(incident, setup, pods)
+            await rollout.create()
+            users = asyncio.create_task(rollout.serve())
+            await asyncio.sleep(60)
+            await rollout.release(BAD, "bad")
+            await incident.wait_for(lambda: incident.pages)
+            await rollout.enter("Degraded", BAD)
+            await rollout.replace_stable_pod(f"{FIRST}-0", SUCCESSOR)
+            await incident.wait_for(lambda: len(incident.pages) == 2)
+            await rollout.release(GOOD, "first")
+            await asyncio.sleep(20)
+            await rollout.enter("Healthy", GOOD)
+            await asyncio.sleep(90)
+            users.cancel()
+            return incident.chat, [key for key in incident.pages if "left-content" in key]
+
+    chat, pages = incident_setup.simulate(scenario, tmp_path)
+
+    assert len(pages) == 1
+    assert [sum(words in text for text in chat) for words in ("stable fails with", "that failed are gone")] == [1, 1]
