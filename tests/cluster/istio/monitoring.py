@@ -38,7 +38,7 @@ def rule(version, number):
 def prometheus_config(namespaces):
     pod = "__meta_kubernetes_pod"
     merged_metrics = [
-        {"action": "keep", "source_labels": [f"{pod}_container_name"], "regex": "server"},
+        {"action": "keep", "source_labels": [f"{pod}_container_name"], "regex": "server|app"},
         {"target_label": "__address__", "source_labels": [f"{pod}_ip"], "replacement": "$1:15020"},
         {"action": "labelmap", "regex": f"{pod}_label_(.+)"},
         {"target_label": "namespace", "source_labels": ["__meta_kubernetes_namespace"]},
@@ -72,10 +72,8 @@ def container(program, *arguments):
     }
 
 
-async def start(api, versions):
-    """Each of the versions gets the rule."""
-    namespaces = spare_namespaces(api.target)
-    rules = [rule(version, number) for number, version in enumerate(versions)]
+async def start(api, rules):
+    namespaces = sorted({api.namespace, *spare_namespaces(api.target)})
     files = {
         "prometheus.yaml": json.dumps(prometheus_config(namespaces)),
         "rules.yaml": json.dumps({"groups": [{"name": "canary", "interval": "30s", "rules": rules}]}),

@@ -255,7 +255,10 @@ def errors(target, report, selected, tmp_path_factory):
     async def run_all(tools):
         async with prepared(target, report, installs=False) as runner:
             await runner.installation.install(await list_values(target))
-            await monitoring.start(runner.api, [version for tool in tools for version in list_versions(tool)[2:]])
+            faulty = [version for tool in tools for version in list_versions(tool)[2:]]
+            await monitoring.start(
+                runner.api, [monitoring.rule(version, place) for place, version in enumerate(faulty)]
+            )
             stories = {
                 tool: partial(follow_guide, tool=tool, directory=tmp_path_factory.mktemp(tool)) for tool in tools
             }

@@ -27,7 +27,7 @@ spec:
   gateways: [istio-system/public]
   http:
     {{- if .Values.canary.enabled }}
-    - match: [{headers: {x-employee: {exact: "true"}}}]
+    - match: [{headers: {x-canary: {exact: "true"}}}]
       route: [{destination: {host: {{ .Release.Name }}, subset: canary}}]
     {{- end }}
     - route:
