@@ -10,7 +10,7 @@ from daemon.features.revert import _entries, _inferred
 from daemon.features.revert._entries import NO_ENTRY, Entry
 from daemon.features.revert.facts import ConfigFacts, RevertFacts
 from daemon.model import lineage
-from daemon.model.configuration import ConfigHistory
+from daemon.model.configuration import ConfigHistory, RecordedVersion
 from daemon.model.revision import PodTemplate, RevisionPhase
 from daemon.model.version import have_same_checksums
 
@@ -67,7 +67,7 @@ def read(facts: RevertFacts) -> Log:
     serving, *earlier = entries
     traced = lineage.trace(entries)
     reverted = _list_reverted(facts, traced.stack)
-    deployed = _describe_deployed(facts, template)
+    deployed = _describe(template, facts.configuration.deployed, is_undo=facts.is_way_back)
     stored = facts.configuration.history
     is_renewed = predecessor.has_spec_of(serving) and (stored.previous is None or serving.recorded.is_repeated)
     return Log(
@@ -90,18 +90,17 @@ def _list_reverted(facts: RevertFacts, stack: Sequence[Entry]) -> list[Entry]:
     return [last_by_revision[revision] for revision in reverted & last_by_revision.keys()]
 
 
-def _describe_deployed(facts: RevertFacts, template: PodTemplate) -> Entry:
-    recorded = facts.configuration.deployed
+def _describe(template: PodTemplate, recorded: RecordedVersion | None, *, is_undo: bool = False) -> Entry:
+    """``is_undo`` counts only if the log does not have this template."""
     if recorded is not None and recorded.version.has_spec_of(template.identity):
         return _entries.of_log(recorded, template)
-    return _entries.of_template(template, is_undo=facts.is_way_back)
+    return _entries.of_template(template, is_undo=is_undo)
 
 
 def _describe_canary(facts: RevertFacts) -> Entry:
     workload = facts.canary_workload
-    return _entries.of_template(
-        _entries.describe_unknown("the canary") if workload is None else _entries.describe_workload(workload)
-    )
+    template = _entries.describe_unknown("the canary") if workload is None else _entries.describe_workload(workload)
+    return _describe(template, facts.configuration.history.candidate)
 
 
 def catch_up(

@@ -98,7 +98,8 @@ def _choose_during_release(facts: RevertFacts, log: Log, progress: Progress) -> 
         if canary.is_held and facts.is_way_back:
             return Question("the canary is the last good version, but the detection suspects it too")
         if not canary.has_controller:
-            return _choose_last_good(facts, log)
+            # The commit that takes a stopped release back is an undo too, but of nothing that stable has.
+            return Target(log.serving) if incoming.is_same(log.serving) else _choose_last_good(facts, log)
         is_stable_template = incoming.has_template_of(log.last_good)
         doubt = _find_doubt(facts, log) if is_stable_template else "no record shows this pod template as stable"
         return Target(incoming, doubt=doubt)

@@ -5,7 +5,7 @@ import random
 import pytest
 
 from daemon.model.canary import Controller
-from tests.support.simulation.configured_history import STYLES
+from tests.support.simulation.configured_history import DAY, STYLES
 from tests.support.simulation.protected_history import ProtectedHistory
 from tests.support.simulation.setting_incidents import FIRST, INCIDENTS, switch_in_one_pass
 
@@ -31,3 +31,29 @@ async def test_a_pipeline_that_nobody_has_observed_is_reverted_too(style):
         history = ProtectedHistory(Controller.NONE, FIRST, style, history_limit=2 if seed % 2 else 10)
         good = await switch_in_one_pass(history, random.Random(f"{seed} {style}"))
         assert history.served == {good}, "\n".join([f"seed {seed}", *history.log])
+
+
+@pytest.mark.parametrize("style", STYLES)
+async def test_without_a_controller_a_revert_completes_the_undo_of_a_setting(style):
+    history = ProtectedHistory(Controller.NONE, FIRST, style)
+    history.commit((0, 2))
+    history.settle()
+    history.commit(FIRST)
+    history.notice()
+    await history.revert()
+    assert history.served == {FIRST}, "\n".join(history.log)
+
+
+@pytest.mark.parametrize("style", STYLES)
+async def test_without_a_controller_the_commit_after_a_stopped_release_blames_no_stable_version(style):
+    history, stable = ProtectedHistory(Controller.NONE, FIRST, style), (1, 2)
+    history.commit(stable)
+    history.settle()
+    history.wait(21 * DAY)
+    history.commit((3, 4))
+    history.notice()
+    history.fail()
+    history.commit(stable)
+    history.notice()
+    await history.revert()
+    assert history.served == {stable}, "\n".join(history.log)
