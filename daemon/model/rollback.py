@@ -173,6 +173,11 @@ class Rollback:
         return self.dry_run or self.is_drill
 
     @property
+    def is_in_force(self) -> bool:
+        """It is real, and no person has released its revision."""
+        return not (self.is_rehearsal or self.released_by)
+
+    @property
     def is_finished(self) -> bool:
         return self.phase in FINISHED
 

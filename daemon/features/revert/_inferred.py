@@ -1,4 +1,4 @@
-"""Completes the log from records and ReplicaSets. No other module infers what was stable. Pure.
+"""Completes the log from ReplicaSets, and from what ``recorded_stable`` infers. Pure.
 
 The log lacks the time before an upgrade or before ``protect``, and that in which no leader ran. Each of the three
 sources lists a part of what stable has run, the newest first. Where they agree, the one that knows more counts.

@@ -57,7 +57,7 @@ class RevertFacts:
 
     @property
     def rollbacks_in_force(self) -> list[Rollback]:
-        return [record for record in self.rollbacks if not (record.is_rehearsal or record.released_by)]
+        return [record for record in self.rollbacks if record.is_in_force]
 
     @property
     def is_rolled_back(self) -> bool:

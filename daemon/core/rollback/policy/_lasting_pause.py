@@ -21,7 +21,7 @@ def recover(canary: Canary, record: Rollback, now: datetime.datetime) -> AlertPa
     The canary shows the end of an alert only for some minutes. After them, it is unknown whether the alert still fires.
     """
     alert = record.alert
-    if alert is None or record.is_rehearsal or record.released_by or versions.names_version(alert):
+    if alert is None or not record.is_in_force or versions.names_version(alert):
         return None
     is_known = any(one.fingerprint == alert.fingerprint for one in canary.alert_pauses)
     if is_known or (now - record.started_at).total_seconds() > _RECOVERY_SECONDS:
