@@ -7,6 +7,7 @@ Each file is the shipped one, so a fault of an example fails the test. Only thes
 - the chart has a ConfigMap, and each Deployment has its checksum.
 """
 
+import asyncio
 import json
 import re
 import shutil
@@ -18,13 +19,14 @@ from tests.cluster import channels
 from tests.cluster.commands import run
 from tests.cluster.istio import monitoring
 from tests.cluster.manifests import TEST_NAMESPACE
-from tests.cluster.target import CHECKOUT
+from tests.cluster.target import CHECKOUT, ClusterError
 from tests.cluster.transcript import OnCall
 from tests.cluster.waiting import until
 
 CONFIG, TEMPLATES = CHECKOUT / "config", Path(__file__).with_name("templates")
 GOOD, FAILS_LATE = "undisturbed", "fragile"
 SOAK_SECONDS = 20
+RETYPING_SECONDS = 3
 LOCAL_CHECKS = ["migrations"]
 # The migration lasts longer than the start of a pod, so a version that skips it answers before its end.
 PROGRAMS = {
@@ -81,7 +83,16 @@ class Team(OnCall):
         await self.run("kubectl", "apply", "-f", str(path))
 
     async def upgrade(self, *values):
-        await self.run("helm", "upgrade", self.name, str(self.chart), "--reuse-values", f"--set={','.join(values)}")
+        command = "helm", "upgrade", self.name, str(self.chart), "--reuse-values", f"--set={','.join(values)}"
+        try:
+            await self.run(*command)
+        except ClusterError as error:
+            # docs/how-to/helm.md names this limit, and tells people to run the command again.
+            if 'conflict with "pullback"' not in str(error):
+                raise
+            self.runner.report(f"{self.name}: Helm has a conflict with Pullback, and runs again")
+            await asyncio.sleep(RETYPING_SECONDS)
+            await self.run(*command)
 
     async def install(self, version):
         config_maps = self.read("release-checks.yaml")
