@@ -64,7 +64,7 @@ def _choose_after_promotion(facts: RevertFacts, log: Log) -> Choice:
     if log.has_returned and not has_failed:
         doubt = f"people have taken a setting back, and {log.serving.name} is new too, so it can be the cause"
         return Question(doubt) if _failures.follows_trial(facts, log) else Target(log.serving)
-    if facts.canary.has_controller and _differs_only_in_metadata(facts, log):
+    if _differs_only_in_metadata(facts, log):
         return Question(
             "the last release has changed only labels or annotations, or has restarted the pods; "
             "if it has brought other content of a ConfigMap, a Secret or an image, restore that"
@@ -146,7 +146,9 @@ def _differs_only_in_metadata(facts: RevertFacts, log: Log) -> bool:
     serving, renewed = log.serving, log.renewed
     if renewed is NO_ENTRY:
         return False
-    if not serving.has_checksums_of(renewed) or serving.template.labels != renewed.template.labels:
+    is_relabelled = not serving.has_checksums_of(renewed) or serving.template.labels != renewed.template.labels
+    # A pipeline can relabel stable in any step of one release, so only the time counts there.
+    if is_relabelled and facts.canary.has_controller:
         return True
     same = (template for template in facts.history if template.identity.matches(serving.version))
     times = sorted(filter(None, (template.created_at for template in same)))
