@@ -6,6 +6,7 @@ from functools import partial
 import pytest
 
 from tests.cluster import channels, controllers
+from tests.cluster.commands import run
 from tests.cluster.helm_incident import FAILS_AT_ONCE, FAILS_LATE, GOOD_PAIR, find_revert, installed
 from tests.cluster.manifests import resource
 from tests.cluster.runner import run_stories
@@ -70,7 +71,39 @@ async def evict_after_rollback(runner, name, *, first, evictions=1, restart="kub
         await incident.check_next_release()
 
 
+async def restart_before_revert(runner, name, *, version):
+    """People first try a restart of stable, and then type the command without a target."""
+    async with installed(runner, name, "none", "checksum") as incident:
+        namespace, stable = f"--namespace={incident.api.namespace}", f"deployment/{name}-stable"
+        await incident.commit(version, FAILS_LATE)
+        await until(incident.controller.has_promoted, "the last stage", 400)
+        await incident.pullback("finish", name, namespace, "--yes")
+        async with background(incident.trigger_fault()):
+            await incident.read_chat("fails after its promotion")
+            for step in ("restart", "status"):
+                await run(runner.target, "kubectl", "rollout", step, stable, namespace)
+            assert "pullback revert" in await incident.status()
+            await incident.paste(f"pullback revert {name} {namespace}")
+        assert len(await channels.pages(incident.api, name)) == 1
+
+
+async def withdraw_canary(runner, name):
+    """A stable pod starts with the setting of a canary, and the team takes that release back without a rollback."""
+    async with installed(runner, name, "none", "checksum") as incident:
+        await incident.commit(NEW, FAILS_LATE)
+        await until(incident.controller.weight, "the first step")
+        await incident.api.patch("apps/v1", "Deployment", f"{name}-stable", replicas=2)
+        await until(lambda: incident.users.answers[-1].version == f"{STABLE}-{FAILS_LATE}", "an answer of the new pod")
+        await incident.commit(STABLE)
+        await asyncio.sleep(15)
+        assert "These stable pods" in await incident.status()
+        await incident.paste(f"pullback revert {name} --namespace={incident.api.namespace}")
+
+
 def list_stories():
+    yield "restart-setting-none", partial(restart_before_revert, version=STABLE)
+    yield "restart-both-none", partial(restart_before_revert, version=NEW)
+    yield "withdraw-none", withdraw_canary
     yield "evict-most-argo", partial(evict_after_rollback, first="commit", evictions=3, restart="kubectl patch")
     yield "evict-argo-budget", partial(evict_after_rollback, first="revert", has_budget=True)
     for first in ("commit", "revert"):

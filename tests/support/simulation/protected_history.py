@@ -8,7 +8,8 @@ from daemon.features.configuration.policy.observation import Observation
 from daemon.features.configuration.policy.updates import HistoryUpdate
 from daemon.features.notices.policy.accounts import advice
 from daemon.model import configuration
-from daemon.model.canary import Controller
+from daemon.model.canary import CanaryPhase, Controller
+from daemon.model.rollback import RollbackPhase, Timeline
 from tests.support.builders import samples
 from tests.support.simulation.configured_history import ConfiguredHistory
 from tests.support.simulation.release_history import ReleaseHistory
@@ -42,7 +43,9 @@ class LoggedHistory(ReleaseHistory):
         names = (*workload.config_sources.config_maps, *self.recorded.stable_names)
         stable = None if self._canary.controller is Controller.ARGO else self._stable.read()
         reads = {"config_maps": self._read(names), "copies": self.copies, "pod_starts": self._pod_starts}
-        update = HistoryUpdate(self.recorded, Observation(self.now(), self._canary, workload, stable, **reads))
+        is_rolled_back = any(record.is_active for record in self._pages)
+        observed = Observation(self.now(), self._canary, workload, stable, is_rolled_back, **reads)
+        update = HistoryUpdate(self.recorded, observed)
         stored = configuration.read_history(configuration.write_history(update.run()))
         self.copies = {digest: content for digest, content in update.contents.items() if digest in stored.digests}
         self._canary = dataclasses.replace(self._canary, configuration=stored)
@@ -83,6 +86,22 @@ class ProtectedHistory(LoggedHistory, ConfiguredHistory):
         self.deleted_pods, self._pod_settings, self._evictions, self.unready_pods = [], {}, 0, 0
         super().__init__(*arguments, **options)
         self._pod_starts, self._pod_settings = {"pod-0": samples.after(0)}, {"pod-0": self._canary_setting}
+
+    def fail(self):
+        """Without a controller, only the record of a rollback tells a stopped canary from one that waits at 0%."""
+        if self._canary.is_under_analysis and not self._has_controller:
+            timeline = Timeline(started_at=self.now(), zeroed_at=self.now())
+            self._pages += (samples.record(RollbackPhase.ZEROED, revision=self._canary.revision, timeline=timeline),)
+        super().fail()
+
+    def set_to_zero(self):
+        """A pipeline takes the requests from its canary, without a rollback."""
+        self._enter(CanaryPhase.AT_ZERO)
+
+    def _enter(self, phase, **fields):
+        if phase is CanaryPhase.PROGRESSING:  # the next deployment ends a rollback
+            self._pages = tuple(record for record in self._pages if not record.is_active)
+        super()._enter(phase, **fields)
 
     def evict(self):
         self._evictions += 1

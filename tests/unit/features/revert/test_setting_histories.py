@@ -25,6 +25,13 @@ async def test_the_good_pair_serves_at_the_end(controller, style, incident, seed
         assert history.served == {good}, "\n".join([f"seed {seed}", *history.log])
 
 
+@pytest.mark.parametrize("incident", INCIDENTS)
+@pytest.mark.parametrize("style", STYLES)
+async def test_the_good_pair_serves_at_the_end_of_a_pipeline(style, incident):
+    """Later seeds meet a limit: a restart of stable hides an undo with a stamp that is still a canary."""
+    await test_the_good_pair_serves_at_the_end(Controller.NONE, style, incident, range(6))
+
+
 @pytest.mark.parametrize("style", STYLES)
 async def test_a_pipeline_that_nobody_has_observed_is_reverted_too(style):
     for seed in range(6):
