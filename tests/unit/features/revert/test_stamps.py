@@ -28,6 +28,23 @@ async def test_a_revert_neither_stops_nor_takes_back_the_good_commit(controller,
         assert history.served == {GOOD}
 
 
+@pytest.mark.parametrize("controller", [Controller.FLAGGER, Controller.ARGO, Controller.NONE])
+@each_fault
+@pytest.mark.parametrize("is_stepwise", [False, True])
+async def test_a_commit_that_takes_a_release_and_its_failed_fix_back_stays(controller, bad, is_stepwise):
+    fix = (3, 3)
+    history = ProtectedHistory(controller, GOOD, stamp="commit").ship(bad, fix)
+    if is_stepwise:
+        history.ship(bad)
+    await history.ship(GOOD).revert()
+    history.settle()
+    assert history.served == {GOOD}
+
+    await history.ship(fix).revert()  # a second try is no undo
+    history.settle()
+    assert history.served == {GOOD}
+
+
 @both_controllers
 @each_fault
 async def test_the_good_commit_skips_its_steps(controller, bad):
