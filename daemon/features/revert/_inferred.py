@@ -158,10 +158,11 @@ def _is_created_later(template: PodTemplate, other: PodTemplate | CanaryRevision
 
 def _list_older(facts: RevertFacts, oldest: Entry) -> list[Entry]:
     """Templates from before all sources. A return to one of them is an undo, but they can have failed as canaries."""
-    # If the history had dropped the oldest one before it returned, its number is too high. The records have a time.
+    # If the history had dropped the oldest one before it returned, its number shows no order. The records have a time.
+    if any(_is_created_later(oldest.template, record) for record in facts.revisions):
+        return []
     older = (template for template in facts.history if min(template.numbers) < min(oldest.template.numbers))
     return [
         _entries.of_template(_entries.describe_dropped(template, template.images))
         for template in sorted(older, key=lambda template: -min(template.numbers))
-        if not any(_is_created_later(template, record) for record in facts.revisions)
     ]

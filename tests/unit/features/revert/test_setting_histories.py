@@ -64,3 +64,17 @@ async def test_without_a_controller_the_commit_after_a_stopped_release_blames_no
     history.notice()
     await history.revert()
     assert history.served == {stable}, "\n".join(history.log)
+
+
+@pytest.mark.parametrize("controller", [Controller.FLAGGER, Controller.ARGO])
+async def test_an_undo_continues_after_restarts_have_pushed_its_template_out_of_the_history(controller):
+    history = ProtectedHistory(controller, FIRST, history_limit=2).ship((1, 0))
+    for _ in range(2):
+        history.restart()
+        history.notice()
+        history.fail()
+    history.commit(FIRST)
+    history.notice()
+    await history.revert()
+    history.settle()
+    assert history.served == {FIRST}, "\n".join(history.log)
