@@ -7,7 +7,6 @@ Each file is the shipped one, so a fault of an example fails the test. Only thes
 - the chart has a ConfigMap, and each Deployment has its checksum.
 """
 
-import asyncio
 import json
 import re
 import shutil
@@ -19,14 +18,13 @@ from tests.cluster import channels
 from tests.cluster.commands import run
 from tests.cluster.istio import monitoring
 from tests.cluster.manifests import TEST_NAMESPACE
-from tests.cluster.target import CHECKOUT, ClusterError
+from tests.cluster.target import CHECKOUT
 from tests.cluster.transcript import OnCall
 from tests.cluster.waiting import until
 
 CONFIG, TEMPLATES = CHECKOUT / "config", Path(__file__).with_name("templates")
 GOOD, FAILS_LATE = "undisturbed", "fragile"
 SOAK_SECONDS = 20
-RETYPING_SECONDS = 3
 LOCAL_CHECKS = ["migrations"]
 # The migration lasts longer than the start of a pod, so a version that skips it answers before its end.
 PROGRAMS = {
@@ -57,6 +55,8 @@ async def list_values(target):
 
 
 class Team(OnCall):
+    upgrade_flags = ()
+
     def __init__(self, runner, name, directory):
         self.name, self.directory, self.chart = name, directory, directory / "chart"
         super().__init__(runner, self, None)
@@ -83,16 +83,8 @@ class Team(OnCall):
         await self.run("kubectl", "apply", "-f", str(path))
 
     async def upgrade(self, *values):
-        command = "helm", "upgrade", self.name, str(self.chart), "--reuse-values", f"--set={','.join(values)}"
-        try:
-            await self.run(*command)
-        except ClusterError as error:
-            # docs/how-to/helm.md names this limit, and tells people to run the command again.
-            if 'conflict with "pullback"' not in str(error):
-                raise
-            self.runner.report(f"{self.name}: Helm has a conflict with Pullback, and runs again")
-            await asyncio.sleep(RETYPING_SECONDS)
-            await self.run(*command)
+        options = "--reuse-values", *self.upgrade_flags, f"--set={','.join(values)}"
+        await self.run("helm", "upgrade", self.name, str(self.chart), *options)
 
     async def install(self, version):
         config_maps = self.read("release-checks.yaml")
@@ -118,6 +110,8 @@ class Team(OnCall):
 
 
 class WithHelm(Team):
+    upgrade_flags = ("--force-conflicts",)
+
     def adapt(self, templates):
         super().adapt(templates)
         path, pod = templates / "versions.yaml", '{{- include "pod" (dict "root" $ "tag" $tag) }}\n'
