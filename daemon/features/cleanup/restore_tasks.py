@@ -84,7 +84,7 @@ class OrphanedRedirectTask:
         service = self._store.services(canary.workload_namespace).get(canary.canary_service)
         if service is None or not service.is_redirected:
             return False
-        routes = self._store.statuses(canary.backends)
+        routes = list(self._store.statuses(canary.backends))
         is_at_zero = bool(routes) and all(route.at_zero for route in routes)
         return is_at_zero or self._recorded_revisions.get(ref) == canary.revision
 

@@ -148,6 +148,17 @@ async def test_a_redirect_without_any_record_ends_when_the_routes_are_at_zero(cl
         await eventually(is_restored)
 
 
+async def test_a_redirect_without_any_record_stays_while_no_route_is_known(cluster_without_route_writes, tmp_path):
+    """A route that Pullback does not see can still send requests to that Service."""
+    cluster, setup = cluster_without_route_writes
+    await create_canary_with_services(setup)
+    await setup.delete(ROUTES, "podinfo")
+    await setup.merge(SERVICES, "podinfo-canary", REDIRECTED)
+    async with running(cluster, tmp_path, rollback=REDIRECT):
+        await asyncio.sleep(1)
+        assert await selector(setup) == {"app": "podinfo-primary"}
+
+
 async def test_services_with_different_ports_are_not_redirected(
     cluster_without_route_writes: tuple[Cluster, CanarySetup], tmp_path: Path
 ) -> None:
