@@ -1,12 +1,13 @@
 """Identifies the version that a canary runs, as people and metrics call it."""
 
+import dataclasses
 from collections.abc import Collection, Iterable, Mapping
 
 from daemon.core.correlation import _roles
 from daemon.model.alert import Alert, LabelNames
 from daemon.model.canary import Canary, Workload
 from daemon.model.configuration import ConfigHistory
-from daemon.model.revision import CanaryRevision
+from daemon.model.revision import CanaryRevision, newest
 from daemon.model.rollback import AlertRecord, Rollback
 from daemon.rollouts.start_times import (  # noqa: F401 - also importable from this module
     correct_analysis_start,
@@ -53,6 +54,24 @@ def distinguishing_version(workload: Workload | None, other: Workload | None, la
     named = (*labelled, *map(_tag_without_digest, workload.images))
     digests = (one[:_SHOWN_DIGEST_LENGTH] for one in map(image_tag, workload.images) if one not in shared)
     return next((one for one in named if one not in shared), "") or next(digests, display_version(workload, labels))
+
+
+def recall_version(workload: Workload, records: Collection[CanaryRevision], labels: LabelNames) -> str:
+    """The name that a version had while a canary differed from stable. Empty if the records do not show it."""
+
+    def with_images_of(record: CanaryRevision) -> Workload:
+        return dataclasses.replace(workload, images=record.images)
+
+    def explains_name(record: CanaryRevision) -> bool:
+        """The name of an image without a tag is the beginning of its digest."""
+        names = workload_versions(with_images_of(record), labels)
+        return bool(record.version) and any(name.startswith(record.version) for name in names)
+
+    if own := newest(filter(explains_name, filter(workload.has_images_of, records))):
+        return own.version
+    # The first version of a service has no record. If a release had no label of its own, the label is the chart's.
+    other = newest(filter(explains_name, records))
+    return distinguishing_version(workload, with_images_of(other), labels) if other else ""
 
 
 def pod_labels(canary: Canary, workload: Workload | None) -> Mapping[str, str]:
