@@ -14,7 +14,7 @@ from daemon.core.cluster.policy.revisions import has_changed_only_config
 from daemon.core.correlation import missed_alerts, versions
 from daemon.core.rollback.policy.messages import pullback_command, revert_command
 from daemon.features.notices.policy import alarms
-from daemon.features.notices.policy.accounts import alerts, config_maps, outages, releases, sight
+from daemon.features.notices.policy.accounts import alerts, config_maps, outages, releases, sight, words
 from daemon.features.notices.policy.accounts.ends import describe_recovery
 from daemon.features.notices.policy.rollback_state import find_state
 from daemon.limit.traffic_limit import find_stored_limit
@@ -247,7 +247,7 @@ def build_finish_notice(
     record: CanaryRevision, canary: Canary, style: ChannelStyle, severity: Severity, now: datetime.datetime
 ) -> Notice | None:
     """``None`` for an incident service."""
-    since, version = record.weights[-1].since, image_versions(record)
+    since, version = record.weights[-1].since, _name_version(record)
     has_passed = has_passed_gates(record, canary)
     is_skipped = not has_passed and bool(record.gates or canary.staged_weight)
     summary = summarize(
@@ -288,7 +288,7 @@ def build_promotion_notice(
     if previous and is_revert and not _follows_at_once(record, previous, canary):
         # The revert has ended before this release, which replaces the version that the revert has restored.
         is_revert, previous = False, None
-    new, old = image_versions(record), image_versions(previous) if previous is not None else ""
+    new, old = _name_version(record), _name_version(previous) if previous is not None else ""
     is_way_back = is_revert or record.milestones.is_undo
     can_revert = not (is_way_back or has_changed_only_config(canary, [record]))
     started_at = record.started_at or promoted_at
@@ -357,6 +357,11 @@ def _last_results(entries: Iterable[TimelineEntry]) -> Iterator[str]:
     """The last entry of each check. The timeline starts a new entry for a check at every stage."""
     last = {one.key.rpartition(" ")[0]: one.text for one in sorted(entries, key=alarms.read_last_time)}
     yield from (text for _, text in sorted(last.items()))
+
+
+def _name_version(record: CanaryRevision) -> str:
+    """The name that a page and the status use. Records of early releases have none."""
+    return words.name_version(record) if record.version else image_versions(record)
 
 
 def image_versions(record: CanaryRevision) -> str:

@@ -53,6 +53,18 @@ def test_the_notice_names_versions_duration_and_stages() -> None:
     assert notice.summary.commands[0] == "pullback revert podinfo -n shop"
 
 
+@pytest.mark.parametrize(("suffix", "name"), [("", "spring"), ("3fa1c2", "spring+3fa1c2")])
+def test_the_chat_names_versions_as_a_page_does(suffix, name):
+    named = {"version": "spring", "version_suffix": suffix}
+    promotion = build_notice(promoted(**named), dataclasses.replace(PREVIOUS, version="winter")).summary
+    assert promotion.title == f"shop/podinfo was promoted to {name}"
+    assert "It replaces winter." in promotion.description
+
+    record, canary = dataclasses.replace(AT_100, **named), samples.discovered(stage_driven=True)
+    finish = revision_notices.build_finish_notice(record, canary, ChannelStyle.CHAT, Severity.P3, samples.after(1900))
+    assert finish.summary.description.startswith(f"{name} gets all requests")
+
+
 def test_the_notice_lists_no_action_of_pullback_as_that_of_people():
     timeline = (
         TimelineEntry(samples.after(1), EntryKind.ACTION, "paused", "paused by ann"),
