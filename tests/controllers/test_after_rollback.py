@@ -46,9 +46,11 @@ async def test_a_fix_that_is_never_ready_does_not_give_the_bad_pods_their_traffi
     release.broken.add("v3")
 
     await release.patch(release.driver.scaled, spec={"template": template("v3", CANARY)})
+    before = len(list(release.history("v2")))
     await release.patch(ROUTE, spec=virtual_service(25))
 
-    await release.until(lambda: release.of_kind("Rollback")[0]["status"].get("driftCorrections"))
+    await release.until(lambda: any(percent for percent, _ in list(release.history("v2"))[before:]))
+    await release.until(lambda: release.percent("v2") == 0)
     assert "still has pods of an earlier version" in await release.command("status", "-o", "wide")
     assert (release.percent("v2"), release.condition("Completed")) == (0, "")
     corrected = len(list(release.history("v2")))
