@@ -86,6 +86,10 @@ async def test_protect_roll_back_upgrade_and_remove(control_plane, http, shell, 
         """Right after a new weight, the gate waits for a sample of it."""
         return "No problem is known" in await run("status")
 
+    async def has_paged():
+        """Alertmanager sends nothing for an alert that ends before its first notification."""
+        return monitoring.pages
+
     async def deploy(version):
         await app.merge(DEPLOYMENTS, "podinfo", {"spec": {"template": shop.template(version)}})
         await reach("Progressing", 10)
@@ -128,6 +132,7 @@ async def test_protect_roll_back_upgrade_and_remove(control_plane, http, shell, 
         alert = {"alertname": "CanaryHighErrorRate", "severity": "critical", "namespace": "shop", "workload": "podinfo"}
         await monitoring.fire(**alert)
         await app.wait_for_zero()
+        await eventually(has_paged)
         await monitoring.fire(has_ended=True, **alert)  # it would hold the fix
         await shell(f"kubectl -n shop create rolebinding team --clusterrole pullback-operator --user {INTRUDER}")
         limited = control_plane.write_kubeconfig(tmp_path / "limited", control_plane.limited[INTRUDER])
