@@ -1,9 +1,14 @@
-"""Reads what the version of a canary changes, for ``pullback status NAME``."""
+"""Reads what the version of a canary changes, for ``pullback status NAME``.
+
+After a promotion, the log says which version has replaced which (invariant 25). The workloads can mislead then, because
+people restart stable, or deploy to it past the canary. They decide only before a promotion, or if the log lacks it.
+"""
 
 from collections.abc import Mapping, Sequence
 from typing import Any
 
 from daemon import errors, redaction
+from daemon.core.cluster.policy.revisions import find_current
 from daemon.core.cluster.store import Store
 from daemon.features.evidence.clients.summary import redact_templates
 from daemon.features.status.policy.template_changes import describe_changes
@@ -15,6 +20,8 @@ from daemon.request_metrics.description import is_rollout
 
 _Templates = Sequence[Mapping[str, Any]]
 """The pod templates of the last good version and of the new one. Fewer if one is unknown."""
+_Specs = tuple[tuple[tuple[str, ...], str], ...]
+"""``Version.spec`` of a replaced version and of its successor."""
 
 
 class ChangeReader:
@@ -24,7 +31,7 @@ class ChangeReader:
         self._client = client
         self._store = store
         self._patterns = (*redaction.DEFAULT_PATTERNS, *secret_patterns)
-        self._known: dict[tuple[CanaryRef, str, CanaryPhase, bool], list[str] | None] = {}
+        self._known: dict[tuple[CanaryRef, str, CanaryPhase, bool, _Specs], list[str] | None] = {}
 
     async def add_to(self, document: dict[str, Any]) -> None:
         """Gives each canary the field ``changes``. It is None if they are unknown."""
@@ -32,14 +39,15 @@ class ChangeReader:
             canary = self._store.canary(CanaryRef(one["namespace"], one["name"]))
             if canary is not None:
                 is_recorded = canary.configuration.find(canary.release) is not None
-                key = canary.ref, canary.release, canary.phase, is_recorded
+                key = canary.ref, canary.release, canary.phase, is_recorded, self._find_promotion(canary)
                 if key not in self._known:
                     self._known[key] = await self._describe(canary)
                 one["changes"] = self._known[key]
 
     async def _describe(self, canary: Canary) -> list[str] | None:
+        read_workloads = self._read_rollout if is_rollout(canary) else self._read_deployments
         try:
-            templates = await (self._read_rollout(canary) if is_rollout(canary) else self._read_deployments(canary))
+            templates = await self._read_promotion(canary) or await read_workloads(canary)
         except errors.ExternalError:
             return None
         redacted = redact_templates(templates, redaction.Redactor(redaction.compile_patterns(self._patterns)))
@@ -52,6 +60,33 @@ class ChangeReader:
         if changes is not None and canary.tracked_configs and (has_new_config or not (changes or is_compared)):
             changes.append(f"possibly the content of {', '.join(canary.tracked_configs)}")
         return changes
+
+    def _find_promotion(self, canary: Canary) -> _Specs:
+        """Empty unless the log ends with the present release. It falls behind while no leader runs."""
+        serving, previous = canary.configuration.serving, canary.configuration.previous
+        if serving is None or previous is None or canary.is_under_analysis:
+            return ()
+        if canary.has_controller:
+            # A restart is a release of its own there, which has changed nothing.
+            is_logged = serving.release == canary.release and not serving.is_repeated
+        else:
+            # A canary at 0% can also wait, or be rolled back.
+            record = find_current(self._store.revisions(canary.ref), canary)
+            is_promoted = record is not None and record.promoted_at is not None
+            stable = self._store.stable_workload(canary)
+            is_logged = is_promoted and stable is not None and serving.version.has_spec_of(stable.identity)
+        return (previous.version.spec, serving.version.spec) if is_logged else ()
+
+    async def _read_promotion(self, canary: Canary) -> _Templates:
+        """Empty unless ReplicaSets still have both versions."""
+        specs = self._find_promotion(canary)
+        if not specs or (workload := self._store.reverted_workload(canary)) is None:
+            return ()
+        # A Rollout owns the ReplicaSets also if a Deployment has its template.
+        owner_uid = canary.uid if is_rollout(canary) else workload.uid
+        templates = await list_templates(self._client, canary.workload_namespace, owner_uid)
+        by_spec = {template.identity.spec: template.document for template in templates}
+        return [by_spec[spec] for spec in specs] if by_spec.keys() >= set(specs) else ()
 
     async def _read_rollout(self, canary: Canary) -> _Templates:
         found = await list_templates(self._client, canary.ref.namespace, canary.uid)

@@ -18,10 +18,11 @@ class Rollout:
     def __init__(self, incident, setup, spare_pods):
         self.incident, self.setup, self._spare_pods = incident, setup, list(spare_pods)
         self.pods, self.weight, self._number, self._stable, self._setting = {}, 0, 0, FIRST, ""
+        self.image = "summit:v1"
 
     async def create(self):
         document = argo.rollout(NAMESPACE, argo.BY_SERVICES)
-        document["spec"] |= {"replicas": 2, "template": _build_template(FIRST)}
+        document["spec"] |= {"replicas": 2, "template": _build_template(FIRST, self.image)}
         await self.setup.create(ROUTES, argo.virtual_service(NAMESPACE, 0))
         self._uid = (await self.setup.create(argo.ROLLOUTS, document))["metadata"]["uid"]
         await self.release(FIRST, "first", at_once=True)
@@ -30,12 +31,12 @@ class Rollout:
         self._setting, self._number = setting, self._number + 1
         self.incident.write_setting(setting)
         annotations = {"rollout.argoproj.io/revision": str(self._number)}
-        change = {"metadata": {"annotations": annotations}, "spec": {"template": _build_template(revision)}}
+        change = {"metadata": {"annotations": annotations}, "spec": {"template": _build_template(revision, self.image)}}
         await self.setup.merge(argo.ROLLOUTS, argo.NAME, change, manager="helm")
 
     async def release(self, revision, setting, *, at_once=False):
         await self.commit(revision, setting)
-        template = _build_template(revision)
+        template = _build_template(revision, self.image)
         template["metadata"]["labels"][HASH] = revision
         labels, status = template["metadata"]["labels"], {"replicas": 2, "readyReplicas": 2, "availableReplicas": 2}
         owner = {"apiVersion": "argoproj.io/v1alpha1", "kind": "Rollout", "name": argo.NAME, "uid": self._uid}
@@ -90,7 +91,7 @@ class Rollout:
                 pod.serve(percent / 10, 0.6 * (setting == "bad"))
 
 
-def _build_template(revision):
-    container = {"name": "app", "image": "summit:v1", "envFrom": [{"configMapRef": {"name": "settings"}}]}
+def _build_template(revision, image):
+    container = {"name": "app", "image": image, "envFrom": [{"configMapRef": {"name": "settings"}}]}
     metadata = {"labels": {"app": argo.NAME}, "annotations": {"checksum/config": revision}}
     return {"metadata": metadata, "spec": {"containers": [container]}}
