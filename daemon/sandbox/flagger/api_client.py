@@ -13,6 +13,7 @@ from types import TracebackType
 from typing import Any, Self
 
 import aiohttp
+import msgspec
 
 Json = dict[str, Any]
 
@@ -113,8 +114,8 @@ class ApiClient:
 
 def _decoded(status: int, raw: bytes) -> Json:
     try:
-        answer = json.loads(raw)
-    except ValueError:
+        answer = msgspec.json.decode(raw)
+    except (ValueError, msgspec.DecodeError):
         answer = {}
     if not 200 <= status <= 299 or not isinstance(answer, dict):
         details = answer if isinstance(answer, dict) else {}

@@ -79,7 +79,8 @@ class KubernetesApi:
         for name in dict.fromkeys(self._namespaces):
             self.create({"apiVersion": "v1", "kind": "Namespace", "metadata": {"name": name}})
         for definition in read_definitions(self._crds):
-            self.create(definition)
+            # `create` would copy each of these large objects twice more.
+            self._writer.create(self._target_of(definition), definition, WriteOptions("sandbox"))
         # With handler_cancellation, a watch ends as soon as its client disconnects.
         server = web.Server(handler.handle, handler_cancellation=True, access_log=None)
         self._runner = web.ServerRunner(server, shutdown_timeout=STOP_GRACE_SECONDS)

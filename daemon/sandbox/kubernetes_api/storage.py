@@ -2,11 +2,12 @@
 
 from __future__ import annotations
 
-import json
 from collections import OrderedDict, deque
 from collections.abc import Callable
 from dataclasses import dataclass, field
 from typing import Any, Literal
+
+import msgspec
 
 from daemon.sandbox.kubernetes_api.errors import JsonObject
 from daemon.sandbox.kubernetes_api.resources import ResourceKey
@@ -20,7 +21,7 @@ MAX_SAVED_PAGES = 64
 
 
 def encode(value: Any) -> bytes:
-    return json.dumps(value, separators=(",", ":"), ensure_ascii=False).encode()
+    return msgspec.json.encode(value)
 
 
 class StoredObject:
@@ -38,7 +39,7 @@ class StoredObject:
         return prefix + self.body[1:]
 
     def copy(self) -> JsonObject:
-        loaded: JsonObject = json.loads(self.body)
+        loaded: JsonObject = msgspec.json.decode(self.body)
         return loaded
 
 
