@@ -332,6 +332,7 @@ def _number(replica_set: Json) -> int:
 
 
 def _template(replica_set: Json) -> Json:
-    template: Json = copy.deepcopy(replica_set["spec"]["template"])
-    template["metadata"]["labels"].pop(HASH, None)
-    return template
+    template = replica_set["spec"]["template"]
+    labels = dict(template["metadata"]["labels"])
+    labels.pop(HASH, None)
+    return {**template, "metadata": {**template["metadata"], "labels": labels}}

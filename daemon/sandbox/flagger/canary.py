@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import copy
+import functools
 import json
 import re
 from dataclasses import dataclass
@@ -52,8 +53,14 @@ def parse_duration(duration: str) -> float | None:
 
 def revision_hash(value: Any) -> str:
     """Return a hash in the format of Flagger (FNV-1a)."""
+    return _hash_text(json.dumps(value, sort_keys=True, separators=(",", ":")))
+
+
+@functools.lru_cache(maxsize=1024)
+def _hash_text(text: str) -> str:
+    """Each pass of the simulators hashes the same templates again."""
     state = 0x811C9DC5
-    for byte in json.dumps(value, sort_keys=True, separators=(",", ":")).encode():
+    for byte in text.encode():
         state = ((state ^ byte) * 0x01000193) & 0xFFFFFFFF
     return str(state).translate(_SAFE)
 
