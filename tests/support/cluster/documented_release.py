@@ -33,7 +33,7 @@ CLUSTERS = CANARY_CLUSTERS | {f"{NAME}|stable", NAME}
 
 def rendered(*, weight: int = 5, stable: str = OLD, canary: str = NEW) -> list[Json]:
     """Return the objects of the chart, with this ``canary.weight`` and these image tags."""
-    documents: list[Json] = list(yaml.safe_load_all(OBJECTS.read_text(encoding="utf-8")))
+    documents: list[Json] = list(yaml.load_all(OBJECTS.read_text(encoding="utf-8"), yaml.CSafeLoader))
     for document in documents:
         match document["kind"], document["metadata"]["name"]:
             case "Deployment", name:

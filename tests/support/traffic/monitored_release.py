@@ -251,13 +251,14 @@ class MonitoredRelease(protocols.Observer):
             self._monitor.enqueue(self._canary.ref)
 
     def _serve(self):
+        now = self.now
         changed_at, weight = self.weights[-1]
-        self._routed = weight if self.now - changed_at >= _ROUTE_SECONDS else self._routed
-        while self._next_at < self.now:
+        self._routed = weight if now - changed_at >= _ROUTE_SECONDS else self._routed
+        while self._next_at < now:
             self._send(self._next_at)
             self._next_at += self._source.expovariate(self._rate if self._next_at >= 0 else self._rate_before)
         done = collections.defaultdict(list)
-        while self._due and self._due[0][0] <= self.now:
+        while self._due and self._due[0][0] <= now:
             _, _, key, request = heapq.heappop(self._due)
             done[key].append(request)
         for key, requests in done.items():

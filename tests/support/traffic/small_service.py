@@ -3,12 +3,12 @@
 The weight is 20, 30 and 50% for 30 seconds each, and then the canary is promoted. A suspicion delays the next step.
 """
 
+import bisect
 import dataclasses
 import functools
 import heapq
 import math
 import random
-from collections import Counter
 from typing import NamedTuple
 
 from daemon.features.detection.clients.status_names import name_status
@@ -69,18 +69,23 @@ def _name(code):
 
 
 def _count_endpoint(name, requests):
-    statuses = Counter(filter(None, (_name(one.status) for one in requests)))
-    failed, seconds = sum(one.status >= 500 for one in requests), sum(one.seconds for one in requests)
+    statuses, failed, seconds = {}, 0, 0
+    for request in requests:
+        if status := _name(request.status):
+            statuses[status] = statuses.get(status, 0) + 1
+        failed += request.status >= 500
+        seconds += request.seconds
     return EndpointCounters(name, len(requests), failed, tuple(statuses.items()), seconds)
 
 
 def count_requests(requests, buckets):
     total, rejected = _count_endpoint("", requests), [one.status for one in requests if 400 <= one.status < 500]
     paths = sorted({one.path for one in requests if one.path}) if buckets is POD_BUCKETS else []
+    durations = sorted(request.seconds for request in requests)
     return RequestCounters(
         total.requests,
         total.failed,
-        tuple((limit, sum(one.seconds <= limit for one in requests)) for limit in buckets),
+        tuple((limit, bisect.bisect_right(durations, limit)) for limit in buckets),
         duration=total.duration,
         rejected=len(rejected),
         other_rejected=sum(one not in {401, 404} for one in rejected),
