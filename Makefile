@@ -39,7 +39,7 @@ test: lint              ## lint, types, and the quick unit and component tests
 
 # In a new clone, each test process would otherwise compile the same modules at the same time.
 $(VENV)/compiled: $(VENV)/installed
-	-@$(PYTEST) --collect-only tests/component >/dev/null
+	-@$(PYTEST) --collect-only >/dev/null
 	@touch $@
 
 # Component tests wait for most of their time, so more processes than cores are faster.
