@@ -20,6 +20,7 @@ STATES = (
     "b162e0ac",
     "634e5f48",
     "a5eb7e5a",
+    "4204b7f1",
 )
 """The state of b2e2537 includes what `protect` has left."""
 HOLDS = "29e4866c-holds"
@@ -36,6 +37,8 @@ PROMOTED = "634e5f48-promoted"
 """In `flagger`, podinfo:4 has replaced podinfo:3 together with the content of ConfigMap settings."""
 PROMOTED_WITH_COPIES = "a5eb7e5a-promoted"
 """The same release of a protected service: a record has its history, and both contents have copies."""
+ALL_USERS = "4204b7f1-all-users"
+"""In `plain`, a rollback has replaced the canary in an opt-in rule, and in a rule for all users."""
 
 
 def read(name):
