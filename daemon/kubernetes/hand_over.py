@@ -1,7 +1,7 @@
-"""Gives the fields that a revert has restored to the tool that deploys their object.
+"""Gives the fields that Pullback has written to the tool that deploys their object.
 
 An apply removes only the fields that its tool knows as its own. A restored field without an owner would stay in the
-next version, where it can be invalid: for example, a second kind of probe.
+next version, where it can be wrong: for example, a second kind of probe, or the weight of the last canary.
 """
 
 import contextlib
@@ -20,10 +20,12 @@ from daemon.model.version import RESTARTED_AT
 from daemon.ownership import Actor
 from daemon.parsing import json_reader
 from daemon.parsing.lenient import at, mapping, sequence, text
+from daemon.routing.kind import HANDED_OVER, LAST_APPLIED
+from daemon.routing.kinds.nginx_ingress import SESSIONS
 
-LAST_APPLIED = "kubectl.kubernetes.io/last-applied-configuration"
-_OWN_FIELDS = ("f:pullback.dev/", f"f:{RESTARTED_AT}", f"f:{LAST_APPLIED}")
-"""They must outlast the next apply. If it removed the annotation of a restart, it would start another release."""
+_OWN_FIELDS = ("pullback.dev/", RESTARTED_AT, LAST_APPLIED, f"/{SESSIONS}")
+"""Parts of the names that must outlast the next apply. Without the annotation of a restart, another release would
+start. Without that of ingress-nginx, sessions would return to a canary that is rolled back."""
 
 _Json = Mapping[str, Any]
 
@@ -45,11 +47,7 @@ async def to_appliers(
     namespace, name = written["metadata"]["namespace"], written["metadata"]["name"]
 
     async def attempt() -> None:
-        entries = _list_entries(await client.get(resource, namespace, name))
-        operations = (
-            PatchOperation("test", "/metadata/managedFields", entries),
-            PatchOperation("replace", "/metadata/managedFields", _transfer(entries, appliers[0])),
-        )
+        operations = _plan_transfer(await client.get(resource, namespace, name), appliers[0], mark={})
         await client.patch(actor, resource, namespace, name, operations)
 
     with contextlib.suppress(errors.ExternalError):
@@ -60,7 +58,30 @@ async def to_appliers(
             await client.release_fields(actor, resource, namespace, name, document=dict(written))
 
 
-def _transfer(entries: Sequence[_Json], manager: str) -> list[_Json]:
+async def release_route(client: KubernetesClient, actor: Actor, resource: Resource, namespace: str, name: str) -> _Json:
+    """Returns the route object, of which Pullback then owns no field. Raises Conflict if it changes too often."""
+
+    async def attempt() -> _Json:
+        document = await client.get(resource, namespace, name)
+        appliers = find_appliers(document, "spec")
+        if len(appliers) != 1:
+            return await client.release_fields(actor, resource, namespace, name, document=document)
+        operations = _plan_transfer(document, appliers[0], mark={HANDED_OVER: {}})
+        return await client.patch(actor, resource, namespace, name, operations)
+
+    return await _conflicts.retry(attempt)
+
+
+def _plan_transfer(document: _Json, manager: str, *, mark: _Json) -> list[PatchOperation]:
+    entries = _list_entries(document)
+    return [
+        PatchOperation("test", "/metadata/managedFields", entries),
+        PatchOperation("replace", "/metadata/managedFields", _transfer(entries, manager, mark)),
+    ]
+
+
+def _transfer(entries: Sequence[_Json], manager: str, mark: _Json) -> list[_Json]:
+    """The manager also gets the fields ``mark`` if it inherits any."""
     own = [entry for entry in entries if entry.get("manager") == FIELD_MANAGER]
     restored = [entry for entry in own if not entry.get("subresource")]
     if not restored:
@@ -70,6 +91,8 @@ def _transfer(entries: Sequence[_Json], manager: str) -> list[_Json]:
     heir = next((entry for entry in entries if _is_apply(entry) and entry.get("manager") == manager), absent)
     inherited = (_without_own(mapping(entry.get("fieldsV1"))) for entry in restored)
     fields = functools.reduce(_unite, inherited, mapping(heir.get("fieldsV1")))
+    if fields != heir.get("fieldsV1"):
+        fields = {**fields, **mark}
     return [{**heir, "fieldsV1": fields}, *(entry for entry in entries if entry is not heir and entry not in own)]
 
 
@@ -79,7 +102,7 @@ def _without_own(fields: _Json) -> _Json:
         remaining = _without_own(children)
         # An apply would remove the whole map if its manager owned nothing but the map itself.
         is_emptied = remaining != children and remaining.keys() <= {"."}
-        if not name.startswith(_OWN_FIELDS) and not is_emptied:
+        if not any(part in name for part in _OWN_FIELDS) and not is_emptied:
             kept[name] = remaining
     return kept
 

@@ -5,6 +5,7 @@ from collections.abc import Mapping
 from typing import Any, Protocol
 
 from daemon import errors
+from daemon.kubernetes import hand_over
 from daemon.kubernetes.client import KubernetesClient
 from daemon.model.resources import Resource
 from daemon.model.route import CanaryBackends, Route, RoutePatch, RouteRef
@@ -64,7 +65,7 @@ class KubernetesRouteClient:
 
     async def release_fields(self, ref: RouteRef) -> Route:
         resource = self.served[ref.kind]
-        document = await self._client.release_fields(Actor(ref.namespace), resource, ref.namespace, ref.name)
+        document = await hand_over.release_route(self._client, Actor(ref.namespace), resource, ref.namespace, ref.name)
         return await self._parse(ref, document)
 
     async def _parse(self, ref: RouteRef, document: Mapping[str, Any]) -> Route:

@@ -130,6 +130,8 @@ class Rule:
     """Rules of one group are evaluated together by the data plane, so Pullback closes all of them or none."""
     pins_sessions: bool = False
     """Sessions stay with a backend whose weight is 0."""
+    is_for_all: bool = dataclasses.field(default=False, kw_only=True)
+    """A client needs no header, cookie, query parameter or identity to reach it. See ``routing._audience``."""
 
     def __post_init__(self) -> None:
         stated = [backend.stated_weight for backend in self.backends]

@@ -13,6 +13,8 @@ backends of other owners get.
 """
 
 import abc
+import functools
+import hashlib
 import itertools
 import json
 from collections.abc import Iterable, Mapping, Sequence
@@ -38,6 +40,13 @@ from daemon.parsing.lenient import text as text  # noqa: PLC0414 - also imported
 from daemon.routing import route_plan
 from daemon.routing.ports import with_port
 from daemon.routing.route_plan import RoutePlan
+
+LAST_APPLIED = "kubectl.kubernetes.io/last-applied-configuration"
+MANIFEST = "manifest"
+"""Key of ``OriginalValue.replaced_with``: ``hash_manifest`` at the time of Pullback's write."""
+HANDED_OVER = "f:pullback.dev/handed-over"
+"""In ``managedFields``: the manager has got values from Pullback that it has not applied. No object has this field, so
+the manager's next apply removes it from the entry."""
 
 # -- fields that all route objects have
 
@@ -66,6 +75,12 @@ def read_metadata(kind: str, document: Mapping[str, Any], *, managed_field: str 
         "controller_owner": _controller_owner(metadata.get("ownerReferences")),
         "deleting": bool(metadata.get("deletionTimestamp")),
     }
+
+
+def hash_manifest(route: Route) -> str:
+    """Identifies what ``kubectl apply`` has last sent. Empty if no client-side apply manages the object."""
+    manifest = route.annotations.get(LAST_APPLIED, "")
+    return manifest and hashlib.sha256(manifest.encode(errors="replace")).hexdigest()[:16]
 
 
 def _controller_owner(references: object) -> str:
@@ -99,10 +114,11 @@ def _writers(managed: object, field: str) -> tuple[str, ...]:
 
 def _applied_fields(managed: object, field: str) -> frozenset[str]:
     """Every kind has its weights within three levels, as in ``/spec/weighted/services``."""
-    applies = (entry for entry in map(mapping, sequence(managed)) if entry.get("operation") == "Apply")
+    entries = map(mapping, sequence(managed))
+    applies = (mapping(entry.get("fieldsV1")) for entry in entries if entry.get("operation") == "Apply")
     root, paths = field.partition("/")[0], list[tuple[str, ...]]()
-    for entry in applies:
-        for name, children in mapping(mapping(entry.get("fieldsV1")).get(root)).items():
+    for fields in (fields for fields in applies if HANDED_OVER not in fields):
+        for name, children in mapping(fields.get(root)).items():
             paths += [(root, name, child) for child in mapping(children)] or [(root, name)]
     return frozenset("".join(map(_to_pointer_part, path)) for path in paths)
 
@@ -204,6 +220,12 @@ def host_fields(names: Iterable[str]) -> dict[str, Any]:
     return {"hostnames": hosts - wildcards, **({"wildcard_hosts": wildcards} if wildcards else {})}
 
 
+def has_match_for_all(matches: object, user_fields: Iterable[str]) -> bool:
+    """``Rule.is_for_all`` for a list of alternative matches. ``user_fields`` are those by which one selects users."""
+    alternatives = sequence(matches) or [{}]
+    return any(not any(map(mapping(match).get, user_fields)) for match in alternatives)
+
+
 def limit_entries(entries: Sequence[Any]) -> Sequence[Any]:
     """The entries of one rule, as far as ``rule_fields`` needs them to omit a rule that is too large."""
     return entries[: MAX_BACKENDS + 1]
@@ -256,6 +278,10 @@ class PatchBuilder:
         self._originals: list[OriginalValue] = []
         self._lists: dict[str, frozenset[str]] = {}
 
+    @functools.cached_property
+    def _manifest(self) -> str:
+        return hash_manifest(self._route)
+
     def test(self, path: str, value: Any) -> None:
         """The patch fails unless ``path`` has this value. ``None`` means that the field is absent."""
         self._tests.setdefault(path, PatchOperation("test", path, value))
@@ -268,6 +294,8 @@ class PatchBuilder:
         identity = {} if rule.match is None else {"match": rule.match}
         if field == route_plan.BACKEND and len(rule.backends) > 1:
             identity[route_plan.BACKENDS] = len(rule.backends)
+        if self._manifest:
+            identity[MANIFEST] = self._manifest
         self._originals.append(
             OriginalValue(
                 self._route.ref, rule.section, rule.index, rule.name, field, index, value, {**identity, **replaced_with}

@@ -10,8 +10,6 @@ With ``/checkout`` at 0% and the rest at 50%, a limit of 20% lowers only the res
 
 import dataclasses
 import datetime
-import hashlib
-import re
 from collections.abc import Iterable
 
 from daemon.model.route import OWNER_WEIGHTS, CanaryBackends, OriginalValue, Role, Route, RoutePatch, Rule
@@ -19,11 +17,10 @@ from daemon.model.weights import FULL_PERCENT, exceeds, is_same_weight
 from daemon.parsing import formats
 from daemon.parsing.lenient import mapping, sequence
 from daemon.routing import planner
+from daemon.routing._owner_writes import has_new_manifest, is_applied_on_server
+from daemon.routing.kind import MANIFEST, hash_manifest
 from daemon.routing.planner import Split, _RuleFinder
 from daemon.routing.routes import _build_patch
-
-_LAST_APPLIED = "kubectl.kubernetes.io/last-applied-configuration"
-_FROM_FIRST_INDEX = re.compile(r"/\d+(/.*)?$")
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
@@ -46,14 +43,14 @@ def limit_weights(
     """``stored`` are the earlier copies. Without ``may_rise``, no rule gets more than it has."""
     finder = _RuleFinder(route)
     earlier = {finder.find(copy): copy for copy in stored if copy.is_weights and copy.route == route.ref}
-    manifest = _hash_manifest(route)
+    manifest = hash_manifest(route)
     copies, targets = [], []
     for split in planner.find_splits(route, backends):
         rule, present = route.rules[split.index], split.percent(split.weights)
         copy = earlier.get(split.index)
         if copy is not None and not _is_unchanged(copy, rule, split):
             copy = None
-        if copy is not None and _is_applied_since(copy, route, split, manifest):
+        if copy is not None and _is_applied_since(copy, route, split):
             copy = None
         owned = split.weights if copy is None else list(copy.value["weights"])
         wanted = _apply_limit(split, owned, limit if may_rise else min(limit, present))
@@ -102,26 +99,11 @@ def _is_unchanged(copy: OriginalValue, rule: Rule, split: Split) -> bool:
     return is_own_write or split.weights == owned
 
 
-def _is_applied_since(copy: OriginalValue, route: Route, split: Split, manifest: str) -> bool:
-    """Whether the owner has applied the lowered weights. That changes no weight, but leaves a trace in the metadata.
-
-    ``kubectl apply`` stores its manifest. A server-side apply owns the field again, which Pullback's write had taken.
-    """
+def _is_applied_since(copy: OriginalValue, route: Route, split: Split) -> bool:
+    """Whether the owner has applied the lowered weights."""
     if split.weights == list(copy.value["weights"]):
         return False
-    has_new_manifest = bool(manifest) and mapping(copy.replaced_with).get("manifest", manifest) != manifest
-    return has_new_manifest or _find_managed_field(route.rules[split.index]) in route.applied_fields
-
-
-def _find_managed_field(rule: Rule) -> str:
-    """The weights are in the rule's backends, or in an annotation. A manager owns a list of a route as a whole."""
-    backend = rule.backends[0].pointer
-    return _FROM_FIRST_INDEX.sub("", backend if backend.startswith(rule.pointer) else rule.pointer)
-
-
-def _hash_manifest(route: Route) -> str:
-    manifest = route.annotations.get(_LAST_APPLIED, "")
-    return manifest and hashlib.sha256(manifest.encode(errors="replace")).hexdigest()[:16]
+    return has_new_manifest(route, copy) or is_applied_on_server(route, route.rules[split.index])
 
 
 def _new_copy(route: Route, rule: Rule, split: Split, now: datetime.datetime) -> OriginalValue:
@@ -136,7 +118,7 @@ def _new_copy(route: Route, rule: Rule, split: Split, now: datetime.datetime) ->
 
 
 def _with_state(copy: OriginalValue, percents: Iterable[float], manifest: str) -> OriginalValue:
-    state = {"percents": sorted(percents), "manifest": manifest}
+    state = {"percents": sorted(percents), MANIFEST: manifest}
     return dataclasses.replace(copy, replaced_with={**copy.replaced_with, **state})
 
 

@@ -106,7 +106,8 @@ class FieldReleaseTask:
 
     Helm 4 and ``kubectl apply --server-side`` fail, in the middle of a deployment, if another manager owns a field. For
     a canary without a controller, the next deployment is what ends the rollback, or replaces a revision that the stage
-    driver releases. Neither rollbacks nor the stage driver need the ownership.
+    driver releases. Neither rollbacks nor the stage driver need the ownership. A tool that applies on the server
+    side gets the fields, because it can remove only its own.
     """
 
     name = "field-release"

@@ -72,7 +72,25 @@ def _rule(section: str, index: int, path: str, pointer: str, body: Mapping[str, 
             mirrors.append(Mirror(backend, fraction, f"{path}.services[{place}]", at, entry, "services", place))
         else:
             backends.append(WeightedBackend(backend, weight, at, select_fields(entry, _REFERENCE)))
-    return Rule(section, index, path, pointer, tuple(backends), tuple(mirrors), _WEIGHTS, match=body.get("conditions"))
+    conditions = body.get("conditions")
+    is_for_all = not any(map(_selects_users, sequence(conditions)))
+    return Rule(
+        section,
+        index,
+        path,
+        pointer,
+        tuple(backends),
+        tuple(mirrors),
+        _WEIGHTS,
+        match=conditions,
+        is_for_all=is_for_all,
+    )
+
+
+def _selects_users(condition: object) -> bool:
+    """A request must fulfil all conditions of a rule. Every ordinary request fulfils one such as ``notpresent``."""
+    operators = {name for field in ("header", "queryParameter") for name in mapping(mapping(condition).get(field))}
+    return not operators.isdisjoint({"present", "exact", "contains", "prefix", "suffix", "regex"})
 
 
 def _is_mirror(section: str, entry: object) -> bool:

@@ -30,6 +30,7 @@ from daemon.routing.kind import (
     BackendPatcher,
     describe_pending,
     describe_reason,
+    has_match_for_all,
     host_fields,
     limit_entries,
     read_metadata,
@@ -143,6 +144,7 @@ def _rule(index: int, body: Mapping[str, Any], namespace: str) -> Rule:
         mirrors=tuple(_mirrors(body, entries, path, pointer, namespace)),
         pins_sessions=body.get("sessionPersistence") is not None,
         weight_semantics=_WEIGHTS,
+        is_for_all=has_match_for_all(body.get("matches"), ("headers", "queryParams")),
     )
 
 

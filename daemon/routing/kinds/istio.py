@@ -23,7 +23,14 @@ from daemon.model.route import (
 from daemon.model.weights import AllZero, WeightSemantics
 from daemon.parsing.lenient import mapping, sequence, string_map, text
 from daemon.routing.backends import host_names, resolve_host
-from daemon.routing.kind import BackendPatcher, host_fields, limit_entries, read_metadata, rule_fields
+from daemon.routing.kind import (
+    BackendPatcher,
+    has_match_for_all,
+    host_fields,
+    limit_entries,
+    read_metadata,
+    rule_fields,
+)
 from daemon.routing.route_plan import RoutePlan
 
 VIRTUAL_SERVICES_V1 = Resource("networking.istio.io", "v1", "virtualservices", "VirtualService")
@@ -31,6 +38,7 @@ VIRTUAL_SERVICES_V1BETA1 = Resource("networking.istio.io", "v1beta1", "virtualse
 
 _SECTIONS = ("http", "tcp", "tls")
 _WEIGHTS = WeightSemantics(default=0, all_zero=AllZero.UNDEFINED)
+_USER_MATCHES = ("headers", "queryParams", "sourceLabels", "sourceNamespace", "sourceSubnet")
 
 
 class VirtualServices:
@@ -102,6 +110,7 @@ def _rule(section: str, index: int, body: Mapping[str, Any], namespace: str, clu
         ),
         mirrors=tuple(_mirrors(body, path, pointer, namespace, cluster_domain)) if section == "http" else (),
         weight_semantics=_WEIGHTS,
+        is_for_all=has_match_for_all(body.get("match"), _USER_MATCHES),
     )
 
 

@@ -75,6 +75,8 @@ class Ingresses:
             self.kind, {"apiVersion": INGRESSES.api_version, **document},
             managed_field="f:metadata/f:annotations" if canaries else "f:spec",
         )  # fmt: skip
+        # Pullback never removes a weight, so an absent one is the owner's way to write 0.
+        common["applied_fields"] |= {_pointer(canary.key(WEIGHT)) for canary in canaries if not canary.text(WEIGHT)}
         namespace, spec = common["ref"].namespace, common["spec"]
         paths = _paths(spec, namespace)
         ordinary_rules = _ordinary_rules(paths, annotations, namespace, cluster_domain)
@@ -256,6 +258,7 @@ def _ordinary_rules(
             backends=(WeightedBackend(found.backend, None, found.pointer, found.native),),
             name=f"{found.match.get('host', '')}{found.match.get('path', '')}",
             match=found.match or None,
+            is_for_all=True,
         )
     for key, value in sorted(annotations.items()):
         if not key.endswith(f"/{MIRROR}"):

@@ -21,6 +21,12 @@ _WEIGHTED = WeightSemantics()
 _ONLY_BACKEND = WeightSemantics(all_zero=AllZero.EQUAL_PARTS)
 """Outside of a weighted list, Traefik ignores the weight."""
 _HOST = re.compile(r"\bHost\([`\"]([^`\"]{1,253})[`\"]")
+_QUOTED = re.compile(r'`[^`]*`|"[^"]*"')
+_USER_MATCHER = re.compile(r"(?<!!)\b(Headers?(Regexp)?|Query(Regexp)?|ClientIP)\([^()]*\)")
+_OTHER_MATCHER = re.compile(r"!?[A-Za-z]\w*\([^()]*\)")
+_INNERMOST_GROUP = re.compile(r"(!?)\(([^()]*)\)")
+_MAX_GROUP_DEPTH = 8
+_MAX_MATCH_LENGTH = 4096
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
@@ -56,7 +62,7 @@ def _service_rules(spec: Mapping[str, Any], namespace: str) -> Iterator[Rule]:
     for section in ("weighted", "highestRandomWeight"):
         if isinstance(spec.get(section), Mapping):
             pointer = f"/spec/{section}"
-            yield Rule(section, 0, section, pointer, _entries(spec[section], pointer, namespace))
+            yield Rule(section, 0, section, pointer, _entries(spec[section], pointer, namespace), is_for_all=True)
     if isinstance(spec.get("mirroring"), Mapping):
         rule = _single("mirroring", spec["mirroring"], namespace)
         yield dataclasses.replace(rule, mirrors=tuple(_mirrors(spec["mirroring"], namespace)))
@@ -70,12 +76,34 @@ def _ingress_rules(spec: Mapping[str, Any], namespace: str) -> Iterator[Rule]:
         pointer = f"/spec/routes/{index}"
         entries = _entries(body, pointer, namespace)
         semantics = _ONLY_BACKEND if len(entries) == 1 else _WEIGHTED
-        yield Rule("routes", index, f"routes[{index}]", pointer, entries, (), semantics, match=body.get("match"))
+        path, match = f"routes[{index}]", body.get("match")
+        yield Rule(
+            "routes", index, path, pointer, entries, (), semantics, match=match, is_for_all=_is_for_all(text(match))
+        )
+
+
+def _is_for_all(match: str) -> bool:
+    """Evaluates the expression for a request that has not opted in: each matcher of users is 0, and every other is 1.
+
+    ``Host(`a`) && (Header(`b`, `c`) || Query(`d`))`` becomes ``1&&(0||0)``, and then ``1&&0``.
+    """
+    expression = _QUOTED.sub("", match[:_MAX_MATCH_LENGTH])
+    expression = _OTHER_MATCHER.sub("1", _USER_MATCHER.sub("0", "".join(expression.split())))
+    for _ in range(_MAX_GROUP_DEPTH):
+        # A negated group leaves some requests out, and so selects no users.
+        expression = _INNERMOST_GROUP.sub(lambda group: str(int(bool(group[1]) or _is_true(group[2]))), expression)
+    return _is_true(expression)
+
+
+def _is_true(expression: str) -> bool:
+    return any("0" not in alternative for alternative in expression.split("||"))
 
 
 def _single(path: str, entry: Mapping[str, Any], namespace: str) -> Rule:
     pointer = "/spec/" + path.replace(".", "/")
-    return Rule(path, 0, path, pointer, (_entry(entry, pointer, namespace),), weight_semantics=_ONLY_BACKEND)
+    return Rule(
+        path, 0, path, pointer, (_entry(entry, pointer, namespace),), weight_semantics=_ONLY_BACKEND, is_for_all=True
+    )
 
 
 def _entries(holder: Mapping[str, Any], pointer: str, namespace: str) -> tuple[WeightedBackend, ...]:

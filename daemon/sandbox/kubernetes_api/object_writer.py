@@ -166,8 +166,9 @@ class ObjectWriter:
         return self._update(target, old, value, options, update_replicas_manager(old.value, value, manager))
 
     def _apply(self, target: Target, config: Any, options: WriteOptions) -> StoredObject:
-        if not target.resource.custom or target.subresource:
-            raise unsupported_media_type("the sandbox serves server-side apply for custom resources only")
+        # An apply replaces each list of these as a whole. Other built-in kinds merge their lists by keys.
+        if not (target.resource.custom or target.resource.kind == "Ingress") or target.subresource:
+            raise unsupported_media_type("the sandbox serves server-side apply only for custom resources and Ingresses")
         config = admission.read_body(target, config)
         config["metadata"].setdefault("name", target.name)
         manager = FieldManager(options.manager, target.api_version)

@@ -241,3 +241,18 @@ async def test_the_shared_password_works_only_with_its_setting(cluster, setup, t
         assert (await call(daemon, "shared"), await call(daemon, "wrong")) == (200, 401)
     async with running(cluster, tmp_path) as daemon:
         assert await call(daemon, "shared") == 401
+
+
+async def test_a_rule_for_all_users_does_not_return_from_the_rollback_of_an_earlier_release(
+    cluster, http, tmp_path, pullback
+):
+    async def have_testers_returned():
+        return (await weights_by_rule(plain))["x-canary"] == {"canary": 100}
+
+    await released.load_state(http, released.ALL_USERS)
+    plain = CanarySetup(http, "plain")
+    async with running(cluster, tmp_path):
+        code, out, err = await pullback("release", NAME, "-n", "plain")
+        assert code == 0, out + err
+        await eventually(have_testers_returned)
+    assert (await weights_by_rule(plain))["ordinary"] == {"stable": 100}

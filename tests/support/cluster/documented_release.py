@@ -53,7 +53,7 @@ async def apply(http: aiohttp.ClientSession, namespace: str, documents: list[Jso
         collection = COLLECTIONS[kind].format(namespace)
         path = f"{collection}/{name}?fieldManager=helm"
         status, answer = await call(http, "PATCH", path, document, "application/apply-patch+yaml")
-        if status == 415:  # the embedded API supports server-side apply for custom resources only
+        if status == 415:  # the embedded API supports server-side apply only for some kinds
             status, answer = await call(http, "PATCH", path, document, MERGE)
             if status == 404:
                 status, answer = await call(http, "POST", f"{collection}?fieldManager=helm", document)

@@ -10,6 +10,7 @@ import json
 from collections.abc import Iterable, Mapping, Sequence
 
 from daemon.core.rollback.policy.rollback_records import limit_originals
+from daemon.features.limit.policy.limit_plan import holds_weight
 from daemon.model.canary import Canary
 from daemon.model.limit import TrafficLimit
 from daemon.model.rollback import Rollback
@@ -17,6 +18,7 @@ from daemon.model.route import OriginalValue, Route, RoutePatch, RouteRef
 from daemon.model.weights import FULL_PERCENT
 from daemon.parsing.lenient import mapping
 from daemon.routing import owner_weights
+from daemon.routing._owner_writes import find_withdrawn
 
 
 @dataclasses.dataclass(frozen=True, slots=True, kw_only=True)
@@ -34,6 +36,8 @@ class RuleFacts:
     may_reach_canary: bool
     is_taken_over: bool
     """Without a controller: the stable Deployment runs the revision too."""
+    is_closed_for_weight: bool = False
+    """The rules name only the canary, so only a closed route keeps it below the limit."""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
@@ -48,11 +52,12 @@ class RulePlan:
 def plan_rules(facts: RuleFacts) -> RulePlan:
     limit, stored = facts.limit, facts.stored or ()
     # Argo Rollouts keeps its first weight during a strike. Opt-in rules then stay, because others reach the canary too.
-    is_closed = limit.closes_opt_in and (limit.weight == 0 or not facts.weight)
+    is_closed = facts.is_closed_for_weight or (limit.closes_opt_in and (limit.weight == 0 or not facts.weight))
     highest = limit.weight if limit.weight is not None and not facts.canary.has_controller else FULL_PERCENT
-    # Like a gate, a limit that keeps the present weight lets no rule return to a higher one.
-    may_rise = facts.may_reach_canary and limit.blocker is None and limit.kept_weight is None
-    closed = [copy for copy in stored if not copy.is_weights]
+    may_rise = facts.may_reach_canary and not holds_weight(limit)
+    # The next write would hide that the owner has applied a closed rule, so its copy goes first.
+    withdrawn = [copy for route in facts.routes for copy in find_withdrawn(route, stored)]
+    closed = [copy for copy in stored if not copy.is_weights and copy not in withdrawn]
     owed = _find_owed(facts)
     weights: list[OriginalValue] = []
     lowering: list[RoutePatch] = []

@@ -9,7 +9,9 @@ from daemon.model import annotations
 from daemon.model.canary import PRIMARY_CHANGING, Canary, CanaryPhase, Workload
 from daemon.model.limit import Cause, TrafficLimit
 from daemon.model.revision import CanaryRevision
+from daemon.model.rollback import Rollback
 from daemon.model.rollout_steps import Enforcement
+from daemon.model.weights import FULL_PERCENT
 from daemon.rollouts.controllers import controller_of
 
 
@@ -55,6 +57,26 @@ def may_reach_canary(canary: Canary, limit: TrafficLimit, workload: Workload | N
     if canary.pod_count is not None and workload.pending_rollout:
         return False  # the canary's Service of a Rollout selects the previous pods until all new ones are ready
     return not canary.has_controller or (canary.is_under_analysis and not canary.abort_requested)
+
+
+def holds_weight(limit: TrafficLimit) -> bool:
+    """Like a gate, a limit that keeps the present weight lets no rule return to a higher one."""
+    return limit.blocker is not None or limit.kept_weight is not None
+
+
+def owes_weights(canary: Canary, record: CanaryRevision, rollbacks: Iterable[Rollback]) -> bool:
+    """Whether the weights in the record are those of the present version, from after its ``rollbacks``."""
+    raised_at = max((step.since for step in record.weights if step.weight), default=record.created_at)
+    is_rolled_back = any(rollback.started_at > raised_at for rollback in rollbacks if not rollback.dry_run)
+    return record.revision == canary.revision and not is_rolled_back
+
+
+def list_deployed_full_weights(canary: Canary) -> list[str]:
+    """The rules to which the deployment of a fix has given 100%, while the rollback before it was still active."""
+    request = canary.advance_request
+    if request is None or (request.revision, request.weight) != (canary.revision, FULL_PERCENT):
+        return []
+    return [rule for rule, percent in request.rules if percent == FULL_PERCENT]
 
 
 def find_reopened(
