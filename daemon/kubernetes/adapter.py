@@ -132,6 +132,7 @@ def update_known(document: Json, current: Canary | None, **fields: Any) -> Canar
     if version != current.resource_version and is_not_newer(version, current.resource_version):
         return current
     annotations = model_annotations.read(mapping(metadata.get("annotations")))
+    annotations["detection_acts"] |= current.is_service_protected
     return dataclasses.replace(current, resource_version=version, **annotations, **fields)
 
 

@@ -6,7 +6,7 @@ from typing import Any
 from daemon.compat import stored
 from daemon.kubernetes.fallback_client import ORIGINAL_SELECTOR
 from daemon.kubernetes.object_parser import object_parser
-from daemon.model.annotations import read_declared_workloads
+from daemon.model.annotations import PROTECTED_CANARY, read_declared_workloads
 from daemon.model.service import ServicePort, ServiceSpec
 from daemon.parsing.lenient import mapping, sequence, string_map, text
 
@@ -29,6 +29,7 @@ def read_service(document: Mapping[str, Any]) -> ServiceSpec:
         ),
         declared_workloads=read_declared_workloads(annotations),
         is_redirected=bool(stored.read_annotation(annotations, ORIGINAL_SELECTOR)),
+        protected_canary=annotations.get(PROTECTED_CANARY, "").strip(),
     )
 
 

@@ -151,7 +151,7 @@ class ProtectionState:
 
 def is_expected(canary: Canary) -> bool:
     """Whether a person has asked for its protection, or it had some."""
-    return bool(canary.protection) or canary.detection_acts
+    return bool(canary.protection) or canary.detection_acts or canary.was_service_checked
 
 
 def protect_command(canary: Canary) -> str:

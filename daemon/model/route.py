@@ -203,6 +203,8 @@ class Route:
     """The route objects to which it passes requests for its hosts."""
     applied_fields: frozenset[str] = frozenset()
     """JSON Pointers of the traffic fields that still have the value of a server-side apply."""
+    is_alternative: bool = dataclasses.field(default=False, kw_only=True)
+    """It has only the canary's backends, and another object has those of stable. A canary Ingress is one."""
     _rules_by_service: Mapping[Service, tuple[int, ...]] = dataclasses.field(init=False, repr=False, compare=False)
 
     def __post_init__(self) -> None:

@@ -23,6 +23,8 @@ class ServiceSpec:
     """See ``annotations.read_declared_workloads``."""
     is_redirected: bool = False
     """Whether the fallback of a rollback has replaced its selector."""
+    protected_canary: str = ""
+    """The annotation ``pullback.dev/protected-canary``."""
 
     def selects(self, labels: Mapping[str, str]) -> bool:
         return bool(self.selector) and self.selector.items() <= labels.items()

@@ -19,7 +19,7 @@ from daemon.model.gate import GateProfile, OnAlert
 from daemon.model.measurements import MeasuredPod
 from daemon.model.resources import CANARIES
 from daemon.parsing.lenient import mapping
-from daemon.protect import webhooks
+from daemon.protect import _service_marks, webhooks
 from daemon.protect.changes import Change, MissingError
 from daemon.protect.gateways.programs import Program
 from daemon.protect.gateways.route_parents import find_routes
@@ -128,6 +128,9 @@ class CanaryPlan:
         except (MissingError, errors.NotFound, errors.Rejected) as error:
             self.is_possible, self.missing = False, str(error)
             return []
+        # Without either, the settings protect every canary.
+        if not canary.has_controller and (planned or canary.detection_acts):
+            planned += _service_marks.plan(self.installation.client, store, canary)
         finder = KubernetesPodClient(self.installation.client, port=detection.port, path=detection.path)
         try:
             pods = await finder.find_pods(canary, store.stable_workload(canary), stable=True)

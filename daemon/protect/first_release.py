@@ -33,7 +33,7 @@ async def expect_canaries(store: Store, refs: Iterable[CanaryRef]) -> None:
         await store.wait_for_updates(ref)
     # The cluster does not have the annotation yet, so the command must still plan it.
     for expected in filter(None, map(store.canary, new)):
-        store.put_canary(dataclasses.replace(expected, detection_acts=False))
+        store.put_canary(dataclasses.replace(expected, detection_acts=False, is_service_protected=False))
 
 
 async def lacks_stable_pods(installation: Installation, store: Store, canary: Canary) -> bool:

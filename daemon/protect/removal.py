@@ -11,7 +11,7 @@ from daemon.model import _protection, annotations
 from daemon.model.canary import Canary, CanaryRef
 from daemon.model.gate import WebhookType
 from daemon.model.resources import CANARIES
-from daemon.protect import webhooks
+from daemon.protect import _service_marks, webhooks
 from daemon.protect.additions import Additions
 from daemon.protect.changes import Change
 from daemon.protect.gateways import access, entries
@@ -39,7 +39,8 @@ async def plan(
     """``daemon`` is NAMESPACE/NAME of the installation, also if it no longer exists. ``is_complete``: the store
     has all watched namespaces. Otherwise, what canaries share stays."""
     namespace, name = daemon.split("/")
-    removal = Removal()
+    # The Services are first. While they have their annotation, the daemon would write its evidence again.
+    removal = Removal(list(_service_marks.plan_removal(client, store, is_selected)))
     for canary in (one for one in store.canaries() if is_selected(one.ref)):
         removal.unfinished += _describe_unfinished(canary, store)
         if canary.object_kind.kind == CANARIES.kind:

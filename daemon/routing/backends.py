@@ -95,6 +95,8 @@ def infer_backends(route: Route) -> CanaryBackends | None:
         )  # fmt: skip
     else:
         canary = frozenset(one for one in used if is_canary_name(one.subset or one.service))
+        if route.is_alternative and not canary:
+            canary = used
         stable = _named(stable_value, route, used) if stable_value else _find_related(used, canary)
     if not canary:
         return None

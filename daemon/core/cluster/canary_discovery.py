@@ -29,7 +29,9 @@ from daemon.model.route import (
     ServiceSubsets,
     used_backends,
 )
+from daemon.model.service import ServiceSpec
 from daemon.routing import routes
+from daemon.routing.kinds.nginx_ingress import find_main_backends
 
 _MAX_QUICK_BACKENDS = 200
 """In all route objects of a canary. More of them need the time slices of a rebuild."""
@@ -102,6 +104,15 @@ class CanaryDiscovery:
         """A route object that describes no canary itself sends requests to these Services, or no longer does."""
         self._updates.add(self._rebuild_service, (one for one in services if one in self._by_service))
 
+    def service_spec_changed(self, service: Service) -> None:
+        """Its selector can lead to another Deployment, and its protection can make an Ingress a stand-in."""
+        self.routes_changed(self._by_service.get(service, ()))
+        self._update_stand_ins([service])
+
+    def hosts_changed(self, route: Route) -> None:
+        """A canary Ingress takes its stable backend from the main Ingress of the same host."""
+        self.routes_changed(other.ref for other in self._store.routes_with_same_hosts(route) if other.is_alternative)
+
     def workload_changed(self, *versions: Workload) -> None:
         """A Deployment before the change, after it, or both."""
         for one in versions:
@@ -169,6 +180,8 @@ class CanaryDiscovery:
         self.refusals.pop(ref, None)
         route = self._store.route(ref)
         claim = self._build_claim(route) if route is not None else None
+        for changed in filter(None, (self._claims.get(ref), claim)):
+            self._update_stand_ins(() if changed.is_stand_in else _list_services(changed.backends))
         self._forget(ref)
         if claim is not None:
             self._remember(claim)
@@ -176,8 +189,16 @@ class CanaryDiscovery:
             self._updates.add(self._drop_canary, [self._canary_of[ref]])
             self._assign(ref, None)
 
+    def _update_stand_ins(self, services: Iterable[Service]) -> None:
+        """The main Ingresses of these Services can begin or cease to stand in for a canary."""
+        mains = (route.ref for service in services for route in self._store.main_ingresses(service))
+        self.routes_changed(ref for ref in mains if ref not in self._claims or self._claims[ref].is_stand_in)
+
     def _build_claim(self, route: Route) -> RouteClaim | None:
-        declared = discovery.declared_backends(route)
+        declared, is_stand_in = discovery.declared_backends(route), False
+        if declared is not None and route.is_alternative and not declared.has_stable:
+            mains = find_main_backends(route, declared.canary, self._store.routes_with_same_hosts(route))
+            declared = discovery.with_stable(declared, mains)
         if declared is None and not route.controller_owner:
             # A rollback can have replaced the backends that declared the canary.
             declared = self._declared_before_rollback(route)
@@ -185,7 +206,10 @@ class CanaryDiscovery:
                 # One deployment can remove the canary and make its version the stable one.
                 route = dataclasses.replace(route, annotations={**route.annotations, **revision.route_annotations})
                 declared = discovery.declared_backends(route)
-            declared = declared or discovery.expected_backends(route)
+            is_stand_in = declared is None and route.ref.kind == "Ingress"
+            declared = (
+                self._expect_for_ingress(route) if is_stand_in else declared or discovery.expected_backends(route)
+            )
         backends, refusal = discovery.filter_backends(route, declared, self._store.grants)
         if refusal:
             self.refusals[route.ref] = refusal
@@ -193,8 +217,28 @@ class CanaryDiscovery:
             return None
         weighted = any(path.weighted for path in self._store.status(route, backends).paths)
         named = discovery.named_workloads(route, backends.namespace, self._store.grants)
-        claim = RouteClaim(route, backends, discovery.is_annotated(route), weighted, named=named)
+        claim = RouteClaim(
+            route,
+            backends,
+            discovery.is_annotated(route),
+            weighted,
+            named=named,
+            is_stand_in=is_stand_in,
+            selected_applications=discovery.list_selected_applications(self._find_specs(_list_services(backends))),
+        )
         return dataclasses.replace(claim, workload=self._find_workload_name(claim))
+
+    def _expect_for_ingress(self, route: Route) -> CanaryBackends | None:
+        """``None`` while another route object describes a canary of the same stable Service."""
+        protected = {(spec.namespace, spec.name) for spec in self._find_specs(route.services) if spec.protected_canary}
+        expected = discovery.expected_backends(route, protected)
+        if expected is None:
+            return None
+        others = {ref for backend in expected.stable for ref in self._by_service.get(backend.key, ())} - {route.ref}
+        return expected if all(self._claims[ref].is_stand_in for ref in others) else None
+
+    def _find_specs(self, services: Iterable[Service]) -> list[ServiceSpec]:
+        return list(filter(None, (self._store.services(namespace).get(name) for namespace, name in services)))
 
     def _find_described_revision(self, route: RouteRef) -> CanaryRevision | None:
         return discovery.find_described_revision(self._store.revisions(_canary_ref(route)), route.kind)
@@ -217,14 +261,19 @@ class CanaryDiscovery:
     def _find_workload(self, backends: CanaryBackends, named: str, *, stable: bool) -> Workload | None:
         group = backends.stable if stable else backends.canary
         workloads = self._store.workloads(backends.namespace)
-        found = discovery.find_workload(named, group, self._find_labels(group), workloads, stable=stable)
-        if (
-            not stable
-            and not named
-            and found is discovery.find_workload("", backends.stable, {}, workloads, stable=True)
-        ):
-            return None  # after a promotion, the stable pods can have the labels of the canary's subset
-        return found
+        labels = self._find_labels(group) or self._find_selector(group)
+        found = discovery.find_workload(named, group, labels, workloads, stable=stable)
+        if stable or named:
+            return found
+        # After a promotion, the stable pods can have the labels of the canary's subset or Service.
+        of_stable = discovery.find_workload(
+            "", backends.stable, self._find_selector(backends.stable), workloads, stable=True
+        )
+        return None if found is of_stable else found
+
+    def _find_selector(self, backends: Iterable[Backend]) -> Mapping[str, str]:
+        specs = self._find_specs(sorted(backend.key for backend in backends if not backend.subset))
+        return next((spec.selector for spec in specs), {})
 
     def _find_labels(self, backends: Iterable[Backend]) -> Mapping[str, str]:
         wanted = frozenset(backends)
@@ -242,11 +291,11 @@ class CanaryDiscovery:
 
     def _index_entries(self, claim: RouteClaim) -> list[tuple[dict[Any, set[RouteRef]], Hashable]]:
         backends, owner = claim.backends, claim.owner
-        services = {*backends.services, *(one.key for one in backends.stable)}
+        keys = discovery.workload_keys(backends, claim.named) | claim.selected_applications
         return [
             *((self._by_backend, one) for one in backends.canary),
-            *((self._by_service, one) for one in (*services, *discovery.possible_stable_services(backends))),
-            *((self._by_workload_key, (owner, key)) for key in discovery.workload_keys(backends, claim.named)),
+            *((self._by_service, one) for one in _list_services(backends)),
+            *((self._by_workload_key, (owner, key)) for key in keys),
             *([(self._by_workload, (owner, claim.workload))] if claim.workload else []),
             (self._by_name, _canary_ref(claim.route.ref)),
         ]
@@ -459,6 +508,9 @@ class CanaryDiscovery:
             route_names=frozenset(one.route.ref.name for one in claims if one.route.ref.namespace == one.owner),
             **annotations.read(route.annotations),
         )
+        stable_services = {backend.key for backend in backends.stable}
+        mains = [main for service in stable_services for main in self._store.main_ingresses(service)]
+        canary = discovery.add_protection(canary, self._find_specs(stable_services), mains)
         if self._awaits_weight(canary):
             canary = dataclasses.replace(canary, phase=CanaryPhase.PROGRESSING)  # a hold at 0% does not end a release
         if canary.detection_acts and at_zero and workload is None:
@@ -480,6 +532,12 @@ class CanaryDiscovery:
     def _has_weight(self, backends: CanaryBackends) -> bool:
         statuses = (status for status in self._store.statuses(backends) if status.has_consent)
         return any(path.weighted and path.fraction for status in statuses for path in status.paths)
+
+
+def _list_services(backends: CanaryBackends) -> set[Service]:
+    """Those of both versions, and those that can be stable by their names."""
+    stable = (backend.key for backend in backends.stable)
+    return {*backends.services, *stable, *discovery.possible_stable_services(backends)}
 
 
 def _canary_ref(ref: RouteRef) -> CanaryRef:

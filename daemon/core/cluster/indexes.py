@@ -206,6 +206,11 @@ class RouteIndex:
     def names_service(self, service: Service) -> bool:
         return service in self._by_service
 
+    def same_hosts(self, route: Route) -> Iterator[Route]:
+        """The objects of its kind and namespace that serve one of its hosts."""
+        for host in route.hostnames | route.wildcard_hosts:
+            yield from self._by_host.get(host, {}).get((route.ref.kind, route.ref.namespace), {}).values()
+
     def services_of_host(self, host: str, wanted: KeysView[Service], grants: Grants) -> Iterator[Service]:
         """The ``wanted`` Services behind the objects that serve this host. Those of other namespaces need consent."""
         parts = host[-253:].split(".")

@@ -263,7 +263,7 @@ class Store(ClusterCache):
 
     def _service_spec_changed(self, service: Service, *, is_redirected: bool) -> None:
         with self.updates.change(service[0]):
-            self.discovery.services_changed([service])
+            self.discovery.service_spec_changed(service)
             self.updates.add(self.notify, self.discovery.find_canaries(service))
             self.updates.add(self._follow_services, tuple(self._without_router.get(service[0], ())))
             if is_redirected:
@@ -277,6 +277,7 @@ class Store(ClusterCache):
         with self.updates.change(route.ref.namespace):
             if known is None or not (has_same_declaration(known, route) and self._follow_weights(route)):
                 self._route_changed(route.ref, route.services | (known or route).services)
+                self.discovery.hosts_changed(route)
 
     def _follow_weights(self, route: Route) -> bool:
         """Skips the rediscovery. An object that leads to several canaries needs its time slices."""

@@ -22,7 +22,7 @@ import dataclasses
 import itertools
 import re
 from collections import defaultdict
-from collections.abc import Iterable, Iterator, Mapping
+from collections.abc import Collection, Iterable, Iterator, Mapping
 from typing import Any, ClassVar
 
 from daemon.model.resources import Resource
@@ -90,6 +90,7 @@ class Ingresses:
             cluster_domain=cluster_domain,
             **host_fields(_hostnames(spec)),
             local_backends=True,
+            is_alternative=bool(canaries),
         )
 
     def patch(self, route: Route, plan: RoutePlan) -> RoutePatch | None:
@@ -194,6 +195,18 @@ def _all_paths(spec: Mapping[str, Any], namespace: str) -> Iterator[_Path]:
                     match={key: value for key, value in stated.items() if value is not None},
                     backend=Backend(namespace, service),
                 )
+
+
+def find_main_backends(route: Route, canary: Collection[Backend], others: Iterable[Route]) -> set[Backend]:
+    """Where the main Ingresses among ``others`` send the requests that this canary Ingress shares with ``canary``."""
+    namespace = route.ref.namespace
+    shared = {_name_place(path) for path in _paths(route.spec, namespace) if path.backend in canary}
+    mains = (other for other in others if not other.is_alternative)
+    return {path.backend for main in mains for path in _paths(main.spec, namespace) if _name_place(path) in shared}
+
+
+def _name_place(path: _Path) -> tuple[str, str]:
+    return text(path.match.get("host")), text(path.match.get("path", "/"))
 
 
 def _service(backend: Mapping[str, Any]) -> str:

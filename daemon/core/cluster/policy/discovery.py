@@ -3,6 +3,9 @@
 Several route objects can describe one canary: a VirtualService by subset, an HTTPRoute by Service, an Ingress for
 internal users. They belong together if they send requests to the same canary backend, or to backends whose pods belong
 to the same Deployment. One of them is the primary route: it gives the canary its name, and people annotate it.
+
+A pipeline can delete the canary Ingress of ingress-nginx after each release. Until the next one, the main Ingress of a
+protected service *stands in* for it, so that Pullback keeps measuring the service.
 """
 
 import dataclasses
@@ -64,6 +67,9 @@ class RouteClaim:
     workload: str = ""
     named: tuple[str, str] = ("", "")
     """The canary and stable Deployments that the annotations name. See ``named_workloads``."""
+    is_stand_in: bool = False
+    selected_applications: frozenset[str] = frozenset()
+    """The ``application_key`` of the Deployments that its Services can select."""
 
     @property
     def owner(self) -> str:
@@ -111,12 +117,20 @@ def declared_backends(route: Route) -> CanaryBackends | None:
     return None if route.controller_owner else infer_backends(route)
 
 
-def expected_backends(route: Route) -> CanaryBackends | None:
-    """For a protected object that names only stable: the canary of its next release, by the usual names."""
-    # The canary of an Ingress is another object.
-    if route.annotations.get(annotations.DETECTION) != annotations.DETECTION_ACTS or route.ref.kind == "Ingress":
-        return None
+def has_detection(route: Route) -> bool:
+    return route.annotations.get(annotations.DETECTION) == annotations.DETECTION_ACTS
+
+
+def expected_backends(route: Route, protected: Collection[Service] = ()) -> CanaryBackends | None:
+    """For a protected object that names only stable: the canary of its next release, by the usual names.
+
+    An object also counts as protected if it leads to one of the Services ``protected``.
+    """
     used = set(used_backends(route.rules))
+    marked = {backend for backend in used if backend.key in protected}
+    if not (marked or has_detection(route)):
+        return None
+    used = marked or used
     candidates = {one for one in used if is_stable_name(one.subset or one.service)} or used
     stable = candidates.pop() if len(candidates) == 1 else None
     if stable is None or (stable.subset and not is_stable_name(stable.subset)):
@@ -249,6 +263,23 @@ def was_promoted(record: CanaryRevision | None, stable: Workload | None) -> bool
     return record.is_taken_over_by(stable) or record.phase is not RevisionPhase.ANALYSING
 
 
+def add_protection(canary: Canary, stable: Iterable[ServiceSpec], main_ingresses: Sequence[Route]) -> Canary:
+    """Protection belongs to the service (invariant 28), so a canary also has it from the objects of stable.
+
+    Its alert rules can have the name of another release's canary, or that of the stand-in.
+    """
+    names = {service.protected_canary for service in stable} - {""}
+    is_protected = bool(names) or any(map(has_detection, main_ingresses))
+    checked = {route.ref.name for route in main_ingresses if annotations.PROTECTION in route.annotations}
+    return dataclasses.replace(
+        canary,
+        detection_acts=canary.detection_acts | is_protected,
+        is_service_protected=is_protected,
+        was_service_checked=bool(checked),
+        route_names=canary.route_names | names | checked,
+    )
+
+
 def build_canary(
     route: Route, backends: CanaryBackends, workload: Workload | None, stable: Workload | None, phase: CanaryPhase
 ) -> Canary:
@@ -339,7 +370,7 @@ def find_workload(
     """The Deployment of the pods behind some backends.
 
     The annotated one, else the one with the backend's name, else the only one of the application whose pods have the
-    subset's ``labels``. ``None`` rather than a guess.
+    ``labels`` of the subset or the Service. ``None`` rather than a guess.
     """
     if named:
         return workloads.get(named)
@@ -350,7 +381,7 @@ def find_workload(
                 return workloads[name]
     if not labels:
         return None
-    applications = {base_name(one.service) for one in backends}
+    applications = {base_name(one.service) for one in backends} | _read_applications(labels)
     matching = [
         one for one in workloads.values()
         if labels.items() <= one.labels.items() and _application(one) in applications
@@ -385,6 +416,14 @@ def workload_keys(backends: CanaryBackends, named: Iterable[str]) -> frozenset[s
 def application_key(workload: Workload) -> str:
     """The application of a Deployment. The space keeps the key apart from names of objects."""
     return _key(_application(workload))
+
+
+def list_selected_applications(services: Iterable[ServiceSpec]) -> frozenset[str]:
+    return frozenset(_key(name) for service in services for name in _read_applications(service.selector))
+
+
+def _read_applications(selector: Mapping[str, str]) -> set[str]:
+    return {base_name(selector[label]) for label in selector.keys() & _APPLICATION_LABELS}
 
 
 def _key(application: str) -> str:
