@@ -163,7 +163,7 @@ async def _release(settings: Settings, ref: CanaryRef, reason: str, wait: float)
         "restored": [one for one in _list_replaced(before, rollback) if one not in left] if canary else [],
         "notRestored": left,
         "waitsForPods": bool(left) and not preconditions.can_restore_routes(snapshot),
-        "hasController": canary is not None and (canary.has_controller or canary.stage_driven),
+        "hasController": canary is not None and not canary.is_by_pipeline,
         "weight": after.snapshots.weight(canary) if canary else None,
         "gitopsOwner": owner or None,
         "retry": _retry_command(canary) or None,

@@ -63,7 +63,7 @@ def examine_files(store: DocumentStore, documents: Sequence[Document]) -> Iterat
 
 
 def _has_weight_in_git(canary: Canary) -> bool:
-    return not (canary.has_controller or canary.stage_driven)
+    return canary.is_by_pipeline
 
 
 def _report_ignored_weight(where: str, owner: str, route: Route) -> Finding:

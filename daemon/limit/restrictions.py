@@ -84,7 +84,7 @@ def _of_alerts(facts: LimitFacts) -> Iterator[Restriction]:
         canary.release,
         f"waiting for alerts to end: {names}",
         "when the alert ends",
-        max_weight=None if is_own or canary.has_controller or canary.stage_driven else FULL_PERCENT,
+        max_weight=None if is_own or not canary.is_by_pipeline else FULL_PERCENT,
         since=min(one.starts_at for one in alerts),
     )
 

@@ -385,7 +385,7 @@ class DriftRecorder(Observer):
     def _describe_replicas(self, ref: CanaryRef) -> str:
         """If the weight is in Git, the replicas are there too."""
         canary = self._store.canary(ref)
-        if canary is None or canary.has_controller or canary.stage_driven or not canary.workload:
+        if canary is None or not canary.is_by_pipeline or not canary.workload:
             return ""
         if describe_needed_pods(self._store.statuses(canary.backends)):
             return ""

@@ -109,7 +109,7 @@ class LimitTask:
 
     def _has_deployed_weights(self, canary: Canary) -> bool:
         """Whether people or a pipeline set the weights. Nobody sets such a weight again if Pullback loses it."""
-        return not (canary.has_controller or canary.stage_driven) and self.store.workload(canary) is not None
+        return canary.is_by_pipeline and self.store.workload(canary) is not None
 
     async def _catch_up(self, ref: CanaryRef) -> None:
         """One deployment can write the next revision and its weight, and the watch of the routes can be first.

@@ -89,7 +89,7 @@ def _describe_analysis(facts: StatusFacts) -> Account:
 
 def _describe_next_gate(facts: StatusFacts) -> Account:
     canary, refusal = facts.canary, facts.refusal
-    if not (canary.has_controller or canary.stage_driven):
+    if canary.is_by_pipeline:
         promote = pullback_command("promote", canary.ref, "--weight PERCENT")
         if refusal is None:
             return tell("No controller changes its weight.", Advice("Set the next weight.", promote))
