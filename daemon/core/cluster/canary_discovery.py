@@ -122,7 +122,7 @@ class CanaryDiscovery:
 
     def controller_changed(self, canary: CanaryRef, services: Iterable[Service]) -> None:
         """A controller's canary takes or frees its name and its Services."""
-        self.services_changed(services)
+        self.routes_changed(ref for service in services for ref in self._by_service.get(service, ()))
         self._request_rebuild(self._by_name.get(canary, ()))
 
     def record_changed(self, canary: CanaryRef) -> None:
@@ -198,7 +198,8 @@ class CanaryDiscovery:
         declared, is_stand_in = discovery.declared_backends(route), False
         if declared is not None and route.is_alternative and not declared.has_stable:
             mains = find_main_backends(route, declared.canary, self._store.routes_with_same_hosts(route))
-            declared = discovery.with_stable(declared, mains)
+            # A Service that can lead to the canary of a controller is no stable version.
+            declared = discovery.with_stable(declared, (main for main in mains if not self._store.is_managed(main.key)))
         if declared is None and not route.controller_owner:
             # A rollback can have replaced the backends that declared the canary.
             declared = self._declared_before_rollback(route)

@@ -10,7 +10,6 @@ from typing import Any
 from daemon import errors
 from daemon.features.configuration.policy.content import MISSING, ConfigMap
 from daemon.kubernetes.client import KubernetesClient
-from daemon.kubernetes.hand_over import LAST_APPLIED
 from daemon.kubernetes.pod_templates import list_templates
 from daemon.model.canary import Canary, Workload
 from daemon.model.resources import CANARY_REVISIONS, CONFIG_MAPS, PODS
@@ -18,6 +17,7 @@ from daemon.model.revision import CanaryRevision, PodTemplate
 from daemon.ownership import Actor
 from daemon.parsing import formats, json_reader
 from daemon.parsing.lenient import at, mapping, sequence, string_map
+from daemon.routing.kind import LAST_APPLIED
 
 _ORIGINAL = "pullback.dev/original"
 """On a copy: the labels and annotations of the original. As its own, they would make a deployment tool prune it."""
