@@ -17,7 +17,7 @@ from daemon.model.route import CanaryBackends, OriginalValue, Route, RouteStatus
 from daemon.routing.planner import _RuleFinder
 from daemon.routing.route_plan import BACKEND
 
-_PREVIEW_HOST = re.compile(r"([^.]*-)?(canary|preview|beta|internal)([-.]|$)")
+_PREVIEW_HOST = re.compile(r"([^.]*-)?(canary|preview|beta|internal|staff|staging|qa|test)([-.]|$)")
 """One of these words in the first label of a host name."""
 
 

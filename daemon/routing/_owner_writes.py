@@ -11,7 +11,7 @@ import re
 from collections.abc import Iterator, Sequence
 
 from daemon.model._field_owner import MANAGERS
-from daemon.model.route import OriginalValue, Route, Rule
+from daemon.model.route import ClosedBy, OriginalValue, Route, Rule, used_backends
 from daemon.parsing import json_reader
 from daemon.parsing.lenient import mapping
 from daemon.routing import routes
@@ -41,10 +41,19 @@ def find_withdrawn(route: Route, originals: Sequence[OriginalValue]) -> Iterator
     finder, read_manifest = _RuleFinder(route), functools.cache(lambda: _read_manifest(route))
     for original in (original for original in originals if original.route == route.ref):
         index = finder.find(original)
+        rule = None if index is None else route.rules[index]
         # A new manifest can also have opened the rule again, which Pullback has then closed once more.
-        is_closed_in_manifest = has_new_manifest(route, original) and routes.undo_rollback(read_manifest(), [original])
-        if is_closed_in_manifest or (index is not None and is_applied_on_server(route, route.rules[index])):
+        is_closed_in_manifest = has_new_manifest(route, original) and _is_closed(read_manifest(), rule, original)
+        if is_closed_in_manifest or (rule is not None and is_applied_on_server(route, rule)):
             yield original
+
+
+def _is_closed(manifest: Route, rule: Rule | None, original: OriginalValue) -> bool:
+    """A manifest lacks the defaults that the API server adds, so a rule is compared by its place and its Services."""
+    if rule is None or rule.closed_by is not ClosedBy.BACKENDS:
+        return routes.undo_rollback(manifest, [original]) is not None
+    applied = (candidate for candidate in manifest.rules if candidate.path == rule.path)
+    return set(used_backends(applied)) == set(used_backends([rule]))
 
 
 def _read_manifest(route: Route) -> Route:

@@ -44,7 +44,7 @@ def test_a_rule_is_for_all_if_a_client_need_not_opt_in(kind, rule, is_for_all):
 @pytest.mark.parametrize(
     ("hosts", "for_all"),
     [
-        (["shop.example", "canary.shop.example", "shop-preview.example"], ["shop.example"]),
+        (["shop.example", "canary.shop.example", "shop-preview.example", "staff.shop.example"], ["shop.example"]),
         (
             ["shop.internal", "eu.shop.internal", "alphabeta.example"],
             ["shop.internal", "eu.shop.internal", "alphabeta.example"],

@@ -68,7 +68,7 @@ def test_only_a_preview_host_returns(tmp_path, host, service):
     team_pipeline.run(scenario, tmp_path, Shape("VirtualService"))
 
 
-@pytest.mark.parametrize("shape", EACH_TOOL[:3], ids=str)
+@pytest.mark.parametrize("shape", [*EACH_TOOL[:3], Shape("HTTPRoute"), Shape("GRPCRoute", tool="helm")], ids=str)
 def test_nothing_returns_over_a_route_that_its_owner_has_applied_since(tmp_path, shape):
     async def scenario(team):
         await team.apply(100)
