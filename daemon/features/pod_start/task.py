@@ -107,6 +107,10 @@ class PodStartTask:
     async def _examine(self, ref: CanaryRef, pods: NewPods, leadership: Leadership) -> None:
         finding = await (self._read_cause(pods) if pods.has_begun else self._read_obstacle(ref, pods))
         if pods.record is None:
+            if finding is not None:
+                # The entry creates a record, in which the next read can store the finding.
+                entry = TimelineEntry(self._clock.now(), EntryKind.CHECK, "pods", "its pods have not started")
+                self._add_entry(ref, pods.template, entry)
             return
         if finding is None:
             # Otherwise the controller can be removing the pods, and the record of its failure needs their cause.
@@ -126,7 +130,7 @@ class PodStartTask:
                 await self._write(pods, dataclasses.replace(start, config_map=config_map), leadership)
 
     async def _read_obstacle(self, ref: CanaryRef, pods: NewPods) -> Finding | None:
-        """What keeps Flagger from beginning the release. Requests a record, in which the next read can store it."""
+        """What keeps Flagger from beginning the release."""
         canary = self._store.canary(ref)
         workload = self._store.workload(canary) if canary is not None else None
         if canary is None or workload is None or workload.template_changed_at is None:
@@ -138,9 +142,6 @@ class PodStartTask:
             finding = policy.find_missing_object(events, workload.template_changed_at)
         if finding is None or finding.cause is not StartCause.CONFIGURATION:
             return None  # Flagger begins at its next interval
-        if pods.record is None:
-            entry = TimelineEntry(self._clock.now(), EntryKind.CHECK, "pods", "its pods cannot be created")
-            self._add_entry(ref, workload.template_hash, entry)
         return finding
 
     async def _read_cause(self, pods: NewPods) -> Finding | None:

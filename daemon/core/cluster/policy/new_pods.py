@@ -3,6 +3,7 @@
 from collections.abc import Mapping, Sequence
 from typing import NamedTuple
 
+from daemon.core.cluster.policy.discovery import is_new_version
 from daemon.core.cluster.policy.revisions import find_by_template, find_current, is_back_at_stable
 from daemon.model.canary import PRIMARY_CHANGING, Canary, CanaryPhase, Workload
 from daemon.model.pod_start import PodStart
@@ -24,6 +25,8 @@ class NewPods(NamedTuple):
     is_promotion: bool = False
     has_begun: bool = True
     """False until Flagger has taken the template up. It does not while a Secret or ConfigMap of the pods is missing."""
+    template: str = ""
+    """The hash of a Deployment's pod template."""
 
     @property
     def label_selector(self) -> str:
@@ -49,6 +52,8 @@ def find_new_pods(
         return _select(record, workload)._replace(has_begun=False) if _is_due(canary, workload, records) else None
     if canary.has_controller and not canary.is_under_analysis:
         return None
+    if record is None and _awaits_first_weight(canary, workload, stable):
+        return _select(None, workload)
     revision_label = controller_of(canary).traits.revision_label
     if not revision_label:
         return _of_deployment(record, workload, is_promotion=False)
@@ -72,6 +77,12 @@ def _is_due(canary: Canary, workload: Workload, records: Sequence[CanaryRevision
     return workload.replicas > 0 and workload.has_status
 
 
+def _awaits_first_weight(canary: Canary, workload: Workload, stable: Workload | None) -> bool:
+    """Without a controller, a version gets its record only with its first requests, which wait for its pods."""
+    has_pods = workload.replicas > 0 and workload.has_status
+    return not canary.has_controller and has_pods and is_new_version(workload, stable or workload)
+
+
 def _of_deployment(record: CanaryRevision | None, workload: Workload | None, *, is_promotion: bool) -> NewPods | None:
     if record is None or record.is_ended or workload is None or not (workload.replicas and workload.has_status):
         return None
@@ -86,4 +97,5 @@ def _select(record: CanaryRevision | None, workload: Workload) -> NewPods:
         are_ready=workload.ready_replicas >= workload.replicas > 0 and not workload.earlier_pods,
         creation_failure=workload.creation_failure,
         deployment=workload if workload.earlier_pods else None,
+        template=workload.template_hash,
     )
