@@ -7,7 +7,7 @@ import os
 import sys
 import time
 
-from tests.histories.run import HISTORIES, run_seed
+from tests.histories.run import HISTORIES, PIPELINES, run_seed
 
 
 def parse_seeds(text):
@@ -36,7 +36,8 @@ def main():
             ended = concurrent.futures.wait(running, return_when=concurrent.futures.FIRST_COMPLETED).done.pop()
             runs, failed = runs + 1, failed + len(ended.result())
             report(running.pop(ended), ended.result(), with_trace=options.trace)
-    print(f"{runs * HISTORIES} histories in {runs} runs and {time.monotonic() - started_at:.0f} s: {failed} failed")
+    histories = runs * (HISTORIES + PIPELINES)
+    print(f"{histories} histories in {runs} runs and {time.monotonic() - started_at:.0f} s: {failed} failed")
     return 1 if failed else 0
 
 

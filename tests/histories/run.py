@@ -31,12 +31,15 @@ from tests.histories.applications import (
     shares,
 )
 from tests.histories.history import History
+from tests.histories.pipelines import PipelineHistory
 from tests.histories.replicas import Replicas
+from tests.support.cluster import route_shapes
 from tests.support.cluster.api import CRDS
 from tests.support.cluster.scripted_verdicts import ScriptedVerdicts
 from tests.support.simulation import network as simulation
 
 HISTORIES = 40
+PIPELINES = 2 * len(route_shapes.KINDS)
 FAULT_SECONDS = 80
 
 
@@ -51,12 +54,12 @@ def run_seed(seed):
     gc.set_threshold(50_000, 20, 20)
     with tempfile.TemporaryDirectory(prefix="pullback-histories-") as folder:
         try:
-            return simulate(seed, Path(folder))
+            return simulate(seed, Path(folder)) + simulate(seed, Path(folder), PIPELINES, PipelineRun)
         except Exception as error:  # noqa: BLE001 - reported with its seed; the other seeds still run
             return [Failure("the run", [repr(error)], traceback.format_exc().splitlines())]
 
 
-def simulate(seed, folder, histories=HISTORIES):
+def simulate(seed, folder, histories=HISTORIES, run_type=None):
     """Returns the failures of the run."""
 
     async def main(loop):
@@ -66,9 +69,8 @@ def simulate(seed, folder, histories=HISTORIES):
             aiohttp.ClientSession() as http,
             Flagger(api.url, now=loop.now) as flagger,
         ):
-            return await Run(loop, api, flagger, http, Replicas(loop, api, folder), ScriptedVerdicts(patched)).play(
-                namespaces
-            )
+            run = (run_type or Run)(loop, api, flagger, http, Replicas(loop, api, folder), ScriptedVerdicts(patched))
+            return await run.play(namespaces)
 
     random.seed(seed)
     with pytest.MonkeyPatch.context() as patched:
@@ -90,6 +92,7 @@ class _OrderedSet(dict):
 
 
 class Run:
+    WATCHED = (ROUTES, ROLLBACKS, DEPLOYMENTS, CANARIES, ROLLOUTS, REPLICA_SETS)
     SETTLE_SECONDS = 10
     """After a fault of the cluster, the replicas need this time to observe everything again."""
 
@@ -108,15 +111,14 @@ class Run:
         api.faults.watches.open = _OrderedSet()
         for collection in api._storage._collections.values():
             collection.listeners = _OrderedSet()
-        for resource in (ROUTES, ROLLBACKS, DEPLOYMENTS, CANARIES, ROLLOUTS, REPLICA_SETS):
+        for resource in self.WATCHED:
             self.collections[resource] = api._storage.collection(api._resource(resource).key)
             self.collections[resource].listeners.add(functools.partial(self._handle_write, resource))
         api._storage.collection(api._resource(REVISIONS).key).listeners.add(self._trace_revision)
 
     async def play(self, namespaces):
         for number, namespace in enumerate(namespaces):
-            application = applications.KINDS[number % len(applications.KINDS)](self, namespace)
-            self._histories[namespace], self._tasks[namespace] = History(self, application), []
+            self._histories[namespace], self._tasks[namespace] = self.create_history(number, namespace), []
         self.replicas.start()
         self.replicas.start()
         await asyncio.gather(*(one.prepare() for one in self._histories.values()))
@@ -134,6 +136,9 @@ class Run:
             if one.observer.violations
         ]
         return failures + ([Failure("the daemon", self.replicas.problems, [])] if self.replicas.problems else [])
+
+    def create_history(self, number, namespace):
+        return History(self, applications.KINDS[number % len(applications.KINDS)](self, namespace))
 
     async def _play_history(self, history):
         try:
@@ -167,6 +172,8 @@ class Run:
 
     def _start_pods(self, key):
         deployment = self.api.read(DEPLOYMENTS, key[1], key[0])
+        if deployment is None:
+            return
         status = self._histories[key[0]].application.run_pods(deployment, self._kubelet._status(deployment))
         self.api.patch(DEPLOYMENTS, key[1], key[0], {"status": status}, subresource="status", manager="kubelet")
 
@@ -204,6 +211,15 @@ class Run:
 
     async def until(self, condition, within, what):
         assert await self.poll(condition, within), f"not within {within} s: {what}"
+
+
+class PipelineRun(Run):
+    """Pipelines of other shapes, with each kind of route."""
+
+    WATCHED = (*(route_shapes.Shape(kind).resource for kind in route_shapes.KINDS), ROLLBACKS, DEPLOYMENTS)
+
+    def create_history(self, number, namespace):
+        return PipelineHistory(self, namespace, route_shapes.KINDS[number % len(route_shapes.KINDS)])
 
 
 def _trace(writes):
