@@ -33,7 +33,7 @@ metadata:
     nginx.ingress.kubernetes.io/canary-weight: "5"
     # Has priority over the weight. Without canary-by-header-value, the values are `always` and `never`.
     nginx.ingress.kubernetes.io/canary-by-header: x-canary
-    # This object only names the canary, so the stable version needs an annotation.
+    # Optional. Without them, Pullback takes stable from the Ingress above, and the Deployments from the Services.
     pullback.dev/canary: search-canary
     pullback.dev/stable: search-stable
     pullback.dev/workload: search-canary

@@ -6,27 +6,30 @@ import contextlib
 import enum
 import re
 import sys
-from typing import Any
+from typing import Any, NamedTuple
 
 from daemon import errors
-from daemon.app._downtime import read_downtime
+from daemon.app._downtime import read_downtime, sees_renewal
 from daemon.app.cluster_view import ClusterView
 from daemon.app.dependencies import Dependencies
-from daemon.cli import arguments, cluster, status_report, terminal
+from daemon.cli import _pipeline_gate, arguments, cluster, status_report, terminal
 from daemon.cli._analysis import read_measurements
 from daemon.cli.comparison_table import format_comparison
 from daemon.core.cluster.policy import revisions, standstill
 from daemon.core.rollback.policy import evaluation
 from daemon.core.rollback.policy.messages import describe_time
+from daemon.features.notices.policy.accounts.releases import explain_gate
 from daemon.features.notices.policy.accounts.sight import explain_unjudged
 from daemon.features.status.health_cache import HealthReader
 from daemon.features.status.policy.canary_health import CanaryHealth, HealthState
 from daemon.features.status.policy.comparison_views import list_rows
 from daemon.features.status.query_service import interruptions_document
+from daemon.kubernetes.client import KubernetesClient
 from daemon.kubernetes.revision_client import KubernetesRevisionClient
 from daemon.model import _protection
-from daemon.model.canary import Canary, CanaryRef
+from daemon.model.canary import Canary, CanaryRef, Workload
 from daemon.model.comparison import WRITE_SECONDS, read_comparison
+from daemon.model.gate import WebhookType
 from daemon.model.revision import CanaryRevision, RevisionPhase
 from daemon.parsing import formats, text
 from daemon.settings import Settings
@@ -40,6 +43,7 @@ _NUMBERS = re.compile(r"\d[\d.,:]*( ?(ms|s|min|h)\b)? ?")
 
 
 class Result(enum.StrEnum):
+    OPEN = "open"
     PROMOTED = "promoted"
     UNCHANGED = "unchanged"
     FAILED = "failed"
@@ -47,7 +51,20 @@ class Result(enum.StrEnum):
     TIMEOUT = "timeout"
 
 
-_EXIT_CODES = {Result.PROMOTED: 0, Result.UNCHANGED: 0, Result.FAILED: 1, Result.SUPERSEDED: 1, Result.TIMEOUT: 3}
+class _Outcome(NamedTuple):
+    result: Result
+    detail: str
+    record: CanaryRevision | None
+
+
+_EXIT_CODES = {
+    Result.OPEN: 0,
+    Result.PROMOTED: 0,
+    Result.UNCHANGED: 0,
+    Result.FAILED: 1,
+    Result.SUPERSEDED: 1,
+    Result.TIMEOUT: 3,
+}
 _FAILED_STATES = frozenset({HealthState.ROLLED_BACK, HealthState.ROLLING_BACK})
 _FAILED_PHASES = frozenset({RevisionPhase.FAILED, RevisionPhase.REVERTED, RevisionPhase.CANCELLED})
 
@@ -55,7 +72,8 @@ _FAILED_PHASES = frozenset({RevisionPhase.FAILED, RevisionPhase.REVERTED, Revisi
 def run_wait(options: argparse.Namespace) -> int:
     settings = cluster.load_daemon_settings(options)
     ref = arguments.read_canary_ref(options, settings)
-    result, detail, record = asyncio.run(_wait(settings, ref, options.timeout))
+    gate = _pipeline_gate.GATES.get(getattr(options, "gate", ""))
+    result, detail, record = asyncio.run(_wait(settings, ref, options.timeout, gate))
     rows, interruptions = list_rows(record), interruptions_document(record)
     document = {"namespace": ref.namespace, "name": ref.name, "result": result.value, "detail": detail}
     sections = f"{ref} {result}: {detail}", _format_interruptions(interruptions), format_comparison(rows).rstrip()
@@ -73,53 +91,122 @@ def _format_interruptions(interruptions: dict[str, Any]) -> str:
     return "\n".join(lines)
 
 
-async def _wait(settings: Settings, ref: CanaryRef, timeout: float) -> tuple[Result, str, CanaryRevision | None]:
-    loop = asyncio.get_running_loop()
-    started, printed, template, has_started = loop.time(), "", "", False
-    failed_after: float | None = None
-    namespaces: set[str] = set()
-    async with cluster.connect(settings) as client:
-        view = await cluster.read_cluster(settings, client)
-        is_running = not await read_downtime(settings, client)
-        while True:
-            canary = cluster._require_canary(view, ref)
-            workload = view.store.workload(canary)
-            if workload is None:
-                raise errors.PullbackError(f"{ref}: cannot find the workload {canary.workload}")
-            template = template or workload.template_hash
-            record = revisions.find_by_template(view.store.revisions(ref), template)
-            if workload.template_hash != template:
-                return Result.SUPERSEDED, f"{workload.name} has another pod template now", record
-            await read_measurements(client, view.store, [canary])
-            health = _read_health(settings, view, view.store.canary(ref) or canary, is_running=is_running)
-            waited = loop.time() - started
-            has_started |= canary.is_releasing
-            # A new ConfigMap or Secret changes no pod template, so the result can still be that of the last release.
-            is_settled = _is_noticed(canary, waited) or waited >= timeout
-            is_current = has_started or is_settled or not canary.config_hash
-            if is_running and _lacks_reason(view, canary):
-                failed_after = waited if failed_after is None else failed_after
-                is_current &= waited >= min(timeout, failed_after + _REASON_SECONDS)
-            if is_current and (ended := _find_result(view, canary, health, template, waited, is_settled=is_settled)):
-                if ended[0] is Result.FAILED:
-                    record = await _read_last_counts(KubernetesRevisionClient(client), record, timeout - waited)
-                return *ended, None if ended[0] is Result.UNCHANGED else record
-            weight = view.snapshots.weight(canary)
-            progress = f"{'?' if weight is None else format(weight, 'g')}%  {status_report.label_health(health)}"
-            if (news := progress + _NUMBERS.sub("", health.why)) != printed:
-                terminal.print_text(f"{waited:5.0f} s  {progress}  {health.why}", sys.stderr)
-                printed = news
-            if waited >= timeout:
-                return Result.TIMEOUT, health.why, record
-            await asyncio.sleep(min(_POLL_SECONDS, timeout - waited))
+class _Reading(NamedTuple):
+    """One canary at one time. ``record`` is that of the pod template which the command follows."""
+
+    view: ClusterView
+    canary: Canary
+    workload: Workload
+    record: CanaryRevision | None
+    health: CanaryHealth
+
+
+class _Release:
+    """Follows the pod template that the workload has at the first read, until its end or until ``gate`` is open."""
+
+    def __init__(
+        self, settings: Settings, client: KubernetesClient, ref: CanaryRef, timeout: float, gate: WebhookType | None
+    ) -> None:
+        self._settings, self._client, self._ref, self._timeout, self._gate = settings, client, ref, timeout, gate
+        self._started = asyncio.get_running_loop().time()
+        self._template, self._printed = "", ""
+        self._has_started, self._is_running = False, False
+        self._failed_after: float | None = None
+        self._namespaces: set[str] = set()
+
+    @property
+    def _waited(self) -> float:
+        return asyncio.get_running_loop().time() - self._started
+
+    async def follow(self) -> _Outcome:
+        outcome = await self._examine(await cluster.read_cluster(self._settings, self._client))
+        while outcome.result is Result.TIMEOUT and self._waited < self._timeout:
+            await asyncio.sleep(min(_POLL_SECONDS, self._timeout - self._waited))
             try:
-                of_routes = {status.ref.namespace for status in view.snapshots.route_statuses(canary)}
-                namespaces |= {ref.namespace, canary.workload_namespace, *of_routes}
-                narrow = cluster.with_namespaces(settings, namespaces)
-                view = await cluster.read_cluster(narrow, client, warn=lambda _: None)
-                is_running = not await read_downtime(settings, client)
+                outcome = await self._examine(await self._read_again())
             except (errors.Unavailable, errors.RateLimited) as error:
                 terminal.print_warning(f"trying again: {error}")
+        return outcome
+
+    async def _read_again(self) -> ClusterView:
+        narrow = cluster.with_namespaces(self._settings, self._namespaces)
+        return await cluster.read_cluster(narrow, self._client, warn=lambda _: None)
+
+    async def _examine(self, view: ClusterView, *, has_seen_daemon: bool = False) -> _Outcome:
+        """``Result.TIMEOUT`` while the command must go on waiting."""
+        if self._template and view.store.canary(self._ref) is None:
+            return _Outcome(Result.SUPERSEDED, "the canary is deleted", None)
+        reading = await self._read(view)
+        _, canary, workload, record, health = reading
+        if workload.template_hash != self._template:
+            return _Outcome(Result.SUPERSEDED, f"{workload.name} has another pod template now", record)
+        # A pipeline can try a version again, and the record of its last attempt stays until it sets a weight.
+        if (self._gate is None or canary.has_controller) and (ended := await self._find_end(reading)):
+            return ended
+        why = health.why
+        if self._gate is not None:
+            answer = _pipeline_gate.ask(self._gate, view, self._settings, canary, workload)
+            if answer.is_rolled_back:
+                return _Outcome(Result.FAILED, why, record)
+            if answer.is_open and has_seen_daemon:
+                return _Outcome(Result.OPEN, f"{answer.detail}{_describe_protection(health)}", record)
+            # A daemon that has stopped holds nothing. So the gate must be open before and after a sign of its life.
+            if answer.is_open and await sees_renewal(self._settings, self._client):
+                return await self._examine(await self._read_again(), has_seen_daemon=True)
+            reason = explain_gate(_protection.NO_REPLICA if answer.is_open else answer.detail)
+            why = why if reason in why else f"{reason} {why}"
+        self._print_progress(reading, why)
+        return _Outcome(Result.TIMEOUT, why, record)
+
+    async def _read(self, view: ClusterView) -> _Reading:
+        ref = self._ref
+        canary = cluster._require_canary(view, ref)
+        workload = view.store.workload(canary)
+        if workload is None:
+            raise errors.PullbackError(f"{ref}: cannot find the workload {canary.workload}")
+        self._template = self._template or workload.template_hash
+        of_routes = {status.ref.namespace for status in view.snapshots.route_statuses(canary)}
+        self._namespaces |= {ref.namespace, canary.workload_namespace, *of_routes}
+        record = revisions.find_by_template(view.store.revisions(ref), self._template)
+        self._is_running = not await read_downtime(self._settings, self._client)
+        await read_measurements(self._client, view.store, [canary])
+        health = _read_health(self._settings, view, view.store.canary(ref) or canary, is_running=self._is_running)
+        return _Reading(view, canary, workload, record, health)
+
+    async def _find_end(self, reading: _Reading) -> _Outcome | None:
+        view, canary, _, record, health = reading
+        waited, timeout = self._waited, self._timeout
+        self._has_started |= canary.is_releasing
+        # A new ConfigMap or Secret changes no pod template, so the result can still be that of the last release.
+        is_settled = _is_noticed(canary, waited) or waited >= timeout
+        is_current = self._has_started or is_settled or not canary.config_hash
+        if self._is_running and _lacks_reason(view, canary):
+            self._failed_after = waited if self._failed_after is None else self._failed_after
+            is_current &= waited >= min(timeout, self._failed_after + _REASON_SECONDS)
+        ended = is_current and _find_result(view, canary, health, self._template, waited, is_settled=is_settled)
+        if not ended:
+            return None
+        result, detail = ended
+        if result is Result.FAILED:
+            record = await _read_last_counts(KubernetesRevisionClient(self._client), record, timeout - waited)
+        return _Outcome(result, detail, None if result is Result.UNCHANGED else record)
+
+    def _print_progress(self, reading: _Reading, why: str) -> None:
+        weight = reading.view.snapshots.weight(reading.canary)
+        progress = f"{'?' if weight is None else format(weight, 'g')}%  {status_report.label_health(reading.health)}"
+        if (news := progress + _NUMBERS.sub("", why)) != self._printed:
+            terminal.print_text(f"{self._waited:5.0f} s  {progress}  {why}", sys.stderr)
+            self._printed = news
+
+
+async def _wait(settings: Settings, ref: CanaryRef, timeout: float, gate: WebhookType | None = None) -> _Outcome:
+    async with cluster.connect(settings) as client:
+        return await _Release(settings, client, ref, timeout, gate).follow()
+
+
+def _describe_protection(health: CanaryHealth) -> str:
+    """The gate of a canary that nothing watches is always open, and a pipeline must not take that for a verdict."""
+    return "".join(f". {text}" for name, text in health.causes if name == "missing-protection")
 
 
 def _lacks_reason(view: ClusterView, canary: Canary) -> bool:

@@ -30,6 +30,7 @@ from daemon.options import Group, Seconds, decode_text
 from daemon.parsing import strict_yaml
 from daemon.parsing.lenient import at, sequence
 from daemon.parsing.matchers import Matcher, parse_matchers
+from daemon.settings._chosen import add_chosen
 from daemon.settings.analysis import CorrelationSettings, DetectionMode, DetectionSettings, GateSettings, PolicySettings
 from daemon.settings.endpoints import (
     AlertPollingSettings,
@@ -197,7 +198,8 @@ class Settings(pydantic_settings.BaseSettings):
     @property
     def profiles(self) -> dict[str, GateProfile]:
         """Gate profiles by name, with the stages and the promotion of ``policy`` where a profile has none."""
-        return self.gates.build_profiles(self.policy.stages, self.policy.promotion)
+        profiles = self.gates.build_profiles(self.policy.stages, self.policy.promotion)
+        return {name: add_chosen(profile, self.gates.profiles[name], self.policy) for name, profile in profiles.items()}
 
     @property
     def detections(self) -> dict[str, DetectionSettings]:

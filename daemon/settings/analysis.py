@@ -95,7 +95,8 @@ class PromotionSettings(Group):
     """The promotion of a revision, after its last stage."""
 
     approval: Literal["required", "none"] = "required"
-    """Whether a person must approve the revision."""
+    """Whether a person must approve the revision. A pipeline that sets its own weights waits only if you set this
+    field or ``approvals``."""
     approvals: int = pydantic.Field(default=1, ge=1, le=10)
     """How many different people must approve it."""
     expires: Annotated[Seconds, pydantic.Field(gt=0)] = 4 * 3600.0
@@ -141,7 +142,7 @@ class PolicySettings(Group):
     )
     """How long a revision stays at each weight before the next increase. A stage also applies to all weights between
     its own and that of the next stage. With the default, a new revision gets no traffic for the first 15 minutes.
-    Empty: no soak times."""
+    Empty: no soak times. A pipeline that sets its own weights waits only if you set this field."""
     promotion: PromotionSettings = PromotionSettings()
 
 

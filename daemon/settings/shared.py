@@ -26,7 +26,10 @@ def write(settings: Settings, namespace: str) -> str:
     """A configuration file. It omits defaults, so that commands of other versions can read it."""
     document = settings.model_dump(mode="json", include=_SHARED, exclude_defaults=True)
     checks = {name: _pick(one, _CHECK_OPTIONS) for name, one in settings.gates.checks.items()}
-    document.setdefault("gates", {})["checks"] = checks
+    # Soak times and approvals apply to a pipeline only if they are set, so these keep values that equal a default.
+    document |= settings.model_dump(mode="json", include={"policy"}, exclude_unset=True)
+    profiles = settings.gates.model_dump(mode="json", include={"profiles"}, exclude_unset=True)
+    document["gates"] = document.get("gates", {}) | profiles | {"checks": checks}
     notices = settings.notices
     own = (name for name, selector in notices.selectors.items() if selector.includes_namespace(namespace))
     document["notices"] = {"channels": {name: _pick(notices.channels[name], _CHANNEL_OPTIONS) for name in own}}

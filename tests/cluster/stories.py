@@ -3,6 +3,7 @@
 import asyncio
 import collections
 import datetime
+import functools
 import json
 
 from tests.cluster import controllers, manifests
@@ -10,9 +11,10 @@ from tests.cluster.commands import run
 from tests.cluster.scenarios import NEW, STABLE, Scenario
 from tests.cluster.target import ClusterError
 from tests.cluster.waiting import until
+from tests.support.docs.guide_pipeline import GuidePipeline
 
 ALERT = "CanaryApplicationErrors"
-FIX = "v3"
+FIX, GOOD = "v3", "v1-1"
 ENFORCED_PROFILE = {
     "enforce": True,
     "stages": [{"weight": weight, "soak": "15s"} for weight in (0, 5, 25, 50)],
@@ -116,6 +118,30 @@ class HelmRelease:
 def has_share(users, version, percent):
     latest = users.answers[-4 * users.rate :]
     return abs(100 * sum(one.version == version for one in latest) / len(latest) - percent) <= 3
+
+
+async def run_pipeline_of_guide(runner, name):
+    """A good version, a failing one and its fix, with steps of ten seconds."""
+    helm, target = HelmRelease(runner, name), runner.target
+    await helm.install({})
+    good = manifests.pod_template("", "", Scenario("", "none"), target.service_image, GOOD)["spec"]
+    await helm.upgrade(options=[f"--set-json=pods.{GOOD}={json.dumps(good)}"])
+    pipeline = GuidePipeline(name, runner.api.namespace, context=target.context, kubeconfig=target.kubeconfig, pause=10)
+    async with runner.users(name) as users:
+        await runner.installation.protect(name)
+        for version, expected_code, serving in ((GOOD, 0, GOOD), (NEW, 1, GOOD), (FIX, 0, FIX)):
+            code, output = await pipeline.run(version)
+            runner.report(f"{name}: the pipeline of {version} exited with {code}:\n{output}")
+            assert code == expected_code
+            await until(functools.partial(users.get_only, serving, 5), f"answers of only {serving}", 30)
+            assert [pod["metadata"]["name"] for pod in list_stable_pods(runner.api, name, NEW)] == []
+    runner.report(f"{name}: {sum(answer.failed for answer in users.answers)} of {len(users.answers)} requests failed")
+    assert not unexplained_failures(users, NEW)
+
+
+def list_stable_pods(api, name, version):
+    wanted = {"app": name, "track": "stable", "version": version}.items()
+    return [pod for pod in api.objects("Pod").values() if wanted <= pod["metadata"]["labels"].items()]
 
 
 async def release_with_helm(runner, name, *, is_staged):

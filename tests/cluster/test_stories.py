@@ -14,6 +14,7 @@ pytestmark = [pytest.mark.cluster, pytest.mark.timeout(1800)]
 STORIES = {
     "helm-pipeline": partial(stories.release_with_helm, is_staged=False),
     "helm-stages": partial(stories.release_with_helm, is_staged=True),
+    "guide-pipeline": stories.run_pipeline_of_guide,
     "replicas": stories.by_replicas,
     **{
         f"hotfix-{controller}-{order}": partial(stories.hotfix, controller=controller, is_alert_first=order == "late")

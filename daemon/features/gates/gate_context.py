@@ -159,14 +159,21 @@ class GateContext:
     def record(self, canary: Canary, webhook_type: WebhookType | None = None) -> CanaryRevision | None:
         """Returns the record of the revision that this webhook is about."""
         records = self._store.revisions(canary.ref)
-        if webhook_type is WebhookType.CONFIRM_ROLLOUT:
+        # Without a controller, both first gates come before the analysis.
+        gates_before = (WebhookType.CONFIRM_ROLLOUT,) if canary.has_controller else ACCEPTANCE_GATES
+        if webhook_type in gates_before:
             workload = self._store.workload(canary)
             return revisions.find_by_template(records, workload.template_hash if workload is not None else "")
         return revisions.find_current(records, canary)
 
     def profile(self, canary: Canary) -> GateProfile | None:
-        """``None`` if the canary names an unknown profile."""
-        return self._limits.profiles.get(canary.profile or "default")
+        """``None`` if the canary names an unknown profile.
+
+        A pipeline and a Rollout have their own pauses, so the default soak times and approval do not apply to them.
+        """
+        profile = self._limits.profiles.get(canary.profile or "default")
+        has_own_pauses = canary.is_by_pipeline or not canary.has_gates
+        return (profile.chosen or profile) if profile is not None and has_own_pauses else profile
 
     def weight(self, canary: Canary) -> float | None:
         """Percent. ``None`` if it is unknown."""
@@ -245,7 +252,9 @@ class GateContext:
         latest = self._check_runner.known_results(webhook_type, names, target) if self._check_runner else ()
         by_name = {one.name: one for one in latest}
         record = self.record(target.canary, webhook_type)
-        recorded = {one.name: one for one in (record.checks if record is not None else ()) if one.gate == webhook_type}
+        # Nobody calls the gates of an increase for a pipeline. The leader runs its success criteria at intervals.
+        gate = WebhookType.ROLLOUT if webhook_type in INCREASES and target.canary.is_by_pipeline else webhook_type
+        recorded = {one.name: one for one in (record.checks if record is not None else ()) if one.gate == gate}
         found = []
         for name in names:
             status, entry = by_name.get(name), recorded.get(name)

@@ -67,7 +67,7 @@ class Daemon:
 
 
 def configuration(kubeconfig: Path, tokens: Path, **groups: Json) -> settings.Settings:
-    """Return settings with short intervals. ``groups`` replaces single fields of them."""
+    """Return settings with short intervals. ``groups`` replaces single fields of them; ``None`` gives the defaults."""
     secret = tokens / "token"
     secret.write_text(TOKEN + "\n", encoding="utf-8")
     hook_secret = tokens / "hook-secret"
@@ -88,7 +88,7 @@ def configuration(kubeconfig: Path, tokens: Path, **groups: Json) -> settings.Se
         "log": {"level": "error", "format": "console"},
     }
     for group, fields in groups.items():
-        fields_by_group[group] = {**fields_by_group.get(group, {}), **fields}
+        fields_by_group[group] = {} if fields is None else {**fields_by_group.get(group, {}), **fields}
     return settings.Settings(**fields_by_group)
 
 

@@ -18,6 +18,7 @@ class Team:
     incident: Incident
     setup: CanarySetup
     shape: Shape
+    kubelet: FakeKubelet
 
     @property
     def shares(self):
@@ -60,11 +61,11 @@ def run(scenario, folder, shape, **groups):
     """The scenario gets the ``Team`` when v1 is stable, and v2 has had 25% for a while."""
 
     async def main(incident, setup):
-        team = Team(incident, setup, shape)
         async with FakeKubelet(
             incident.api.url, startup_seconds=8, namespaces=[NAMESPACE], now=incident.loop.now
         ) as pods:
             pods.start()
+            team = Team(incident, setup, shape, pods)
             team.deploy("v1", STABLE)
             if shape.kind == "Ingress":
                 await shape.apply(setup.http, NAMESPACE, route_shapes.ingress("cart", STABLE))

@@ -149,14 +149,14 @@ async def _run_expecting(
 
 
 @contextlib.asynccontextmanager
-async def serving(handler: Callable[[web.Request], Any]) -> AsyncIterator[str]:
+async def serving(handler: Callable[[web.Request], Any], port: int = 0) -> AsyncIterator[str]:
     """Start an HTTP server with one handler for all requests. Yield its URL without a slash at the end."""
     application = web.Application(client_max_size=8 * 1024 * 1024)
     application.router.add_route("*", "/{path:.*}", handler)
     runner = web.AppRunner(application, access_log=None, shutdown_timeout=0.1, handler_cancellation=True)
     await runner.setup()
     try:
-        await web.TCPSite(runner, "127.0.0.1", 0).start()
+        await web.TCPSite(runner, "127.0.0.1", port).start()
         yield f"http://127.0.0.1:{runner.addresses[0][1]}"
     finally:
         await runner.cleanup()

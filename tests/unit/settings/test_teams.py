@@ -116,6 +116,22 @@ def test_a_namespace_gets_its_settings_without_credentials_and_other_teams():
     assert (copy.recipients(samples.canary(), None), list(copy.follow_ups.helm)) == (("own",), ["shop/podinfo"])
 
 
+@pytest.mark.parametrize(
+    ("groups", "stages", "approvals"),
+    [
+        ({}, 0, 0),
+        ({"policy": {"promotion": {"bake": "5m"}}}, 0, 0),
+        ({"policy": {"promotion": {"approval": "required"}}}, 0, 1),
+        ({"policy": {"stages": [stage.model_dump() for stage in parse().policy.stages]}}, 4, 0),
+        ({"gates": {"profiles": {"default": {"stages": [{"weight": 5}], "promotion": {"approvals": 1}}}}}, 1, 1),
+    ],
+)
+def test_a_pipeline_waits_for_what_is_set_even_if_it_equals_the_default(groups, stages, approvals):
+    for configured in (parse(**groups), shared.read(shared.write(parse(**groups), "shop"), "shop")):
+        chosen = configured.profiles["default"].chosen
+        assert (len(chosen.stages), chosen.promotion.approvals) == (stages, approvals)
+
+
 def test_an_edited_copy_gives_a_command_no_file_and_no_url():
     assert "hidden" not in shared.read(json.dumps(PRIVATE), "shop").model_dump_json()
 

@@ -293,7 +293,8 @@ def _check_soak(snapshot: GateSnapshot) -> GateAnswer | None:
         return closed_as_unknown("the weight on the routes is unknown, so the soak time is unknown")
     if stages.find_stage(profile.stages, snapshot.weight) is None:
         return None
-    if not snapshot.canary.has_controller and _is_soak_skipped(snapshot):
+    has_no_requests = snapshot.canary.is_by_pipeline and snapshot.unreached
+    if has_no_requests or (not snapshot.canary.has_controller and _is_soak_skipped(snapshot)):
         return None  # without a controller, the record starts with the first requests
     if snapshot.record is None:
         return closed_as_unknown(_describe_missing_record(snapshot.canary))

@@ -14,7 +14,7 @@ from daemon.parsing import formats
 from daemon.rollouts.controllers import controller_of
 
 REQUESTED_BY = "pullback hold"
-_EVIDENCE_TIME = datetime.timedelta(minutes=5)
+EVIDENCE_TIME = datetime.timedelta(minutes=5)
 _RETURN_TIME = datetime.timedelta(minutes=1)
 _FLAGGER_INTERVAL_SECONDS = 60.0
 """The default of ``analysis.interval``."""
@@ -143,7 +143,7 @@ def _is_new_at_last_step(facts: HoldFacts) -> bool:
     last = max((one for one in facts.steps if one < FULL_PERCENT), default=0.0)
     reached = [one.since for one in facts.weights if one.weight and not exceeds(last, one.weight)]
     is_known = bool(facts.steps) or facts.canary.has_controller
-    return is_known and bool(reached) and not exceeds(last, facts.weight) and facts.now - reached[0] < _EVIDENCE_TIME
+    return is_known and bool(reached) and not exceeds(last, facts.weight) and facts.now - reached[0] < EVIDENCE_TIME
 
 
 def _remember_stage(canary: Canary, hold: Hold) -> Hold:
