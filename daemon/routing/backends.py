@@ -121,12 +121,16 @@ def _named(value: str, route: Route, used: frozenset[Backend]) -> frozenset[Back
 
 
 def _find_related(used: frozenset[Backend], canary: frozenset[Backend]) -> frozenset[Backend]:
-    """Backends of the same application with the name of a stable version, else those with neither suffix."""
+    """Backends of the same application with the name of a stable version, else those with neither suffix.
+
+    The only other subset of a Service is stable whatever its name is, such as ``production`` or ``v1``.
+    """
     base_names = {(one.namespace, base_name(one.service)) for one in canary}
     related = {one for one in used - canary if (one.namespace, base_name(one.service)) in base_names}
     marked = frozenset(one for one in related if is_stable_name(one.subset) or is_stable_name(one.service))
     services = {one.key for one in canary}
-    return marked or frozenset(one for one in related if not one.subset and one.key not in services)
+    plain = frozenset(one for one in related if not one.subset and one.key not in services)
+    return marked or plain or _only_other(frozenset(other for other in related if other.subset), canary)
 
 
 def _only_other(used: frozenset[Backend], canary: frozenset[Backend]) -> frozenset[Backend]:

@@ -112,7 +112,8 @@ class OwnerObserver:
 class PipelineHistory:
     def __init__(self, run, namespace, kind):
         self._run, self._random = run, run.loop.random
-        shape = Shape(kind, omits_zero=self._random.random() < 0.7, tool=self._random.choice(["kubectl", "helm"]))
+        omits_zero, is_annotated = self._random.random() < 0.7, self._random.random() < 0.5
+        shape = Shape(kind, omits_zero, self._random.choice(["kubectl", "helm"]), is_annotated)
         self.application, self.observer = Pipeline(run, namespace, shape), OwnerObserver(run, shape)
         self._deletes = self._random.random() < 0.5
         self._stories = [self._random.choice([self._fail, self._fail, self._hold, self._promote]) for _ in range(3)]

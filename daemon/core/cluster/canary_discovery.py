@@ -211,6 +211,8 @@ class CanaryDiscovery:
             declared = (
                 self._expect_for_ingress(route) if is_stand_in else declared or discovery.expected_backends(route)
             )
+        recorded = discovery.find_recorded_stable(route, declared, self._store.revisions(_canary_ref(route.ref)))
+        declared = recorded or declared
         backends, refusal = discovery.filter_backends(route, declared, self._store.grants)
         if refusal:
             self.refusals[route.ref] = refusal
@@ -225,6 +227,7 @@ class CanaryDiscovery:
             weighted,
             named=named,
             is_stand_in=is_stand_in,
+            is_stable_recorded=recorded is not None,
             selected_applications=discovery.list_selected_applications(self._find_specs(_list_services(backends))),
         )
         return dataclasses.replace(claim, workload=self._find_workload_name(claim))
@@ -262,7 +265,7 @@ class CanaryDiscovery:
     def _find_workload(self, backends: CanaryBackends, named: str, *, stable: bool) -> Workload | None:
         group = backends.stable if stable else backends.canary
         workloads = self._store.workloads(backends.namespace)
-        labels = self._find_labels(group) or self._find_selector(group)
+        labels = {**self._find_selector(group), **self._find_labels(group)}
         found = discovery.find_workload(named, group, labels, workloads, stable=stable)
         if stable or named:
             return found
@@ -273,7 +276,7 @@ class CanaryDiscovery:
         return None if found is of_stable else found
 
     def _find_selector(self, backends: Iterable[Backend]) -> Mapping[str, str]:
-        specs = self._find_specs(sorted(backend.key for backend in backends if not backend.subset))
+        specs = self._find_specs(sorted(backend.key for backend in backends))
         return next((spec.selector for spec in specs), {})
 
     def _find_labels(self, backends: Iterable[Backend]) -> Mapping[str, str]:
@@ -486,6 +489,8 @@ class CanaryDiscovery:
         stable = self._find_workload(backends, stable_named, stable=True)
         if workload is not None and stable is not None and workload.name == stable.name:
             stable = None
+        if stable is None and primary.is_stable_recorded:
+            return None  # the team has kept the canary's Deployment instead, so a rollback would lead to no pods
         reaching = self._store.routes_to(backends)
         at_zero = all(status.at_zero for status in self._store.statuses(backends) if status.has_consent)
         is_named = not at_zero or any(self._names_canary(one, backends) for one in reaching)

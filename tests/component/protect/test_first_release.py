@@ -17,6 +17,7 @@ from tests.support.cluster.discovered_canary import (
     weights_by_rule,
     workload,
 )
+from tests.support.cluster.finish_setup import kubelet
 from tests.support.servers.request_pods import RequestPod, add_pod, served
 
 __all__ = ["pullback"]
@@ -69,6 +70,37 @@ async def test_the_first_release_loses_its_traffic(
         await deploy("canary", "v4", new)
         await setup.merge(ROUTES, NAME, {"spec": route["spec"]})
         await eventually(is_at_zero)
+
+
+async def test_subsets_and_deployments_with_other_names_need_no_annotation(cluster, setup, tmp_path, pullback):
+    """As in public charts: only the labels of the Service and of a subset together lead to a Deployment."""
+    own, pods = await install(setup), {"production": RequestPod(200), "canary": RequestPod(50, errors=1.0)}
+    rule, route = destination_rule(setup.namespace), routes(setup.namespace, 0)
+    rule["spec"]["subsets"] = [{"name": subset, "labels": {"track": subset}} for subset in pods]
+    route["spec"]["http"] = [{"route": [to("production", 100), to("canary", 0)]}]
+    service = {"metadata": {"name": NAME}, "spec": {"selector": {"app": "store"}, "ports": [{"port": 80}]}}
+    await setup.create("/api/v1/namespaces/{}/services", service)
+    await setup.create(RULES, rule)
+    await setup.create(ROUTES, route)
+
+    async def is_scaled_down():
+        if not (await weights_by_rule(setup))["ordinary"]["canary"]:
+            pods["canary"].stop()
+        return (await setup.get(DEPLOYMENTS, "storecanary"))["spec"]["replicas"] == 0
+
+    detection = {"warm_up": 0.1, "strike_duration": 0}
+    async with served(*pods.values()), kubelet(cluster, setup), running(cluster, tmp_path, detection=detection):
+        for subset, pod in pods.items():
+            labels, deployment = {"app": "store", "track": subset}, workload(setup.namespace, subset, subset)
+            deployment["metadata"]["name"] = f"store{subset}"
+            deployment["spec"]["selector"]["matchLabels"] = labels
+            deployment["spec"]["template"]["metadata"]["labels"] = labels
+            await setup.create(DEPLOYMENTS, deployment)
+            await add_pod(setup, subset, labels, pod)
+        code, out, err = await pullback("protect", NAME, "-n", setup.namespace, own, "--yes", "--timeout=30s")
+        assert code == 0, out + err
+        await setup.merge(ROUTES, NAME, {"spec": {"http": [{"route": [to("production", 80), to("canary", 20)]}]}})
+        await eventually(is_scaled_down)
 
 
 async def test_a_route_without_pods_does_not_fail_the_other_services(cluster, setup, tmp_path, pullback):

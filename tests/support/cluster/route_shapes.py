@@ -24,14 +24,18 @@ _LAST_APPLIED = "kubectl.kubernetes.io/last-applied-configuration"
 
 @dataclasses.dataclass(frozen=True)
 class Shape:
-    """``omits_zero``: a backend or an annotation with the weight 0 is left out. ``tool`` is `kubectl` or `helm`."""
+    """``omits_zero``: a backend or an annotation with the weight 0 is left out. ``tool`` is `kubectl` or `helm`.
+
+    Without ``is_annotated``, only the names of the Services tell the versions apart.
+    """
 
     kind: str
     omits_zero: bool = True
     tool: str = "kubectl"
+    is_annotated: bool = True
 
     def __str__(self):
-        return f"{self.kind}-{'omitted' if self.omits_zero else 'explicit'}-{self.tool}"
+        return f"{self.kind}-{'omitted' if self.omits_zero else 'explicit'}-{self.tool}{'' if self.is_annotated else '-bare'}"
 
     @property
     def name(self):
@@ -59,7 +63,8 @@ class Shape:
             annotations |= {f"{NGINX}-weight": str(weight)} if weight or not self.omits_zero else {}
             return ingress(CANARY, CANARY, annotations)
         backends = {rule: self._divide(weights[rule], is_alone=rule == TESTERS) for rule in self.rules}
-        metadata = {"name": self.name, "annotations": {"pullback.dev/canary": CANARY, "pullback.dev/stable": STABLE}}
+        annotations = {"pullback.dev/canary": CANARY, "pullback.dev/stable": STABLE} if self.is_annotated else {}
+        metadata = {"name": self.name, "labels": {"app": "cart"}, "annotations": annotations}
         spec = _SPECS[self.kind](backends)
         return {"apiVersion": _API_VERSIONS[self.kind][0], "kind": self.kind, "metadata": metadata, "spec": spec}
 

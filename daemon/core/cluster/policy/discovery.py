@@ -68,6 +68,8 @@ class RouteClaim:
     named: tuple[str, str] = ("", "")
     """The canary and stable Deployments that the annotations name. See ``named_workloads``."""
     is_stand_in: bool = False
+    is_stable_recorded: bool = False
+    """Only the record of a revision names the stable backend. See ``find_recorded_stable``."""
     selected_applications: frozenset[str] = frozenset()
     """The ``application_key`` of the Deployments that its Services can select."""
 
@@ -340,6 +342,20 @@ def find_described_revision(records: Iterable[CanaryRevision], kind: str) -> Can
     cancelled."""
     latest = newest(one for one in records if one.route_annotations and one.canary_kind.kind == kind)
     return latest if latest is not None and latest.phase in _DESCRIBED_PHASES else None
+
+
+def find_recorded_stable(
+    route: Route, declared: CanaryBackends | None, records: Iterable[CanaryRevision]
+) -> CanaryBackends | None:
+    """Adds the stable backend of an earlier step, because the last step of a release can name only the canary.
+
+    ``None`` if the object names stable itself, or if no record has a stable Deployment.
+    """
+    latest = newest(record for record in records if STABLE_WORKLOAD_ANNOTATION in record.route_annotations)
+    if declared is None or declared.has_stable or latest is None:
+        return None
+    described = infer_backends(dataclasses.replace(route, annotations=latest.route_annotations))
+    return described and with_stable(declared, described.stable)
 
 
 def _describe_backend(backend: Backend) -> str:

@@ -4,10 +4,11 @@ import asyncio
 
 import pytest
 
+from tests.support.builders import objects as builders
 from tests.support.cluster import route_shapes, team_pipeline
 from tests.support.cluster.incident_setup import NAMESPACE
 from tests.support.cluster.limit_setup import verdicts
-from tests.support.cluster.route_shapes import API, CANARY, KINDS, REST, TESTERS, Shape
+from tests.support.cluster.route_shapes import API, CANARY, KINDS, REST, STABLE, TESTERS, Shape
 from tests.support.cluster.scripted_verdicts import HEALTHY, STRUCK
 
 __all__ = ["verdicts"]
@@ -30,7 +31,7 @@ async def release(team):
 
 
 @pytest.mark.parametrize("end", [deploy_fix, release])
-@pytest.mark.parametrize("shape", EACH_KIND, ids=str)
+@pytest.mark.parametrize("shape", [*EACH_KIND, Shape("HTTPRoute", is_annotated=False)], ids=str)
 def test_only_the_rule_of_the_testers_returns_after_a_rollback_from_the_last_step(tmp_path, shape, end):
     async def scenario(team):
         await team.apply(100)
@@ -41,6 +42,19 @@ def test_only_the_rule_of_the_testers_returns_after_a_rollback_from_the_last_ste
         assert team.shares[REST] == 10
 
     team_pipeline.run(scenario, tmp_path, shape)
+
+
+def test_no_rollback_leads_to_a_stable_version_that_the_team_has_deleted(tmp_path):
+    async def scenario(team):
+        await team.apply(100)
+        assert (await team.incident.daemon.get(f"/api/v1/canaries/{NAMESPACE}/cart"))[0] == 200
+        team.incident.api.delete("deployments.apps", STABLE, NAMESPACE)
+        await asyncio.sleep(5)
+        await team.incident.daemon.deliver(builders.alert(NAMESPACE, "cart"))
+        await asyncio.sleep(5)
+        assert team.shares[REST] == 100
+
+    team_pipeline.run(scenario, tmp_path, Shape("VirtualService", is_annotated=False))
 
 
 @pytest.mark.parametrize("rest", [0, 30])
