@@ -35,7 +35,8 @@ class Shape:
     is_annotated: bool = True
 
     def __str__(self):
-        return f"{self.kind}-{'omitted' if self.omits_zero else 'explicit'}-{self.tool}{'' if self.is_annotated else '-bare'}"
+        zero, names = "omitted" if self.omits_zero else "explicit", "" if self.is_annotated else "-bare"
+        return f"{self.kind}-{zero}-{self.tool}{names}"
 
     @property
     def name(self):
