@@ -1,4 +1,4 @@
-"""The answer of a gate for ``pullback wait --for`` (invariant 28). The gate's rules are those that Flagger gets.
+"""The answer of a gate for ``wait --for`` (invariant 28). The gate's rules are those that Flagger gets.
 
 Flagger asks only about a revision whose pods are ready, and one interval after its last weight. A pipeline can ask in
 the second of its deployment. So the gate stays closed until the pods and the daemon have caught up with the pipeline.

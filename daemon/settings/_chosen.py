@@ -1,6 +1,6 @@
 """Tells the soak times and the approval that a team has chosen from those that are only defaults.
 
-A pipeline has its own pauses, and ``pullback wait --for`` adds none that nobody has asked for. A value counts as chosen
+A pipeline has its own pauses, and ``wait --for`` adds none that nobody has asked for. A value counts as chosen
 if the configuration names it, even if it equals the default.
 """
 
