@@ -63,19 +63,22 @@ class RevertSuspension:
         if owner is None or not owner.may_undo:
             yield ""
             return
+        own_writes: list[GitOpsState] = []
         try:
-            result = await self._suspend(canary.ref, owner)
+            result = await self._suspend(canary.ref, owner, own_writes)
         except errors.ExternalError as error:
             result = f"{owner.owner} is not suspended: {error}"
         self._report(result)
         try:
             yield result
         except errors.ExternalError:
-            with contextlib.suppress(errors.ExternalError):
-                await self.resume_unless_needed(canary, None, lambda: None)
+            if own_writes:  # otherwise the suspension protects an earlier revert
+                with contextlib.suppress(errors.ExternalError):
+                    await self.resume_unless_needed(canary, None, lambda: None)
             raise
 
-    async def _suspend(self, ref: CanaryRef, owner: FieldOwner) -> str:
+    async def _suspend(self, ref: CanaryRef, owner: FieldOwner, own_writes: list[GitOpsState]) -> str:
+        """Adds each state that it has changed to ``own_writes``, also if it fails afterwards."""
         for _ in range(_MAX_ATTEMPTS):
             state = await self._owners.read(owner.owner, owner.target)
             step = policy.plan_suspension(state, owner.owner, _holder(ref), was_suspended=False)
@@ -86,6 +89,7 @@ class RevertSuspension:
                 return _describe_suspension(owner.owner)
             with contextlib.suppress(errors.Conflict):
                 await self._owners.suspend(state, step.suspension)
+                own_writes.append(state)
         raise errors.Conflict(f"other clients changed it during each of {_MAX_ATTEMPTS} attempts")
 
     async def _wait_for_sync(self, owner: GitOpsOwner) -> None:

@@ -6,6 +6,7 @@ from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, S
 from typing import Any
 
 from daemon import errors
+from daemon.concurrency import _conflicts
 from daemon.features.configuration.clients import KubernetesConfigClient
 from daemon.features.configuration.policy.content import ConfigMap
 from daemon.features.revert.clients import _config_maps, _primary
@@ -149,9 +150,12 @@ class KubernetesRevertClient:
         with contextlib.suppress(errors.NotFound):
             await self._client.evict(actor, canary.workload_namespace, name)
 
-    async def write_config_map(self, canary: Canary, change: ConfigWrite) -> None:
+    async def write_config_map(self, canary: Canary, change: ConfigWrite) -> bool:
         _, workload = await self._adapter(canary).read_workload(canary)
-        await _config_maps.write(self._client, self._find_actor(canary), workload, change)
+        # A colleague can write the same content at the same moment.
+        return await _conflicts.retry(
+            lambda: _config_maps.write(self._client, self._find_actor(canary), workload, change), attempts=3
+        )
 
     # Analysis
 

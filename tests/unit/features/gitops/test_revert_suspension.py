@@ -1,9 +1,11 @@
 """A sync that has begun still writes after the suspension, so a revert waits for its end."""
 
 import dataclasses
+from unittest import mock
 
 import pytest
 
+from daemon import errors
 from daemon.features.gitops import _revert_suspension
 from daemon.kubernetes._gitops import read_state
 from daemon.model._field_owner import FieldOwner, Undo
@@ -35,13 +37,17 @@ class Owners:
         self._suspension = suspension
 
 
-async def count_reads_left(tool, sync, reads):
+def build_suspension(tool, owners):
     async def find_owner(_):
         owner = GitOpsOwner(FollowUpKind(tool.kind), "shop", OWNER)
         return FieldOwner(owner, RouteRef("VirtualService", "shop", NAME), "/spec/template", Undo.BY_ITSELF)
 
+    return _revert_suspension.RevertSuspension(owners, find_owner, lambda _: True)
+
+
+async def count_reads_left(tool, sync, reads):
     owners = Owners(tool, sync, reads)
-    async with _revert_suspension.RevertSuspension(owners, find_owner, lambda _: True).hold(samples.canary()):
+    async with build_suspension(tool, owners).hold(samples.canary()):
         return owners.reads
 
 
@@ -61,3 +67,18 @@ async def test_the_template_is_written_after_the_sync(monkeypatch, tool, sync, l
 async def test_a_sync_that_does_not_end_does_not_block_the_revert(monkeypatch):
     monkeypatch.setattr(_revert_suspension, "_SYNC_SECONDS", 0)
     assert await count_reads_left(APPLICATION, {"operation": {"sync": {}}}, 5) > 0
+
+
+@pytest.mark.parametrize("tool", [APPLICATION, KUSTOMIZATION])
+@pytest.mark.parametrize(("is_second", "resumptions"), [(False, 1), (True, 0)])
+async def test_a_failed_revert_ends_only_its_own_suspension(monkeypatch, tool, is_second, resumptions):
+    monkeypatch.setattr(_revert_suspension, "_POLL_SECONDS", 0)
+    owners = Owners(tool, {}, 0)
+    owners.resume, suspension = mock.AsyncMock(), build_suspension(tool, owners)
+    if is_second:
+        async with suspension.hold(samples.canary()):
+            pass
+    with pytest.raises(errors.Rejected):
+        async with suspension.hold(samples.canary()):
+            raise errors.Rejected("forbidden")
+    assert owners.resume.await_count == resumptions
