@@ -103,6 +103,19 @@ def read_deployment(document: Mapping[str, Any]) -> Workload:
     )
 
 
+def _read_max_unavailable(document: Mapping[str, Any]) -> int:
+    """Of a Deployment or a Rollout, in pods. Kubernetes rounds a percentage down."""
+    spec = mapping(document.get("spec"))
+    strategy = mapping(spec.get("strategy"))
+    limit = "100%" if strategy.get("type") == "Recreate" else "25%"
+    for kind in ("rollingUpdate", "canary", "blueGreen"):
+        limit = mapping(strategy.get(kind)).get("maxUnavailable", limit)
+    if (parsed := re.fullmatch(r"(\d{1,9})(%?)", str(limit))) is None:
+        return 0  # the definition of a Rollout allows any text
+    number, is_percentage = int(parsed[1]), bool(parsed[2])
+    return _read_count(spec, "replicas") * number // 100 if is_percentage else number
+
+
 def _read_creation_failure(status: Mapping[str, Any]) -> str:
     for condition in map(mapping, sequence(status.get("conditions"))):
         if condition.get("reason") == "FailedCreate" and condition.get("status") == "True":

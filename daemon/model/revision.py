@@ -453,3 +453,5 @@ class RevertState:
     pending_stable_rollout: str = ""
     skips_analysis: bool = False
     """The controller promotes without an analysis: ``spec.skipAnalysis`` (Flagger), ``status.promoteFull`` (Argo)."""
+    max_unavailable: int = dataclasses.field(default=0, kw_only=True)
+    """How many stable pods the strategy of their workload lets stop at once."""

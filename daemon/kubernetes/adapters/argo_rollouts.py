@@ -211,6 +211,7 @@ class ArgoRolloutsAdapter:
             workload=deployments.read_deployment(workload),
             pending_rollout="" if status.get("phase") == "Healthy" else str(status.get("message") or ""),
             skips_analysis=bool(status.get("promoteFull")) and status.get("phase") != "Paused",
+            max_unavailable=deployments._read_max_unavailable(document),
         )
 
     async def read_history(self, canary: Canary) -> History:

@@ -59,9 +59,18 @@ class FlaggerAdapter:
     async def read_revert_state(self, canary: Canary) -> RevertState:
         document = await self._client.get(CANARIES, canary.ref.namespace, canary.ref.name)
         current = flagger.read_canary(document)
-        target, stable = map(deployments.read_deployment, await self._read_deployments(current))
+        target_document, stable_document = await self._read_deployments(current)
+        target, stable = map(deployments.read_deployment, (target_document, stable_document))
         skips_analysis = bool(document["spec"].get("skipAnalysis"))
-        return RevertState(current, target, target.pending_rollout, stable, stable.pending_rollout, skips_analysis)
+        return RevertState(
+            current,
+            target,
+            target.pending_rollout,
+            stable,
+            stable.pending_rollout,
+            skips_analysis,
+            max_unavailable=deployments._read_max_unavailable(stable_document),
+        )
 
     async def read_history(self, canary: Canary) -> History:
         target, stable = [

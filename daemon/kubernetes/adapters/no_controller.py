@@ -55,7 +55,8 @@ class NoControllerAdapter:
     async def read_revert_state(self, canary: Canary) -> RevertState:
         _, document = await self.read_workload(canary)
         stable = deployments.read_deployment(document)
-        return RevertState(canary, stable, stable.pending_rollout)
+        max_unavailable = deployments._read_max_unavailable(document)
+        return RevertState(canary, stable, stable.pending_rollout, max_unavailable=max_unavailable)
 
     async def read_history(self, canary: Canary) -> History:
         _, document = await self.read_workload(canary)

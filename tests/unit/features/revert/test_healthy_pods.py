@@ -1,11 +1,14 @@
 """A canary with a bad setting was rolled back. A revert takes its content away, and spares the healthy pods."""
 
+import dataclasses
 from unittest import mock
 
 import pytest
+from msgspec.structs import replace
 
 from daemon import errors
 from daemon.features.actions._owners import find_revert_commits
+from daemon.kubernetes.deployments import _read_max_unavailable
 from daemon.model._field_owner import FieldOwner, Undo
 from daemon.model.canary import Controller
 from daemon.model.gitops import GitOpsOwner
@@ -69,6 +72,56 @@ async def test_more_than_half_of_the_pods_do_not_stop_at_once(history):
     await history.revert()
     history.settle()
     assert (history.served, history.deleted_pods) == ({GOOD}, [])
+
+
+@pytest.mark.parametrize(
+    ("stale", "ready", "max_unavailable", "harm", "is_evicted"),
+    [
+        (1, 8, 0, "", True),
+        (2, 8, 0, "", False),
+        (4, 8, 0, "", False),
+        (2, 8, 2, "", True),
+        (3, 8, 2, "", False),
+        (1, 7, 0, "", False),
+        (2, 7, 2, "", False),
+        (2, 9, 1, "", False),
+        (4, 8, 8, "", True),
+        (5, 8, 8, "", False),
+        (4, 8, 0, "50% fail", True),
+        (5, 8, 0, "50% fail", False),
+    ],
+)
+async def test_how_many_of_eight_pods_stop_at_once(history, stale, ready, max_unavailable, harm, is_evicted):
+    async def read(canary, read=history.read):
+        state = await read(canary)
+        stable = dataclasses.replace(state.canary.own_stable_workload, replicas=8, ready_replicas=ready)
+        canary = dataclasses.replace(state.canary, own_stable_workload=stable)
+        return dataclasses.replace(state, canary=canary, max_unavailable=max_unavailable)
+
+    for _ in range(stale):
+        history.evict()
+    log = replace(history.recorded, leftover=replace(history.recorded.leftover, harm=harm))
+    history._canary, history.read = dataclasses.replace(history._canary, configuration=log), read
+    await history.revert()
+    history.settle()
+    assert (history.served, len(history.deleted_pods)) == ({GOOD}, stale * is_evicted)
+
+
+@pytest.mark.parametrize(
+    ("strategy", "pods"),
+    [
+        (None, 2),
+        ({"type": "Recreate"}, 10),
+        ({"rollingUpdate": {"maxUnavailable": 0, "maxSurge": 1}}, 0),
+        ({"rollingUpdate": {"maxUnavailable": "39%"}}, 3),
+        ({"canary": {"maxUnavailable": 4}}, 4),
+        ({"canary": {"steps": []}}, 2),
+        ({"blueGreen": {"maxUnavailable": "0%"}}, 0),
+        ({"canary": {"maxUnavailable": "many"}}, 0),
+    ],
+)
+def test_how_many_of_ten_pods_a_strategy_lets_stop(strategy, pods):
+    assert _read_max_unavailable({"spec": {"replicas": 10, "strategy": strategy}}) == pods
 
 
 async def test_the_only_ready_pod_is_not_deleted(history):
