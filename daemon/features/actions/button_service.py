@@ -319,9 +319,10 @@ class ButtonService:
         if _choice_of(planned, choice) != click.choice:
             raise errors.PullbackError(f"{record.canary} has changed since the dialog was opened; click again")
         reverter = Reverter(self._connect(user).reverts, self._clock, replaces_flagger=True, hold=self._hold)
-        suspension = await reverter.begin(planned.canary, planned.state, choice, user)
+        begun = await reverter._begin(planned.canary, planned.state, choice, user)
         images = ", ".join(choice.template.images)
-        yield Reply(f"{user} reverts {record.canary} to {images}\n{suspension}".strip())
+        lines = f"{user} reverts {record.canary} to {images}", begun.suspension, begun.restoration.failed_eviction
+        yield Reply("\n".join(filter(None, lines)))
         try:
             async with asyncio.timeout(_REVERT_SECONDS):
                 step = await run_until_ended(reverter, planned.canary, lambda _: None)

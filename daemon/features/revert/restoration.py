@@ -49,6 +49,8 @@ class Restoration:
     """The other workloads of the release that read a restored ConfigMap."""
     stale_pods: tuple[str, ...] = ()
     """The few stable pods that have started with other content. The revert deletes them in place of a restart."""
+    failed_eviction: str = dataclasses.field(default="", kw_only=True)
+    """Tells a person why all pods restart instead. ``stale_pods`` are then those that were evicted before."""
 
     @property
     def suspects(self) -> list[Left]:

@@ -1,18 +1,22 @@
 """A canary with a bad setting was rolled back. A revert takes its content away, and spares the healthy pods."""
 
 import dataclasses
+import re
 from unittest import mock
 
 import pytest
 from msgspec.structs import replace
 
 from daemon import errors
+from daemon.cli import revert
 from daemon.features.actions._owners import find_revert_commits
+from daemon.features.revert.task import Reverter
 from daemon.kubernetes.deployments import _read_max_unavailable
 from daemon.model._field_owner import FieldOwner, Undo
 from daemon.model.canary import Controller
 from daemon.model.gitops import GitOpsOwner
 from daemon.model.rollback_status import FollowUpKind
+from daemon.rollouts.revert_steps import Finished
 from tests.support.builders import samples
 from tests.support.simulation.protected_history import ProtectedHistory
 
@@ -139,6 +143,23 @@ async def test_a_revert_restarts_the_pods_if_it_may_not_evict_one(history, refus
     await history.revert()
     history.settle()
     assert history.served == {GOOD}
+
+
+@pytest.mark.parametrize(
+    ("refusal", "cause"), [(errors.Rejected("forbidden"), "forbidden"), (TimeoutError(), "PodDisruptionBudget")]
+)
+@pytest.mark.parametrize("evicted", [0, 1])
+async def test_the_output_names_only_the_evicted_pods_and_the_restart(history, refusal, cause, evicted):
+    history.evict()
+    plan = await history.plan_revert()
+    planned = dataclasses.replace(plan.restoration, stale_pods=("a", "b", "c"))
+    history.delete_pod = mock.AsyncMock(side_effect=[*[None] * evicted, refusal])
+    choice = dataclasses.replace(plan.choice, restoration=planned)
+    begun = await Reverter(history, history, owner_seconds=0)._begin(plan.canary, plan.state, choice, "ann")
+    done = dataclasses.replace(plan, restoration=begun.restoration)
+    output = revert._format_result(revert._result_document(done, plan.state, Finished(), 1, has_waited=True))
+    assert re.findall(r"replaced pod (\w)", output) == ["a"] * evicted
+    assert re.search(f"restarted all stable pods, because pod {'ab'[evicted]} could not be evicted: .*{cause}", output)
 
 
 async def test_a_second_call_does_not_stop_the_commit_of_the_good_setting(history):
