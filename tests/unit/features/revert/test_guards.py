@@ -60,10 +60,25 @@ async def test_a_fix_is_not_rolled_back():
     assert "can be its fix" in await read_refusal(begin(history, V3))
 
 
-async def test_a_held_undo_does_not_skip_its_steps():
-    history = begin(promote(ReleaseHistory(ARGO, V1), V2), V1)
-    change_canary(history, hold=Hold(history._canary.release, history.now(), "it fails"))
-    assert "suspects it too" in await read_refusal(history)
+def hold(history, **fields):
+    change_canary(history, hold=Hold(history._canary.release, history.now(), "it fails", **fields))
+    return history
+
+
+@pytest.mark.parametrize("bad", [V2, SETTING], ids=["an image", "a setting"])
+@pytest.mark.parametrize(
+    ("kind", "controller"), [(ReleaseHistory, ARGO), *((ProtectedHistory, controller) for controller in Controller)]
+)
+async def test_a_held_undo_does_not_skip_its_steps(kind, controller, bad):
+    history = begin(promote(kind(controller, V1), bad), V1)
+    assert "suspects it too" in await read_refusal(hold(history))
+    assert (await hold(history, ended_by="ann").plan_revert()).choice.template.images == ("app:1",)
+
+
+async def test_the_hold_of_a_canary_that_is_no_known_way_back_does_not_keep_stable_bad():
+    history = hold(begin(promote(ReleaseHistory(Controller.NONE, V1), V2), V1))
+    await history.revert()
+    assert history.serves(V1)
 
 
 async def test_a_number_that_the_history_lacks_is_refused():
