@@ -87,6 +87,16 @@ def test_the_restart_of_pods_with_a_bad_setting_never_stops_most_of_stable(phase
     assert (health["command"] or "none").startswith(command)
 
 
+@pytest.mark.parametrize(
+    ("pods", "harm", "command"),
+    [("a", "", "kubectl delete"), ("ab", "", "kubectl patch"), ("abcd", "50% fail", "kubectl delete")],
+)
+def test_the_printed_restart_stops_several_of_eight_pods_only_if_requests_fail(pods, harm, command):
+    records = configurations.left(pods=tuple(pods), replaced_at=samples.after(990), harm=harm)
+    scene = Scene("", CanaryPhase.FAILED, other_records=records, controller=Controller.ARGO, stable_pods=8)
+    assert scene.read_status()["canaries"][0]["health"]["command"].startswith(command)
+
+
 PAGE = _failed(samples.record(reason="alert-after-promotion"))
 
 
