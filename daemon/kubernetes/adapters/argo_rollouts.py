@@ -11,6 +11,7 @@ from daemon import errors
 from daemon.kubernetes import argo_rollouts, argo_steps, deployments
 from daemon.kubernetes.adapter import CanaryReader, History, Json, SubsetLookup, release_own_fields, update_known
 from daemon.kubernetes.client import KubernetesClient
+from daemon.kubernetes.deployments import _read_max_unavailable
 from daemon.kubernetes.pod_templates import list_templates
 from daemon.model import annotations as model_annotations
 from daemon.model.canary import Canary, CanaryRef
@@ -211,7 +212,7 @@ class ArgoRolloutsAdapter:
             workload=deployments.read_deployment(workload),
             pending_rollout="" if status.get("phase") == "Healthy" else str(status.get("message") or ""),
             skips_analysis=bool(status.get("promoteFull")) and status.get("phase") != "Paused",
-            max_unavailable=deployments._read_max_unavailable(document),
+            max_unavailable=_read_max_unavailable(document),
         )
 
     async def read_history(self, canary: Canary) -> History:

@@ -10,6 +10,7 @@ from daemon.kubernetes import deployments, flagger
 from daemon.kubernetes.adapter import CanaryReader, History, Json, ObjectReader, SubsetLookup, release_own_fields
 from daemon.kubernetes.adapters._restoring_tools import can_be_restored
 from daemon.kubernetes.client import KubernetesClient
+from daemon.kubernetes.deployments import _read_max_unavailable
 from daemon.kubernetes.pod_templates import list_templates
 from daemon.model.canary import Canary, CanaryPhase, SkippedAnalysis
 from daemon.model.resources import CANARIES, DEPLOYMENT, DEPLOYMENTS, Resource
@@ -69,7 +70,7 @@ class FlaggerAdapter:
             stable,
             stable.pending_rollout,
             skips_analysis,
-            max_unavailable=deployments._read_max_unavailable(stable_document),
+            max_unavailable=_read_max_unavailable(stable_document),
         )
 
     async def read_history(self, canary: Canary) -> History:
