@@ -31,7 +31,7 @@ def control_plane(assets, tmp_path_factory):
     reduced = [path for one in CRDS for path in one.glob("*.yaml") if path.name not in REPLACED]
     definitions = [assets / "crds", Path(__file__).parent, *reduced]
     with ControlPlane(real_program("kube-apiserver").parent, folder, definitions, TEST_NAMESPACE) as plane:
-        flags = ["--controllers=deployment,replicaset", "--leader-elect=false", "--secure-port=0"]
+        flags = ["--controllers=deployment,replicaset,disruption", "--leader-elect=false", "--secure-port=0"]
         flags += ["--kube-api-qps=500", "--kube-api-burst=1000"]  # the twins start many pods at once
         with process(folder, real_program("kube-controller-manager"), f"--kubeconfig={plane.kubeconfig}", *flags):
             yield plane
