@@ -143,6 +143,17 @@ async def test_any_other_number_is_a_revision(controller, builds):
     assert (await history.plan_revert(**typed(2))).choice is None
 
 
+@each_controller
+async def test_a_number_whose_build_has_had_a_later_setting_asks_unless_it_is_the_last_good_version(controller):
+    history = LoggedHistory(controller, (1, 0)).ship((2, 0), (2, 1))
+    assert (await history.plan_revert(**typed(2))).choice.template.number == 2
+    await ask(history.ship((3, 1)), 2)
+
+
+async def test_a_number_asks_if_all_versions_have_that_build():
+    await ask(LoggedHistory(Controller.ARGO, (1, 0)).ship((1, 1), (1, 2)), 1)
+
+
 async def test_the_flag_for_a_revision_does_not_ask():
     history = LoggedHistory(Controller.ARGO, (2, 0)).ship((3, 0), (4, 0), (5, 0))
     await history.revert(**read_command("pullback revert podinfo --to-revision 3"))
