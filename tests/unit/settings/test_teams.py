@@ -117,19 +117,23 @@ def test_a_namespace_gets_its_settings_without_credentials_and_other_teams():
 
 
 @pytest.mark.parametrize(
-    ("groups", "stages", "approvals"),
+    ("groups", "soaks", "approvals"),
     [
         ({}, 0, 0),
         ({"policy": {"promotion": {"bake": "5m"}}}, 0, 0),
         ({"policy": {"promotion": {"approval": "required"}}}, 0, 1),
         ({"policy": {"stages": [stage.model_dump() for stage in parse().policy.stages]}}, 4, 0),
-        ({"gates": {"profiles": {"default": {"stages": [{"weight": 5}], "promotion": {"approvals": 1}}}}}, 1, 1),
+        (
+            {"gates": {"profiles": {"default": {"stages": [{"weight": 5, "soak": 9}], "promotion": {"approvals": 1}}}}},
+            1,
+            1,
+        ),
     ],
 )
-def test_a_pipeline_waits_for_what_is_set_even_if_it_equals_the_default(groups, stages, approvals):
+def test_a_pipeline_waits_for_what_is_set_even_if_it_equals_the_default(groups, soaks, approvals):
     for configured in (parse(**groups), shared.read(shared.write(parse(**groups), "shop"), "shop")):
         chosen = configured.profiles["default"].chosen
-        assert (len(chosen.stages), chosen.promotion.approvals) == (stages, approvals)
+        assert (sum(stage.soak > 0 for stage in chosen.stages), chosen.promotion.approvals) == (soaks, approvals)
 
 
 def test_an_edited_copy_gives_a_command_no_file_and_no_url():
