@@ -25,6 +25,7 @@ from daemon.model.measurements import (
     RequestFinding,
 )
 from daemon.model.notice import Button, ChannelStyle, Notice
+from daemon.model.release_memory import ReleaseMemory
 from daemon.model.resources import LeaderElectionRecord
 from daemon.model.revision import CanaryRevision, MissedAlert, NewRevision, PodTemplate, RevertState
 from daemon.model.rollback import NewRollback, Rollback, StatusPatch
@@ -478,6 +479,9 @@ class Observer:
 
     def requests_compared(self, canary: CanaryRef, result: CheckResult) -> None:
         """The leader reports the comparison of a canary's requests with those of stable, at an interval."""
+
+    def rollback_judged(self, canary: CanaryRef, template: str, memory: ReleaseMemory) -> None:
+        """The leader reports what the requests show since the release of this pod template was stopped."""
 
     def canary_found_worse(self, canary: CanaryRef, finding: RequestFinding) -> None:
         """The requests of a canary fail, or take long, more often than those of stable."""

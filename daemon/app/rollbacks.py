@@ -205,6 +205,7 @@ def build_monitor(
         dry_run=settings.rollback.dry_run,
         burst=view.store.burst,
         clock=view.clock,
+        promotion_policy=view.snapshots.promotion_policy,
     )
 
 

@@ -6,6 +6,7 @@ from collections.abc import Iterable, Iterator, Sequence
 
 from daemon.core.cluster.store import Store
 from daemon.doctor.examination import Finding, FindingSeverity, fail, not_checked, ok, warn
+from daemon.features.notices.policy.accounts import _failed_builds
 from daemon.model import _protection
 from daemon.model.canary import Canary
 from daemon.model.webhook_silence import find_silence
@@ -17,6 +18,8 @@ def examine(canaries: Iterable[Canary], now: datetime.datetime, *, is_running: b
     others = []
     for canary in sorted((one for one in canaries if not one.is_drill), key=lambda one: one.ref):
         found, where = _protection.evaluate(canary, now, is_running=is_running), f"cluster {canary.ref}"
+        for why, step in _failed_builds.list_causes(canary):
+            yield warn("protection/failed-build", where, why, "that a rollback takes the build from users", step.text)
         if found.signals:
             yield ok("protection/protected", where, _describe(found))
         elif not _protection.is_expected(canary):

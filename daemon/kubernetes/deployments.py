@@ -99,6 +99,7 @@ def read_deployment(document: Mapping[str, Any]) -> Workload:
         template_managers=tuple(str(entry.get("manager")) for entry in _list_template_owners(metadata)),
         last_revert=revert,
         restarted_at=string_map(at(template, "metadata", "annotations")).get(RESTARTED_AT, ""),
+        always_pulled=_read_always_pulled(pod_spec),
         is_from_flux=any(".fluxcd." in label for label in string_map(metadata.get("labels"))),
     )
 
@@ -237,6 +238,14 @@ def _read_revert(annotations: Mapping[str, str]) -> Revert | None:
 
 def _read_images(pod_spec: Mapping[str, Any], field: str) -> tuple[str, ...]:
     return tuple(str(container.get("image") or "") for container in pod_spec.get(field) or ())
+
+
+def _read_always_pulled(pod_spec: Mapping[str, Any]) -> tuple[str, ...]:
+    policies = {
+        str(at(container, "image")): at(container, "imagePullPolicy")
+        for container in sequence(pod_spec.get("containers"))
+    }
+    return tuple(image for image, policy in policies.items() if policy == "Always" and "@" not in image)
 
 
 async def scale(client: KubernetesClient, canary: CanaryRef, workload: Workload, replicas: int) -> None:

@@ -2,7 +2,7 @@
 
 from typing import NamedTuple
 
-from daemon.features.notices.policy.accounts import outages
+from daemon.legacy import after_rollback
 from daemon.model.canary import Canary
 from daemon.model.release_memory import Outage
 
@@ -18,7 +18,7 @@ class OutageReport(NamedTuple):
 
 def describe(outage: Outage, canary: Canary) -> OutageReport | None:
     """None while it is unknown."""
-    account = outages.describe_result(outage, canary)
+    account = after_rollback.describe_result(outage, canary)
     if account is None:
         return None
     title = account.title.removeprefix(f"{canary.ref} ")

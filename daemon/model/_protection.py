@@ -188,7 +188,12 @@ def evaluate(canary: Canary, now: datetime.datetime, *, is_running: bool = True)
     if working:
         coverage = _combine(evidence.requests, evidence.alerts)
         blind_spots = _examine_strategy(canary) | (coverage.blind_spots if coverage is not None else frozenset())
-        blind_spots |= {BlindSpot.REFUSED_COPY} if canary.configuration.is_copy_refused else set()
+        of_workload = {
+            BlindSpot.REFUSED_COPY: canary.configuration.is_copy_refused,
+            BlindSpot.SHARED_IMAGE: canary.shared_image,
+            BlindSpot.REFERENCED_PODS: canary.referenced_pods,
+        }
+        blind_spots |= {spot for spot, applies in of_workload.items() if applies}
         is_overruled = canary.overrule is not None and now <= (canary.overrule.ends_at or now)
         return ProtectionState(
             State.PROTECTED,

@@ -33,7 +33,7 @@ MAX_RESOLVED_ALERTS = 20
 _MAX_READ_ENDS = 2 * MAX_RESOLVED_ALERTS + MAX_ALERT_PAUSES
 _RESUMED = " resumed"
 """Follows the two times if a person has ended the pause."""
-_SIGHTING = re.compile(r" \((?:(?P<suppression>silenced|inhibited), )?seen (?P<at>\S{1,40})\)$")
+_SIGHTING = re.compile(r" \((?:(?P<suppression>silenced|inhibited), )?(?P<kind>seen|due) (?P<at>\S{1,40})\)$")
 """Follows the alertname of a pause. Earlier versions show it as a part of the name."""
 STAGED_WEIGHT = "pullback.dev/staged-weight"
 """Written by the stage driver together with a weight: the revision that it was meant for, and the weight."""
@@ -229,19 +229,22 @@ def _read_alert_pauses(annotations: Mapping[str, str]) -> list[AlertPause]:
         revision, _, rest = str(value).partition(" ")
         start, _, alertname = rest.partition(" ")
         starts_at = formats.parse_time(start)
-        suppression, seen_at = "", None
+        suppression, times = "", {}
         if sighting := _SIGHTING.search(alertname):
             alertname = alertname[: sighting.start()]
-            suppression, seen_at = sighting["suppression"] or "", formats.parse_time(sighting["at"])
+            suppression, times = sighting["suppression"] or "", {sighting["kind"]: formats.parse_time(sighting["at"])}
         if starts_at is not None:
             fingerprint = key.removeprefix(ALERT_PAUSE_PREFIX)
             alertname, _, summary = alertname.partition("\n")
-            pauses.append(AlertPause(fingerprint, starts_at, revision, alertname, suppression, seen_at, summary))
+            pause = AlertPause(fingerprint, starts_at, revision, alertname, suppression, times.get("seen"), summary)
+            pauses.append(dataclasses.replace(pause, due_at=times.get("due")))
     return pauses
 
 
 def write_sighting(pause: AlertPause) -> str:
     """The end of the annotation of a pause."""
+    if pause.due_at is not None:
+        return f" (due {formats.format_time(pause.due_at)})"
     if pause.seen_at is None and not pause.suppression:
         return ""
     suppression = f"{pause.suppression}, " if pause.suppression else ""

@@ -323,7 +323,7 @@ class ReleaseMemory:
     recoveries: tuple[Recovery, ...] = ()
     """Earlier outages that ended at 0%, oldest first."""
     bake_ends_at: datetime.datetime | None = None
-    """Set while the promoted version is compared with its baseline."""
+    """Set while the service is compared with its baseline, after a promotion or a rollback."""
     pods_since: datetime.datetime | None = None
     """When the first pod of the canary started."""
     neighbor: NeighborOutage | None = None
@@ -334,6 +334,8 @@ class ReleaseMemory:
     """When harm in the bake had been over for a minute. It is removed if the harm returns."""
     sight: CanarySight = CanarySight()
     """Whether Pullback can still read the canary."""
+    trouble: str = ""
+    """In the bake: the evidence, while the service is clearly worse than its baseline. It need not have paged yet."""
 
     @property
     def milestones(self) -> tuple[object, ...]:
@@ -342,6 +344,6 @@ class ReleaseMemory:
         aftermath = self.outage and (self.outage.has_pods, self.outage.outlasts_rollback)
         traffic = self.weight, self.has_traffic, self.has_answered, self.untested, self.has_hung, self.silence
         neighbor = self.neighbor and (self.neighbor.outage.since, self.neighbor.releases, self.neighbor.is_over)
-        times = self.bake_ends_at, self.pods_since, self.recovered_at
+        bake = self.bake_ends_at, self.pods_since, self.recovered_at, bool(self.trouble)
         sight = self.sight.lost_since, self.sight.is_lasting, self.sight.is_overdue
-        return self.is_fix, traffic, self.baselines, outage, aftermath, self.recoveries, times, neighbor, sight
+        return self.is_fix, traffic, self.baselines, outage, aftermath, self.recoveries, bake, neighbor, sight

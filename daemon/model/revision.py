@@ -108,6 +108,8 @@ class WeightRecord:
 
 DETECTION_GATE = "detection"
 """In place of a gate, in the record of the comparison of requests."""
+AFTER_ROLLBACK_GATE = "after-rollback"
+"""The same for the comparison of the whole service with its past, in the bake of a rollback."""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
@@ -319,6 +321,11 @@ class CanaryRevision:
     def detection(self) -> CheckRecord | None:
         """The result that has the verdict on the canary."""
         return next((one for one in self.checks if one.gate == DETECTION_GATE), None)
+
+    @property
+    def checks_after_rollback(self) -> tuple[CheckRecord, ...]:
+        """At most one. It is about the service, so it outlasts a new attempt."""
+        return tuple(check for check in self.checks if check.gate == AFTER_ROLLBACK_GATE)
 
     def add_suffix(self, name: str) -> str:
         return f"{name}+{self.version_suffix}" if name and self.version_suffix else name

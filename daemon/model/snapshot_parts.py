@@ -106,6 +106,10 @@ class PromotionFacts:
     """The command that reverts the workload to its last good version."""
     released_at: datetime.datetime | None = None
     """Start of the revision's last analysis, if a record has it. It is set outside the bake time too."""
+    has_earlier_incident: bool = dataclasses.field(default=False, kw_only=True)
+    """People have been paged for harm after a rollback, and the requests have not recovered since."""
+    has_helped: bool = dataclasses.field(default=False, kw_only=True)
+    """Requests were failing before this release, and show no trouble now."""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)

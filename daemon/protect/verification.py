@@ -85,8 +85,14 @@ async def _check(plan: CanaryPlan, lost_probe: str, interval: float) -> bool:
     except errors.ExternalError as error:
         plan.signals, plan.missing = (), f"its state is unknown: {error}"
         return isinstance(error, errors.NotFound | errors.Rejected)
-    is_unreached = plan.canary.is_promoted_without_users  # it can follow from Services, which this read lacks
-    found = _protection.evaluate(dataclasses.replace(canary, is_promoted_without_users=is_unreached), evidence.at)
+    # These facts follow from Services and workloads, which this read lacks.
+    canary = dataclasses.replace(
+        canary,
+        is_promoted_without_users=plan.canary.is_promoted_without_users,
+        shared_image=plan.canary.shared_image,
+        referenced_pods=plan.canary.referenced_pods,
+    )
+    found = _protection.evaluate(canary, evidence.at)
     plan.signals = tuple(one for one in found.signals if one != "alerts" or not lost_probe)
     plan.coverage, plan.limits = found.coverage, found.limits
     plan.missing = "" if plan.signals else "; ".join(filter(None, (found.detail, found.fix, lost_probe)))

@@ -19,7 +19,7 @@ from daemon.core.cluster.burst import AlertBurst
 from daemon.core.cluster.cache import ClusterCache
 from daemon.core.cluster.canary_discovery import CanaryDiscovery
 from daemon.core.cluster.indexes import discard
-from daemon.core.cluster.policy import _earlier_versions, _unreached_pods, _way_back, overrules
+from daemon.core.cluster.policy import _earlier_versions, _failed_builds, _unreached_pods, _way_back, overrules
 from daemon.core.cluster.policy.discovery import has_same_declaration
 from daemon.core.cluster.policy.empty_routes import (
     Destinations,
@@ -210,6 +210,8 @@ class Store(ClusterCache):
             services, routes = self.services(canary.ref.namespace), self.routes(canary)
             is_unreached = _unreached_pods.are_unreached(canary, workload, services, routes)
             canary = dataclasses.replace(canary, is_promoted_without_users=is_unreached)
+        namespace, workloads = canary.workload_namespace, (workload, self.stable_workload(canary))
+        canary = _failed_builds.mark(canary, workloads, self.workloads(namespace), self.services(namespace))
         return overrules.mark(canary, workload, self.records(canary.ref), self.revisions(canary.ref))
 
     def _update_history(self, ref: CanaryRef) -> None:

@@ -212,6 +212,8 @@ class ZeroProver:
         statements += [_ONLY_ROUTES] if has_pods and not (traffic.has_stopped or traffic.is_measured) else []
         if not traffic.has_stopped:
             statements += self._describe_unknown_routes(canary)
+        if canary.referenced_pods:  # no route and no abort takes their requests, so waiting would prove nothing
+            statements.append(f"{UNKNOWN_PREFIX} requests to the pods of Deployment {canary.workload}, which stay")
         state.apply(ZeroProof(self._clock.now(), tuple(statements)))
         self._enqueue(ref)
 
@@ -228,7 +230,7 @@ class ZeroProver:
         """A canary without pods gets no requests. Otherwise, requests that any source shows prevent the proof."""
         traffic = await self._observe_traffic(canary, state)
         if not has_pods:
-            is_stated = not self._store.routes_known(canary)
+            is_stated = canary.referenced_pods or not self._store.routes_known(canary)
             return traffic if traffic.has_stopped else _Traffic(() if is_stated else ("the canary has no pods",))
         if self._count_requests is None or traffic.has_requests:
             return traffic
@@ -304,7 +306,7 @@ class ZeroProver:
         if self._store.routes_known(canary):
             return read
         unread = self._store.unread_paths(canary)
-        if has_no_pods(self._store.workload(canary)):
+        if has_no_pods(self._store.workload(canary)) and not canary.referenced_pods:
             evidence = "the canary has no pods"
         elif controller_of(canary).reports_no_pods(canary):
             evidence = f"{canary.controller} reports 0%, and that it has removed the pods of the {canary.workload_kind}"

@@ -6,6 +6,7 @@ from collections.abc import Iterable
 
 from daemon.features.detection._sampler import Sampler
 from daemon.features.detection.policy import requests_check
+from daemon.features.detection.policy._after_rollback import Watch
 from daemon.features.detection.policy._pace import Demand, Role
 from daemon.features.detection.policy._release import Interval, ReleaseState, Sample, Stage
 from daemon.features.detection.policy._sample_time import Freshness, SourceProgress
@@ -25,6 +26,8 @@ class Followed:
     sampler: Sampler
     state: ReleaseState
     is_of_leader: bool
+    after_rollback: Watch = dataclasses.field(default_factory=Watch, kw_only=True)
+    """It belongs to the service, so the next release takes it over."""
     freshness: Freshness = dataclasses.field(default_factory=Freshness)
     margins: dict[tuple[float, float], NoDifference] = dataclasses.field(default_factory=dict)
     """Evidence of no difference, by weight and margin."""
@@ -84,13 +87,13 @@ class Followed:
             role=self._find_role(is_beside_release=is_beside_release),
             decides=self.decides,
             is_watched=self.is_watched,
-            is_promoted=self.state.stage in {Stage.PROMOTION, Stage.BAKE},
+            awaits_recovery=self.state.stage is Stage.IDLE and not self.is_between_releases,
             has_signs=self.state.requests.is_suspicious or bool(self.state.signs),
             is_by_gateway=self.is_by_gateway,
         )
 
     def _find_role(self, *, is_beside_release: bool) -> Role:
-        if self.is_between_releases:
+        if self.is_between_releases and not self.after_rollback.is_on:
             return Role.NEIGHBOR if is_beside_release else Role.RESTING
         if not self.is_analysed:
             return Role.ENDED

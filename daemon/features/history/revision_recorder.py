@@ -23,11 +23,13 @@ from daemon.features.history.policy.timeline import PendingEntries
 from daemon.model.alert import Alert, AlertSource
 from daemon.model.canary import Canary, CanaryRef
 from daemon.model.decision import Decision, Reason, Verdict, without_reason
-from daemon.model.gate import CheckResult, CheckStatus, CheckTarget, FlaggerWebhook, WebhookType
+from daemon.model.gate import CheckResult, CheckState, CheckStatus, CheckTarget, FlaggerWebhook, WebhookType
 from daemon.model.gitops import WeightDrift
 from daemon.model.measurements import RequestFinding
 from daemon.model.notice import Button
+from daemon.model.release_memory import ReleaseMemory
 from daemon.model.revision import (
+    AFTER_ROLLBACK_GATE,
     DETECTION_GATE,
     CanaryRevision,
     CheckRecord,
@@ -39,7 +41,7 @@ from daemon.model.revision import (
 from daemon.model.rollback import Rollback, RollbackPhase
 from daemon.model.route import OriginalValue, RouteStatus, list_zero_patches
 from daemon.model.stable_update import count_earlier_pods, is_ahead_of_controller
-from daemon.model.verdict import VerdictResult
+from daemon.model.verdict import CanaryVerdict, VerdictResult, VerdictState
 from daemon.model.webhook_silence import needs_sign
 from daemon.parsing import formats
 from daemon.protocols import Observer
@@ -422,6 +424,12 @@ class TimelineObserver(Observer):
         verdict = result.verdict if isinstance(result, VerdictResult) else None
         check = CheckRecord(DETECTION_GATE, "requests", result.state, result.detail, self._clock.now(), verdict)
         self._revision_recorder.add_entries(canary, CURRENT_REVISION, PendingEntries(checks=(check,)))
+
+    def rollback_judged(self, canary: CanaryRef, template: str, memory: ReleaseMemory) -> None:
+        verdict = CanaryVerdict(VerdictState.UNKNOWN, memory=memory)
+        detail = "the whole service, compared with its requests before the release"
+        check = CheckRecord(AFTER_ROLLBACK_GATE, "requests", CheckState.UNDECIDED, detail, self._clock.now(), verdict)
+        self._revision_recorder.add_entries(canary, template, PendingEntries(checks=(check,)))
 
     def canary_found_worse(self, canary: CanaryRef, finding: RequestFinding) -> None:
         entry = TimelineEntry(self._clock.now(), EntryKind.CHECK, "requests", f"requests: {finding.text}")

@@ -25,7 +25,7 @@ from daemon.model.configuration import add_suffix
 from daemon.model.gate import GateProfile, WebhookType
 from daemon.model.limit import TrafficLimit
 from daemon.model.notice import DeliveryState
-from daemon.model.revision import CanaryRevision
+from daemon.model.revision import AFTER_ROLLBACK_GATE, CanaryRevision
 from daemon.model.rollback import Rollback, RollbackFilter
 from daemon.model.route import describe_shared_paths
 from daemon.model.stable_update import is_ahead_of_controller
@@ -387,6 +387,7 @@ def revision_document(record: CanaryRevision) -> dict[str, Any]:
                 "at": timestamp(one.at),
             }
             for one in record.checks
+            if one.gate != AFTER_ROLLBACK_GATE  # it passes or fails nothing, and the status tells its result
         ],
         "answered": {
             one.hook: {

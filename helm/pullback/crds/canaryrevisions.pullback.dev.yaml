@@ -49,7 +49,7 @@ spec:
           description: Time since the start of the analysis.
       schema:
         openAPIV3Schema:
-          description: The history of one revision of a canary. Only Pullback writes it. Schema version 12.
+          description: The history of one revision of a canary. Only Pullback writes it. Schema version 13.
           type: object
           required: [spec]
           properties:
@@ -572,7 +572,7 @@ spec:
                                       description: It ended within the usual time of a strike.
                                       type: boolean
                               bakeEndsAt:
-                                description: Set while the promoted version is compared with its baseline.
+                                description: Set while the service is compared with its baseline, after a promotion or a rollback.
                                 type: string
                                 format: date-time
                               podsSince:
@@ -736,6 +736,9 @@ spec:
                                   overdue:
                                     description: That hold has lasted five minutes, and pages.
                                     type: boolean
+                              trouble:
+                                description: 'In the bake: the evidence, while the service is clearly worse than its baseline. It need not have paged yet.'
+                                type: string
                           sampledWeight:
                             description: 'The weight of the step from which the verdict has requests. At a higher one, the gates wait. Without this field,
 

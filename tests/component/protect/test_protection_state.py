@@ -7,7 +7,7 @@ import yaml
 
 from daemon.features.protection import _checker
 from tests.support.builders import objects as builders
-from tests.support.cluster.canary_setup import CANARIES
+from tests.support.cluster.canary_setup import CANARIES, DEPLOYMENTS
 from tests.support.cluster.cli_runner import pullback
 from tests.support.cluster.daemon_runner import eventually, running
 from tests.support.servers.request_pods import RequestPod, add_pods, served
@@ -61,6 +61,21 @@ async def test_readable_pods_protect_until_they_lose_their_metrics(cluster, setu
 
         assert (await pullback("unprotect", *arguments))[0] == 0
         assert not (await setup.get(CANARIES, "podinfo"))["metadata"].get("annotations")
+
+
+async def test_protect_and_doctor_warn_of_one_tag_for_all_builds(cluster, setup, pullback, tmp_path):
+    canary, stable = RequestPod(25), RequestPod(200)
+    await setup.add_canary()
+    arguments, pod = await install(setup), {"containers": [{"name": "app", "image": "podinfo:latest"}]}
+    async with served(canary, stable), running(cluster, tmp_path):
+        await add_pods(setup, [canary], [stable])
+        for name in ("podinfo", "podinfo-primary"):
+            await setup.merge(DEPLOYMENTS, name, {"spec": {"template": {"spec": pod}}})
+        _, of_protect, _ = await pullback("protect", *arguments, "--url", "http://pullback.invalid")
+        _, of_doctor, _ = await pullback("doctor", "--installation", f"{setup.namespace}/own")
+
+    assert "Use a digest, or one tag for each build" in " ".join(of_protect.split())
+    assert "the same image, podinfo:latest" in " ".join(of_doctor.split())
 
 
 async def test_a_dry_run_protects_nothing(cluster, setup, pullback, tmp_path):

@@ -89,6 +89,14 @@ class Incident:
     async def alert(self, **fields):
         return await self.daemon.deliver(builders.alert(NAMESPACE, NAME, **fields))
 
+    @contextlib.asynccontextmanager
+    async def replace_daemon(self):
+        """Its successor knows only what the API server has."""
+        self.daemon.lifecycle.stop()
+        await asyncio.sleep(10)
+        async with _start_daemon(self.loop, self.settings, "successor") as self.daemon:
+            yield
+
     # -- what they see
 
     @property
@@ -151,14 +159,20 @@ async def _start(loop, api, folder, servers, groups):
     groups = {**_SETTINGS, "notices": servers.notices, **groups}
     settings = daemon_runner.configuration(api.kubeconfig(folder / "kubeconfig"), folder, **groups)
     configure(level=settings.log.level, style=settings.log.format)
+    async with _start_daemon(loop, settings, "replica") as daemon:
+        yield Incident(loop, api, servers, daemon, settings)
+
+
+@contextlib.asynccontextmanager
+async def _start_daemon(loop, settings, identity):
     lifecycle = Lifecycle(lambda name, problem: pytest.fail(f"{name}: {problem}"))
-    given = dependencies.Dependencies(loop, loop, "replica")
+    given = dependencies.Dependencies(loop, loop, identity)
     async with runtime.start_daemon(settings, lifecycle, Logs(), given) as server:
         task = asyncio.create_task(lifecycle.run())
         headers = {"Authorization": f"Bearer {daemon_runner.TOKEN}"}
         try:
             async with aiohttp.ClientSession(f"http://127.0.0.1:{server.port}", headers=headers) as http:
-                yield Incident(loop, api, servers, daemon_runner.Daemon(http, lifecycle), settings)
+                yield daemon_runner.Daemon(http, lifecycle)
         finally:
             lifecycle.stop()
             await task

@@ -17,7 +17,7 @@ from tests.support.builders import samples
 from tests.support.builders.conditions import with_condition
 from tests.support.builders.samples import after
 from tests.support.messages import configurations, sight
-from tests.support.messages.scene import NOW, Scene
+from tests.support.messages.scene import NOW, Scene, after_rollback
 from tests.support.messages.scenes import _failed
 
 _SETTINGS = Settings(
@@ -89,6 +89,13 @@ EXAMPLES = {
         phase=CanaryPhase.SUCCEEDED,
         rollback=samples.record(RollbackPhase.FAILED, requested_by=UNDONE_REVERT, reason="helm has undone the revert"),
         workload={"undone_revert": Revert("t1", "t2", "rev2", "on-call", after(0))},
+    ),
+    "after-rollback": Example(
+        "480 of 1,600",
+        ends_release=True,
+        outdated_by=["left-configuration"],
+        phase=CanaryPhase.INITIALIZED,
+        record={"checks": (after_rollback(),)},
     ),
     "dry-run": Example("Dry run", rollback=samples.record(RollbackPhase.DRY_RUN, dry_run=True), weight=10),
     "failing-canary": Example(

@@ -1,6 +1,7 @@
 """One moment of a release in the daemon's own cache, and what each kind of channel gets at that moment."""
 
 import dataclasses
+import datetime
 import types
 from unittest import mock
 
@@ -12,9 +13,11 @@ from daemon.features.notices.policy.release_warnings import ReleaseFacts, select
 from daemon.features.notices.policy.rollback_summary import SummaryOptions
 from daemon.features.notices.rollback_reader import read_summary
 from daemon.model.canary import CanaryPhase
+from daemon.model.gate import CheckState
 from daemon.model.notice import DeliveryState, Severity
-from daemon.model.revision import DETECTION_GATE, CheckRecord, RevisionPhase
-from daemon.model.verdict import write_verdict
+from daemon.model.release_memory import Outage, OutagePhase, ReleaseMemory
+from daemon.model.revision import AFTER_ROLLBACK_GATE, DETECTION_GATE, CheckRecord, RevisionPhase
+from daemon.model.verdict import CanaryVerdict, VerdictState, write_verdict
 from daemon.routing import routes
 from daemon.settings import Settings
 from tests.support.builders import objects, revision_samples, samples
@@ -25,6 +28,13 @@ _ENDS = {
     CanaryPhase.SUCCEEDED: {"phase": RevisionPhase.PROMOTED, "promoted_at": samples.after(900)},
     CanaryPhase.FAILED: {"phase": RevisionPhase.FAILED},
 }
+
+
+def after_rollback(phase=OutagePhase.UNRECOVERED, evidence="480 of 1,600 requests failed, against none before", at=NOW):
+    """The stored result of the bake of a rollback, whose harm was last seen ``at`` that time."""
+    outage = Outage(phase, evidence, since=at - datetime.timedelta(seconds=61), harmed_at=at, changed_at=at)
+    verdict = CanaryVerdict(VerdictState.UNKNOWN, memory=ReleaseMemory(outage=outage))
+    return CheckRecord(AFTER_ROLLBACK_GATE, "requests", CheckState.UNDECIDED, "", at, verdict)
 
 
 class Scene:

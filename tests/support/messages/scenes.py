@@ -19,9 +19,9 @@ from daemon.model.hold import Hold
 from daemon.model.limit import PROMOTED_WHILE_HELD
 from daemon.model.notice import ChannelStyle, DeliveryState, Severity
 from daemon.model.pod_start import PodStart, StartCause
-from daemon.model.release_memory import Load, NeighborOutage, Outage, OutagePhase, ReleaseMemory, Symptom
+from daemon.model.release_memory import Load, NeighborOutage, Outage, OutagePhase, ReleaseMemory, Sums, Symptom
 from daemon.model.resources import ROLLOUTS, ObjectKind
-from daemon.model.revision import EntryKind, GateRecord, MissedAlert, RevisionPhase, TimelineEntry
+from daemon.model.revision import EntryKind, GateRecord, MissedAlert, RevisionPhase, TimelineEntry, WeightRecord
 from daemon.model.rollback import (
     OLDER_TROUBLE,
     UNDONE_REVERT,
@@ -40,7 +40,7 @@ from tests.support.builders import revision_samples, samples
 from tests.support.builders.conditions import with_condition
 from tests.support.builders.samples import after
 from tests.support.messages import configurations, sight
-from tests.support.messages.scene import NOW, Scene
+from tests.support.messages.scene import NOW, Scene, after_rollback
 
 _FAILED, _SUCCEEDED = CanaryPhase.FAILED, CanaryPhase.SUCCEEDED
 _PAUSE = RolloutStep(10, is_pause=True, duration=datetime.timedelta(minutes=30))
@@ -214,12 +214,13 @@ def _outages():
     for heading, verdict in {
         "The rollback has not helped": _outage(OutagePhase.UNRECOVERED),
         "The same while the canary's pods run": _outage(OutagePhase.UNRECOVERED, has_pods=True),
-        "The service recovers": _outage(OutagePhase.RECOVERED),
     }.items():
-        yield heading, Scene("ends of outages", _FAILED, rollback=_completed(rollback), verdict=verdict, **_ARGO)
+        yield heading, Scene("after-rollback", _FAILED, rollback=_completed(rollback), verdict=verdict, **_ARGO)
+    recovered = {"rollback": _completed(rollback), "verdict": _outage(OutagePhase.RECOVERED), **_ARGO}
+    yield "The service recovers", Scene("ends of outages", _FAILED, **recovered)
     unrecovered = {"rollback": _completed(rollback), "verdict": _outage(OutagePhase.UNRECOVERED), **_ARGO}
     earlier = revision_samples.promoted(0, at=-90_000), revision_samples.promoted(1, at=500)
-    yield "Stable was promoted just before", Scene("ends of outages", _FAILED, other_records=earlier, **unrecovered)
+    yield "Stable was promoted just before", Scene("after-rollback", _FAILED, other_records=earlier, **unrecovered)
     yield from _lasting_outages()
     only_stable = _outage(OutagePhase.ONLY_STABLE)
     for name, fields in _CONTROLLERS.items():
@@ -434,18 +435,41 @@ def _staying_pods():
     healed = dataclasses.replace(_completed(_detected(_OUTAGE)), cleanup=done)
     yield (
         "Self-heal restores the pods",
-        Scene("staying-pods", _FAILED, rollback=healed, verdict=verdict, workload={"revision_number": "7"}),
+        Scene("after-rollback", _FAILED, rollback=healed, verdict=verdict, workload={"revision_number": "7"}),
     )
     detail = (
         "Application argocd/shop undoes the weight 0, and those requests need pods; together with the weight 0, "
         "commit spec.replicas: 0 for Deployment podinfo"
     )
     kept = dataclasses.replace(_zeroed(_detected(_OUTAGE)), cleanup=Cleanup(CleanupState.KEPT, detail, after(960)))
-    in_git = Scene("staying-pods", CanaryPhase.AT_ZERO, rollback=kept, verdict=verdict, controller=Controller.NONE)
+    in_git = Scene("after-rollback", CanaryPhase.AT_ZERO, rollback=kept, verdict=verdict, controller=Controller.NONE)
     yield "The weights are in Git, so the pods stay", in_git
     fixed = dataclasses.replace(healed, cleanup=dataclasses.replace(done, template_hash="t1"))
-    yield "The pods are those of a fix", Scene("ends of outages", _FAILED, rollback=fixed, verdict=verdict)
-    yield "The outage with those pods ends", Scene("staying-pods", _FAILED, sent=("staying-pods-1",))
+    yield "The pods are those of a fix", Scene("after-rollback", _FAILED, rollback=fixed, verdict=verdict)
+    yield "The outage with those pods ends", Scene("after-rollback", _FAILED, sent=("after-rollback",))
+
+
+def _after_rollback():
+    def harmed(record=None, **fields):
+        stored = {"checks": (after_rollback(),), **(record or {})}
+        return Scene("after-rollback", _FAILED, rollback=_completed(_detected()), record=stored, **fields)
+
+    failed = CanaryVerdict(VerdictState.FAILING, memory=ReleaseMemory(sums=Sums(40, 40, 400, 0, 40)))
+    yield "Requests begin to fail after the rollback", harmed(verdict=failed)
+    good = CanaryVerdict(VerdictState.HEALTHY, memory=ReleaseMemory(sums=Sums(400, 1, 3600, 9, 400)))
+    yield "The same after a version whose own requests were good", harmed(verdict=good)
+    weights = (WeightRecord(50, after(600), stable_pods=4), WeightRecord(0, after(940), stable_pods=2))
+    yield "An autoscaler has shrunk stable", harmed({"weights": weights}, stable={"replicas": 2})
+    latest = {"workload": {"images": ("podinfo:latest",)}, "stable": {"images": ("podinfo:latest",)}}
+    yield "Both versions have one tag", Scene("", _FAILED, rollback=_completed(_detected()), **latest)
+    yield "A new stable pod has pulled the failed build", harmed(shared_image="podinfo:latest", **latest)
+    recovered = {"checks": (after_rollback(OutagePhase.RECOVERED),)}
+    yield (
+        "The requests recover",
+        Scene("ends of alarms", _FAILED, record=recovered, sent=("after-rollback",)),
+    )
+    late = AlertPause("a2", after(920), NO_REVISION, "CheckoutFails", due_at=after(990))
+    yield "A late alert outlasts its window", Scene("late-alerts", _SUCCEEDED, alert_pauses=(late,))
 
 
 def _ends():
@@ -496,13 +520,17 @@ def _settings():
     yield "A release with a new Secret fails", Scene("", _SUCCEEDED, rollback=page, record=digests, **tracked)
     shared = Scene("", _FAILED, rollback=rollback, other_records=configurations.stopped(), **_ARGO)
     yield "Stable shares the ConfigMap of a rolled-back setting", shared
-    harmful = configurations.left(pods=("podinfo-7d9c-x2",), harm="480 of 1,600 requests failed, against none before")
+    harmful = configurations.left(pods=("podinfo-7d9c-x2",))
     stored = {"other_records": harmful, "configuration": harmful[0].configuration}
-    yield "A stable pod fails with that setting", Scene("left-content", _FAILED, **stored, **_ARGO)
-    yield "That pod is gone", Scene("ends of alarms", _FAILED, sent=("left-content-1",), **_ARGO)
+    stored["record"] = {"checks": (after_rollback(),)}
+    yield "A stable pod fails with that setting", Scene("after-rollback", _FAILED, **stored, **_ARGO)
+    yield (
+        "That pod is gone after an upgrade",
+        Scene("ends of alarms", _FAILED, sent=("left-content-1",), **_ARGO),
+    )
 
 
 def build_scenes():
     groups = _rollbacks, _replies, _escalations, _outages, _findings, _alerts, _setup, _causes, _gates, _promotions
-    groups += _standstills, _staying_pods, _ends, _settings
+    groups += _standstills, _staying_pods, _after_rollback, _ends, _settings
     return {heading: scene for group in groups for heading, scene in group()}

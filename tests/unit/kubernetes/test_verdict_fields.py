@@ -38,6 +38,7 @@ MEMORY = stored.ReleaseMemory(
     neighbor=stored.NeighborOutage("front", OUTAGE, ("podinfo",), is_over=True),
     silence="no answer",
     recovered_at=AT,
+    trouble="9 of 30 requests failed",
     sight=stored.CanarySight(
         (stored.SourceSight(stored.Source.GATEWAYS, "403", True), stored.SourceSight()), 0, AT, 7.5, True
     ),

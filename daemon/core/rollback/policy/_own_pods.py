@@ -1,6 +1,7 @@
 """An alert is evidence about the pods that served the requests (invariants 4 and 15)."""
 
 import datetime
+import math
 
 from daemon.core.correlation import _drain_time, versions
 from daemon.core.rollback.policy import _succession, preconditions
@@ -8,6 +9,7 @@ from daemon.model.alert import SILENCED, Alert
 from daemon.model.canary import CanaryPhase
 from daemon.model.decision import CanarySnapshot, Decision, Reason, Verdict
 from daemon.model.snapshot_parts import AlertEvidence
+from daemon.parsing import formats
 
 _RESOLVE_SECONDS = 120.0
 """From the end of the errors in the window until Alertmanager knows it: one scrape and one evaluation, at most a minute
@@ -58,6 +60,31 @@ def check_fix_had_requests(snapshot: CanarySnapshot, alert: Alert) -> Decision |
                 f"firing since {alert.starts_at.isoformat()}, shortly after Rollback {record.name}, {why}",
             )  # fmt: skip
     return None
+
+
+def check_earlier_harm(snapshot: CanarySnapshot, alert: Alert) -> Decision | None:
+    """In a bake, an alert without a version can be about the harm that this release answers. It is only noted."""
+    if snapshot.promotion.has_earlier_incident and not versions.names_version(alert):
+        return Decision(Verdict.IGNORE, Reason.ALREADY_HANDLED, "the harm after the last rollback has an open incident")
+    if (due_at := find_due_time(snapshot, alert)) is None:
+        return None
+    return Decision(
+        Verdict.IGNORE,
+        Reason.ALREADY_HANDLED,
+        f"the requests have recovered, but the window of {alert.name} still has the errors from before this version; "
+        f"it pages if it still fires at {due_at:%H:%M:%SZ}",
+    )
+
+
+def find_due_time(snapshot: CanarySnapshot, alert: Alert) -> datetime.datetime | None:
+    """When the errors from before a repair no longer explain the alert. None if they cannot have raised it."""
+    promotion = snapshot.promotion
+    if promotion.at is None or not promotion.has_helped or versions.names_version(alert):
+        return None
+    window = _drain_time.estimate(alert)
+    seconds = window if math.isfinite(window) else _LATE_ALERT.total_seconds()
+    due_at = formats.add_seconds(promotion.at, seconds + alert.keep_firing_for + _RESOLVE_SECONDS)
+    return due_at if alert.starts_at < due_at else None
 
 
 def has_outlasted_earlier_pods(snapshot: CanarySnapshot, alert: Alert, evidence: AlertEvidence) -> bool:

@@ -98,7 +98,7 @@ def _add_zero(
         if not snapshot.routes_known and snapshot.canary is not None:
             other = (
                 f"{snapshot.canary.controller} reports 0%"
-                if snapshot.traffic.controller_reports_zero
+                if snapshot.traffic.controller_reports_zero or snapshot.canary.referenced_pods
                 else "no pods left"
             )
             message = f"{message}; {other}" if at_zero else other

@@ -74,7 +74,8 @@ class Demand(NamedTuple):
     """The detection acts on the canary, or a check waits for its measurement."""
     is_watched: bool = False
     """The states of its pods must be fresh."""
-    is_promoted: bool = False
+    awaits_recovery: bool = False
+    """Its release has just been rolled back."""
     has_signs: bool = False
     is_by_gateway: bool = False
     """The gateways count most of its requests."""
@@ -140,7 +141,7 @@ def _find_pause(demand: Demand, crowd: Crowd, interval: float) -> Pause:
         case Role.WAITING:
             return Pause.between(_IDLE_INTERVAL_SECONDS, _PAST_SECONDS if demand.decides else _UNHURRIED_SECONDS)
         case Role.ENDED:
-            return Pause.between(_BAKE_SECONDS, _PAST_SECONDS if demand.is_promoted else _BAKE_SECONDS)
+            return Pause.between(_BAKE_SECONDS, _BAKE_SECONDS if demand.awaits_recovery else _PAST_SECONDS)
         case Role.NEIGHBOR:
             return Pause(_PAST_SECONDS, _PAST_SECONDS)
         case Role.RESTING:

@@ -2,6 +2,7 @@
 
 import math
 
+from daemon.model.release_memory import ReleaseMemory
 from daemon.model.verdict import CanaryVerdict, VerdictState
 
 _REPORT_SECONDS = 60.0
@@ -33,3 +34,9 @@ def seconds_between_reports(verdict: CanaryVerdict, last: CanaryVerdict) -> floa
     if has_counts:
         return _REPORT_SECONDS
     return math.inf if verdict.evidence == last.evidence else _CHANGE_REPORT_SECONDS
+
+
+def is_watch_due(memory: ReleaseMemory, before: ReleaseMemory) -> bool:
+    """In the bake of a rollback: at once what the next leader needs, and each minute that the harm goes on."""
+    minute, minute_before = (known.outage and known.outage.seconds // _REPORT_SECONDS for known in (memory, before))
+    return (memory.milestones, minute) != (before.milestones, minute_before)

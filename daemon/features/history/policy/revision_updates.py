@@ -184,7 +184,7 @@ def _start_analysis(
         weights=(),
         pod_start=None,
         version_suffix="",
-        checks=() if record.attempt else record.checks,
+        checks=record.checks_after_rollback if record.attempt else record.checks,
         gates=(),
         annotations=_reset_annotations(record, canary),
         opt_in_rules=() if record.promoted_at else record.opt_in_rules,  # the promotion has closed them
@@ -223,7 +223,7 @@ def _record_deployment(record: CanaryRevision, observed: RevisionObservation) ->
         stable_content=replaced.content_hash,
         version_suffix=entry.suffix,
         weights=(),
-        checks=(),
+        checks=record.checks_after_rollback,
         milestones=dataclasses.replace(record.milestones, is_undo=is_undo),
     )
     return _promote(deployed, observed, entry.recorded_at, "promoted: stable has got it without an analysis")
@@ -536,7 +536,7 @@ def _merge_gate(before: GateRecord | None, gate: GateRecord) -> GateRecord:
 
 def is_same_status(before: CanaryRevision, after: CanaryRevision) -> bool:
     """Whether two records differ only in details, times and counts."""
-    old, new = (one.detection.verdict.milestones if one.detection else None for one in (before, after))
+    old, new = ([check.stored_verdict and check.verdict.milestones for check in one.checks] for one in (before, after))
     return old == new and _without_details(before) == _without_details(after)
 
 

@@ -7,7 +7,7 @@ import datetime
 from collections.abc import Callable, Mapping, Sequence
 from typing import NamedTuple
 
-from daemon.core.cluster.policy import standstill
+from daemon.core.cluster.policy import _rollback_bake, standstill
 from daemon.core.cluster.policy.empty_routes import Destinations, find_empty, has_stable_pods
 from daemon.core.cluster.policy.verdicts import read_verdict
 from daemon.core.correlation import missed_alerts
@@ -31,7 +31,8 @@ _CALM_SECONDS = 20.0
 _SYNC_TIME = datetime.timedelta(minutes=15)
 """A GitOps tool applies its manifests again within this time, with the usual intervals."""
 _DURING_OUTAGE = "outage-", "lasting-", "stable-fails-"
-_AFTER_ROLLBACK = "after-outage-", "staying-pods-"
+_AFTER_OUTAGE = "after-outage-", "staying-pods-"
+"""Only earlier releases send these, and ``left-content-``."""
 _CHECK_SERVICE = "Check whether the service is well."
 
 
@@ -114,14 +115,18 @@ def _end_by_successor(moment: Moment) -> Account | None:
 
 def _has_had_outage_alarm(record: CanaryRevision) -> bool:
     keys = (key for delivery in record.notices for key in delivery.delivered)
-    return any(key.startswith((*_DURING_OUTAGE, *_AFTER_ROLLBACK)) for key in keys)
+    return any(key.startswith((*_DURING_OUTAGE, *_AFTER_OUTAGE)) for key in keys)
 
 
-def _end_leftover(moment: Moment) -> Account | None:
-    if moment.canary.configuration.left_harm:
+def _end_harm_after_rollback(moment: Moment) -> Account | None:
+    canary = moment.canary
+    if _rollback_bake.find_harm(moment.revisions, canary.revision, moment.now) or canary.configuration.left_harm:
         return None
-    news = "the stable pods that failed are gone"
-    return ends.describe(moment.canary.ref, news, "The earlier alarm no longer applies.")
+    _, memory = _rollback_bake.find_last(moment.revisions) or (None, read_verdict(moment.record).memory)
+    if memory.outage is not None and memory.outage.phase is OutagePhase.RECOVERED:
+        return outages.describe_recovery(memory.outage, canary, can_retry=False)
+    why = "It has not seen the requests recover."
+    return ends.describe_unknown(canary.ref, "Pullback no longer sees the harm", why, _CHECK_SERVICE)
 
 
 def _end_neighbor(moment: Moment) -> Account | None:
@@ -276,10 +281,10 @@ _ENDS: Mapping[tuple[str, ...], End] = {
     ("empty-route-",): End(_end_empty_route, WATCH_SECONDS),
     ("empty-rule-",): End(_end_empty_rule, WATCH_SECONDS),
     _DURING_OUTAGE: End(_end_outage),
-    _AFTER_ROLLBACK: End(_end_by_successor),
-    ("left-content-",): End(_end_leftover),
+    _AFTER_OUTAGE: End(_end_by_successor),
+    ("after-rollback", "left-content-"): End(_end_harm_after_rollback, WATCH_SECONDS),
     ("neighbor-",): End(_end_neighbor),
-    ("firing-", "further-"): End(_end_noted_alerts),
+    ("firing-", "further-", "late-"): End(_end_noted_alerts),
     ("standstill-",): End(_end_standstill, WATCH_SECONDS),
     ("invalid-spec-",): End(_end_invalid_spec),
     (PROMOTED_WHILE_HELD,): End(_end_held_promotion, WATCH_SECONDS),

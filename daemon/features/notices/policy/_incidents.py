@@ -18,7 +18,7 @@ _STAYS_OPEN = "This trouble keeps returning, so Pullback leaves this incident op
 
 
 def manage(
-    prefix: str,
+    prefix: str | tuple[str, ...],
     find: Callable[[ReleaseFacts], Iterator[DueNotice]],
     end: str,
     lasts: Callable[[ReleaseFacts, CanaryRevision], bool] = lambda _facts, _record: False,
@@ -47,10 +47,10 @@ def manage(
 
 def is_paged(facts: ReleaseFacts, record: CanaryRevision, *prefixes: str) -> bool:
     """Whether an incident is about present trouble. One that is left open must not silence other pages."""
-    return any(not alarms.is_last_time(key) for key in _list_open(facts, record, *prefixes))
+    return any(not alarms.is_last_time(key) for key in _list_open(facts, record, prefixes))
 
 
-def _list_open(facts: ReleaseFacts, record: CanaryRevision, *prefixes: str) -> list[str]:
+def _list_open(facts: ReleaseFacts, record: CanaryRevision, prefixes: str | tuple[str, ...]) -> list[str]:
     """A chat has no incidents."""
     keys = alarms.list_open(facts.delivery(record)) if facts.style is ChannelStyle.INCIDENT else ()
     return [key for key in keys if key.startswith(prefixes)]

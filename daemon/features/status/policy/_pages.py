@@ -4,6 +4,7 @@ It asks the functions that send the pages, so a person who is paged finds the sa
 """
 
 import datetime
+import math
 from collections.abc import Iterable, Sequence
 
 from daemon.core.cluster.policy.empty_routes import Destinations
@@ -18,9 +19,11 @@ from daemon.model.notice import ChannelStyle, DeliveryState, NoticeAction, Sever
 from daemon.model.revision import CanaryRevision, newest
 from daemon.model.rollback import Rollback
 
+AFTER_ROLLBACK = "after-rollback"
+"""The name of that finder."""
 _NOTHING_SENT = DeliveryState("status", "")
-_OF_OTHER_CAUSES = frozenset({"staying-pods", "ends of pages", "left-content"})
-"""The account of the rollback, or that of the left configuration, tells what these finders find."""
+_OF_OTHER_CAUSES = frozenset({"ends of pages"})
+"""The account of the rollback tells what these finders find."""
 _FINDERS = {name: find for name, find in select_finders(ChannelStyle.INCIDENT).items() if name not in _OF_OTHER_CAUSES}
 
 
@@ -54,7 +57,10 @@ def find_pages(
             continue  # these are a cause of their own, because only some of them page
         if name == "outages" and not has_empty_routes:
             continue  # it would follow all routes a second time
-        for _, notice, _ in find(facts):
+        # A release before the last one can have a page only for the harm after its rollback, which needs them all.
+        for _, notice, patience in find(facts._replace(revisions=revisions) if name == AFTER_ROLLBACK else facts):
+            if patience == math.inf:
+                continue  # its time has not come
             if notice is not None and notice.action is NoticeAction.OPEN and notice.summary.account is not None:
                 pages.setdefault(name, []).append(notice.summary.account)
     return pages

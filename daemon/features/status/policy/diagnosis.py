@@ -22,9 +22,11 @@ from daemon.features.status.policy.canary_health import NEEDS_ATTENTION, NO_PROB
 from daemon.features.status.policy.status_facts import StatusFacts
 from daemon.model.account import Advice
 
+_UNTOLD_HARM = "older-trouble"
 CAUSES: Mapping[str, Callable[[StatusFacts], Iterator[Finding]]] = {
     "undone-revert": failures.find_undone_revert,
     "left-configuration": configuration.find_leftover,
+    "after-rollback": service.find_harm_after_rollback,
     "running-revert": failures.find_running_revert,
     "rollback": failures.find_rollback,
     "dry-run": failures.find_dry_run,
@@ -38,7 +40,7 @@ CAUSES: Mapping[str, Callable[[StatusFacts], Iterator[Finding]]] = {
     "page-of-neighbor": service.find_page_of_neighbor,
     "outage": service.find_outage,
     "failing-neighbor": service.find_failing_neighbor,
-    "older-trouble": service.find_older_trouble,
+    _UNTOLD_HARM: service.find_untold_harm,
     "missed-alert": alerts.find_missed_alert,
     "silent-canary": detection.find_silent_canary,
     "strike": detection.find_strike,
@@ -70,6 +72,8 @@ CAUSES: Mapping[str, Callable[[StatusFacts], Iterator[Finding]]] = {
 }
 """By the name that ``status -o json`` shows. Of two causes with the same state, the earlier one is more urgent."""
 
+_ABOUT_STABLE = frozenset({"left-configuration", "after-rollback", "running-revert", "rollback", "outage"})
+"""If one of these says that users are affected, it tells of the same harm as ``_UNTOLD_HARM``, and knows more."""
 _RANKS = {state: rank for rank, state in enumerate((*HealthState, None))}
 _MAX_FURTHER_STEPS = 2
 """Only an account of many canaries has more, and the status of each begins with its own."""
@@ -77,6 +81,8 @@ _MAX_FURTHER_STEPS = 2
 
 def diagnose(facts: StatusFacts) -> CanaryHealth:
     named = [(name, finding) for name, find in CAUSES.items() for finding in find(facts)]
+    if any(finding.account.affects_users and name in _ABOUT_STABLE for name, finding in named):
+        named = [(name, finding) for name, finding in named if name != _UNTOLD_HARM]
     named.sort(key=lambda pair: _rank(pair[1]))
     findings = [finding for _, finding in named]
     causes = tuple((name, finding.account.story) for name, finding in named if finding.account.story)

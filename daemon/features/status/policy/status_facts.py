@@ -6,6 +6,7 @@ import functools
 from collections.abc import Collection, Mapping, Sequence
 from typing import NamedTuple
 
+from daemon.core.cluster.policy._rollback_bake import Harm
 from daemon.core.cluster.policy.revisions import is_back_at_stable
 from daemon.core.cluster.policy.standstill import Standstill
 from daemon.features.notices.policy.accounts import ends, rollbacks
@@ -68,6 +69,8 @@ class StatusFacts:
     """The page about the version that a running revert replaces."""
     open_page: Rollback | None = None
     """The page about a version that no promotion has replaced in all stable pods."""
+    harm_after_rollback: Harm | None = dataclasses.field(default=None, kw_only=True)
+    """Also before it has lasted long enough for a page."""
 
     @property
     def reverted_workload(self) -> Workload | None:

@@ -99,7 +99,7 @@ def test_outside_a_bake_the_pod_pages_only_if_requests_fail(tmp_path, is_committ
             await rollout.replace_stable_pod(SUCCESSOR, "restarted")
             await incident.wait_for(lambda: incident.pages[-1] not in pager.incidents, within=60)
             assert not (await incident.read(path))["health"]["affectsUsers"]
-            await incident.wait_for(lambda: "the stable pods that failed are gone" in incident.chat[-1], within=60)
+            await incident.wait_for(lambda: "has recovered after its rollback" in incident.chat[-1], within=60)
             users.cancel()
 
     incident_setup.simulate(scenario, tmp_path)
@@ -123,9 +123,9 @@ def test_the_next_release_does_not_repeat_that_page(tmp_path):
             await rollout.enter("Healthy", GOOD)
             await asyncio.sleep(90)
             users.cancel()
-            return incident.chat, [key for key in incident.pages if "left-content" in key]
+            return incident.chat, [key for key in incident.pages if "after-rollback" in key]
 
     chat, pages = incident_setup.simulate(scenario, tmp_path)
 
     assert len(pages) == 1
-    assert [sum(words in text for text in chat) for words in ("stable fails with", "that failed are gone")] == [1, 1]
+    assert [sum(words in text for text in chat) for words in ("still fails after", "has recovered after")] == [1, 1]

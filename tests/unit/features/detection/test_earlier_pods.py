@@ -5,11 +5,16 @@ import math
 
 import pytest
 
+from daemon.features.detection.policy import _release
+from daemon.features.detection.policy._release import Situation, Stage
+from daemon.features.detection.policy.pods import observe_alone
+from daemon.model.measurements import DetectionLimits, MeasuredPod
 from daemon.model.overrule import Overrule
 from daemon.model.rollback import OLDER_TROUBLE
 from daemon.model.stable_update import count_earlier_pods
 from tests.support.builders import samples
 from tests.support.traffic import monitored_release
+from tests.support.traffic.controller import to_time
 from tests.support.traffic.monitored_series import MonitoredSeries, Version
 
 BROKEN = Version("broken", 0, fails_at=0)
@@ -46,6 +51,27 @@ def test_trouble_after_minutes_of_health_is_not_the_earlier_one():
 def test_a_version_that_is_no_fix_does_not_wait_for_the_update():
     faulty = Version("faulty", 40, fails_at=0, update_seconds=(10, math.inf))
     assert "faulty" in MonitoredSeries(Version("good", 0), faulty, longest=115).pages
+
+
+def list_signs_of_bake(crashing_name):
+    """A deployment to stable replaces its one pod in 40 seconds. The named pod crashes for as long as it runs."""
+    state, signs = _release.resume("fix", Stage.BAKE, 0.0, None, None, None), []
+    for now in range(0, 120, 2):
+        pods = [
+            MeasuredPod(name, (), is_ready=False, is_down=True, crashes=3 + now // 10)
+            if name == crashing_name
+            else MeasuredPod(name, ())
+            for name in (("old", "new") if now < 40 else ("new",))
+        ]
+        situation = Situation(to_time(now), now, DetectionLimits(), Stage.BAKE, earlier_pods=len(pods) - 1)
+        state = _release.judge(state, situation._replace(pods=observe_alone(pods)))
+        signs += state.signs
+    return signs
+
+
+def test_a_fix_is_not_blamed_for_the_crashes_of_the_pod_that_it_replaces():
+    assert list_signs_of_bake("old") == []
+    assert "its pods crash" in list_signs_of_bake("new")[0].text
 
 
 def test_the_stable_replica_set_of_a_rollout_has_no_earlier_pods():

@@ -222,14 +222,13 @@ def test_pods_that_stay_page_as_soon_as_the_outage_outlasts_the_rollback(replica
     assert ("Remove spec.replicas" in read_health(scene)["nextStep"]) is bool(replicas)
 
 
-def test_the_chat_hears_if_the_outage_outlasts_the_pods_that_had_stayed():
+def test_an_outage_that_outlasts_the_pods_that_had_stayed_keeps_its_page():
     healed, chat = SCENES["Self-heal restores the pods"], Channel()
-    assert [notice.key for notice in chat.receive(healed)] == ["staying-pods-1"]
+    assert [notice.key for notice in chat.receive(healed)] == ["after-rollback"]
     verdict = SCENES["The rollback has not helped"].record.detection.verdict
     gone = Scene("", CanaryPhase.FAILED, rollback=healed.rollback, verdict=verdict, workload={"replicas": 0})
-    assert chat.receive(gone, seconds=30) == []
-    (notice,) = chat.receive(gone)
-    assert "pods are gone" in notice.text
+    assert chat.receive(gone) == []
+    assert "pods are gone" in read_health(gone)["why"]
 
 
 @pytest.mark.parametrize("style", [ChannelStyle.CHAT, ChannelStyle.INCIDENT])
@@ -258,9 +257,9 @@ def test_two_pages_about_one_version_share_the_message_about_its_replacement():
 
 def test_an_outage_through_two_releases_gets_one_message_about_the_replaced_pods():
     chat, failed = Channel(), SCENES["The rollback has not helped"]
-    assert chat.receive(failed)
+    told = DeliveryState("channel", "", delivered=("after-outage-1",))
     earlier = dataclasses.replace(
-        failed.record, name="earlier", revision="rev0", started_at=after(-600), notices=(chat.state,)
+        failed.record, name="earlier", revision="rev0", started_at=after(-600), notices=(told,)
     )
     chat.state = DeliveryState("channel", "", delivered=("lasting-1",))
     (end,) = chat.receive(

@@ -1,28 +1,38 @@
 """Who hears of an outage of the whole service."""
 
+import types
+
 import pytest
 
 from daemon.features.notices.policy.release_warnings import ReleaseFacts, select_finders
+from daemon.model.canary import CanaryPhase
 from daemon.model.gate import CheckState
 from daemon.model.notice import ChannelStyle, DeliveryState, NoticeAction, RollbackState, Severity
-from daemon.model.release_memory import Outage, OutagePhase, ReleaseMemory
+from daemon.model.release_memory import Outage, OutagePhase, ReleaseMemory, Sums
 from daemon.model.revision import DETECTION_GATE, CheckRecord
 from daemon.model.verdict import CanaryVerdict, VerdictState
 from tests.support.builders import revision_samples, samples
 
+_NO_REQUESTS = Sums()
 
-def find(phase, style, *, delivered=(), has_pods=False, seconds=0, **fields):
-    now, canary = samples.after(1000), samples.canary(hold_webhook_types=frozenset({"confirm-traffic-increase"}))
+
+def _read_destinations(_canary):
+    return types.SimpleNamespace(workloads={})
+
+
+def find(phase, style, *, delivered=(), has_pods=False, seconds=0, sums=_NO_REQUESTS, is_running=True, **fields):
+    now, stage = samples.after(1000), CanaryPhase.PROGRESSING if is_running else CanaryPhase.FAILED
+    canary = samples.canary(stage, hold_webhook_types=frozenset({"confirm-traffic-increase"}))
     harm = {"since": samples.after(1000 - seconds), "harmed_at": now, "excess": 3 * seconds}
     outage = phase and Outage(phase, "9 of 30 requests failed on stable", changed_at=now, has_pods=has_pods, **harm)
-    memory = ReleaseMemory(outage=outage)
+    memory = ReleaseMemory(outage=outage, sums=sums)
     verdict = CanaryVerdict(VerdictState.SUSPECT, "worse", memory=memory, **fields)
     check = CheckRecord(DETECTION_GATE, "requests", CheckState.UNDECIDED, "", now, verdict)
     record = revision_samples.record(revision=canary.revision, checks=(check,))
     state = DeliveryState("channel", "key", delivered=delivered)
-    facts = ReleaseFacts(now, canary, [record], (), style, Severity.P1, lambda _: state, None, None)
+    facts = ReleaseFacts(now, canary, [record], (), style, Severity.P1, lambda _: state, _read_destinations, None)
     finders = select_finders(style)
-    names = finders.keys() & {"differences", "broken-stable", "lasting-outages", "ends of outages"}
+    names = finders.keys() & {"differences", "broken-stable", "lasting-outages", "ends of outages", "after-rollback"}
     return [due.notice for name in names for due in finders[name](facts) if due.notice]
 
 
@@ -33,7 +43,6 @@ def find(phase, style, *, delivered=(), has_pods=False, seconds=0, **fields):
         (OutagePhase.CUT, {"is_struck": True}, "has a strike, because the whole service is worse"),
         (OutagePhase.SHARED, {"is_struck": True}, "has a strike, because the whole service is worse"),
         (OutagePhase.RECOVERED, {}, "has recovered after its rollback"),
-        (OutagePhase.UNRECOVERED, {}, "still fails after its rollback"),
     ],
 )
 def test_the_chat_hears_of_each_phase_and_nobody_is_paged(phase, fields, title):
@@ -42,13 +51,27 @@ def test_the_chat_hears_of_each_phase_and_nobody_is_paged(phase, fields, title):
     assert find(phase, ChannelStyle.INCIDENT, **fields) == []
 
 
+def test_harm_that_outlasts_a_rollback_pages_until_the_requests_recover():
+    (page,) = find(OutagePhase.UNRECOVERED, ChannelStyle.INCIDENT)
+    assert page.action is NoticeAction.OPEN
+    assert "still fails after its rollback" in page.summary.title
+    (end,) = find(OutagePhase.RECOVERED, ChannelStyle.INCIDENT, delivered=(page.key,))
+    assert (end.action, end.summary.dedup_key) == (NoticeAction.CLOSE, page.summary.dedup_key)
+
+
 @pytest.mark.parametrize(
-    ("has_pods", "cause"), [(False, "something that the release has left behind"), (True, "pods still ran")]
+    ("has_pods", "sums", "cause", "is_advised"),
+    [
+        (False, Sums(700, 3, canary_clear=700), "something that the release has left behind", True),
+        (False, Sums(700, 60, canary_clear=700), "something that the release has left behind", False),
+        (False, Sums(4, 0, canary_clear=4), "something that the release has left behind", False),
+        (True, Sums(700, 3, canary_clear=700), "pods still run", False),
+    ],
 )
-def test_the_retry_is_advised_only_once_the_pods_are_gone(has_pods, cause):
-    (notice,) = find(OutagePhase.UNRECOVERED, ChannelStyle.CHAT, has_pods=has_pods)
+def test_the_retry_is_advised_only_for_good_requests_and_once_the_pods_are_gone(has_pods, sums, cause, is_advised):
+    (notice,) = find(OutagePhase.UNRECOVERED, ChannelStyle.CHAT, has_pods=has_pods, sums=sums, is_running=False)
     assert cause in notice.text
-    assert any("rollout restart" in command for command in notice.summary.commands) is not has_pods
+    assert any("rollout restart" in command for command in notice.summary.commands) is is_advised
 
 
 def test_a_person_is_paged_while_only_stable_fails():
@@ -59,15 +82,13 @@ def test_a_person_is_paged_while_only_stable_fails():
     assert (end.action, end.summary.dedup_key) == (NoticeAction.CLOSE, page.summary.dedup_key)
 
 
-@pytest.mark.parametrize("has_failed_on", [False, True])
-def test_a_recovery_is_good_news_and_is_told_once(has_failed_on):
-    sent = tuple(notice.key for notice in find(OutagePhase.UNRECOVERED, ChannelStyle.CHAT) if has_failed_on)
-    (recovery,) = find(OutagePhase.RECOVERED, ChannelStyle.CHAT, delivered=sent)
-    assert recovery.key not in sent
+def test_a_recovery_is_good_news_and_is_told_once():
+    (recovery,) = find(OutagePhase.RECOVERED, ChannelStyle.CHAT)
     assert recovery.summary.state is RollbackState.COMPLETED
 
-    sent += (recovery.key, *recovery.included_keys)
+    sent = (recovery.key, *recovery.included_keys)
     assert all(notice.key in sent for notice in find(OutagePhase.RECOVERED, ChannelStyle.CHAT, delivered=sent))
+    assert find(OutagePhase.RECOVERED, ChannelStyle.CHAT, delivered=("after-rollback",)) == [], "a page has its own end"
 
 
 def test_an_outage_that_pullback_does_not_end_has_one_incident():

@@ -33,9 +33,8 @@ def test_the_chat_offers_a_revert_exactly_where_it_brings_the_version_before(
     earlier = revision_samples.promoted(0, at=-90_000), stable
     outage = Outage(phase, "300 of 1000 requests failed", since=samples.after(800), harmed_at=NOW, changed_at=NOW)
     verdict = CanaryVerdict(VerdictState.FAILING, memory=ReleaseMemory(outage=outage))
-    scene = Scene(
-        "ends of outages", CanaryPhase.FAILED, verdict=verdict, other_records=earlier, promoted_revision="rev1"
-    )
+    finder = "ends of outages" if phase is OutagePhase.RECOVERED else "after-rollback"
+    scene = Scene(finder, CanaryPhase.FAILED, verdict=verdict, other_records=earlier, promoted_revision="rev1")
     state = RevertState(scene.canary, samples.workload(template_hash="t2"), "")
 
     (notice,) = scene.list_notices(ChannelStyle.CHAT)

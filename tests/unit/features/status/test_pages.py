@@ -27,6 +27,7 @@ from daemon.routing import routes
 from daemon.settings import Settings
 from tests.support.builders import objects, revision_samples, samples
 from tests.support.messages import configurations, sight
+from tests.support.messages.scene import after_rollback
 
 _NUMBERS = "9 of 30 requests failed"
 _ROLLOUT = {"controller": Controller.ARGO, "progress": RolloutProgress((RolloutStep(10, is_pause=True),))}
@@ -48,11 +49,12 @@ class Release:
         stable_pods=2,
         entries=(),
         missed=(),
+        checks=(),
         **fields,
     ):
         self.canary = samples.canary(phase, **fields)
         self.view = build_cluster_view(Settings(), types.SimpleNamespace(), Dependencies())
-        store, record = self.view.store, revision_samples.record(timeline=entries, missed_alerts=missed)
+        store, record = self.view.store, revision_samples.record(timeline=entries, missed_alerts=missed, checks=checks)
         if verdict is not None:
             result = write_verdict(verdict, self.canary, holds=True)
             check = CheckRecord(DETECTION_GATE, "requests", result.state, result.detail, _ago(1), verdict)
@@ -121,7 +123,7 @@ def _bake(**fields):
 
 
 def _outage(phase):
-    outage = Outage(phase, _NUMBERS, changed_at=_ago(60))
+    outage = Outage(phase, _NUMBERS, changed_at=_ago(60), harmed_at=_ago(1))
     return CanaryVerdict(VerdictState.HEALTHY, memory=ReleaseMemory(outage=outage))
 
 
@@ -153,9 +155,18 @@ def _returned_pods():
     return Release(CanaryPhase.FAILED, verdict=_outage(OutagePhase.UNRECOVERED), rollback=rollback)
 
 
+def _harm_after_rollback():
+    return (after_rollback(evidence=_NUMBERS, at=_ago(1)),)
+
+
+def _late_alert():
+    alert = AlertPause("a1", _ago(100), NO_REVISION, "CheckoutFails", due_at=_ago(5))
+    return Release(CanaryPhase.SUCCEEDED, alert_pauses=(alert,))
+
+
 def _harmful_leftover():
-    (log,) = configurations.left(pods=("podinfo-x2",), harm=_NUMBERS)
-    release = Release(CanaryPhase.FAILED, configuration=log.configuration)
+    (log,) = configurations.left(pods=("podinfo-x2",))
+    release = Release(CanaryPhase.FAILED, configuration=log.configuration, checks=_harm_after_rollback())
     release.view.store.put_revision(log)
     return release
 
@@ -176,8 +187,10 @@ _PAGES = {
     "silent-canaries": ("0 requests", lambda: _suspected(silence="the canary completed 0 requests", weight=10)),
     "lost-sight": ("HTTP 403", lambda: Release(**sight.lost(is_overdue=True))),
     "broken-neighbors": (_NUMBERS, _held_for_neighbor),
-    "staying-pods": ("started the canary's pods again", _returned_pods),
-    "left-content": (_NUMBERS, _harmful_leftover),
+    "after-rollback": (_NUMBERS, lambda: Release(CanaryPhase.FAILED, checks=_harm_after_rollback())),
+    "after-rollback/staying-pods": ("started the canary's pods again", _returned_pods),
+    "after-rollback/left-content": ("podinfo-x2", _harmful_leftover),
+    "late-alerts": ("CheckoutFails", _late_alert),
     "outages": ("has no ready pod", lambda: Release(stable_pods=0)),
 }
 """By the kind of page: its main fact, and a release that causes it."""
@@ -187,7 +200,7 @@ _PAGES = {
 def test_status_has_the_facts_of_every_kind_of_page(kind):
     fact, build = _PAGES[kind]
     release = build()
-    (page,), status = release.find_pages(kind), release.status()
+    (page,), status = release.find_pages(kind.partition("/")[0]), release.status()
     assert fact in page
     assert fact in status
     assert ": action required" in status or ": rolled back" in status
@@ -220,7 +233,7 @@ def test_without_a_page_no_problem_is_known():
 
 
 @pytest.mark.parametrize(
-    ("phase", "text"), [(OutagePhase.RECOVERED, "had recovered"), (OutagePhase.UNRECOVERED, "still failed")]
+    ("phase", "text"), [(OutagePhase.RECOVERED, "had recovered"), (OutagePhase.UNRECOVERED, "Users are affected")]
 )
 def test_status_says_whether_a_rollback_has_ended_the_outage(phase, text):
     rollback = _detected(RollbackPhase.COMPLETED, zeroed_at=_ago(59))

@@ -214,6 +214,7 @@ def begin_bake(service: Service, memory: ReleaseMemory) -> Judgement:
 def begin_bake_at_once(service: Service, memory: ReleaseMemory) -> Judgement:
     """No analysis has taken a baseline, so it is the past of the version that the deployment replaces."""
     taken = baselines.complete(memory.baselines, service.sources, {}, needed=baselines.FEWEST_REQUESTS)
+    memory = dataclasses.replace(memory, is_fix=any(stored.is_broken for stored in taken))
     service, memory, _ = _set_baselines(service, memory, taken)
     return begin_bake(service, memory)
 
@@ -229,7 +230,8 @@ def judge_promoted(
         signs = [blame_older_trouble(sign, has_recovered=is_new) for sign in signs]
     elif memory.is_fix:
         signs = [sign for sign in signs if not sign.is_latency]
-    return Judgement(service, dataclasses.replace(memory, outage=None), tuple(signs))
+    evidence = signs[0].text if signs and service.find_trouble(1.0) else ""
+    return Judgement(service, dataclasses.replace(memory, outage=None, trouble=evidence), tuple(signs))
 
 
 def judge_ended(service: Service, outage: Outage, at: datetime.datetime, *, is_rolled_back: bool) -> Outage | None:

@@ -35,6 +35,17 @@ def describe_further(alert: AlertPause, canary: Canary, revisions: Sequence[Cana
     )
 
 
+def describe_late(alert: AlertPause, canary: Canary) -> Account:
+    """An alert that has begun after a repair has outlasted the window of its rule."""
+    return Account(
+        f"{canary.ref}: {alert.alertname} still fires after the repair",
+        "Users can be affected.",
+        f"{alert.alertname} fires since {alert.starts_at:%H:%M:%SZ}. The errors from before the last promotion "
+        "have left the window of its rule, so they no longer explain it.",
+        (Advice(f"Find out why {alert.alertname} fires. It can see harm that Pullback does not count."),),
+    )
+
+
 def describe_missed(missed: MissedAlert, canary: Canary) -> Account:
     """The advice for ``canary`` comes first."""
     if missed.reason == Reason.NAME_NOT_POLLED:

@@ -9,7 +9,6 @@ from collections.abc import Sequence
 from daemon.core.cluster.policy.revert_targets import find_restored
 from daemon.core.cluster.policy.revisions import compare_tracked
 from daemon.core.rollback.policy.messages import revert_command
-from daemon.features.notices.policy.accounts import words
 from daemon.model.account import Account, Advice
 from daemon.model.canary import Canary, Workload
 from daemon.model.configuration import ConfigChange, _can_stop, join_names
@@ -109,16 +108,6 @@ def describe_pods(canary: Canary, stable: Workload | None) -> tuple[str, Advice]
     if leftover.replaced_at is None:
         return why, advise_restore(canary)
     return why, Advice("Restart them.", _build_restart(canary, leftover.pods, leftover.replaced_at, stable))
-
-
-def describe_harm(canary: Canary, stable: Workload | None) -> Account | None:
-    """None unless requests have failed while stable pods have left content."""
-    harm, pods = canary.configuration.left_harm, describe_pods(canary, stable)
-    if pods is None or not harm:
-        return None
-    why, step = pods
-    title = f"{canary.ref}: stable fails with the content of a release that was taken back"
-    return Account(title, words.split_evidence(f"Users are affected: {harm}"), why, (step,), affects_users=True)
 
 
 def _build_restart(canary: Canary, pods: Sequence[str], before: datetime.datetime, stable: Workload | None) -> str:

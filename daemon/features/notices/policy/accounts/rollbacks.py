@@ -10,6 +10,7 @@ from daemon.core.cluster.policy import overrules
 from daemon.core.cluster.policy.revisions import follows_broken_version, is_recorded_undo
 from daemon.core.rollback.policy.messages import pullback_command
 from daemon.features.notices.policy.accounts import (
+    _failed_builds,
     advice,
     canary_pods,
     config_maps,
@@ -52,6 +53,8 @@ class CanaryFacts(NamedTuple):
     stable: Workload | None = None
     rollbacks: Sequence[Rollback] = ()
     revert_target: str = ""
+    has_harm_page: bool = False
+    """The reader also gets the account of the harm after the rollback."""
 
 
 def describe(record: Rollback, canary: Canary | None, facts: CanaryFacts) -> Account:
@@ -67,6 +70,7 @@ def describe(record: Rollback, canary: Canary | None, facts: CanaryFacts) -> Acc
         return _describe_past(record)
     else:
         account = config_maps.add_to_rollback(_describe_progress(record, canary, facts), record, canary)
+        account = account if facts.has_harm_page else _failed_builds.add_to_rollback(account, canary)
         account = dataclasses.replace(account, advice=_offer_overrule(account.advice, record, canary, facts))
     will_skip = canary.is_under_analysis and canary.skips_analysis and canary.analysis_skipped is None
     if record.is_finished or not will_skip:
@@ -207,6 +211,8 @@ def _describe_progress(record: Rollback, canary: Canary, facts: CanaryFacts) -> 
         # Every proof of an installation for some namespaces names the others. The details have that.
         is_partial = any(line.startswith(UNKNOWN_PREFIX) and UNWATCHED_ROUTES not in line for line in record.proof)
         users = f"All requests go to stable{', as far as Pullback can observe' if is_partial else ''}."
+        if canary.referenced_pods:
+            title, users = f"{version} {state}, but other pods still run it", f"Users can still get {version}."
     account = Account(
         f"{record.canary}: {title}", users, describe_cause(record), (step, if_wrong), is_under_way and bool(weight)
     )
@@ -216,6 +222,8 @@ def _describe_progress(record: Rollback, canary: Canary, facts: CanaryFacts) -> 
     outage = outages.read_outage(analysis)
     if outage is None:
         return account
+    if facts.has_harm_page:
+        return outages.put_into_past(account, outage, record)
     return outages.add_to_rollback(account, outage, record, canary, facts.workload, facts.revisions)
 
 

@@ -11,6 +11,7 @@ from daemon.features.notices.policy.accounts.words import sentence, without_stat
 from daemon.features.notices.policy.rollback_state import find_state
 from daemon.features.status.policy import revert_health
 from daemon.features.status.policy._causes.finding import Finding, tell
+from daemon.features.status.policy._pages import AFTER_ROLLBACK
 from daemon.features.status.policy.canary_health import HealthState
 from daemon.features.status.policy.status_facts import StatusFacts
 from daemon.model.account import Advice
@@ -111,6 +112,7 @@ def _describe_rollback(record: Rollback, facts: StatusFacts) -> Finding:
         workload=facts.workload,
         stable=facts.stable,
         rollbacks=facts.rollbacks,
+        has_harm_page=AFTER_ROLLBACK in facts.pages,
     )
     state, account = find_state(record), rollbacks.describe(record, facts.canary, present)
     if state is RollbackState.ACTION_REQUIRED:

@@ -6,6 +6,7 @@ from daemon.core.cluster.policy.revert_targets import find_restored
 from daemon.core.rollback.policy.messages import pullback_command, revert_command
 from daemon.features.notices.policy.accounts import releases
 from daemon.features.notices.policy.accounts.words import sentence
+from daemon.features.status.policy import _harm
 from daemon.features.status.policy._causes.finding import tell
 from daemon.features.status.policy._causes.setup import read_expected_protection
 from daemon.features.status.policy.canary_health import NO_ANALYSIS, NOTHING
@@ -47,7 +48,8 @@ def describe(facts: StatusFacts) -> Account:
         account = tell(account.why, Advice(f"Wait, because {pending.detail}. {releases.describe_outlook(facts.limit)}"))
     canary = facts.canary
     if canary.is_way_back and canary.analysis_skipped is None and not awaits_finish(facts):
-        skip = Advice("If stable harms users, skip the remaining steps.", revert_command(canary, find_restored(canary)))
+        condition = "To end the harm sooner" if _harm.describe(facts) else "If stable harms users"
+        skip = Advice(f"{condition}, skip the remaining steps.", revert_command(canary, find_restored(canary)))
         return tell(f"This release brings the last good version back. {account.why}".strip(), skip, *account.advice)
     return account
 

@@ -2,15 +2,14 @@
 
 from collections.abc import Iterator
 
-from daemon.features.notices.policy.accounts import outages, rollbacks
+from daemon.features.notices.policy.accounts import _remaining_harm, config_maps, outages
+from daemon.features.status.policy import _harm
 from daemon.features.status.policy._causes.detection import read_hold
 from daemon.features.status.policy._causes.finding import Finding, tell
-from daemon.features.status.policy._causes.progress import is_revert
+from daemon.features.status.policy._pages import AFTER_ROLLBACK
 from daemon.features.status.policy.canary_health import HealthState
 from daemon.features.status.policy.status_facts import StatusFacts
 from daemon.model.account import Advice
-from daemon.model.rollback import Rollback
-from daemon.model.stable_update import count_earlier_pods
 from daemon.model.verdict import VerdictState
 
 _NOTABLE_SHARE = 0.05
@@ -20,9 +19,23 @@ _FIND_CAUSE = Advice("Find the cause of these failures. Begin with the dependenc
 _REPLACE = Advice("Make sure that a fix or the last good version replaces those pods.")
 
 
+def find_harm_after_rollback(facts: StatusFacts) -> Iterator[Finding]:
+    """With stable pods that have left content, the cause ``left-configuration`` has this account."""
+    if config_maps.describe_pods(facts.canary, facts.stable) is None:
+        yield from tell_harm_after_rollback(facts)
+
+
+def tell_harm_after_rollback(facts: StatusFacts) -> list[Finding]:
+    since = facts.harm_after_rollback.outage.since if facts.harm_after_rollback else None
+    accounts = facts.pages.get(AFTER_ROLLBACK, ())
+    return [Finding(HealthState.ACTION_REQUIRED, account, since, decides_pipeline=False) for account in accounts]
+
+
 def find_page(facts: StatusFacts) -> Iterator[Finding]:
     """A failure of the release outdates the advice of its pages. Stable needs its pods all the more."""
     for finder, accounts in facts.pages.items():
+        if finder == AFTER_ROLLBACK:
+            continue
         state = HealthState.ACTION_REQUIRED if finder == "outages" or not facts.has_failed else None
         for account in accounts:
             yield Finding(state, account, decides_pipeline=False)
@@ -50,27 +63,16 @@ def find_failing_neighbor(facts: StatusFacts) -> Iterator[Finding]:
         yield _remark_on_harm(outages.describe_harm(neighbor.outage, neighbor.name))
 
 
-def find_older_trouble(facts: StatusFacts) -> Iterator[Finding]:
-    """A revert has its own account, and can have replaced the stable pods already."""
-    if is_revert(facts):
+def find_untold_harm(facts: StatusFacts) -> Iterator[Finding]:
+    """``diagnose`` leaves it out if another cause tells of that harm."""
+    if not (why := _harm.describe(facts)):
         return
-    if facts.open_page is not None:
-        yield from _follow_open_page(facts.open_page, facts)
-    elif _is_stable_broken(facts) and facts.verdict.memory.outage is None:
-        why = "Users are affected: stable has been in trouble since before this release, which counts as a fix."
-        yield _remark_on_harm(why)
-
-
-def _follow_open_page(page: Rollback, facts: StatusFacts) -> Iterator[Finding]:
-    """The cause ``rollback`` tells of a page until the next release begins, and ``running-revert`` after a revert."""
-    written = facts.reverted_workload
-    is_told = facts.effective_rollback is page or (written is not None and written.revert is not None)
-    is_replaced = facts.is_promoting and not count_earlier_pods(facts.canary, facts.stable)
-    if not (is_told or is_replaced):
-        # Without a release that can replace these pods, only a person can end the harm.
-        state = HealthState.ACTION_REQUIRED if facts.is_given_up else None
-        account = tell(rollbacks.explain_open_page(page, facts.canary), _REPLACE, affects_users=True)
-        yield Finding(state, account, page.started_at, decides_pipeline=False)
+    page = facts.open_page
+    # Without a release that can replace the pods of that page, only a person can end the harm.
+    state = HealthState.ACTION_REQUIRED if page is not None and facts.is_given_up else None
+    steps = _remaining_harm.advise_sooner_end(facts.canary) if facts.is_under_way else (_FIND_CAUSE,)
+    account = tell(why, *((_REPLACE,) if state else steps), affects_users=True)
+    yield Finding(state, account, page.started_at if page else None, decides_pipeline=False)
 
 
 def find_common_failures(facts: StatusFacts) -> Iterator[Finding]:
@@ -79,7 +81,7 @@ def find_common_failures(facts: StatusFacts) -> Iterator[Finding]:
     if not (_is_notable(sums.stable_failed, sums.stable) or _is_notable(sums.canary_failed, sums.canary)):
         return
     is_blamed = verdict.state is VerdictState.SUSPECT or (verdict.state is VerdictState.FAILING and facts.weight)
-    if (is_blamed and facts.is_running) or verdict.memory.outage is not None or _is_stable_broken(facts):
+    if (is_blamed and facts.is_running) or verdict.memory.outage is not None or _harm.is_stable_broken(facts):
         return
     why = (
         f"In this release, {sums.stable_failed:,} of {sums.stable:,} requests have failed on stable, "
@@ -97,10 +99,6 @@ def find_empty_route(facts: StatusFacts) -> Iterator[Finding]:
 
 def _is_notable(failed: int, requests: int) -> bool:
     return failed >= _NOTABLE_FAILURES and failed >= _NOTABLE_SHARE * requests
-
-
-def _is_stable_broken(facts: StatusFacts) -> bool:
-    return any(baseline.is_broken for baseline in facts.verdict.memory.baselines)
 
 
 def _remark_on_harm(why: str) -> Finding:
