@@ -17,6 +17,7 @@ pytest.register_assert_rewrite("tests.cluster.stories")
 NEED_TRAEFIK = [
     f"test_{name}.py"
     for name in (
+        "after_rollback",
         "causes",
         "coverage",
         "lost_sight",

@@ -60,7 +60,7 @@ async def evict_after_rollback(runner, name, *, first, evictions=1, restart="kub
         assert await incident.await_advice("pullback revert") == find_revert(page)
         if has_budget:
             await forbid_evictions(incident)
-            assert find_revert(await incident.read_chat("stable fails with the content")) == find_revert(page)
+            assert find_revert(await incident.read_chat("still fails after its rollback")) == find_revert(page)
         if first == "commit":
             await incident.commit(STABLE)
             await incident.paste(await incident.await_advice(restart))
