@@ -3,15 +3,10 @@
 from daemon.limit.restrictions import LimitFacts, state_all
 from daemon.model import capacity
 from daemon.model.canary import Canary, Workload
-from daemon.model.hold import OVERRULABLE
 from daemon.model.limit import Cause, Restriction, TrafficLimit
 from daemon.model.weights import FULL_PERCENT, exceeds
 
 _ORDER = tuple(Cause)
-_OF_PEOPLE = frozenset({Cause.ROLLBACK, Cause.PERSON})
-"""These also apply in a dry run, in which only a person starts a real rollback."""
-_BETWEEN_RELEASES = _OF_PEOPLE | {Cause.PROMOTED}
-"""These also limit the weight while no release runs."""
 
 
 def find_limit(facts: LimitFacts) -> TrafficLimit:
@@ -19,7 +14,7 @@ def find_limit(facts: LimitFacts) -> TrafficLimit:
     stated = (one for one in state_all(facts) if _applies(one, facts))
     restrictions = tuple(sorted(stated, key=lambda one: _ORDER.index(one.cause)))
     is_running = facts.canary.is_under_analysis and not facts.is_finishing
-    demanded = [one.max_weight for one in restrictions if is_running or one.cause in _BETWEEN_RELEASES]
+    demanded = [one.max_weight for one in restrictions if is_running or one.cause.traits.between_releases]
     kept = _find_kept_weight(facts) if None in demanded else None
     if not restrictions or not can_take_requests(facts.canary, facts.stable):
         return TrafficLimit(restrictions, kept_weight=kept)  # that weight applies again when stable is back
@@ -42,11 +37,11 @@ def can_take_requests(canary: Canary, stable: Workload | None) -> bool:
 
 def _applies(restriction: Restriction, facts: LimitFacts) -> bool:
     canary, cause = facts.canary, restriction.cause
-    if restriction.release != canary.release or (facts.dry_run and cause not in _OF_PEOPLE):
+    if restriction.release != canary.release or (facts.dry_run and not cause.traits.in_dry_run):
         return False
     if canary.progress is not None and canary.progress.skips_steps:
         return cause is Cause.ROLLBACK
-    return not (cause in OVERRULABLE and canary.is_hold_ended)
+    return not (cause.traits.can_resume and canary.is_hold_ended)
 
 
 def _find_kept_weight(facts: LimitFacts) -> float | None:

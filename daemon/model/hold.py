@@ -9,7 +9,7 @@ from daemon.model.weights import FULL_PERCENT
 from daemon.parsing import formats, json_reader
 from daemon.parsing.text import truncate_line
 
-OVERRULABLE = (Cause.SUSPICION, Cause.STRIKE, Cause.FEW_REQUESTS, Cause.NO_SAMPLE, Cause.RETURN, Cause.LOST_SIGHT)
+OVERRULABLE = tuple(cause for cause in Cause if cause.traits.can_resume)
 """The causes of a hold. A person can end each of them, but not a lack of ready pods."""
 _MAX_TEXT_LENGTH = 400
 

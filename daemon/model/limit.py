@@ -2,34 +2,9 @@
 
 import dataclasses
 import datetime
-import enum
 
+from daemon.model._cause import Cause as Cause  # noqa: PLC0414 - its public place
 from daemon.model.weights import exceeds
-
-
-class Cause(enum.StrEnum):
-    """Why the traffic is restricted, the most important first."""
-
-    ROLLBACK = "rollback"
-    NO_READY_POD = "no-ready-pod"
-    STRIKE = "strike"
-    PERSON = "person"
-    ALERT = "alert"
-    LOST_SIGHT = "lost-sight"
-    """Pullback has measured the service, and cannot read the canary now."""
-    SUSPICION = "suspicion"
-    FEW_REQUESTS = "few-requests"
-    """The promotion waits for evidence."""
-    NO_SAMPLE = "no-sample"
-    """The detection is behind."""
-    RETURN = "return"
-    """After a strike, a canary whose steps nobody repeats must first serve requests again for a time."""
-    FAILED_CHECK = "failed-check"
-    PENDING_CHECK = "pending-check"
-    STAGE = "stage"
-    """The profile enforces the stages of the stage driver."""
-    PROMOTED = "promoted"
-    """The canary's pods end, because stable takes over their version. Those of the next revision are not ready yet."""
 
 
 PROMOTED_WHILE_HELD = "promoted-while-held"
@@ -73,8 +48,11 @@ class TrafficLimit:
     @property
     def obstacles(self) -> tuple[Restriction, ...]:
         """The restrictions that a release without a problem does not have. It continues when all have ended."""
-        usual = {Cause.STAGE, Cause.PROMOTED}
-        return tuple(restriction for restriction in self.restrictions if restriction.cause not in usual)
+        return tuple(restriction for restriction in self.restrictions if not restriction.cause.traits.is_usual)
+
+    @property
+    def is_paused(self) -> bool:
+        return any(restriction.cause.traits.is_pause for restriction in self.restrictions)
 
     @property
     def keeps_opt_in_closed(self) -> bool:

@@ -35,7 +35,7 @@ def plan_hold(canary: Canary, limit: TrafficLimit, now: datetime.datetime) -> En
     keeps_weight = canary.current_hold is not None and canary.current_hold.keeps_weight
     step = _hold_step.find(canary, restarts=limit.find(Cause.STRIKE) is not None and not keeps_weight)
     reached = max(progress.index + progress.is_resumed, held.reached if held is not None else 0)
-    is_unbounded = limit.find(Cause.PERSON, Cause.ALERT) is not None
+    is_unbounded = limit.is_paused
     if step > progress.index:
         change = _plan_passage(progress, now, is_unbounded=is_unbounded)
     elif _is_pause(progress, step):

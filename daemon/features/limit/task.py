@@ -210,7 +210,7 @@ class LimitTask:
         if rules.plan.lowering and not limit.permits(before) and limit.find(Cause.PROMOTED) is None:
             strictest = next(one for one in limit.restrictions if one.max_weight in {None, weight})
             key = ENFORCED_STAGE if strictest.cause is Cause.STAGE else f"set back to {weight:g}"
-            subject = "the canary is " if strictest.cause in {Cause.PERSON, Cause.ALERT} else ""
+            subject = "the canary is " if strictest.cause.traits.is_pause else ""
             text = f"{before:g}% was set back to {weight:g}%: {subject}{strictest.detail}"
             self._record(canary, EntryKind.ACTION, key, text)
 

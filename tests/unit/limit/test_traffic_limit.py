@@ -13,7 +13,7 @@ from daemon.model.canary import AlertPause, CanaryPhase, Controller
 from daemon.model.decision import GateSnapshot, Reason
 from daemon.model.gate import CheckState, GateProfile
 from daemon.model.hold import Hold
-from daemon.model.limit import Cause
+from daemon.model.limit import Cause, Restriction, TrafficLimit
 from daemon.model.revision import CheckRecord, WeightRecord
 from daemon.model.rollout_steps import RolloutProgress, RolloutStep, StepCheck
 from daemon.rollouts.controllers import controller_of
@@ -175,3 +175,17 @@ def test_two_files_write_routes():
     sources = (ROOT / "daemon").rglob("*.py")
     writers = {one.name for one in sources if re.search(r"\.write\(.*backends\)", one.read_text("utf-8"))}
     assert writers == {"executor.py", "route_writer.py"}
+
+
+def test_a_cause_without_an_answer_to_each_question_cannot_be_imported():
+    with pytest.raises(TypeError, match="is_pause"):
+        type(Cause.PERSON.traits)(name="freeze", headline="A change freeze holds the release")
+
+
+@pytest.mark.parametrize("cause", [cause for cause in Cause if cause is not Cause.ROLLBACK])
+def test_only_the_detection_is_blamed_for_its_holds(cause):
+    canary = samples.canary()
+    limit = TrafficLimit((Restriction(cause, canary.release, "the evidence", "later"),))
+    answer = gate_rules.hold_only(GateSnapshot(NOW, canary, GateProfile(), None, 10.0, None, True, True, limit=limit))
+    assert (answer.opened, "the evidence" in answer.decision.detail) == (False, True)
+    assert ("detection" in answer.decision.detail) is cause.traits.is_by_detection

@@ -43,7 +43,7 @@ _REFUSALS = {
     Cause.ALERT: (Verdict.PAUSE, Reason.ALERT_PAUSES),
     Cause.PENDING_CHECK: (Verdict.IGNORE, Reason.CHECK_RUNNING),
 }
-"""For the restrictions that are no hold of the detection."""
+"""For the causes that have a reason of their own in the records of the gates."""
 _SHOWN_AGE_SECONDS = 60.0
 """A result that is older is shown with its age."""
 _MAX_NAMED_RESULTS = 20
@@ -233,7 +233,8 @@ def _check_limit(snapshot: GateSnapshot) -> GateAnswer | None:
         return _check_rollback(snapshot)
     if blocker.cause in _REFUSALS:
         return closed_gate(*_REFUSALS[blocker.cause], blocker.detail)
-    return closed_gate(Verdict.IGNORE, Reason.CHECK_UNDECIDED, HOLD_PREFIX + blocker.detail)
+    prefix = HOLD_PREFIX if blocker.cause.traits.is_by_detection else f"{blocker.cause.traits.headline}: "
+    return closed_gate(Verdict.IGNORE, Reason.CHECK_UNDECIDED, prefix + blocker.detail)
 
 
 def _check_sample(snapshot: GateSnapshot) -> GateAnswer | None:

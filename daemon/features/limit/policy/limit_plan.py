@@ -104,7 +104,7 @@ def describe_breach(canary: Canary, stored: TrafficLimit, *, is_taken_over: bool
         is_breached = was_stopped and canary.phase in {*PRIMARY_CHANGING, CanaryPhase.SUCCEEDED}
     else:
         is_breached = is_taken_over and canary.is_held
-    held = stored.find(Cause.STRIKE, Cause.PERSON, Cause.ALERT, Cause.LOST_SIGHT, Cause.SUSPICION)
+    held = next((stated for stated in stored.restrictions if stated.cause.traits.pages_if_promoted), None)
     if held is None or not is_breached or canary.analysis_skipped is not None:
         return ""
     return f"The release was promoted although it was held: {held.detail}"

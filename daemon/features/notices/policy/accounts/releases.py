@@ -17,16 +17,6 @@ from daemon.parsing.formats import describe_duration
 
 HELD = "The weight is held."
 NOT_HELD = "Nothing holds the weight."
-_HOLDS = {
-    Cause.SUSPICION: "Pullback cannot rule out harm",
-    Cause.STRIKE: "The canary has a strike",
-    Cause.RETURN: "The canary starts again after a strike",
-    Cause.LOST_SIGHT: "Pullback cannot judge the canary",
-    Cause.NO_SAMPLE: "Pullback cannot judge the canary now",
-    Cause.FEW_REQUESTS: "The promotion waits for more requests",
-}
-_UNBOUNDED = frozenset({Cause.PERSON, Cause.ALERT, Cause.FAILED_CHECK, Cause.LOST_SIGHT})
-"""Time alone does not end these restrictions."""
 
 
 def describe_outlook(limit: TrafficLimit, subject: str = "The release") -> str:
@@ -34,7 +24,7 @@ def describe_outlook(limit: TrafficLimit, subject: str = "The release") -> str:
     if not limit.obstacles:
         return ""
     first = limit.obstacles[0]
-    conditions = dict.fromkeys(obstacle.ends for obstacle in limit.obstacles if obstacle.cause in _UNBOUNDED)
+    conditions = dict.fromkeys(obstacle.ends for obstacle in limit.obstacles if obstacle.cause.traits.is_unbounded)
     if conditions and any(obstacle.cause is not first.cause for obstacle in limit.obstacles):
         return f"{subject} continues at the earliest {', and '.join(conditions)}."
     return f"{subject} continues {first.ends}."
@@ -54,7 +44,7 @@ def describe_end(title: str) -> Account:
 
 
 def explain_hold(canary: Canary, cause: Cause, evidence: str) -> str:
-    why = f"{_HOLDS[cause]}: {words.without_statistics(evidence)}."
+    why = f"{cause.traits.headline}: {words.without_statistics(evidence)}."
     steps = canary.progress.steps if canary.progress is not None else ()
     if cause is Cause.STRIKE and any(step.duration for step in steps):
         return f"{why} The Rollout repeats its timed pauses, so the release takes longer."

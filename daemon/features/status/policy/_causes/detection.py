@@ -97,7 +97,7 @@ def find_unheld_suspicion(facts: StatusFacts) -> Iterator[Finding]:
     why = "" if "silent-canaries" in facts.pages else _explain(Cause.SUSPICION, "", facts)
     if hold is not None and hold.ended_by:
         why += f" {hold.ended_by} has ended the hold."
-    elif facts.limit.find(Cause.PERSON, Cause.ALERT) is None:
+    elif not facts.limit.is_paused:
         why += f" {releases.NOT_HELD}"
     yield Finding(HealthState.PROGRESSING, tell(why, advice.roll_back(canary.ref)), canary.analysis_started_at)
 

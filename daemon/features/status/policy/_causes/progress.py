@@ -14,7 +14,6 @@ from daemon.features.status.policy.status_facts import StatusFacts
 from daemon.model import _protection
 from daemon.model.account import Account, Advice
 from daemon.model.decision import Reason
-from daemon.model.limit import Cause
 from daemon.model.stable_update import count_earlier_pods
 from daemon.model.weights import FULL_PERCENT, is_same_weight
 from daemon.rollouts.controllers import controller_of
@@ -44,7 +43,7 @@ def describe(facts: StatusFacts) -> Account:
         is_reverted = facts.bake_ends_at is not None and facts.workload is not None and facts.workload.revert
         return tell(_describe_bake(facts) or NO_ANALYSIS, _KEEP_REVERT if is_reverted else _NOTHING)
     account = _describe_analysis(facts)
-    if pending := facts.limit.find(Cause.PENDING_CHECK):
+    if pending := next((stated for stated in facts.limit.obstacles if not stated.cause.traits.has_own_status), None):
         account = tell(account.why, Advice(f"Wait, because {pending.detail}. {releases.describe_outlook(facts.limit)}"))
     canary = facts.canary
     if canary.is_way_back and canary.analysis_skipped is None and not awaits_finish(facts):
