@@ -278,6 +278,7 @@ def _format_canary(canary: dict[str, Any]) -> str:
     if is_verdict_shown(canary):
         verdict = canary["verdict"]
         judged = f"{verdict['state']} at {messages.describe_time(verdict['at'])}"
+        judged += f" by the rule {verdict['rule']}" if verdict.get("rule") else ""
         rows.append(("verdict", f"{judged}: {text.to_single_line(verdict['evidence'])}"))
     printed: set[str] = set()
     for webhook, gate in canary["gates"].items():

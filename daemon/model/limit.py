@@ -6,7 +6,6 @@ import datetime
 from daemon.model._cause import Cause as Cause  # noqa: PLC0414 - its public place
 from daemon.model.weights import exceeds
 
-
 PROMOTED_WHILE_HELD = "promoted-while-held"
 """The key of the timeline entry about a promotion that the limit has not prevented."""
 

@@ -73,6 +73,8 @@ class CanaryVerdict:
     """The detection is behind, and holds the release until it has read the canary."""
     closes_gates: bool | None = dataclasses.field(default=None, compare=False)
     """Whether a suspicion closes the gates, or is only reported. Records before schema version 10 do not have it."""
+    rule: str = dataclasses.field(default="", compare=False)
+    """The name of the rule that has found the evidence. Empty if nothing is found, and before schema version 13."""
 
     @property
     def effect(self) -> tuple[object, ...]:

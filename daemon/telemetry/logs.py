@@ -234,7 +234,7 @@ class Logs(Observer):
         )
 
     def canary_found_worse(self, canary: CanaryRef, finding: RequestFinding) -> None:
-        self.log.warning("canary.found_worse", canary=str(canary), finding=finding.text)
+        self.log.warning("canary.found_worse", canary=str(canary), finding=finding.text, rule=finding.rule)
 
     def hold_changed(self, canary: CanaryRef, detail: str) -> None:
         self.log.info("hold.changed", canary=str(canary), detail=detail)

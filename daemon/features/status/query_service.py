@@ -287,7 +287,10 @@ def _verdict_document(
     if record is not None and (check := record.detection) is not None:
         verdict = {"state": check.verdict.state.value, "evidence": check.verdict.evidence, "at": timestamp(check.at)}
         is_current = _story.is_verdict_current(check, canary, weight, is_rolled_back=is_rolled_back)
-        document |= {"requests": check.detail, "verdict": verdict | {"isCurrent": is_current}}
+        document |= {
+            "requests": check.detail,
+            "verdict": verdict | {"isCurrent": is_current, "rule": check.verdict.rule or None},
+        }
     if (hold := canary.current_hold) is not None and hold.is_active:
         document["hold"] = {
             "since": timestamp(hold.since),

@@ -750,6 +750,9 @@ spec:
                           closesGates:
                             description: Whether a suspicion closes the gates, or is only reported. Records before schema version 10 do not have it.
                             type: boolean
+                          rule:
+                            description: The name of the rule that has found the evidence. Empty if nothing is found, and before schema version 13.
+                            type: string
                       # End of the generated part.
                       at:
                         description: When the check ended.

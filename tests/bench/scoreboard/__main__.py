@@ -1,6 +1,7 @@
 """Runs each event on each service under the daemon's detection, and prints Markdown. It needs no cluster.
 
 ``--only 'llm all_fail' --by release`` shows single releases with their evidence.
+``--without RULE`` shows what a rule of "Requests" in docs/reference/thresholds.md is good for.
 ``--busy``, ``--minutes``, ``--hours`` and ``--day`` run other releases instead, and exit with 1 if an outcome is wrong.
 """
 
@@ -15,7 +16,7 @@ import sys
 from typing import NamedTuple
 
 from tests.bench import peers
-from tests.bench.scoreboard import models
+from tests.bench.scoreboard import models, rules
 from tests.bench.scoreboard.busy import report as busy_report
 from tests.bench.scoreboard.hours import incidents, release, scenarios
 from tests.bench.scoreboard.hours.report import report
@@ -52,9 +53,10 @@ def list_cases(seed):
                     yield Case(kind, service.name, event.__name__, seed, can_cut)
 
 
-def run(case):
+def run(case, without=""):
     simulation = Simulation(_SERVICES_BY_NAME[case.service], _EVENTS_BY_NAME[case.event], case.seed)
-    return simulation.release(can_cut=case.can_cut)
+    with rules.switched_off(without):
+        return simulation.release(can_cut=case.can_cut)
 
 
 def run_alone(case, column="argo-fastest"):
@@ -115,12 +117,15 @@ def main():
         choices=["argo-fastest", "argo-tolerant"],
         help="Argo Rollouts with these queries, without Pullback",
     )
+    parser.add_argument("--without", choices=list(map(str, rules.OF_REQUESTS)), metavar="RULE", help="switch one off")
     parser.add_argument("--busy", action="store_true", help="200 to 20,000 requests per second, beside an alert")
     parser.add_argument("--minutes", action="store_true", help="one release with steps of a minute for each seed")
     parser.add_argument("--hours", action="store_true", help="one generated release of hours for each seed")
     parser.add_argument("--day", action="store_true", help="a healthy release of a day")
     parser.add_argument("--interval", type=float, default=release.INTERVAL, help="detection.interval of long releases")
     given = parser.parse_args()
+    if given.without and (given.alone or given.busy or given.minutes or given.hours or given.day):
+        parser.error("--without applies only to the releases of the scoreboard itself")
     if given.busy:
         sys.exit(1 if busy_report.report(only=given.only, seed=given.seed, jobs=given.jobs) else 0)
     if given.minutes or given.hours or given.day:
@@ -129,8 +134,9 @@ def main():
     chosen = [case for case in cases if re.search(given.only, f"{case.kind} {case.service} {case.event}")]
     if given.alone:
         chosen = [case for case in chosen if case.kind == "healthy" or not case.can_cut]
+    run_without = functools.partial(run, without=given.without)
     with concurrent.futures.ProcessPoolExecutor(given.jobs) as pool:
-        release_case = functools.partial(run_alone, column=given.alone) if given.alone else run
+        release_case = functools.partial(run_alone, column=given.alone) if given.alone else run_without
         results = dict(zip(chosen, pool.map(release_case, chosen), strict=True))
     for by in given.by:
         _print_table(results, by)

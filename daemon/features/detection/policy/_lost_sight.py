@@ -13,6 +13,7 @@ import datetime
 from collections.abc import Mapping
 from typing import NamedTuple
 
+from daemon.features.detection.policy._rules import RuleName
 from daemon.features.detection.policy._service import Reading
 from daemon.model.release_memory import LOST_SIGHT_PAGE_TIME, CanarySight, ReleaseMemory, Source, SourceSight
 from daemon.model.verdict import JUDGED_REQUESTS, CanaryVerdict, VerdictState
@@ -97,4 +98,6 @@ def apply(verdict: CanaryVerdict) -> CanaryVerdict:
     sight = verdict.memory.sight
     if sight.lost_since is None or verdict.state in {VerdictState.SUSPECT, VerdictState.FAILING}:
         return verdict
-    return dataclasses.replace(verdict, state=VerdictState.SUSPECT, evidence=sight.evidence, is_lasting=False)
+    return dataclasses.replace(
+        verdict, state=VerdictState.SUSPECT, evidence=sight.evidence, is_lasting=False, rule=RuleName.LOST_SIGHT
+    )

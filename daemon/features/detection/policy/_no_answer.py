@@ -6,6 +6,7 @@ Where a gateway counts both versions together, this is also the quickest proof o
 
 import dataclasses
 
+from daemon.features.detection.policy._rules import RuleName
 from daemon.features.detection.policy._service import Reading
 from daemon.features.detection.policy.unanswered import count_closed
 from daemon.model.measurements import RequestCounters
@@ -64,8 +65,9 @@ class NoAnswer:
         if self.lost < max(1.0, self.sent / 2) or verdict.state is VerdictState.FAILING or verdict.is_struck:
             return verdict
         evidence = f"the canary has answered no request, and {self.lost:,.0f} have ended without an answer"
+        found = dataclasses.replace(verdict, evidence=evidence, rule=RuleName.NO_FIRST_ANSWER)
         if may_fail and self._is_proof:
-            return dataclasses.replace(verdict, state=VerdictState.FAILING, evidence=evidence, is_lasting=False)
+            return dataclasses.replace(found, state=VerdictState.FAILING, is_lasting=False)
         if verdict.state is VerdictState.SUSPECT:
             return verdict
-        return dataclasses.replace(verdict, state=VerdictState.SUSPECT, evidence=evidence, awaits_evidence=False)
+        return dataclasses.replace(found, state=VerdictState.SUSPECT, awaits_evidence=False)

@@ -142,5 +142,6 @@ class Freshness(NamedTuple):
             state=VerdictState.UNKNOWN,
             evidence=_GIVEN_UP if acts and has_given_up and not verdict.memory.is_fix else _BEHIND,
             awaits_sample=waits,
+            rule="",
             is_lasting=acts and not waits,
         )

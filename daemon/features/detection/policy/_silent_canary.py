@@ -7,6 +7,7 @@ service, and a rollback would be wrong for the second. Neither loses a request a
 import dataclasses
 
 from daemon.features.detection.policy import detection
+from daemon.features.detection.policy._rules import RuleName
 from daemon.features.detection.policy.detection import Comparison
 from daemon.model.verdict import CanaryVerdict, VerdictState
 
@@ -23,4 +24,6 @@ def apply(verdict: CanaryVerdict, requests: Comparison, *, is_resumed: bool) -> 
     verdict = dataclasses.replace(verdict, memory=dataclasses.replace(memory, silence=silence))
     if not silence:
         return verdict
-    return dataclasses.replace(verdict, state=VerdictState.SUSPECT, evidence=silence, is_struck=True, is_lasting=False)
+    return dataclasses.replace(
+        verdict, state=VerdictState.SUSPECT, evidence=silence, is_struck=True, is_lasting=False, rule=RuleName.SILENCE
+    )

@@ -7,6 +7,7 @@ from collections.abc import Callable, Container, Iterable, Iterator, Mapping
 from typing import NamedTuple
 
 from daemon.features.detection.policy._denials import Denial, Denials
+from daemon.features.detection.policy._rules import RuleName
 from daemon.features.detection.policy.durations import count_slow_answers
 from daemon.features.detection.policy.harm_run import Context, Level, Rule, Run, Watch, rate
 from daemon.features.detection.policy.persistence import Tally, log_ratio
@@ -21,18 +22,39 @@ from daemon.model.measurements import (
     count_harmed,
 )
 
-_FAILED_SECONDS, _REFUSED_SECONDS, _ABANDONED_SECONDS, _SLOW_PART = 10.5, 7.0, 6.0, 0.6
-"""How long a healthy canary can fail; refuse; hang; be slow, as a part of ``latency_warm_up``."""
-_TOLERANCE, _SLOW_TOLERANCE, _MOST = 0.02, 0.01, 0.5
+_RULE_NAMES = {
+    Harm.FAILED: RuleName.FAILURES,
+    Harm.ABANDONED: RuleName.CLIENTS_GIVE_UP,
+    Harm.REFUSED: RuleName.REFUSALS,
+    Harm.THROTTLED: RuleName.ONLY_429,
+    Harm.SLOW: RuleName.LATE_ANSWERS,
+}
+_FAILED_SECONDS = 10.5
+"""A healthy canary can fail requests for so long, for example while it connects to its database again."""
+_REFUSED_SECONDS = 7.0
+"""A healthy canary can refuse requests for so long."""
+_ABANDONED_SECONDS = 6.0
+"""A healthy canary can let requests hang for so long."""
+_SLOW_PART = 0.6
+"""A healthy canary can answer late for this part of ``latency_warm_up``."""
+_TOLERANCE = 0.02
+"""Clients cause many refusals and departures themselves, so the canary may have this share more than stable."""
+_SLOW_TOLERANCE = 0.01
+"""Every service has a few late answers, so the canary may have this share more than stable."""
+_MOST = 0.5
+"""More than this share is "most" in every rule of this module."""
 FAILS_FAR_MORE = 0.25
 """Errors are fast. If stable has this many more, they explain a difference in the durations."""
 _NEARLY_ALL = 0.95
 """Clients can cause many 429 by themselves. A canary that gives no other answer serves nobody."""
 _CAN_BE_INTENDED = frozenset({Harm.REFUSED, Harm.THROTTLED, Harm.SLOW})
 _ASSET = re.compile(r"/(assets|static|_next|_nuxt)/|\.(m?js|css|map|woff2?|ttf|png|jpe?g|gif|svg|webp|avif|wasm)$")
-_MORE_UNMATCHED, _LOST_ROUTE = 3.0, 6.0
-"""Log-likelihood ratios: of more refusals without an endpoint, and of these together with an endpoint's silence."""
+_MORE_UNMATCHED = 3.0
+"""The log-likelihood ratio that shows more refusals without an endpoint. Every site gets some."""
+_LOST_ROUTE = 6.0
+"""The log-likelihood ratio of those refusals together with an endpoint's silence that shows a lost route."""
 _MILD_SHARE = 0.15
+"""Below this share of failures, most users are well, and one bad moment of a pod can explain them."""
 _ALL = ""
 _NO_REQUESTS = EndpointCounters(_ALL, 0.0, 0.0)
 
@@ -54,6 +76,8 @@ class Sign(NamedTuple):
     """It lasts by the number of its failures, which a few bad seconds of all pods can reach too."""
     is_mild: bool = False
     """It is about failures, and most requests succeed."""
+    rule: str = ""
+    """The ``RuleName``. Only a sign of an outside program has none."""
 
 
 def build_rules(limits: DetectionLimits, burst_seconds: float = 0.0) -> Rules:
@@ -271,7 +295,7 @@ class Harms:
                 text += _describe_status(scope, Harm.ABANDONED if has_hung else harm)
                 text += "" if name else application.describe_endpoint(harm, counts)
                 sign = Sign(text, watch.level, harm is Harm.SLOW, run.is_from_start, seconds=now - run.began_at)
-                yield sign._replace(is_mild=harm is Harm.FAILED and is_mild(counts))
+                yield sign._replace(is_mild=harm is Harm.FAILED and is_mild(counts), rule=_RULE_NAMES[harm])
         # A gateway cannot tell which denials were declared. The comparison of each endpoint still finds the others.
         if Harm.REFUSED in kinds and not limits.intended_changes:
             yield from self._find_denials(now, application)
@@ -286,7 +310,8 @@ class Harms:
             counts = _round(run.canary, run.stable)
             text = f"{describe_counts(counts, Harm.REFUSED)} (status {kind.name_status(self.total.canary.statuses)})"
             text += application.describe_endpoint(Harm.REFUSED, counts)
-            yield Sign(text, watch.level, is_from_start=run.is_from_start, seconds=now - run.began_at)
+            seconds = now - run.began_at
+            yield Sign(text, watch.level, is_from_start=run.is_from_start, seconds=seconds, rule=RuleName.DENIALS)
 
     def end_run(self, endpoint: str, harm: Harm) -> "Harms":
         """Later harm begins a new run. An empty ``endpoint`` means all requests."""
@@ -318,7 +343,8 @@ class Harms:
     def find_untested(self, limits: DetectionLimits) -> list[Sign]:
         """A rare endpoint can get no request for a whole step, which must not count as its recovery."""
         names = (one for one in sorted(self.untested) if not (limits.intends(one) or _ASSET.search(one)))
-        return [Sign(f"{name} has harmed users, and has given no good answer since", Level.SUSPECTED) for name in names]
+        texts = (f"{name} has harmed users, and has given no good answer since" for name in names)
+        return [Sign(text, Level.SUSPECTED, rule=RuleName.UNTESTED_ENDPOINT) for text in texts]
 
     def excuses(self, harm: Harm, run: Run, limits: DetectionLimits) -> bool:
         """Whether endpoints that may change have most of the requests of this run."""

@@ -3,6 +3,7 @@
 import dataclasses
 from collections.abc import Iterator, Mapping
 
+from daemon.features.detection.policy._rules import RuleName
 from daemon.features.detection.policy.harm import Harms, Sign
 from daemon.features.detection.policy.harm_run import Level
 from daemon.features.detection.policy.slowness import FAR_SLOWER_SECONDS, Slowness
@@ -30,7 +31,7 @@ class SlowEndpoints:
 
     def find(self, limits: DetectionLimits) -> Iterator[Sign]:
         for text, _ in self._list(limits):
-            yield Sign(text, Level.DIFFERENT, is_latency=True)
+            yield Sign(text, Level.DIFFERENT, is_latency=True, rule=RuleName.SLOWER)
 
     def find_lasting(self, limits: DetectionLimits) -> Iterator[Sign]:
         """For the end of the hold. The endpoint itself must have been slow for longer than a warm-up."""
@@ -38,7 +39,8 @@ class SlowEndpoints:
             if slowness.has_stayed_far_slower(limits.latency_warm_up):
                 waited = describe_duration(limits.longest_hold)
                 advice = f"if this is intended, name the endpoint in the annotation {INTENDED_CHANGE}"
-                yield Sign(f"{text}, after {waited} to warm up; {advice}", Level.LASTING, is_latency=True)
+                evidence = f"{text}, after {waited} to warm up; {advice}"
+                yield Sign(evidence, Level.LASTING, is_latency=True, rule=RuleName.FAR_SLOWER)
 
     def by_subject(self, limits: DetectionLimits) -> dict[str, Slowness]:
         """Those without an intended change."""

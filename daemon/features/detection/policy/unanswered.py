@@ -9,6 +9,7 @@ import math
 from collections.abc import Iterator, Mapping
 from typing import NamedTuple
 
+from daemon.features.detection.policy._rules import RuleName
 from daemon.features.detection.policy.durations import count_slow_answers
 from daemon.features.detection.policy.harm import Sign
 from daemon.features.detection.policy.harm_run import ATTEMPT_SECONDS, Level, rate
@@ -101,7 +102,8 @@ class Unanswered:
                     f"the canary has answered no request to {name}, and stable {gap.answers:,.0f}"
                 )
                 seconds = self.sums.seconds - gap.start.seconds
-                yield Sign(text, level, is_from_start=not gap.start.canary_answers, seconds=seconds)
+                sign = Sign(text, level, is_from_start=not gap.start.canary_answers, seconds=seconds)
+                yield sign._replace(rule=RuleName.UNANSWERED_ENDPOINT)
 
     def list_harmful(self) -> list[str]:
         return [name for name, gap in self.gaps.items() if self._weigh(gap, 0.0) in {Level.CLEAR, Level.LASTING}]
