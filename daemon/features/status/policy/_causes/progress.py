@@ -44,7 +44,8 @@ def describe(facts: StatusFacts) -> Account:
         return tell(_describe_bake(facts) or NO_ANALYSIS, _KEEP_REVERT if is_reverted else _NOTHING)
     account = _describe_analysis(facts)
     if pending := next((stated for stated in facts.limit.obstacles if not stated.cause.traits.has_own_status), None):
-        account = tell(account.why, Advice(f"Wait, because {pending.detail}. {releases.describe_outlook(facts.limit)}"))
+        why = account.why or sentence(pending.cause.traits.headline)
+        account = tell(why, Advice(f"Wait, because {pending.detail}. {releases.describe_outlook(facts.limit)}"))
     canary = facts.canary
     if canary.is_way_back and canary.analysis_skipped is None and not awaits_finish(facts):
         condition = "To end the harm sooner" if _harm.describe(facts) else "If stable harms users"
