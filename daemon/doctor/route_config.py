@@ -325,7 +325,7 @@ def _examine_provider(canary: Canary, document: Document, store: DocumentStore) 
             "remove dynamicStableScale, or accept the delay",
         )  # fmt: skip
     for field in canary.blocking_fields:
-        versions = " (up to Argo Rollouts 1.9.1)" if field == "abortScaleDownDelaySeconds" else ""
+        versions = " (unless Argo Rollouts has its fix 4900)" if field == "abortScaleDownDelaySeconds" else ""
         yield warn(
             "canary/abort-stops", document.locate("spec", "strategy", "canary", field),
             f"with dynamicStableScale and {field}, an abort stops at an earlier step, and the canary keeps that weight",
