@@ -3,6 +3,7 @@
 import datetime
 from collections.abc import Iterable
 
+from daemon.core.cluster.policy.bake_failures import is_page_after_promotion
 from daemon.features.notices.policy.rollback_state import find_state, is_after_promotion
 from daemon.features.revert.policy import MAX_REVERT_DURATION
 from daemon.model.canary import Canary, CanaryPhase, Workload
@@ -16,13 +17,20 @@ def find_current_rollbacks(
     canary: Canary, records: Iterable[Rollback], revisions: Iterable[CanaryRevision], stable: Workload | None = None
 ) -> list[Rollback]:
     """Those of the canary's revision. A revert has settled them, unless the version has returned as a canary."""
-    own = [one for one in records if one.revision == canary.revision]
+    revisions = tuple(revisions)
+    own = [one for one in records if one.revision == canary.revision and not _is_followed(one, revisions)]
     if stable is not None and stable.is_reverting(canary.revision):
         # Stable has the version of the revert again, also if no record shows the promotion.
         own = [record for record in own if record.requested_by != UNDONE_REVERT]
     if any(one.phase is RevisionPhase.REVERTED for one in revisions if one.revision == canary.revision):
         return [one for one in own if one.trigger is Trigger.RETURN and one.requested_by != UNDONE_REVERT]
     return own
+
+
+def _is_followed(page: Rollback, revisions: Iterable[CanaryRevision]) -> bool:
+    """Flagger gives a release of only ConfigMaps the revision of the version that it replaces."""
+    starts = filter(None, (record.started_at for record in revisions if record.revision == page.revision))
+    return page.is_finished and is_page_after_promotion(page) and max(starts, default=page.started_at) > page.started_at
 
 
 def find_undone_revert(canary: Canary, workload: Workload | None, records: Iterable[Rollback]) -> Rollback | None:

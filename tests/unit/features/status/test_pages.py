@@ -326,3 +326,14 @@ def test_an_alert_that_outlasts_the_promotion_needs_a_look():
 
 def test_a_promotion_is_not_called_an_analysis():
     assert ": in promotion" in Release(CanaryPhase.PROMOTING).status()
+
+
+def test_the_page_about_a_setting_does_not_stand_for_the_next_release_of_the_same_revision():
+    page = _detected(RollbackPhase.FAILED, "alert-after-promotion", (ConditionType.COMPLETED, "RevisionPromoted"))
+    release = Release(rollback=page)
+    (record,) = release.view.store.revisions(samples.REF)
+    release.view.store.put_revision(dataclasses.replace(record, started_at=_ago(20), resource_version="99"))
+    status = release.status()
+    assert "Users are affected: stable still has pods" in status
+    assert "to end the harm sooner" in status
+    assert release.wait() is None
