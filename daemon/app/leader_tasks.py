@@ -22,8 +22,6 @@ from daemon.features.cleanup.restore_tasks import (
     ServiceRestoreTask,
 )
 from daemon.features.cleanup.task import CleanupTask
-from daemon.features.configuration.clients import KubernetesConfigClient
-from daemon.features.configuration.task import ConfigurationTask
 from daemon.features.evidence.clients.collector import EvidenceLimits
 from daemon.features.evidence.clients.kept_pods import KeptPods
 from daemon.features.evidence.clients.store import ConfigMapEvidenceStore
@@ -45,6 +43,8 @@ from daemon.features.pod_start.task import PodStartTask
 from daemon.features.revert._undone import UndoneRevertTask
 from daemon.features.revert.clients import KubernetesRevertClient
 from daemon.features.revert.task import RevertTask
+from daemon.features.stable_log.clients import KubernetesConfigClient
+from daemon.features.stable_log.task import ConfigurationTask
 from daemon.kubernetes.canary_client import KubernetesCanaryClient
 from daemon.kubernetes.client import KubernetesClient
 from daemon.kubernetes.events import list_events

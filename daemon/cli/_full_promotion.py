@@ -17,7 +17,7 @@ from daemon.cli.terminal import ProgressLine
 from daemon.core.cluster.policy.standstill import awaits_release
 from daemon.features.actions import full_promotion, user_actions
 from daemon.features.actions.full_promotion import Progress
-from daemon.features.limit.policy import holds
+from daemon.features.enforcement.policy import holds
 from daemon.features.revert.clients import KubernetesRevertClient
 from daemon.kubernetes import flagger
 from daemon.kubernetes.canary_client import KubernetesCanaryClient

@@ -10,8 +10,8 @@ from typing import NamedTuple
 from daemon.app.cluster_view import ClusterView
 from daemon.cli import cluster
 from daemon.core.cluster.policy.verdicts import read_verdict
+from daemon.features.enforcement.policy.holds import EVIDENCE_TIME, REQUESTED_BY
 from daemon.features.gates.gate_context import GateResults
-from daemon.features.limit.policy.holds import EVIDENCE_TIME, REQUESTED_BY
 from daemon.features.stage_driver.policy import find_endpoint_wait
 from daemon.model.canary import Canary, Workload
 from daemon.model.decision import GateSnapshot

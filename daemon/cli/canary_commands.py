@@ -16,10 +16,10 @@ from daemon.cli.cluster import AnnotationChange, CanaryReading
 from daemon.core.rollback.policy import _lasting_pause, messages
 from daemon.features.actions import user_actions
 from daemon.features.actions.full_promotion import Progress
+from daemon.features.enforcement.policy import holds
+from daemon.features.enforcement.policy.limit_plan import plan_limit
 from daemon.features.gates.policy import stages
 from daemon.features.helm import policy as helm_follow_up
-from daemon.features.limit.policy import holds
-from daemon.features.limit.policy.limit_plan import plan_limit
 from daemon.features.status.query_service import CanaryStatus
 from daemon.kubernetes.canary_client import KubernetesCanaryClient
 from daemon.kubernetes.client import KubernetesClient

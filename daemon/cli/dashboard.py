@@ -23,7 +23,7 @@ from daemon.app.server import build_dashboard
 from daemon.cli import _gitops, canary_commands, cluster, revert, terminal
 from daemon.cli.parser import build_parser
 from daemon.features.actions import _owners, user_actions
-from daemon.features.limit.policy import holds
+from daemon.features.enforcement.policy import holds
 from daemon.features.status.query_service import CanaryStatus, QueryService
 from daemon.kubernetes import rollback_client
 from daemon.kubernetes.client import KubernetesClient

@@ -2,7 +2,7 @@
 
 import dataclasses
 
-from daemon.features.limit.policy.holds import HoldFacts, NextHold, find_next_hold
+from daemon.features.enforcement.policy.holds import HoldFacts, NextHold, find_next_hold
 from daemon.limit.traffic_limit import can_take_requests
 from daemon.model.hold import Hold
 from daemon.model.limit import Cause

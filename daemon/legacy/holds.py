@@ -12,9 +12,9 @@ from daemon.core.rollback.live_reader import LiveReader
 from daemon.core.rollback.reconcile_state import ReconcileStates
 from daemon.core.rollback.snapshot import SnapshotBuilder
 from daemon.features.detection.request_monitor import RequestMonitor
+from daemon.features.enforcement.policy.holds import HoldFacts, NextHold, write_hold
+from daemon.features.enforcement.task import LimitTask
 from daemon.features.history.revision_recorder import RevisionRecorder
-from daemon.features.limit.policy.holds import HoldFacts, NextHold, write_hold
-from daemon.features.limit.task import LimitTask
 from daemon.legacy.hold_weights import derive_hold
 from daemon.limit.restrictions import LimitFacts
 from daemon.limit.traffic_limit import find_limit

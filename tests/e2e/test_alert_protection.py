@@ -12,8 +12,8 @@ from daemon.clients import request_series
 from daemon.clients._described_metrics import DescribedTrafficMetrics
 from daemon.clients.access import ANONYMOUS
 from daemon.clients.prometheus_api import PrometheusApi
+from daemon.features.coverage.policy import _rules
 from daemon.features.detection.clients.pod_client import KubernetesPodClient
-from daemon.features.protection.policy import _rules
 from daemon.kubernetes.transport.responses import decode_page
 from daemon.model.canary import CanaryPhase, CanaryRef
 from daemon.protect._alert_rules import RulePlanner

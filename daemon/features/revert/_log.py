@@ -3,12 +3,12 @@
 import dataclasses
 from collections.abc import Mapping, Sequence
 
-from daemon.features.configuration.policy.content import ConfigMap
-from daemon.features.configuration.policy.observation import Observation, as_replica_set_has_it
-from daemon.features.configuration.policy.updates import HistoryUpdate
 from daemon.features.revert import _entries, _inferred
 from daemon.features.revert._entries import NO_ENTRY, Entry
 from daemon.features.revert.facts import ConfigFacts, RevertFacts
+from daemon.features.stable_log.policy.content import ConfigMap
+from daemon.features.stable_log.policy.observation import Observation, as_replica_set_has_it
+from daemon.features.stable_log.policy.updates import HistoryUpdate
 from daemon.model import lineage
 from daemon.model.configuration import ConfigHistory, RecordedVersion
 from daemon.model.revision import PodTemplate, RevisionPhase

@@ -25,12 +25,12 @@ from typing import NamedTuple
 
 from daemon.core.cluster.policy import bake_failures
 from daemon.core.cluster.policy.revisions import compare_tracked, follows_broken_version
-from daemon.features.configuration.policy import settings
 from daemon.features.revert import _failures
 from daemon.features.revert._entries import NO_ENTRY, Entry
 from daemon.features.revert._log import Log
 from daemon.features.revert._progress import Progress, find_last_release
 from daemon.features.revert.facts import RevertFacts
+from daemon.features.stable_log.policy import settings
 from daemon.rollouts.controllers import controller_of
 
 

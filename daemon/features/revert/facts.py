@@ -4,7 +4,7 @@ import dataclasses
 import datetime
 from collections.abc import Mapping
 
-from daemon.features.configuration.policy.content import ConfigMap
+from daemon.features.stable_log.policy.content import ConfigMap
 from daemon.model.canary import Canary, Workload
 from daemon.model.configuration import ConfigHistory, RecordedVersion
 from daemon.model.revision import CanaryRevision, PodTemplate, RevertState

@@ -9,9 +9,9 @@ from collections.abc import Iterator
 from typing import NamedTuple
 
 from daemon.core.cluster.policy.revisions import compare_tracked
-from daemon.features.configuration.policy import settings
-from daemon.features.configuration.policy.content import ConfigMap
 from daemon.features.revert.facts import RevertFacts
+from daemon.features.stable_log.policy import settings
+from daemon.features.stable_log.policy.content import ConfigMap
 from daemon.model.canary import read_annotations_hash
 from daemon.model.configuration import ConfigChange, join_names, name_keys
 from daemon.model.revision import PodTemplate

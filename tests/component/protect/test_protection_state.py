@@ -5,7 +5,7 @@ import json
 import pytest
 import yaml
 
-from daemon.features.protection import _checker
+from daemon.features.coverage import _checker
 from tests.support.builders import objects as builders
 from tests.support.cluster.canary_setup import CANARIES, DEPLOYMENTS
 from tests.support.cluster.cli_runner import pullback

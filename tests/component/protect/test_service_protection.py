@@ -7,7 +7,7 @@ import dataclasses
 import pytest
 import yaml
 
-from daemon.features.protection import _checker
+from daemon.features.coverage import _checker
 from tests.support.cluster import route_shapes
 from tests.support.cluster.canary_setup import DEPLOYMENTS
 from tests.support.cluster.cli_runner import pullback

@@ -2,7 +2,7 @@
 
 import contextvars
 
-from daemon.features.limit.task import LimitTask
+from daemon.features.enforcement.task import LimitTask
 from daemon.model.verdict import CanaryVerdict, VerdictState
 
 HEALTHY = CanaryVerdict(VerdictState.HEALTHY)

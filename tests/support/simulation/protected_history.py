@@ -3,10 +3,10 @@
 import dataclasses
 
 from daemon.core.cluster.policy import _earlier_versions
-from daemon.features.configuration.policy.content import ConfigMap
-from daemon.features.configuration.policy.observation import Observation
-from daemon.features.configuration.policy.updates import HistoryUpdate
 from daemon.features.notices.policy.accounts import advice
+from daemon.features.stable_log.policy.content import ConfigMap
+from daemon.features.stable_log.policy.observation import Observation
+from daemon.features.stable_log.policy.updates import HistoryUpdate
 from daemon.model import configuration
 from daemon.model.canary import CanaryPhase, Controller
 from daemon.model.rollback import RollbackPhase, Timeline

@@ -4,7 +4,7 @@ import dataclasses
 
 import pytest
 
-from daemon.features.limit.policy.holds import HoldFacts, find_next_hold
+from daemon.features.enforcement.policy.holds import HoldFacts, find_next_hold
 from daemon.kubernetes.argo_steps import read_progress
 from daemon.model import capacity
 from daemon.model.canary import Controller, ReportedTraffic, Workload

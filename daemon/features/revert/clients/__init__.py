@@ -7,10 +7,10 @@ from typing import Any
 
 from daemon import errors
 from daemon.concurrency import _conflicts
-from daemon.features.configuration.clients import KubernetesConfigClient
-from daemon.features.configuration.policy.content import ConfigMap
 from daemon.features.revert.clients import _config_maps, _primary
 from daemon.features.revert.restoration import ConfigWrite
+from daemon.features.stable_log.clients import KubernetesConfigClient
+from daemon.features.stable_log.policy.content import ConfigMap
 from daemon.kubernetes import deployments, hand_over, pod_selectors
 from daemon.kubernetes.adapter import ControllerAdapter, release_own_fields
 from daemon.kubernetes.adapters import ADAPTERS

@@ -5,7 +5,7 @@ import datetime
 
 import pytest
 
-from daemon.features.configuration.policy import _leftovers
+from daemon.features.stable_log.policy import _leftovers
 from tests.support.cluster import pipeline_service
 from tests.support.cluster.incident_setup import PRIMARY
 from tests.support.cluster.pipeline_service import CANARY

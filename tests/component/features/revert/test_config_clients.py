@@ -7,10 +7,10 @@ import types
 import pytest
 
 from daemon import errors
-from daemon.features.configuration.clients import KubernetesConfigClient
-from daemon.features.configuration.policy.content import MAX_BYTES, MISSING, ConfigMap
 from daemon.features.revert.clients import KubernetesRevertClient
 from daemon.features.revert.restoration import ConfigWrite
+from daemon.features.stable_log.clients import KubernetesConfigClient
+from daemon.features.stable_log.policy.content import MAX_BYTES, MISSING, ConfigMap
 from daemon.kubernetes import deployments, flagger
 from daemon.kubernetes.client import KubernetesClient
 from daemon.model.canary import CanaryRef, Revert

@@ -3,7 +3,7 @@
 import pytest
 
 from daemon import errors
-from daemon.features.configuration.clients import KubernetesConfigClient
+from daemon.features.stable_log.clients import KubernetesConfigClient
 from tests.support.builders import objects
 from tests.support.cluster.canary_setup import DEPLOYMENTS
 from tests.support.cluster.daemon_runner import eventually

@@ -7,7 +7,7 @@ import math
 import pytest
 
 from daemon import errors
-from daemon.features.limit.policy.holds import HoldFacts, find_next_hold
+from daemon.features.enforcement.policy.holds import HoldFacts, find_next_hold
 from daemon.model._protection import Evidence, Link
 from daemon.model.hold import Hold
 from daemon.model.limit import Cause

@@ -5,8 +5,8 @@ import dataclasses
 import pytest
 
 from daemon.features.detection.policy._sample_time import Freshness, SourceProgress, Span, Step, Steps
+from daemon.features.enforcement.policy.holds import HoldFacts, find_next_hold
 from daemon.features.gates.policy import gate_rules
-from daemon.features.limit.policy.holds import HoldFacts, find_next_hold
 from daemon.model.canary import Controller
 from daemon.model.decision import GateSnapshot
 from daemon.model.gate import CheckState, GateProfile

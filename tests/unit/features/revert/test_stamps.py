@@ -3,8 +3,8 @@
 import pytest
 
 from daemon import errors
-from daemon.features.configuration.policy import settings
-from daemon.features.configuration.policy.content import ConfigMap
+from daemon.features.stable_log.policy import settings
+from daemon.features.stable_log.policy.content import ConfigMap
 from daemon.model.canary import Controller
 from daemon.model.version import Version
 from tests.support.simulation.protected_history import ProtectedHistory

@@ -5,8 +5,8 @@ import types
 
 import pytest
 
-from daemon.features.protection.clients import _AlertSignal, _Cache
-from daemon.features.protection.policy import _delivery, _rules
+from daemon.features.coverage.clients import _AlertSignal, _Cache
+from daemon.features.coverage.policy import _delivery, _rules
 from daemon.model.alert import LabelNames
 from daemon.protect import _settings
 from daemon.settings import Settings

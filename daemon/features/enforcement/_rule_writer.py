@@ -13,8 +13,8 @@ from daemon.core.cluster.route_writer import RouteWriter
 from daemon.core.cluster.store import Store
 from daemon.core.rollback.snapshot import SnapshotBuilder
 from daemon.features.cleanup.policy import find_restorable
-from daemon.features.limit.policy import limit_plan
-from daemon.features.limit.policy._rule_plan import RuleFacts, RulePlan, plan_rules
+from daemon.features.enforcement.policy import limit_plan
+from daemon.features.enforcement.policy._rule_plan import RuleFacts, RulePlan, plan_rules
 from daemon.model import capacity
 from daemon.model._field_owner import MANAGERS
 from daemon.model.canary import Canary, CanaryPhase, CanaryRef

@@ -15,10 +15,10 @@ from msgspec.structs import replace
 from daemon import errors, protocols
 from daemon.core.cluster.store import Store
 from daemon.core.leader.election import Leadership
-from daemon.features.configuration.policy import obstacles
-from daemon.features.configuration.policy.content import ConfigMap
-from daemon.features.configuration.policy.observation import Observation, as_replica_set_has_it
-from daemon.features.configuration.policy.updates import SECOND_LOOK, HistoryUpdate
+from daemon.features.stable_log.policy import obstacles
+from daemon.features.stable_log.policy.content import ConfigMap
+from daemon.features.stable_log.policy.observation import Observation, as_replica_set_has_it
+from daemon.features.stable_log.policy.updates import SECOND_LOOK, HistoryUpdate
 from daemon.model.canary import Canary, CanaryRef, Workload
 from daemon.model.revision import CONFIGURATION_PREFIX, CanaryRevision, NewRevision, PodTemplate, RevisionPhase
 from daemon.model.rollback_status import shorten_name

@@ -7,9 +7,9 @@ import hashlib
 import msgspec
 from msgspec.structs import replace
 
-from daemon.features.configuration.policy import _attribution, _leftovers, settings
-from daemon.features.configuration.policy.content import ConfigMap
-from daemon.features.configuration.policy.observation import Observation
+from daemon.features.stable_log.policy import _attribution, _leftovers, settings
+from daemon.features.stable_log.policy.content import ConfigMap
+from daemon.features.stable_log.policy.observation import Observation
 from daemon.model.canary import Workload
 from daemon.model.configuration import ConfigChange, ConfigHistory, RecordedVersion
 from daemon.model.version import ABSENT, UNKNOWN, Version

@@ -8,7 +8,7 @@ from collections.abc import Iterable, Mapping, Sequence
 from typing import Any
 
 from daemon import errors
-from daemon.features.configuration.policy.content import MISSING, ConfigMap
+from daemon.features.stable_log.policy.content import MISSING, ConfigMap
 from daemon.kubernetes.client import KubernetesClient
 from daemon.kubernetes.pod_templates import list_templates
 from daemon.model.canary import Canary, Workload
@@ -27,7 +27,7 @@ _TIMEOUT_SECONDS = 3.0
 
 
 class KubernetesConfigClient:
-    """Implements ``ConfigClient`` of ``daemon.features.configuration.task``."""
+    """Implements ``ConfigClient`` of ``daemon.features.stable_log.task``."""
 
     def __init__(self, client: KubernetesClient) -> None:
         self._client = client

@@ -5,7 +5,7 @@ import datetime
 from collections.abc import Mapping, Sequence
 
 from daemon.core.cluster.policy.discovery import is_new_version
-from daemon.features.configuration.policy.content import ConfigMap
+from daemon.features.stable_log.policy.content import ConfigMap
 from daemon.model.canary import PRIMARY_CHANGING, Canary, CanaryPhase, Workload, read_annotations_hash
 from daemon.model.revision import PodTemplate
 from daemon.rollouts.controllers import controller_of

@@ -4,7 +4,7 @@ import dataclasses
 import datetime
 from collections.abc import Iterable, Mapping
 
-from daemon.features.limit.policy.holds import NextHold, write_hold
+from daemon.features.enforcement.policy.holds import NextHold, write_hold
 from daemon.model import annotations
 from daemon.model.canary import PRIMARY_CHANGING, Canary, CanaryPhase, Workload
 from daemon.model.limit import Cause, TrafficLimit

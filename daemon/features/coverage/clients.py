@@ -9,7 +9,7 @@ from typing import Any, TypeVar
 from daemon import errors
 from daemon.clients.prometheus_api import PrometheusApi
 from daemon.core.cluster.store import Store
-from daemon.features.protection.policy import _delivery, _rules
+from daemon.features.coverage.policy import _delivery, _rules
 from daemon.kubernetes.access_review import is_allowed
 from daemon.kubernetes.client import KubernetesClient
 from daemon.kubernetes.status_fields import read_list, read_mapping, read_text

@@ -7,13 +7,13 @@ from typing import NamedTuple
 
 from daemon import errors, protocols
 from daemon.core.cluster.store import Store
+from daemon.features.coverage.worker_survey import WorkerSurvey
 from daemon.features.detection.gateway_reader import GatewayReader, declares_grpc, is_undivided
 from daemon.features.detection.policy import read_cost, sight
 from daemon.features.detection.request_monitor import RequestMonitor
 from daemon.features.detection.request_readers import PodReader
 from daemon.features.detection.version_reader import VersionReader
 from daemon.features.detection.whole_service import count_whole_service
-from daemon.features.protection.worker_survey import WorkerSurvey
 from daemon.model._protection import REQUEST, Link, is_expected, protect_command
 from daemon.model.canary import Canary, CanaryRef
 from daemon.model.coverage import GRPC, HTTP, Coverage, Fault

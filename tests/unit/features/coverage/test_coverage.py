@@ -12,6 +12,7 @@ from typing import NamedTuple
 import pytest
 
 from daemon import errors
+from daemon.features.coverage.request_signal import RequestSignal
 from daemon.features.detection.clients._envoy_clusters import LostRequests
 from daemon.features.detection.clients.gateway_counters import read_services
 from daemon.features.detection.clients.pod_client import read_pod
@@ -19,7 +20,6 @@ from daemon.features.detection.clients.request_counters import read_counters
 from daemon.features.detection.policy import detection, verdict
 from daemon.features.detection.policy.pods import PodHistory
 from daemon.features.detection.request_readers import GatewayReader, PodReader
-from daemon.features.protection.request_signal import RequestSignal
 from daemon.kubernetes.argo_rollouts import parse_rollout
 from daemon.kubernetes.flagger import read_canary
 from daemon.kubernetes.services import read_service

@@ -4,7 +4,7 @@ import dataclasses
 
 import pytest
 
-from daemon.features.limit.policy.holds import HoldFacts, find_next_hold
+from daemon.features.enforcement.policy.holds import HoldFacts, find_next_hold
 from daemon.limit.restrictions import LimitFacts
 from daemon.limit.traffic_limit import find_limit
 from daemon.model.canary import Controller

@@ -6,8 +6,8 @@ when. So a key belongs to the release if it was written together with the pod te
 
 import datetime
 
-from daemon.features.configuration.policy.content import ConfigMap, Write
-from daemon.features.configuration.policy.observation import Observation
+from daemon.features.stable_log.policy.content import ConfigMap, Write
+from daemon.features.stable_log.policy.observation import Observation
 from daemon.model.canary import Workload
 from daemon.model.configuration import ConfigHistory
 

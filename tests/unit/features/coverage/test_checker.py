@@ -4,7 +4,7 @@ import types
 
 import pytest
 
-from daemon.features.protection import _checker
+from daemon.features.coverage import _checker
 from daemon.model._protection import Link
 from tests.support.builders.samples import after, canary
 

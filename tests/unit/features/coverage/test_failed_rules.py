@@ -2,7 +2,7 @@
 
 import pytest
 
-from daemon.features.protection.policy import _rules
+from daemon.features.coverage.policy import _rules
 from daemon.settings import Settings
 
 

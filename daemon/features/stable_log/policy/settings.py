@@ -7,7 +7,7 @@ known by its name, as a key or as a line of a file. An undo with any other new v
 import re
 from collections.abc import Mapping
 
-from daemon.features.configuration.policy.content import ConfigMap
+from daemon.features.stable_log.policy.content import ConfigMap
 from daemon.model.version import Version
 
 _OWNER = "app|application|chart|ci|dd|git|helm|sentry|service|source|vcs"

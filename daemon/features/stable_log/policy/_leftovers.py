@@ -5,7 +5,7 @@ from collections.abc import Sequence
 
 from msgspec.structs import replace
 
-from daemon.features.configuration.policy.observation import Observation
+from daemon.features.stable_log.policy.observation import Observation
 from daemon.model.canary import CanaryPhase
 from daemon.model.configuration import ConfigChange, ConfigHistory, Leftover, RecordedVersion
 from daemon.model.version import ABSENT

@@ -10,7 +10,7 @@ import json
 from collections.abc import Iterable, Mapping, Sequence
 
 from daemon.core.rollback.policy.rollback_records import limit_originals
-from daemon.features.limit.policy.limit_plan import holds_weight
+from daemon.features.enforcement.policy.limit_plan import holds_weight
 from daemon.model.canary import Canary
 from daemon.model.limit import TrafficLimit
 from daemon.model.rollback import Rollback

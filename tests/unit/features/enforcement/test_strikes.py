@@ -4,7 +4,7 @@ import dataclasses
 
 import pytest
 
-from daemon.features.limit.policy.holds import HoldFacts, NextHold, derive_hold, find_next_hold
+from daemon.features.enforcement.policy.holds import HoldFacts, NextHold, derive_hold, find_next_hold
 from daemon.model.canary import Controller
 from daemon.model.hold import Hold, read_hold
 from daemon.model.limit import Cause

@@ -6,7 +6,7 @@ from unittest import mock
 
 import pytest
 
-from daemon.features.configuration.task import ConfigurationTask
+from daemon.features.stable_log.task import ConfigurationTask
 from daemon.model.route import Backend, CanaryBackends
 from tests.support.builders import objects, samples
 from tests.support.cluster import incident_setup

@@ -6,9 +6,9 @@ import itertools
 import pytest
 
 from daemon import errors
+from daemon.features.coverage.request_signal import RequestSignal
 from daemon.features.detection.clients.gateway_counters import read_services
 from daemon.features.detection.request_readers import GatewayReader, PodReader
-from daemon.features.protection.request_signal import RequestSignal
 from daemon.model.blind_spots import BlindSpot
 from daemon.model.measurements import EndpointCounters, MeasuredPod, RequestCounters
 from daemon.request_metrics.families import SEVERAL_WORKERS
