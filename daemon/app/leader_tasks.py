@@ -9,6 +9,7 @@ from daemon.app import _gitops
 from daemon.app.cluster_view import ClusterView, build_live_reader
 from daemon.app.dependencies import Dependencies
 from daemon.app.shared_settings import SharedSettingsTask
+from daemon.controllers.cleanup_steps import CleanupOptions
 from daemon.core.cluster.record_updater import RecordUpdater, RevisionUpdater
 from daemon.core.leader.clients import KubernetesLeaseClient
 from daemon.core.leader.election import LeaderElector
@@ -59,7 +60,6 @@ from daemon.model.resources import LeaderElectionConfig
 from daemon.model.revision import TimelineEntry
 from daemon.model.steps import Fallback
 from daemon.ownership import Actor
-from daemon.rollouts.cleanup_steps import CleanupOptions
 from daemon.settings import Settings
 from daemon.settings.analysis import DetectionMode
 

@@ -14,6 +14,7 @@ from daemon.app.dependencies import Dependencies
 from daemon.cli import cluster
 from daemon.cli.cluster import AnnotationChange, CanaryReading
 from daemon.cli.terminal import ProgressLine
+from daemon.controllers.kinds import controller_of
 from daemon.core.cluster.policy.standstill import awaits_release
 from daemon.features.actions import full_promotion, user_actions
 from daemon.features.actions.full_promotion import Progress
@@ -27,7 +28,6 @@ from daemon.model.canary import Canary, CanaryPhase, CanaryRef, SkippedAnalysis
 from daemon.model.resources import CANARIES, DEPLOYMENT
 from daemon.model.revision import PodTemplate
 from daemon.ownership import USER
-from daemon.rollouts.controllers import controller_of
 from daemon.settings import Settings
 
 _POLL_SECONDS = 1.0

@@ -13,6 +13,8 @@ from daemon.app.dependencies import Dependencies
 from daemon.cli import _gitops, arguments, cluster, terminal
 from daemon.cli._full_promotion import FullPromotion
 from daemon.cli.cluster import AnnotationChange, CanaryReading
+from daemon.controllers import argo_hold
+from daemon.controllers.kinds import CONTROLLERS, NO_CONTROLLER
 from daemon.core.rollback.policy import _lasting_pause, messages
 from daemon.features.actions import user_actions
 from daemon.features.actions.full_promotion import Progress
@@ -30,8 +32,6 @@ from daemon.model._field_owner import FieldOwner
 from daemon.model.canary import Canary, CanaryRef, Controller
 from daemon.model.weights import FULL_PERCENT, is_same_weight
 from daemon.parsing import text
-from daemon.rollouts import argo_hold
-from daemon.rollouts.controllers import CONTROLLERS, NO_CONTROLLER
 from daemon.settings import Settings
 
 _PAUSE = (annotations.PAUSED, annotations.PAUSED_BY, annotations.PAUSED_REASON, annotations.PAUSED_WEIGHT)

@@ -12,6 +12,7 @@ from daemon.app.cluster_view import ClusterView
 from daemon.app.dependencies import Dependencies
 from daemon.cli import arguments, cluster, history_table, terminal
 from daemon.clients import alertmanager
+from daemon.controllers.kinds import controller_of
 from daemon.core.rollback.policy import evaluation, messages, preconditions
 from daemon.model.alert import Alert, AlertGroup, MalformedAlert, PolicyRule, find_rule
 from daemon.model.canary import CanaryRef
@@ -21,7 +22,6 @@ from daemon.model.rollback import RollbackFilter, RollbackPhase, Trigger
 from daemon.model.route import list_zero_patches
 from daemon.options import decode_text
 from daemon.parsing import text
-from daemon.rollouts.controllers import controller_of
 from daemon.routing.kinds import ROUTE_KINDS
 from daemon.settings import Settings
 

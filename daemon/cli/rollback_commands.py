@@ -16,6 +16,7 @@ from daemon.app.cluster_view import ClusterView
 from daemon.app.dependencies import Dependencies
 from daemon.cli import _gitops, arguments, cluster, terminal
 from daemon.cli.terminal import ProgressLine
+from daemon.controllers.kinds import controller_of
 from daemon.core.cluster.policy import overrules
 from daemon.core.rollback.policy import preconditions, rollback_plan
 from daemon.features.actions import clients as user_client
@@ -29,7 +30,6 @@ from daemon.model.decision import Reason, without_reason
 from daemon.model.overrule import JudgedVersion
 from daemon.model.rollback import NewRollback, Rollback, RollbackPhase, Trigger
 from daemon.parsing import text
-from daemon.rollouts.controllers import controller_of
 from daemon.settings import Settings
 
 _POLL_SECONDS = 0.2

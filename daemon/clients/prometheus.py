@@ -12,10 +12,10 @@ import aiohttp
 from daemon import errors
 from daemon.clients.access import ANONYMOUS, Access
 from daemon.clients.prometheus_api import PrometheusApi
+from daemon.controllers.kinds import controller_of
 from daemon.model.canary import Canary
 from daemon.model.measurements import ChartMetric, ChartRange, ChartSource, Points, Readings, SourceLabel
 from daemon.parsing import promql
-from daemon.rollouts.controllers import controller_of
 
 _CANARY_FIELDS = frozenset({"canary_service", "revision"})
 """Placeholders that distinguish the canary of a Rollout from its stable version."""

@@ -3,6 +3,7 @@
 import asyncio
 from collections.abc import Callable, Iterable, Iterator, Sequence
 
+from daemon.controllers.kinds import controller_of
 from daemon.core.cluster.store import Store
 from daemon.core.rollback.policy import drift
 from daemon.doctor import examination
@@ -17,7 +18,6 @@ from daemon.model.canary import Canary, CanaryRef
 from daemon.model.resources import ROLLOUTS
 from daemon.model.rollback_status import FollowUpKind
 from daemon.model.route import Route
-from daemon.rollouts.controllers import controller_of
 from daemon.routing.kind import mapping
 
 _AT_ONCE = 8

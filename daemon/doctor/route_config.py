@@ -7,6 +7,7 @@ from typing import Any
 from daemon import errors
 from daemon.app.cluster_view import build_cluster_view, load_objects
 from daemon.app.dependencies import Dependencies
+from daemon.controllers.kinds import controller_of
 from daemon.doctor.canaries import DocumentStore
 from daemon.doctor.cluster_state import RUN_AS_ADMINISTRATOR
 from daemon.doctor.documents import Document, Path, format_path
@@ -15,7 +16,6 @@ from daemon.kubernetes.client import KubernetesClient
 from daemon.model.canary import Canary
 from daemon.model.route import Backend, CanaryBackends, Route, RouteRef, RouteStatus
 from daemon.parsing.lenient import list_mappings, list_texts, mapping, sequence
-from daemon.rollouts.controllers import controller_of
 from daemon.routing import routes
 from daemon.routing.backends import STABLE_ANNOTATION, base_name, infer_backends, is_canary_name, is_stable_name
 from daemon.routing.kinds import FLAGGER_PROVIDERS, ROUTE_KINDS, describe_kinds

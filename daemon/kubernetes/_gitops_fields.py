@@ -6,6 +6,8 @@ from collections.abc import Iterable, Mapping
 from typing import Any
 
 from daemon import errors
+from daemon.controllers.argo_hold import has_pause_step
+from daemon.controllers.kinds import controller_of
 from daemon.kubernetes._gitops import find_field_owner
 from daemon.kubernetes.adapters import ADAPTERS
 from daemon.kubernetes.client import KubernetesClient
@@ -15,8 +17,6 @@ from daemon.model.canary import Canary
 from daemon.model.resources import DEPLOYMENTS, ROLLOUTS, SERVICES, Resource
 from daemon.model.route import Route
 from daemon.ownership import USER
-from daemon.rollouts.argo_hold import has_pause_step
-from daemon.rollouts.controllers import controller_of
 from daemon.routing import routes
 from daemon.routing.kinds import ROUTE_KINDS
 

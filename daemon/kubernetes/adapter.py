@@ -1,4 +1,4 @@
-"""The I/O that differs between rollout controllers. ``daemon.rollouts`` has their decisions."""
+"""The I/O that differs between rollout controllers. ``daemon.controllers`` has their decisions."""
 
 import contextlib
 import dataclasses

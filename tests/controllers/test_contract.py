@@ -1,4 +1,4 @@
-"""The scenarios that every controller passes. `tests/unit/rollouts/test_contract.py` replays their recordings."""
+"""The scenarios that every controller passes. `tests/unit/controllers/test_contract.py` replays their recordings."""
 
 import datetime
 import itertools

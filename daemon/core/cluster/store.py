@@ -14,6 +14,8 @@ from typing import Protocol, TypeVar
 
 from daemon import errors, ownership, protocols
 from daemon.concurrency.time_slices import TimeSlices, UpdatePriority, UpdateQueue
+from daemon.controllers.kinds import controller_of
+from daemon.controllers.start_times import restart_after_return, use_recorded_start
 from daemon.core.cluster.alert_correlator import AlertCorrelator
 from daemon.core.cluster.burst import AlertBurst
 from daemon.core.cluster.cache import ClusterCache
@@ -47,8 +49,6 @@ from daemon.model.route import (
 )
 from daemon.model.service import ServiceSpec
 from daemon.ownership import Grants
-from daemon.rollouts.controllers import controller_of
-from daemon.rollouts.start_times import restart_after_return, use_recorded_start
 from daemon.routing.kinds import ROUTE_KINDS
 from daemon.routing.kinds.istio import is_trusted_rule
 

@@ -3,16 +3,16 @@
 import dataclasses
 from collections.abc import Collection, Iterable, Mapping
 
+from daemon.controllers.start_times import (  # noqa: F401 - also importable from this module
+    correct_analysis_start,
+    use_recorded_start,
+)
 from daemon.core.correlation import _roles
 from daemon.model.alert import Alert, LabelNames
 from daemon.model.canary import Canary, Workload
 from daemon.model.configuration import ConfigHistory
 from daemon.model.revision import CanaryRevision, newest
 from daemon.model.rollback import AlertRecord, Rollback
-from daemon.rollouts.start_times import (  # noqa: F401 - also importable from this module
-    correct_analysis_start,
-    use_recorded_start,
-)
 
 UNKNOWN_VALUES = frozenset({"", "unknown", "latest"})
 """Label values and image tags that name no version. Istio writes ``unknown`` where it has no value."""

@@ -13,6 +13,7 @@ from collections.abc import Awaitable, Callable, Sequence
 
 from daemon import errors, protocols
 from daemon.compat.live_reads import had_no_reader
+from daemon.controllers.kinds import controller_of
 from daemon.core.cluster.burst import AlertBurst
 from daemon.core.cluster.policy import empty_routes
 from daemon.core.cluster.store import Store
@@ -24,7 +25,6 @@ from daemon.model.canary import Canary, CanaryRef
 from daemon.model.decision import UNKNOWN_PREFIX, UNWATCHED_ROUTES, ZeroProof, has_no_pods
 from daemon.model.route import Route, RouteStatus, describe_shared_paths
 from daemon.model.snapshot_parts import ZeroFacts
-from daemon.rollouts.controllers import controller_of
 from daemon.routing import routes
 
 _START_POLL_SECONDS = 1.0

@@ -12,6 +12,7 @@ from collections.abc import AsyncIterator, Callable, Mapping
 from typing import Protocol
 
 from daemon import errors, protocols
+from daemon.controllers import revert_steps
 from daemon.core.cluster.record_updater import RevisionUpdater
 from daemon.core.cluster.store import Store
 from daemon.core.leader.election import Leadership
@@ -31,7 +32,6 @@ from daemon.model.notice import Button, Click, ClickRefusedError, Dialog, Reply,
 from daemon.model.revision import CanaryRevision, GateRecord
 from daemon.model.rollback import Rollback
 from daemon.parsing import text
-from daemon.rollouts import revert_steps
 
 _REVERT_SECONDS = 300.0
 """Time in which the result of a revert is reported. The leader continues the revert after it."""

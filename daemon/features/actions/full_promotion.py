@@ -5,6 +5,7 @@ import enum
 from collections.abc import Sequence
 
 from daemon import errors
+from daemon.controllers.kinds import controller_of
 from daemon.core.cluster.policy.verdicts import read_verdict
 from daemon.features.status.query_service import CanaryStatus
 from daemon.model.canary import PRIMARY_CHANGING, CanaryPhase, Workload
@@ -12,7 +13,6 @@ from daemon.model.release_memory import OutagePhase
 from daemon.model.revision import CanaryRevision, PodTemplate
 from daemon.model.rollback import Rollback
 from daemon.model.weights import FULL_PERCENT
-from daemon.rollouts.controllers import controller_of
 
 _EARLY_RETRY_LIFETIME = datetime.timedelta(minutes=2)
 """After the end of the rollback. Later, a person or an analysis can have aborted the retry for a reason of its own."""

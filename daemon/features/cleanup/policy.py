@@ -6,6 +6,27 @@ The canary's controller decides what happens to the pods. This module restores w
 import dataclasses
 from collections.abc import Iterable
 
+from daemon.controllers.cleanup_steps import (  # noqa: F401 - also importable from this module
+    MAX_SCALE_DOWNS,
+    CleanupInput,
+    CleanupOptions,
+    CleanupStep,
+    PauseAutoscalers,
+    RecordCleanup,
+    ResumeAutoscalers,
+    record_cleanup,
+)
+from daemon.controllers.kinds import NO_CONTROLLER, controller_of
+from daemon.controllers.progress_deadline import (  # noqa: F401 - also importable from this module
+    SHORT_DEADLINE_SECONDS,
+    DeadlineStep,
+    RestoreDeadline,
+    ShortenDeadline,
+    has_shortened_deadline,
+    plan_deadline,
+    plan_deadline_restore,
+    plan_orphan_restore,
+)
 from daemon.core.cluster.policy.verdicts import read_verdict
 from daemon.model.canary import Canary, CanaryPhase, Workload
 from daemon.model.release_memory import OutagePhase
@@ -18,27 +39,6 @@ from daemon.model.rollback_status import (
     DeadlineOverride,
 )
 from daemon.model.steps import RestoreReplicas, ScaleCanaryToZero, Wait
-from daemon.rollouts.cleanup_steps import (  # noqa: F401 - also importable from this module
-    MAX_SCALE_DOWNS,
-    CleanupInput,
-    CleanupOptions,
-    CleanupStep,
-    PauseAutoscalers,
-    RecordCleanup,
-    ResumeAutoscalers,
-    record_cleanup,
-)
-from daemon.rollouts.controllers import NO_CONTROLLER, controller_of
-from daemon.rollouts.progress_deadline import (  # noqa: F401 - also importable from this module
-    SHORT_DEADLINE_SECONDS,
-    DeadlineStep,
-    RestoreDeadline,
-    ShortenDeadline,
-    has_shortened_deadline,
-    plan_deadline,
-    plan_deadline_restore,
-    plan_orphan_restore,
-)
 
 
 def plan_cleanup(state: CleanupInput) -> CleanupStep:

@@ -11,6 +11,13 @@ from typing import assert_never
 
 from daemon import errors, protocols
 from daemon.compat.live_reads import had_no_reader
+from daemon.controllers import cleanup_steps, early_pass
+from daemon.controllers.progress_deadline import (
+    SHORT_DEADLINE_SECONDS,
+    RestoreDeadline,
+    ShortenDeadline,
+    plan_orphan_restore,
+)
 from daemon.core.cluster.policy import empty_routes, revisions
 from daemon.core.cluster.record_updater import RecordUpdater
 from daemon.core.cluster.store import Store
@@ -25,13 +32,6 @@ from daemon.model.canary import Canary, CanaryPhase, CanaryRef, Workload
 from daemon.model.rollback import Rollback, StatusPatch
 from daemon.model.rollback_status import FINISHED_CLEANUPS, Cleanup, CleanupState, FollowUpState, PausedAutoscaler
 from daemon.model.route import Route, describe_needed_pods
-from daemon.rollouts import cleanup_steps, early_pass
-from daemon.rollouts.progress_deadline import (
-    SHORT_DEADLINE_SECONDS,
-    RestoreDeadline,
-    ShortenDeadline,
-    plan_orphan_restore,
-)
 
 _MAX_PROBLEM_CHARACTERS = 500
 _MAX_STEPS = 12

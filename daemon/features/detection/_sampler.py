@@ -6,6 +6,7 @@ import statistics
 from collections.abc import Collection, Mapping
 from typing import NamedTuple
 
+from daemon.controllers.kinds import controller_of
 from daemon.core.cluster.store import Store
 from daemon.features.detection._looks import look_at_gateways, look_at_pods
 from daemon.features.detection.policy import read_cost
@@ -21,7 +22,6 @@ from daemon.features.detection.whole_service import count_whole_service
 from daemon.model.canary import Canary
 from daemon.model.measurements import NO_COUNTERS, RequestCounters, TrafficSplit, add_up
 from daemon.model.release_memory import Source
-from daemon.rollouts.controllers import controller_of
 
 _WHOLE_SECONDS = 0.95
 """Finding the routes of a whole service is too much work for every measurement."""

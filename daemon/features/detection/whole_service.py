@@ -3,6 +3,7 @@
 from collections.abc import Iterable
 from typing import NamedTuple
 
+from daemon.controllers.kinds import controller_of
 from daemon.core.cluster.store import Store
 from daemon.features.detection.gateway_reader import (
     GatewayReader,
@@ -15,7 +16,6 @@ from daemon.model.canary import Canary
 from daemon.model.measurements import RequestCounters, add_up
 from daemon.model.route import CanaryBackends, Route, Service
 from daemon.ownership import has_consent
-from daemon.rollouts.controllers import controller_of
 
 
 class WholeService(NamedTuple):

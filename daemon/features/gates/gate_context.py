@@ -6,6 +6,7 @@ from collections.abc import Mapping
 from typing import Any
 
 from daemon import protocols
+from daemon.controllers.kinds import controller_of
 from daemon.core.cluster.policy import revisions
 from daemon.core.cluster.policy.discovery import find_own_service
 from daemon.core.cluster.store import Store
@@ -29,7 +30,6 @@ from daemon.model.gate import (
 from daemon.model.limit import TrafficLimit
 from daemon.model.revision import CanaryRevision
 from daemon.model.webhook_silence import WebhookSilence, find_silence
-from daemon.rollouts.controllers import controller_of
 
 INCREASES = frozenset({WebhookType.CONFIRM_TRAFFIC_INCREASE, WebhookType.CONFIRM_PROMOTION})
 

@@ -11,6 +11,7 @@ from collections import defaultdict
 
 from daemon import errors, protocols
 from daemon.concurrency import backoff
+from daemon.controllers.kinds import controller_of
 from daemon.core.cluster.policy import discovery
 from daemon.core.cluster.policy.revisions import find_current
 from daemon.core.cluster.store import Store
@@ -45,7 +46,6 @@ from daemon.model.verdict import CanaryVerdict, VerdictResult, VerdictState
 from daemon.model.webhook_silence import needs_sign
 from daemon.parsing import formats
 from daemon.protocols import Observer
-from daemon.rollouts.controllers import controller_of
 
 _BATCH_SECONDS = 0.02
 """Changes within this time are written together."""

@@ -23,6 +23,7 @@ import datetime
 from collections.abc import Sequence
 from typing import NamedTuple
 
+from daemon.controllers.kinds import controller_of
 from daemon.core.cluster.policy import bake_failures
 from daemon.core.cluster.policy.revisions import compare_tracked, follows_broken_version
 from daemon.features.revert import _failures
@@ -31,7 +32,6 @@ from daemon.features.revert._log import Log
 from daemon.features.revert._progress import Progress, find_last_release
 from daemon.features.revert.facts import RevertFacts
 from daemon.features.stable_log.policy import settings
-from daemon.rollouts.controllers import controller_of
 
 
 class Target(NamedTuple):

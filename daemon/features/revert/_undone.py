@@ -4,6 +4,7 @@ import datetime
 from collections.abc import Awaitable, Callable
 
 from daemon import protocols
+from daemon.controllers.kinds import controller_of
 from daemon.core.cluster.policy.reverted_version import is_canary_again
 from daemon.core.cluster.store import Store
 from daemon.core.leader.election import Leadership
@@ -11,7 +12,6 @@ from daemon.core.rollback.policy import returned_revision, rollback_plan
 from daemon.model._field_owner import FieldOwner
 from daemon.model.canary import Canary, CanaryPhase, CanaryRef, Revert
 from daemon.model.rollback import UNDONE_REVERT, NewRollback, Trigger
-from daemon.rollouts.controllers import controller_of
 
 _MAX_AGE = datetime.timedelta(hours=1)
 """A version that returned earlier is history: the record of its page can have been deleted."""

@@ -13,6 +13,7 @@ from typing import NamedTuple, Protocol
 from msgspec.structs import replace
 
 from daemon import errors, protocols
+from daemon.controllers.kinds import controller_of
 from daemon.core.cluster.store import Store
 from daemon.core.leader.election import Leadership
 from daemon.features.stable_log.policy import obstacles
@@ -22,7 +23,6 @@ from daemon.features.stable_log.policy.updates import SECOND_LOOK, HistoryUpdate
 from daemon.model.canary import Canary, CanaryRef, Workload
 from daemon.model.revision import CONFIGURATION_PREFIX, CanaryRevision, NewRevision, PodTemplate, RevisionPhase
 from daemon.model.rollback_status import shorten_name
-from daemon.rollouts.controllers import controller_of
 
 _READ_INTERVAL = datetime.timedelta(minutes=1)
 """Pullback watches no ConfigMaps. A release or a rollback causes a read at once."""

@@ -7,6 +7,7 @@ from typing import Any
 
 from daemon import protocols
 from daemon.concurrency.time_slices import iterate_in_slices
+from daemon.controllers.kinds import controller_of
 from daemon.core.cluster.policy import empty_routes
 from daemon.core.cluster.policy.bake_failures import is_page_after_promotion
 from daemon.core.cluster.policy.revert_targets import find_last_good, find_restored
@@ -31,7 +32,6 @@ from daemon.model.route import describe_shared_paths
 from daemon.model.stable_update import is_ahead_of_controller
 from daemon.model.verdict import CanaryVerdict
 from daemon.model.weights import FULL_PERCENT, is_same_weight
-from daemon.rollouts.controllers import controller_of
 
 _GATES = (
     WebhookType.CONFIRM_ROLLOUT,

@@ -1,4 +1,4 @@
-"""The table of adapters, one for each controller of ``daemon.rollouts.controllers``."""
+"""The table of adapters, one for each controller of ``daemon.controllers.kinds``."""
 
 from collections.abc import Mapping
 

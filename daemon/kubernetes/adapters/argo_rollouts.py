@@ -8,6 +8,7 @@ from collections.abc import Sequence
 from typing import Any
 
 from daemon import errors
+from daemon.controllers.kinds.argo_rollouts import _END_ROLLBACK_WINDOW, must_switch_service, select_stable
 from daemon.kubernetes import argo_rollouts, argo_steps, deployments
 from daemon.kubernetes.adapter import CanaryReader, History, Json, SubsetLookup, release_own_fields, update_known
 from daemon.kubernetes.client import KubernetesClient
@@ -21,7 +22,6 @@ from daemon.model.rollout_steps import Enforcement
 from daemon.model.route import PatchOperation
 from daemon.ownership import Actor
 from daemon.parsing.lenient import mapping
-from daemon.rollouts.controllers.argo_rollouts import _END_ROLLBACK_WINDOW, must_switch_service, select_stable
 
 REQUEST_REPEATED = "pullback.dev/request-repeated"
 """Makes Argo Rollouts read the Rollout again. After each pass it overwrites its cache with its own last write, and so

@@ -6,6 +6,7 @@ import re
 
 import pytest
 
+from daemon.controllers.kinds import controller_of
 from daemon.features.gates.policy import gate_rules
 from daemon.limit.restrictions import LimitFacts
 from daemon.limit.traffic_limit import find_limit
@@ -16,7 +17,6 @@ from daemon.model.hold import Hold
 from daemon.model.limit import Cause, Restriction, TrafficLimit
 from daemon.model.revision import CheckRecord, WeightRecord
 from daemon.model.rollout_steps import RolloutProgress, RolloutStep, StepCheck
-from daemon.rollouts.controllers import controller_of
 from tests.support.builders import revision_samples, samples
 from tests.support.cluster.api import ROOT
 

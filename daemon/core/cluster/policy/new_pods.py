@@ -3,12 +3,12 @@
 from collections.abc import Mapping, Sequence
 from typing import NamedTuple
 
+from daemon.controllers.kinds import controller_of
 from daemon.core.cluster.policy.discovery import is_new_version
 from daemon.core.cluster.policy.revisions import find_by_template, find_current, is_back_at_stable
 from daemon.model.canary import PRIMARY_CHANGING, Canary, CanaryPhase, Workload
 from daemon.model.pod_start import PodStart
 from daemon.model.revision import CanaryRevision
-from daemon.rollouts.controllers import controller_of
 
 
 class NewPods(NamedTuple):

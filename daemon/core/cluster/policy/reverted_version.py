@@ -3,10 +3,10 @@
 import dataclasses
 from collections.abc import Sequence
 
+from daemon.controllers.kinds import controller_of
 from daemon.core.cluster.policy.revisions import find_current
 from daemon.model.canary import Canary, Revert, Workload
 from daemon.model.revision import CanaryRevision
-from daemon.rollouts.controllers import controller_of
 
 
 def check_content(canary: Canary, workload: Workload | None) -> Workload | None:

@@ -4,6 +4,7 @@ import datetime
 from collections.abc import Iterable
 from typing import NamedTuple
 
+from daemon.controllers.kinds import controller_of
 from daemon.model.canary import Canary, CanaryPhase, Workload
 from daemon.model.gate import PromotionPolicy
 from daemon.model.revision import (
@@ -13,7 +14,6 @@ from daemon.model.revision import (
 )
 from daemon.model.route import OriginalValue
 from daemon.model.weights import FULL_PERCENT, is_same_weight
-from daemon.rollouts.controllers import controller_of
 
 ANALYSED_PHASES = frozenset({CanaryPhase.PROGRESSING, CanaryPhase.WAITING_PROMOTION})
 """Phases in which Flagger's status names the revision under analysis. In ``Waiting`` it names the previous one."""

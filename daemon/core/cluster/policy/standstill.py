@@ -9,6 +9,7 @@ import enum
 from collections.abc import Mapping, Sequence
 from typing import NamedTuple
 
+from daemon.controllers.kinds import controller_of
 from daemon.core.cluster.policy.revisions import find_by_template, is_back_at_stable
 from daemon.model import webhook_silence
 from daemon.model.canary import PRIMARY_CHANGING, Canary, CanaryPhase, Workload
@@ -16,7 +17,6 @@ from daemon.model.gate import WebhookType
 from daemon.model.revision import CanaryRevision, newest
 from daemon.model.rollback import Rollback
 from daemon.parsing import formats
-from daemon.rollouts.controllers import controller_of
 
 _INTERVALS = 2
 _MIN_SECONDS = 60.0

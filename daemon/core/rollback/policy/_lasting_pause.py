@@ -2,6 +2,7 @@
 
 import datetime
 
+from daemon.controllers.kinds import controller_of
 from daemon.core.correlation import versions
 from daemon.core.rollback.policy._own_pods import _LATE_ALERT
 from daemon.core.rollback.policy.resolved_alerts import _KEEP_SECONDS
@@ -10,7 +11,6 @@ from daemon.model.annotations import ALERT_PAUSE_PREFIX, MAX_ALERT_PAUSES, RESOL
 from daemon.model.canary import ANY_REVISION, AlertPause, Canary, CanaryPhase, ResolvedAlert
 from daemon.model.decision import CanarySnapshot
 from daemon.model.rollback import Rollback
-from daemon.rollouts.controllers import controller_of
 
 _RECOVERY_SECONDS = _KEEP_SECONDS - 60
 

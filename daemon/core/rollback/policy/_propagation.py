@@ -1,9 +1,9 @@
 """Decides whether Flagger may accept a rollback yet. It removes the canary's pods as soon as it does."""
 
+from daemon.controllers.early_pass import is_pass_requested
 from daemon.model.canary import CanaryPhase
 from daemon.model.decision import CanarySnapshot
 from daemon.model.gate import WebhookType
-from daemon.rollouts.early_pass import is_pass_requested
 
 _MIN_WINDOW_SECONDS = 1.0
 """A shorter window says that the proxies apply a route at once. A wait would cost a whole interval of Flagger."""

@@ -8,13 +8,13 @@ rollback can already have been for the pods of the next revision.
 import datetime
 from collections.abc import Iterable, Sequence
 
+from daemon.controllers.kinds import controller_of
 from daemon.model.canary import Canary, CanaryPhase, Workload
 from daemon.model.decision import CanarySnapshot, RollbackRequest
 from daemon.model.revision import CanaryRevision
 from daemon.model.rollback import Rollback, Trigger
 from daemon.model.route import RouteStatus, name_rule
 from daemon.model.steps import RequestWeight
-from daemon.rollouts.controllers import controller_of
 
 AnyRollback = Rollback | RollbackRequest
 

@@ -6,6 +6,7 @@ revision nor rolls it back. The canary object notes such an alert, so that peopl
 
 import datetime
 
+from daemon.controllers.kinds import controller_of
 from daemon.core.cluster.policy.bake_failures import (
     is_page_after_promotion as is_page_after_promotion,  # noqa: PLC0414 - exported
 )
@@ -15,7 +16,6 @@ from daemon.model.canary import NO_REVISION, AlertPause, Canary, CanaryPhase
 from daemon.model.decision import CanarySnapshot, Decision, Reason, Verdict
 from daemon.model.rollback import Rollback
 from daemon.model.snapshot_parts import AlertEvidence
-from daemon.rollouts.controllers import controller_of
 
 
 def check_had_requests(snapshot: CanarySnapshot, alert: Alert, evidence: AlertEvidence) -> Decision | None:

@@ -6,6 +6,10 @@ import shlex
 from collections.abc import Iterable, Mapping, Sequence
 from typing import Any
 
+from daemon.controllers.kinds import controller_of
+from daemon.controllers.kinds.argo_rollouts import (  # noqa: F401 - also importable from this module
+    abort_command,
+)
 from daemon.core.cluster.policy.revert_targets import choose_name
 from daemon.model.canary import Canary, CanaryRef
 from daemon.model.configuration import RecordedVersion
@@ -14,10 +18,6 @@ from daemon.model.resources import FIELD_MANAGER
 from daemon.model.route import RoutePatch, RouteRef, list_zero_patches
 from daemon.parsing import json_writer
 from daemon.parsing.formats import describe_duration
-from daemon.rollouts.controllers import controller_of
-from daemon.rollouts.controllers.argo_rollouts import (  # noqa: F401 - also importable from this module
-    abort_command,
-)
 from daemon.routing.kinds import ROUTE_KINDS
 
 # -- commands; each works as printed

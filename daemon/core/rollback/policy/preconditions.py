@@ -5,6 +5,7 @@
 
 import datetime
 
+from daemon.controllers.kinds import controller_of, is_controller_kind
 from daemon.core.cluster.policy import revisions
 from daemon.core.correlation import versions
 from daemon.core.rollback.policy import _succession, application_alerts
@@ -21,7 +22,6 @@ from daemon.model.decision import (
 )
 from daemon.model.rollback import UNDONE_REVERT, Rollback, RollbackPhase
 from daemon.model.route import is_last_writer
-from daemon.rollouts.controllers import controller_of, is_controller_kind
 
 DELETED_CANARY_HOLD_SECONDS = 300.0
 """A rollback stays active for this time after its route object is deleted.

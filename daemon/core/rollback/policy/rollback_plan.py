@@ -4,6 +4,7 @@ The steps of one plan do not depend on each other: no route write waits for the 
 only what is missing in the snapshot, so the next pass completes an interrupted plan (invariant 5).
 """
 
+from daemon.controllers.kinds import controller_of
 from daemon.core.rollback.policy import _succession, fallback_plan, preconditions
 from daemon.core.rollback.policy.rollback_progress import (
     build_status_patch,
@@ -37,7 +38,6 @@ from daemon.model.steps import (
     Step,
     UpdateRollback,
 )
-from daemon.rollouts.controllers import controller_of
 
 __all__ = [
     "add_route_changes",

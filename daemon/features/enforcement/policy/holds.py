@@ -3,6 +3,7 @@
 import dataclasses
 import datetime
 
+from daemon.controllers.kinds import controller_of
 from daemon.model import annotations, capacity
 from daemon.model.canary import Canary, Workload
 from daemon.model.hold import Hold
@@ -11,7 +12,6 @@ from daemon.model.revision import WeightRecord
 from daemon.model.verdict import CanaryVerdict, VerdictState
 from daemon.model.weights import FULL_PERCENT, exceeds, is_same_weight
 from daemon.parsing import formats
-from daemon.rollouts.controllers import controller_of
 
 REQUESTED_BY = "pullback hold"
 EVIDENCE_TIME = datetime.timedelta(minutes=5)

@@ -4,6 +4,7 @@ import dataclasses
 import datetime
 from collections.abc import Iterable, Mapping
 
+from daemon.controllers.kinds import controller_of
 from daemon.features.enforcement.policy.holds import NextHold, write_hold
 from daemon.model import annotations
 from daemon.model.canary import PRIMARY_CHANGING, Canary, CanaryPhase, Workload
@@ -12,7 +13,6 @@ from daemon.model.revision import CanaryRevision
 from daemon.model.rollback import Rollback
 from daemon.model.rollout_steps import Enforcement
 from daemon.model.weights import FULL_PERCENT
-from daemon.rollouts.controllers import controller_of
 
 
 @dataclasses.dataclass(frozen=True, slots=True)

@@ -8,6 +8,7 @@ instead. The ``rollback`` gate is not decided here. It opens only for a known ro
 import datetime
 from collections.abc import Iterable, Sequence
 
+from daemon.controllers.kinds import controller_of
 from daemon.core.rollback.policy.messages import pullback_command
 from daemon.features.gates.policy import approvals, stages
 from daemon.limit.restrictions import LimitFacts
@@ -32,7 +33,6 @@ from daemon.model.revision import CanaryRevision
 from daemon.model.weights import FULL_PERCENT, exceeds, is_same_weight
 from daemon.parsing.formats import describe_duration
 from daemon.parsing.text import utf8_prefix
-from daemon.rollouts.controllers import controller_of
 
 _MIN_WINDOW_SECONDS = 60.0
 _MAX_SOAK_TOLERANCE_SECONDS = 2.0

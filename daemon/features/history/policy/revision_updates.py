@@ -8,6 +8,7 @@ import dataclasses
 import datetime
 from collections.abc import Iterable
 
+from daemon.controllers.kinds import controller_of
 from daemon.core.cluster.policy import _way_back, discovery
 from daemon.core.cluster.policy.revisions import (
     ANALYSED_PHASES,
@@ -40,7 +41,6 @@ from daemon.model.rollback_status import shorten_name
 from daemon.model.route import OriginalValue
 from daemon.model.weights import is_same_weight
 from daemon.parsing import formats
-from daemon.rollouts.controllers import controller_of
 
 _MAX_WEIGHTS = 100
 _TEMPLATE_DIGITS = 10

@@ -4,11 +4,11 @@ import dataclasses
 import datetime
 from collections.abc import Mapping, Sequence
 
+from daemon.controllers.kinds import controller_of
 from daemon.core.cluster.policy.discovery import is_new_version
 from daemon.features.stable_log.policy.content import ConfigMap
 from daemon.model.canary import PRIMARY_CHANGING, Canary, CanaryPhase, Workload, read_annotations_hash
 from daemon.model.revision import PodTemplate
-from daemon.rollouts.controllers import controller_of
 
 _PROMOTED = frozenset({CanaryPhase.INITIALIZED, CanaryPhase.SUCCEEDED, *PRIMARY_CHANGING})
 _ANALYSED = frozenset({CanaryPhase.PROGRESSING, CanaryPhase.WAITING_PROMOTION})

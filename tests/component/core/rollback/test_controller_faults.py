@@ -5,10 +5,10 @@ import json
 
 import pytest
 
+from daemon.controllers.kinds import CONTROLLERS
 from daemon.core.rollback.policy import correction_rate
 from daemon.kubernetes import argo_rollouts
 from daemon.kubernetes.adapters import ADAPTERS
-from daemon.rollouts.controllers import CONTROLLERS
 from tests.example_controller.adapter import ExampleAdapter
 from tests.example_controller.controller import EXAMPLE, Example
 from tests.support.builders import objects as builders

@@ -12,12 +12,12 @@ from typing import Any
 import pytest
 
 from daemon import errors
+from daemon.controllers.kinds import flagger
 from daemon.features.revert import policy as revert_plan
 from daemon.features.revert.clients import KubernetesRevertClient
 from daemon.features.revert.task import Reverter
 from daemon.kubernetes.workload_client import REVERTED, read_deployment, write_revert
 from daemon.model.canary import Revert
-from daemon.rollouts.controllers import flagger
 from tests.support.builders import route_samples
 from tests.support.builders.analyses import STEEP
 from tests.support.builders.objects import Json

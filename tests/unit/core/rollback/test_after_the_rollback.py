@@ -5,6 +5,7 @@ import itertools
 
 import pytest
 
+from daemon.controllers.kinds import controller_of
 from daemon.core.cluster.policy import _way_back
 from daemon.core.rollback.policy import (
     _lasting_pause,
@@ -31,7 +32,6 @@ from daemon.model.revision import EntryKind, RevisionPhase, TimelineEntry
 from daemon.model.rollback import RollbackPhase, Timeline, Trigger
 from daemon.model.snapshot_parts import AlertEvidence, TrafficFacts
 from daemon.model.steps import RemoveAlertPause
-from daemon.rollouts.controllers import controller_of
 from tests.support.builders import revision_samples, samples
 from tests.support.cluster.observed_cluster import ObservedCluster
 

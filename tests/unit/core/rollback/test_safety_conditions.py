@@ -4,6 +4,7 @@ import dataclasses
 
 import pytest
 
+from daemon.controllers.kinds import controller_of
 from daemon.core.rollback.policy import active_rollback, evaluation, preconditions, returned_revision, rollback_plan
 from daemon.core.rollback.policy.active_rollback import ActiveRollback, Observed, State
 from daemon.model.alert import LabelNames
@@ -12,7 +13,6 @@ from daemon.model.decision import Reason, Verdict
 from daemon.model.rollback import RollbackPhase, Timeline
 from daemon.model.snapshot_parts import AlertFacts, DriftFacts, WriteFacts
 from daemon.model.steps import AbortRollout, Fallback, ScaleCanaryToZero, SetRouteToZero
-from daemon.rollouts.controllers import controller_of
 from tests.support.builders import samples
 
 NO_PODS = samples.workload(ready_replicas=0, has_status=True)

@@ -9,6 +9,8 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
+from daemon.controllers.cleanup_steps import EmptyReplicaSet
+from daemon.controllers.early_pass import plan_interval
 from daemon.features.cleanup.policy import (
     CleanupInput,
     CleanupOptions,
@@ -33,8 +35,6 @@ from daemon.model.rollback_status import (
 )
 from daemon.model.steps import RestoreReplicas, ScaleCanaryToZero, Wait
 from daemon.parsing.formats import parse_duration
-from daemon.rollouts.cleanup_steps import EmptyReplicaSet
-from daemon.rollouts.early_pass import plan_interval
 from tests.support.builders import samples
 
 WAITING = Cleanup(CleanupState.WAITING, "", samples.after(61), template_hash="t1")

@@ -9,6 +9,7 @@ from msgspec.structs import replace
 
 from daemon import errors
 from daemon.cli import revert
+from daemon.controllers.revert_steps import Finished
 from daemon.features.actions._owners import find_revert_commits
 from daemon.features.revert.task import Reverter
 from daemon.kubernetes.deployments import _read_max_unavailable
@@ -16,7 +17,6 @@ from daemon.model._field_owner import FieldOwner, Undo
 from daemon.model.canary import Controller
 from daemon.model.gitops import GitOpsOwner
 from daemon.model.rollback_status import FollowUpKind
-from daemon.rollouts.revert_steps import Finished
 from tests.support.builders import samples
 from tests.support.simulation.protected_history import ProtectedHistory
 

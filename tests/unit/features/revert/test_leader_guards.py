@@ -6,6 +6,7 @@ from unittest import mock
 import pytest
 
 from daemon import errors
+from daemon.controllers.revert_steps import Finished
 from daemon.features.detection.task import DetectionTask
 from daemon.features.revert import decision
 from daemon.features.revert._undone import UndoneRevertTask
@@ -16,7 +17,6 @@ from daemon.model.gate import OnAlert, PromotionPolicy
 from daemon.model.revision import Milestones, PodTemplate, RevertState
 from daemon.model.rollback import RollbackPhase
 from daemon.model.steps import Wait
-from daemon.rollouts.revert_steps import Finished
 from tests.support.builders import revision_samples, samples
 
 NOW = samples.after(5000)

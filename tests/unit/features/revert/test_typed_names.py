@@ -8,9 +8,9 @@ import pytest
 from daemon import errors
 from daemon.cli import revert
 from daemon.cli.parser import build_parser
+from daemon.controllers.revert_steps import Finished
 from daemon.core.rollback.policy.messages import revert_to_command
 from daemon.model.canary import Controller
-from daemon.rollouts.revert_steps import Finished
 from tests.support.builders import samples
 from tests.support.simulation.configured_history import DAY, STYLES
 from tests.support.simulation.protected_history import LoggedHistory, ProtectedHistory

@@ -2,13 +2,13 @@
 
 from collections.abc import Sequence
 
+from daemon.controllers.kinds import controller_of
 from daemon.core.rollback.policy.messages import pullback_command
 from daemon.features.notices.policy.accounts import advice
 from daemon.model.account import Account, Advice
 from daemon.model.canary import ANY_REVISION, AlertPause, Canary
 from daemon.model.verdict import can_hold
 from daemon.parsing.text import quote_line
-from daemon.rollouts.controllers import controller_of
 
 LOST_PAUSE = "The Rollout waits in no pause step, and spec.paused is not set, so the weight can rise."
 _EARLIER_ALERT = "The alert can be about the previous version. Wait for its end, or roll back if this one fails too."

@@ -4,11 +4,11 @@ import json
 import shlex
 from typing import NamedTuple
 
+from daemon.controllers.kinds import controller_of
 from daemon.features.notices.policy.accounts import words
 from daemon.model.account import Advice
 from daemon.model.canary import Canary, CanaryPhase, Workload
 from daemon.model.rollback_status import Cleanup, CleanupState
-from daemon.rollouts.controllers import controller_of
 
 
 class Remains(NamedTuple):

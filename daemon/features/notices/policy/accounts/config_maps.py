@@ -6,6 +6,7 @@ import json
 import shlex
 from collections.abc import Sequence
 
+from daemon.controllers.kinds import controller_of
 from daemon.core.cluster.policy.revert_targets import find_restored
 from daemon.core.cluster.policy.revisions import compare_tracked
 from daemon.core.rollback.policy.messages import revert_command
@@ -15,7 +16,6 @@ from daemon.model.configuration import ConfigChange, _can_stop, join_names
 from daemon.model.revision import CanaryRevision
 from daemon.model.rollback import Rollback
 from daemon.model.version import ABSENT
-from daemon.rollouts.controllers import controller_of
 
 
 def add_to_rollback(account: Account, record: Rollback, canary: Canary) -> Account:

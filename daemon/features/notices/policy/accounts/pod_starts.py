@@ -2,13 +2,13 @@
 
 import shlex
 
+from daemon.controllers.kinds import controller_of
 from daemon.core.cluster.policy.new_pods import NewPods
 from daemon.features.notices.policy.accounts import advice, releases, words
 from daemon.model.account import Account, Advice
 from daemon.model.canary import Canary
 from daemon.model.pod_start import PodStart, StartCause
 from daemon.model.revision import CanaryRevision
-from daemon.rollouts.controllers import controller_of
 
 _REMEDIES = {
     StartCause.IMAGE: "Correct the image or its pull secret.",

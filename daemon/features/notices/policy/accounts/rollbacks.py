@@ -6,6 +6,7 @@ from collections.abc import Sequence
 from typing import NamedTuple
 
 from daemon.compat import stored
+from daemon.controllers.kinds import controller_of
 from daemon.core.cluster.policy import overrules
 from daemon.core.cluster.policy.revisions import follows_broken_version, is_recorded_undo
 from daemon.core.rollback.policy.messages import pullback_command
@@ -29,7 +30,6 @@ from daemon.model.rollback import UNDONE_REVERT, AlertRecord, Rollback, Rollback
 from daemon.model.stable_update import count_earlier_pods
 from daemon.model.weights import FULL_PERCENT, is_same_weight
 from daemon.parsing.text import truncate_line
-from daemon.rollouts.controllers import controller_of
 
 _MAX_QUOTE_LENGTH = 300
 """Of a text from an alert or a person. The next step must still fit into a page."""

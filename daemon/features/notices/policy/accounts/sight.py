@@ -2,6 +2,7 @@
 
 from collections.abc import Sequence
 
+from daemon.controllers.kinds import controller_of
 from daemon.core.cluster.policy.verdicts import read_verdict
 from daemon.core.rollback.policy.messages import pullback_command
 from daemon.features.notices.policy.accounts import advice, releases, words
@@ -12,7 +13,6 @@ from daemon.model.configuration import join_names
 from daemon.model.release_memory import CanarySight, Source
 from daemon.model.revision import CanaryRevision
 from daemon.model.verdict import CanaryVerdict
-from daemon.rollouts.controllers import controller_of
 
 _REPAIR = "Check the metrics, and that network and mesh policies let Pullback read them."
 _REPLACEMENTS = {

@@ -2,6 +2,7 @@
 
 import shlex
 
+from daemon.controllers.kinds import controller_of
 from daemon.core.cluster.policy.standstill import Obstacle, Standstill
 from daemon.features.notices.policy.accounts import advice, canary_pods, words
 from daemon.features.notices.policy.accounts.pod_starts import describe_object
@@ -9,7 +10,6 @@ from daemon.model.account import Account, Advice
 from daemon.model.canary import PRIMARY_CHANGING, Canary, CanaryPhase, Workload
 from daemon.model.controller_failure import FailureKind
 from daemon.parsing.text import quote_line
-from daemon.rollouts.controllers import controller_of
 
 _MAX_QUOTE_LENGTH = 400
 

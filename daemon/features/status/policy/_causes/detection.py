@@ -3,6 +3,7 @@
 import dataclasses
 from collections.abc import Iterator
 
+from daemon.controllers.kinds import controller_of
 from daemon.features.notices.policy.accounts import advice, releases, sight
 from daemon.features.notices.policy.accounts.words import sentence, without_statistics
 from daemon.features.status.policy._causes.finding import Finding, tell
@@ -15,7 +16,6 @@ from daemon.model.release_memory import OutagePhase
 from daemon.model.revision import CheckRecord
 from daemon.model.verdict import VerdictState
 from daemon.parsing.text import truncate_line
-from daemon.rollouts.controllers import controller_of
 
 _MAX_REASON_LENGTH = 120
 _EXPIRING = "Nobody renews its hold, so the weight can rise."

@@ -3,6 +3,7 @@
 import datetime
 from collections.abc import Iterator
 
+from daemon.controllers.kinds import controller_of
 from daemon.core.cluster.policy.standstill import Obstacle, awaits_release
 from daemon.core.rollback.policy.messages import pullback_command
 from daemon.features.notices.policy.accounts import advice, alert_holds, releases
@@ -15,7 +16,6 @@ from daemon.model.account import Advice
 from daemon.model.decision import Reason
 from daemon.model.limit import Cause
 from daemon.model.revision import EntryKind
-from daemon.rollouts.controllers import controller_of
 
 _APPROVAL = frozenset(
     {Reason.APPROVAL_MISSING, Reason.APPROVAL_EXPIRED, Reason.APPROVAL_USED, Reason.APPROVAL_OF_ANOTHER_REVISION}

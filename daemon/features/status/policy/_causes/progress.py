@@ -2,6 +2,7 @@
 
 from collections.abc import Iterator
 
+from daemon.controllers.kinds import controller_of
 from daemon.core.cluster.policy.revert_targets import find_restored
 from daemon.core.rollback.policy.messages import pullback_command, revert_command
 from daemon.features.notices.policy.accounts import releases
@@ -16,7 +17,6 @@ from daemon.model.account import Account, Advice
 from daemon.model.decision import Reason
 from daemon.model.stable_update import count_earlier_pods
 from daemon.model.weights import FULL_PERCENT, is_same_weight
-from daemon.rollouts.controllers import controller_of
 
 _AWAIT_REVERT = Advice("Wait for the end of the revert. Until then, users can get the version that it replaces.")
 _KEEP_REVERT = Advice("Make sure that Git or the Helm values have this version too, or a fix.")

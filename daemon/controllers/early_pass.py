@@ -8,11 +8,11 @@ That value needs no stored copy, and does no harm if Pullback stops before it ha
 import dataclasses
 import datetime
 
+from daemon.controllers.cleanup_steps import CleanupInput
+from daemon.controllers.progress_deadline import SHORT_DEADLINE_SECONDS
 from daemon.model.canary import Canary
 from daemon.model.gate import WebhookType
 from daemon.parsing import formats
-from daemon.rollouts.cleanup_steps import CleanupInput
-from daemon.rollouts.progress_deadline import SHORT_DEADLINE_SECONDS
 
 _MARK = "1ms"
 _MARKED_DEFAULT = "60001ms"

@@ -6,6 +6,29 @@ import json
 import shlex
 from collections.abc import Sequence
 
+from daemon.controllers import argo_hold
+from daemon.controllers.cleanup_steps import (
+    CleanupInput,
+    CleanupStep,
+    EmptyReplicaSet,
+    finish_cleanup,
+    wait_for_data_plane,
+    wait_for_evidence,
+)
+from daemon.controllers.controller import (
+    ControllerCommands,
+    ControllerTexts,
+    ControllerTraits,
+    Promotion,
+    leads_to_canary,
+)
+from daemon.controllers.revert_steps import (
+    Failed,
+    PromoteFully,
+    RevertStep,
+    wait_for_rollout,
+)
+from daemon.controllers.start_times import correct_analysis_start, with_start
 from daemon.model.canary import Canary, CanaryPhase, Controller
 from daemon.model.decision import CanarySnapshot
 from daemon.model.limit import Cause, TrafficLimit
@@ -15,29 +38,6 @@ from daemon.model.rollback_status import Cleanup, CleanupState
 from daemon.model.rollout_steps import Enforcement
 from daemon.model.route import Route, RouteRef, Service
 from daemon.model.steps import ABORT_ROLLOUT_PATCH, Wait
-from daemon.rollouts import argo_hold
-from daemon.rollouts.cleanup_steps import (
-    CleanupInput,
-    CleanupStep,
-    EmptyReplicaSet,
-    finish_cleanup,
-    wait_for_data_plane,
-    wait_for_evidence,
-)
-from daemon.rollouts.controller import (
-    ControllerCommands,
-    ControllerTexts,
-    ControllerTraits,
-    Promotion,
-    leads_to_canary,
-)
-from daemon.rollouts.revert_steps import (
-    Failed,
-    PromoteFully,
-    RevertStep,
-    wait_for_rollout,
-)
-from daemon.rollouts.start_times import correct_analysis_start, with_start
 
 _ABORT_SECONDS = 15.0
 """If Argo Rollouts has not accepted an abort after this time, it does not run."""

@@ -4,16 +4,7 @@ import dataclasses
 import datetime
 from collections.abc import Sequence
 
-from daemon.model.canary import Canary, CanaryPhase, Controller
-from daemon.model.decision import CanarySnapshot
-from daemon.model.limit import TrafficLimit
-from daemon.model.revision import CanaryRevision, RevertState, RevisionPhase
-from daemon.model.rollback_status import Cleanup, CleanupPolicy, CleanupState
-from daemon.model.rollout_steps import Enforcement
-from daemon.model.route import Route, Service
-from daemon.model.steps import ScaleCanaryToZero, Wait
-from daemon.model.weights import FULL_PERCENT, is_same_weight
-from daemon.rollouts.cleanup_steps import (
+from daemon.controllers.cleanup_steps import (
     MAX_SCALE_DOWNS,
     CleanupInput,
     CleanupStep,
@@ -23,17 +14,26 @@ from daemon.rollouts.cleanup_steps import (
     wait_for_data_plane,
     wait_for_evidence,
 )
-from daemon.rollouts.controller import (
+from daemon.controllers.controller import (
     ControllerCommands,
     ControllerTexts,
     ControllerTraits,
     Promotion,
     find_gate_opening,
 )
-from daemon.rollouts.revert_steps import (
+from daemon.controllers.revert_steps import (
     RevertStep,
     wait_for_rollout,
 )
+from daemon.model.canary import Canary, CanaryPhase, Controller
+from daemon.model.decision import CanarySnapshot
+from daemon.model.limit import TrafficLimit
+from daemon.model.revision import CanaryRevision, RevertState, RevisionPhase
+from daemon.model.rollback_status import Cleanup, CleanupPolicy, CleanupState
+from daemon.model.rollout_steps import Enforcement
+from daemon.model.route import Route, Service
+from daemon.model.steps import ScaleCanaryToZero, Wait
+from daemon.model.weights import FULL_PERCENT, is_same_weight
 
 
 class NoController:

@@ -10,10 +10,10 @@ pass. So ``_hold_step`` chooses a step that lets each check of the Rollout run a
 import dataclasses
 import datetime
 
+from daemon.controllers import _hold_step
 from daemon.model.canary import Canary
 from daemon.model.limit import Cause, TrafficLimit
 from daemon.model.rollout_steps import Enforcement, HeldAt, RolloutProgress, StepChange, StepCheck
-from daemon.rollouts import _hold_step
 
 _LEASE = datetime.timedelta(seconds=60)
 """A hold of the detection ends this long after its last renewal. That outlasts a change of the leader."""

@@ -5,6 +5,35 @@ import datetime
 import shlex
 from collections.abc import Sequence
 
+from daemon.controllers.cleanup_steps import (
+    MAX_SCALE_DOWNS,
+    CleanupInput,
+    CleanupStep,
+    finish_cleanup,
+    record_cleanup,
+    stop_scaling,
+    wait_for_evidence,
+)
+from daemon.controllers.controller import (
+    ControllerCommands,
+    ControllerTexts,
+    ControllerTraits,
+    Promotion,
+    find_gate_opening,
+    leads_to_canary,
+)
+from daemon.controllers.progress_deadline import SHORT_DEADLINE_SECONDS
+from daemon.controllers.revert_steps import (
+    STALLED_AFTER,
+    Failed,
+    Finished,
+    RestoreAnalysis,
+    RevertStep,
+    SkipAnalysis,
+    has_ended,
+    wait_for_rollout,
+)
+from daemon.controllers.start_times import correct_analysis_start
 from daemon.model.canary import PRIMARY_CHANGING, Canary, CanaryPhase, Controller
 from daemon.model.decision import CanarySnapshot
 from daemon.model.gate import WebhookType
@@ -16,35 +45,6 @@ from daemon.model.rollout_steps import Enforcement, HeldAt
 from daemon.model.route import Route, Service
 from daemon.model.steps import ScaleCanaryToZero, Wait
 from daemon.parsing import formats
-from daemon.rollouts.cleanup_steps import (
-    MAX_SCALE_DOWNS,
-    CleanupInput,
-    CleanupStep,
-    finish_cleanup,
-    record_cleanup,
-    stop_scaling,
-    wait_for_evidence,
-)
-from daemon.rollouts.controller import (
-    ControllerCommands,
-    ControllerTexts,
-    ControllerTraits,
-    Promotion,
-    find_gate_opening,
-    leads_to_canary,
-)
-from daemon.rollouts.progress_deadline import SHORT_DEADLINE_SECONDS
-from daemon.rollouts.revert_steps import (
-    STALLED_AFTER,
-    Failed,
-    Finished,
-    RestoreAnalysis,
-    RevertStep,
-    SkipAnalysis,
-    has_ended,
-    wait_for_rollout,
-)
-from daemon.rollouts.start_times import correct_analysis_start
 from daemon.routing.kinds import ROUTE_KINDS
 
 _RESTARTABLE_KINDS = frozenset({"deployment", "daemonset"})

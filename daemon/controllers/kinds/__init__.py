@@ -2,12 +2,12 @@
 
 from collections.abc import Mapping
 
+from daemon.controllers.controller import RolloutController
+from daemon.controllers.kinds.argo_rollouts import ArgoRollouts
+from daemon.controllers.kinds.flagger import Flagger
+from daemon.controllers.kinds.no_controller import ByReplicas, NoController
 from daemon.model.canary import Canary, Controller
 from daemon.model.resources import ObjectKind
-from daemon.rollouts.controller import RolloutController
-from daemon.rollouts.controllers.argo_rollouts import ArgoRollouts
-from daemon.rollouts.controllers.flagger import Flagger
-from daemon.rollouts.controllers.no_controller import ByReplicas, NoController
 
 NO_CONTROLLER: RolloutController = NoController()
 _BY_REPLICAS: RolloutController = ByReplicas()

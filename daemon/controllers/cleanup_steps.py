@@ -3,6 +3,7 @@
 import dataclasses
 import datetime
 
+from daemon.controllers.progress_deadline import RestoreDeadline, ShortenDeadline
 from daemon.model.canary import Canary, Workload
 from daemon.model.rollback import Rollback
 from daemon.model.rollback_status import (
@@ -12,7 +13,6 @@ from daemon.model.rollback_status import (
     PausedAutoscaler,
 )
 from daemon.model.steps import RestoreReplicas, ScaleCanaryToZero, Wait
-from daemon.rollouts.progress_deadline import RestoreDeadline, ShortenDeadline
 
 MAX_SCALE_DOWNS = 3
 """After this number of scale-downs, a person must find out which client scales the workload up again."""

@@ -2,9 +2,9 @@
 
 import pytest
 
+from daemon.controllers.kinds import controller_of
 from daemon.kubernetes.argo_rollouts import read_rollout
 from daemon.model.canary import CanaryPhase
-from daemon.rollouts.controllers import controller_of
 from tests.support.cluster import controller_recordings
 
 

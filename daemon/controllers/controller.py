@@ -10,6 +10,13 @@ import datetime
 from collections.abc import Sequence
 from typing import Protocol
 
+from daemon.controllers.cleanup_steps import (
+    CleanupInput,
+    CleanupStep,
+)
+from daemon.controllers.revert_steps import (
+    RevertStep,
+)
 from daemon.model.canary import Canary, Controller
 from daemon.model.decision import CanarySnapshot
 from daemon.model.gate import WebhookType
@@ -20,13 +27,6 @@ from daemon.model.rollback_status import Cleanup
 from daemon.model.rollout_steps import Enforcement
 from daemon.model.route import Route, Service
 from daemon.model.steps import Wait
-from daemon.rollouts.cleanup_steps import (
-    CleanupInput,
-    CleanupStep,
-)
-from daemon.rollouts.revert_steps import (
-    RevertStep,
-)
 
 
 @dataclasses.dataclass(frozen=True, slots=True, kw_only=True)

@@ -10,6 +10,7 @@ import pytest
 
 from daemon.app.cluster_view import build_cluster_view, build_event_handlers
 from daemon.app.dependencies import Dependencies
+from daemon.controllers.kinds import CONTROLLERS, controller_of
 from daemon.core.rollback.policy import evaluation, rollback_plan
 from daemon.core.rollback.reconcile_state import ReconcileState
 from daemon.kubernetes.adapters import ADAPTERS
@@ -17,7 +18,6 @@ from daemon.kubernetes.informer import Event
 from daemon.kubernetes.transport.responses import ReceivedObject
 from daemon.model.canary import CanaryRef
 from daemon.model.steps import AbortRollout, SetRouteToZero
-from daemon.rollouts.controllers import CONTROLLERS, controller_of
 from daemon.settings import Settings
 from tests.support.builders import samples
 from tests.support.cluster import controller_recordings
