@@ -1,4 +1,4 @@
-"""How earlier releases chose the version of a revert. ``daemon.features.revert.decision`` replaces it."""
+"""How earlier releases chose the version of a revert. ``daemon.features.revert.policy.decision`` replaces it."""
 
 import dataclasses
 import datetime

@@ -10,7 +10,7 @@ import pytest
 from daemon import errors
 from daemon.cli import cluster, revert, rollback_commands
 from daemon.features.revert.policy import ChosenVersion
-from daemon.features.revert.restoration import NOTHING
+from daemon.features.revert.policy.restoration import NOTHING
 from daemon.model.canary import Controller
 from daemon.model.revision import PodTemplate
 from daemon.model.steps import Wait

@@ -8,7 +8,7 @@ from typing import Any
 from daemon import errors
 from daemon.concurrency import _conflicts
 from daemon.features.revert.clients import _config_maps, _primary
-from daemon.features.revert.restoration import ConfigWrite
+from daemon.features.revert.policy.restoration import ConfigWrite
 from daemon.features.stable_log.clients import KubernetesConfigClient
 from daemon.features.stable_log.policy.content import ConfigMap
 from daemon.kubernetes import deployments, hand_over, pod_selectors

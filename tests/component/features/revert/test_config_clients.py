@@ -8,7 +8,7 @@ import pytest
 
 from daemon import errors
 from daemon.features.revert.clients import KubernetesRevertClient
-from daemon.features.revert.restoration import ConfigWrite
+from daemon.features.revert.policy.restoration import ConfigWrite
 from daemon.features.stable_log.clients import KubernetesConfigClient
 from daemon.features.stable_log.policy.content import MAX_BYTES, MISSING, ConfigMap
 from daemon.kubernetes import deployments, flagger

@@ -5,9 +5,10 @@ import dataclasses
 import pytest
 
 from daemon import errors
-from daemon.features.revert import _inferred, _log, configuration
-from daemon.features.revert.facts import ConfigFacts
-from daemon.features.revert.restoration import NOTHING
+from daemon.features.revert import configuration
+from daemon.features.revert.policy import _inferred, _log
+from daemon.features.revert.policy.facts import ConfigFacts
+from daemon.features.revert.policy.restoration import NOTHING
 from daemon.features.revert.task import read_facts
 from daemon.model.canary import CanaryPhase, Controller
 from daemon.model.configuration import ConfigHistory, RecordedVersion

@@ -8,9 +8,8 @@ import pytest
 from daemon import errors
 from daemon.controllers.revert_steps import Finished
 from daemon.features.detection.task import DetectionTask
-from daemon.features.revert import decision
 from daemon.features.revert._undone import UndoneRevertTask
-from daemon.features.revert.policy import ChosenVersion
+from daemon.features.revert.policy import ChosenVersion, decision
 from daemon.features.revert.task import Reverter, RevertTask
 from daemon.model.canary import CanaryPhase, Controller, Revert, SkippedAnalysis
 from daemon.model.gate import OnAlert, PromotionPolicy

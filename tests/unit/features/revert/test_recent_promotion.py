@@ -2,8 +2,8 @@
 
 import pytest
 
-from daemon.features.revert.decision import Refusal, decide
-from daemon.features.revert.facts import RevertFacts
+from daemon.features.revert.policy.decision import Refusal, decide
+from daemon.features.revert.policy.facts import RevertFacts
 from daemon.model.canary import CanaryPhase
 from daemon.model.notice import ChannelStyle
 from daemon.model.release_memory import Outage, OutagePhase, ReleaseMemory

@@ -10,9 +10,9 @@ from collections.abc import Sequence
 from typing import NamedTuple
 
 from daemon.core.cluster.policy import recorded_stable
-from daemon.features.revert import _entries
-from daemon.features.revert._entries import NO_ENTRY, Entry
-from daemon.features.revert.facts import RevertFacts
+from daemon.features.revert.policy import _entries
+from daemon.features.revert.policy._entries import NO_ENTRY, Entry
+from daemon.features.revert.policy.facts import RevertFacts
 from daemon.model.canary import read_spec_hash
 from daemon.model.configuration import RecordedVersion
 from daemon.model.revision import CanaryRevision, PodTemplate, RevisionPhase, newest

@@ -3,10 +3,10 @@
 import datetime
 import enum
 
-from daemon.features.revert._entries import NO_ENTRY
-from daemon.features.revert._inferred import find_named
-from daemon.features.revert._log import Log
-from daemon.features.revert.facts import RevertFacts
+from daemon.features.revert.policy._entries import NO_ENTRY
+from daemon.features.revert.policy._inferred import find_named
+from daemon.features.revert.policy._log import Log
+from daemon.features.revert.policy.facts import RevertFacts
 from daemon.model.canary import CanaryPhase, read_spec_hash
 from daemon.model.revision import CanaryRevision, RevisionPhase, newest
 

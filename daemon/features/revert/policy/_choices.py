@@ -11,12 +11,12 @@ from collections.abc import Sequence
 
 from daemon.core.cluster.policy.revert_targets import _list_bare_images, list_names
 from daemon.core.rollback.policy.messages import pullback_command
-from daemon.features.revert._entries import NO_ENTRY, Entry
-from daemon.features.revert._failures import find_unfailed
-from daemon.features.revert._inferred import find_named
-from daemon.features.revert._log import Log
-from daemon.features.revert._progress import Progress
-from daemon.features.revert.facts import RevertFacts
+from daemon.features.revert.policy._entries import NO_ENTRY, Entry
+from daemon.features.revert.policy._failures import find_unfailed
+from daemon.features.revert.policy._inferred import find_named
+from daemon.features.revert.policy._log import Log
+from daemon.features.revert.policy._progress import Progress
+from daemon.features.revert.policy.facts import RevertFacts
 from daemon.features.stable_log.policy import settings
 from daemon.model.configuration import add_suffix
 from daemon.parsing.text import to_single_line

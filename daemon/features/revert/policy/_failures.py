@@ -6,10 +6,10 @@ from collections.abc import Iterable
 from daemon.core.cluster.policy import bake_failures
 from daemon.core.cluster.policy.revisions import find_baking_stable
 from daemon.core.cluster.policy.verdicts import read_verdict
-from daemon.features.revert._entries import NO_ENTRY, Entry
-from daemon.features.revert._log import Log
-from daemon.features.revert._progress import find_last_release
-from daemon.features.revert.facts import RevertFacts
+from daemon.features.revert.policy._entries import NO_ENTRY, Entry
+from daemon.features.revert.policy._log import Log
+from daemon.features.revert.policy._progress import find_last_release
+from daemon.features.revert.policy.facts import RevertFacts
 from daemon.model.release_memory import OutagePhase
 from daemon.model.rollback import Rollback
 

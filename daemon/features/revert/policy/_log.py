@@ -3,9 +3,9 @@
 import dataclasses
 from collections.abc import Mapping, Sequence
 
-from daemon.features.revert import _entries, _inferred
-from daemon.features.revert._entries import NO_ENTRY, Entry
-from daemon.features.revert.facts import ConfigFacts, RevertFacts
+from daemon.features.revert.policy import _entries, _inferred
+from daemon.features.revert.policy._entries import NO_ENTRY, Entry
+from daemon.features.revert.policy.facts import ConfigFacts, RevertFacts
 from daemon.features.stable_log.policy.content import ConfigMap
 from daemon.features.stable_log.policy.observation import Observation, as_replica_set_has_it
 from daemon.features.stable_log.policy.updates import HistoryUpdate

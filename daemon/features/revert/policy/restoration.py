@@ -9,7 +9,7 @@ from collections.abc import Iterator
 from typing import NamedTuple
 
 from daemon.core.cluster.policy.revisions import compare_tracked
-from daemon.features.revert.facts import RevertFacts
+from daemon.features.revert.policy.facts import RevertFacts
 from daemon.features.stable_log.policy import settings
 from daemon.features.stable_log.policy.content import ConfigMap
 from daemon.model.canary import read_annotations_hash

@@ -6,12 +6,11 @@ from collections.abc import Sequence
 from msgspec.structs import replace
 
 from daemon.controllers.kinds import controller_of
-from daemon.features.revert import _entries, _failures, restoration
-from daemon.features.revert._entries import Entry
-from daemon.features.revert._log import Log
-from daemon.features.revert._table import Target
-from daemon.features.revert.facts import RevertFacts
-from daemon.features.revert.policy import ChosenVersion
+from daemon.features.revert.policy import ChosenVersion, _entries, _failures, restoration
+from daemon.features.revert.policy._entries import Entry
+from daemon.features.revert.policy._log import Log
+from daemon.features.revert.policy._table import Target
+from daemon.features.revert.policy.facts import RevertFacts
 from daemon.model.configuration import Leftover, _can_stop
 
 

@@ -19,7 +19,7 @@ from daemon.controllers.revert_steps import (  # noqa: F401 - also importable fr
     SkipAnalysis,
     has_ended,
 )
-from daemon.features.revert.restoration import NOTHING, Restoration
+from daemon.features.revert.policy.restoration import NOTHING, Restoration
 from daemon.model.canary import Canary, CanaryPhase, Workload
 from daemon.model.revision import CanaryRevision, PodTemplate, RevertState
 

@@ -6,14 +6,13 @@ the distance from that target counts. So the end is the same if a person repeats
 
 import dataclasses
 
-from daemon.features.revert import _choices, _failures, _log, _pairs, _table
-from daemon.features.revert._entries import NO_ENTRY, Entry
-from daemon.features.revert._log import Log
-from daemon.features.revert._progress import Progress, find_last_release, find_progress, is_reverting
-from daemon.features.revert._table import Question, Target
-from daemon.features.revert.facts import RevertFacts
-from daemon.features.revert.policy import ChosenVersion, refuse_config_revert
-from daemon.features.revert.restoration import Left
+from daemon.features.revert.policy import ChosenVersion, _choices, _failures, _log, _pairs, _table, refuse_config_revert
+from daemon.features.revert.policy._entries import NO_ENTRY, Entry
+from daemon.features.revert.policy._log import Log
+from daemon.features.revert.policy._progress import Progress, find_last_release, find_progress, is_reverting
+from daemon.features.revert.policy._table import Question, Target
+from daemon.features.revert.policy.facts import RevertFacts
+from daemon.features.revert.policy.restoration import Left
 from daemon.features.stable_log.policy import settings
 from daemon.parsing.text import to_single_line, truncate_line
 

@@ -26,11 +26,11 @@ from typing import NamedTuple
 from daemon.controllers.kinds import controller_of
 from daemon.core.cluster.policy import bake_failures
 from daemon.core.cluster.policy.revisions import compare_tracked, follows_broken_version
-from daemon.features.revert import _failures
-from daemon.features.revert._entries import NO_ENTRY, Entry
-from daemon.features.revert._log import Log
-from daemon.features.revert._progress import Progress, find_last_release
-from daemon.features.revert.facts import RevertFacts
+from daemon.features.revert.policy import _failures
+from daemon.features.revert.policy._entries import NO_ENTRY, Entry
+from daemon.features.revert.policy._log import Log
+from daemon.features.revert.policy._progress import Progress, find_last_release
+from daemon.features.revert.policy.facts import RevertFacts
 from daemon.features.stable_log.policy import settings
 
 
