@@ -2,7 +2,7 @@
 
 import types
 
-from daemon.features.detection.policy.outcome_test import OutcomeTest
+from daemon.features.detection.policy.outcomes import OutcomeTest
 from daemon.legacy.endpoints import Endpoints
 from daemon.legacy.hangs import Hangs
 from daemon.legacy.latency import LatencyTest

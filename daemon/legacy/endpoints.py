@@ -10,7 +10,7 @@ from collections.abc import Iterator, Mapping
 from typing import NamedTuple
 
 from daemon.features.detection.policy.persistence import Tally, log_ratio, total
-from daemon.features.detection.policy.sequential_test import Counts
+from daemon.features.detection.policy.sequential import Counts
 from daemon.model.measurements import RequestCounters
 
 MAX_ENDPOINTS = 100

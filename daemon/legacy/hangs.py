@@ -2,9 +2,9 @@
 
 import dataclasses
 
-from daemon.features.detection.policy.outcome_test import OutcomeTest
+from daemon.features.detection.policy.outcomes import OutcomeTest
 from daemon.features.detection.policy.persistence import Allowance, Tally
-from daemon.features.detection.policy.sequential_test import NO_REQUESTS, Counts
+from daemon.features.detection.policy.sequential import NO_REQUESTS, Counts
 from daemon.model.measurements import RequestCounters
 
 _TOLERANCE = 0.02

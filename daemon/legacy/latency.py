@@ -7,9 +7,9 @@ from typing import NamedTuple
 
 from daemon.features.detection.policy import persistence
 from daemon.features.detection.policy.durations import Shares, allowed_excess
-from daemon.features.detection.policy.outcome_test import OutcomeTest
+from daemon.features.detection.policy.outcomes import OutcomeTest
 from daemon.features.detection.policy.persistence import Allowance, Tallies, Tally
-from daemon.features.detection.policy.sequential_test import SequentialTest
+from daemon.features.detection.policy.sequential import SequentialTest
 from daemon.model.measurements import DetectionLimits, PodInterval, RequestCounters
 
 _TAIL_SHARE, _TYPICAL_SHARE, _MAX_TYPICAL_SHARE = 0.05, 0.35, 0.9

@@ -11,7 +11,7 @@ from daemon.features.detection.policy._rules import RuleName
 from daemon.features.detection.policy.durations import count_slow_answers
 from daemon.features.detection.policy.harm_run import Context, Level, Rule, Run, Watch, rate
 from daemon.features.detection.policy.persistence import Tally, log_ratio
-from daemon.features.detection.policy.sequential_test import Counts
+from daemon.features.detection.policy.sequential import Counts
 from daemon.model.measurements import (
     MAX_ENDPOINTS,
     DetectionLimits,

@@ -8,7 +8,7 @@ import enum
 import math
 from typing import NamedTuple
 
-from daemon.features.detection.policy.outcome_test import Peak
+from daemon.features.detection.policy.outcomes import Peak
 from daemon.features.detection.policy.persistence import Tally, log_ratio, total
 
 _NONE: Tally = (0.0, 0.0)

@@ -16,7 +16,7 @@ import math
 from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from typing import NamedTuple
 
-from daemon.features.detection.policy.sequential_test import Counts
+from daemon.features.detection.policy.sequential import Counts
 
 Tally = tuple[float, float]
 """Requests, and the bad ones among them."""

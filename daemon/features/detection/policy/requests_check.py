@@ -3,10 +3,10 @@
 import dataclasses
 from collections.abc import Sequence
 
-from daemon.features.detection.policy import durations, recent_load, sequential_test
+from daemon.features.detection.policy import durations, recent_load, sequential
 from daemon.features.detection.policy.detection import Comparison, describe_unclear, to_counts
 from daemon.features.detection.policy.harm import describe_counts
-from daemon.features.detection.policy.sequential_test import NO_REQUESTS, Counts, SequentialTest
+from daemon.features.detection.policy.sequential import NO_REQUESTS, Counts, SequentialTest
 from daemon.model.gate import CheckResult, CheckState
 from daemon.model.measurements import DetectionLimits, GatewayInterval, PodInterval, add_up
 
@@ -44,7 +44,7 @@ def find_doubt(comparison: Comparison, limits: DetectionLimits) -> str:
 class NoDifference:
     """Evidence that the canary does not fail more of its requests than stable, by some margin."""
 
-    evidence: SequentialTest = dataclasses.field(default_factory=sequential_test.for_no_difference)
+    evidence: SequentialTest = dataclasses.field(default_factory=sequential.for_no_difference)
     total: Counts = NO_REQUESTS
 
 
@@ -59,7 +59,7 @@ def add_to_no_difference(
     """Adds one interval, as ``add_interval`` does."""
     of_pods = (add_up(pod.counters for pod in pods) for pods in (canary, stable))
     counts = to_counts(*of_pods) if gateway is None else to_counts(gateway.canary, gateway.stable)
-    evidence = sequential_test.update(
+    evidence = sequential.update(
         before.evidence, counts, tolerance=margin, seconds=seconds, max_growth=seconds * _MAX_GROWTH_OF_NO_DIFFERENCE
     )
     # Without a limit, the evidence of a healthy hour would outweigh all later failures.

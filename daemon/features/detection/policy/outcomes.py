@@ -7,9 +7,9 @@ confirmation needs both, so the guarantee of the sequential test applies to it.
 import dataclasses
 import math
 
-from daemon.features.detection.policy import persistence, sequential_test
+from daemon.features.detection.policy import persistence, sequential
 from daemon.features.detection.policy.persistence import Allowance, Difference, Step, Tallies, Tally
-from daemon.features.detection.policy.sequential_test import NO_REQUESTS, Counts, SequentialTest
+from daemon.features.detection.policy.sequential import NO_REQUESTS, Counts, SequentialTest
 
 MAX_PART, _MAX_PART_PER_SECOND = 0.28, 0.68
 """The highest growth of the logarithm of the evidence in one interval and per second, as a part of the growth that
@@ -78,7 +78,7 @@ class OutcomeTest:
     """``rise`` is the logarithm of the growth of the evidence since it began to rise, and ``steps`` are the requests
     since then. ``difference`` is set while the canary is suspected."""
 
-    evidence: SequentialTest = dataclasses.field(default_factory=sequential_test.for_a_fault)
+    evidence: SequentialTest = dataclasses.field(default_factory=sequential.for_a_fault)
     rise: float = 0.0
     steps: tuple[Step, ...] = ()
     lifetime: Counts = NO_REQUESTS
@@ -116,7 +116,7 @@ class OutcomeTest:
         limit = needed * min(MAX_PART, seconds * _MAX_PART_PER_SECOND)
         if counts.canary_failed <= min(_FEW, _BURST_RATE * counts.canary):
             limit *= 2
-        evidence = sequential_test.update(self.evidence, counts, tolerance=tolerance, seconds=seconds, max_growth=limit)
+        evidence = sequential.update(self.evidence, counts, tolerance=tolerance, seconds=seconds, max_growth=limit)
         if evidence.value > (highest := threshold * _MAX_EVIDENCE):
             evidence = dataclasses.replace(evidence, bets=tuple(min(bet, highest) for bet in evidence.bets))
         growth = (sum(evidence.bets) - (self.evidence.reserve - evidence.reserve)) / known

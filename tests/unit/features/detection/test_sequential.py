@@ -6,8 +6,8 @@ import random
 
 import pytest
 
-from daemon.features.detection.policy import sequential_test
-from daemon.features.detection.policy.sequential_test import Counts, SequentialTest
+from daemon.features.detection.policy import sequential
+from daemon.features.detection.policy.sequential import Counts, SequentialTest
 from tests.support.traffic.release_simulation import poisson
 
 _TOLERANCE = 0.005
@@ -29,7 +29,7 @@ def _expected_value(
     for failed, probability in enumerate(_probabilities(*canary)):
         for stable_failed, stable_probability in enumerate(_probabilities(*stable)):
             counts = Counts(canary[0], failed, stable[0], stable_failed)
-            after = sequential_test.update(evidence, counts, tolerance=tolerance, seconds=1.0, max_growth=_NO_LIMIT)
+            after = sequential.update(evidence, counts, tolerance=tolerance, seconds=1.0, max_growth=_NO_LIMIT)
             expected += probability * stable_probability * after.value
     return expected
 
@@ -40,8 +40,8 @@ def _expected_value(
 def test_no_failure_probability_of_stable_makes_evidence_grow_without_a_fault(
     earlier: Counts, requests: tuple[int, int], tolerance: float
 ) -> None:
-    begun = sequential_test.for_a_fault()
-    begun = sequential_test.update(begun, earlier, tolerance=tolerance, seconds=9.0, max_growth=_NO_LIMIT)
+    begun = sequential.for_a_fault()
+    begun = sequential.update(begun, earlier, tolerance=tolerance, seconds=9.0, max_growth=_NO_LIMIT)
     for probability in (0.0, 0.001, 0.02, 0.3, 0.7, 1 - tolerance):
         canary, stable = (requests[0], probability + tolerance), (requests[1], probability)
         assert _expected_value(begun, canary, stable, tolerance) <= begun.value * (1 + 1e-9)
@@ -49,7 +49,7 @@ def test_no_failure_probability_of_stable_makes_evidence_grow_without_a_fault(
 
 @pytest.mark.parametrize("requests", [(1, 1), (3, 6), (6, 3)])
 def test_a_canary_that_is_worse_by_the_margin_gives_no_evidence_of_no_difference(requests: tuple[int, int]) -> None:
-    begun, margin = sequential_test.for_no_difference(), 0.01
+    begun, margin = sequential.for_no_difference(), 0.01
     for probability, excess in itertools.product((0.0, 0.02, 0.5), (0.01, 0.05, 0.5)):
         canary, stable = (requests[0], probability + excess), (requests[1], probability)
         assert _expected_value(begun, canary, stable, margin) <= 1 + 1e-9
@@ -59,7 +59,7 @@ def test_the_rate_of_false_alarms_in_10_000_stages_with_many_looks_is_below_its_
     """The limit is 5% here, so that a wrong test is noticed: at 0.1% even 10,000 stages would have few false alarms."""
     source, stages, alarms = random.Random(7), 10_000, 0
     for _ in range(stages):
-        evidence, baseline = sequential_test.for_a_fault(), source.choice([0.001, 0.01, 0.1])
+        evidence, baseline = sequential.for_a_fault(), source.choice([0.001, 0.01, 0.1])
         for _ in range(25):
             # Stable's failure probability changes all the time. The canary is as bad as the tolerance allows.
             probability = baseline * source.uniform(0.1, 2)
@@ -68,7 +68,7 @@ def test_the_rate_of_false_alarms_in_10_000_stages_with_many_looks_is_below_its_
                 canary, min(canary, poisson(source, canary * (probability + _TOLERANCE))),
                 stable, min(stable, poisson(source, stable * probability)),
             )  # fmt: skip
-            evidence = sequential_test.update(evidence, counts, tolerance=_TOLERANCE, seconds=1.0, max_growth=_NO_LIMIT)
+            evidence = sequential.update(evidence, counts, tolerance=_TOLERANCE, seconds=1.0, max_growth=_NO_LIMIT)
             if evidence.value >= 20:
                 alarms += 1
                 break
@@ -76,47 +76,45 @@ def test_the_rate_of_false_alarms_in_10_000_stages_with_many_looks_is_below_its_
 
 
 def test_an_outage_that_both_versions_have_is_no_evidence() -> None:
-    evidence = sequential_test.for_a_fault()
+    evidence = sequential.for_a_fault()
     for failed in (0, 0, 25, 50, 50, 20, 0):
         counts = Counts(50, failed, 450, failed * 9)
-        evidence = sequential_test.update(evidence, counts, tolerance=_TOLERANCE, seconds=1.0, max_growth=_NO_LIMIT)
+        evidence = sequential.update(evidence, counts, tolerance=_TOLERANCE, seconds=1.0, max_growth=_NO_LIMIT)
         assert evidence.value <= 1.01
 
 
 @pytest.mark.parametrize("tolerance", [0.5, 0.7, 1.0, 1.4])
 def test_a_canary_without_failures_is_no_evidence_with_any_tolerance(tolerance: float) -> None:
-    evidence = sequential_test.for_a_fault()
+    evidence = sequential.for_a_fault()
     for _ in range(20):
-        evidence = sequential_test.update(
+        evidence = sequential.update(
             evidence, Counts(50, 0, 50, 50), tolerance=tolerance, seconds=1.0, max_growth=_NO_LIMIT
         )
         assert evidence.value < 1.01
 
 
 def test_without_requests_to_stable_there_is_no_evidence() -> None:
-    begun = sequential_test.for_a_fault()
-    after = sequential_test.update(begun, Counts(50, 50, 0, 0), tolerance=0.005, seconds=1.0, max_growth=_NO_LIMIT)
+    begun = sequential.for_a_fault()
+    after = sequential.update(begun, Counts(50, 50, 0, 0), tolerance=0.005, seconds=1.0, max_growth=_NO_LIMIT)
     assert after.value == begun.value
 
 
 def test_one_interval_adds_no_more_than_its_limit() -> None:
-    begun = sequential_test.for_a_fault()
-    after = sequential_test.update(begun, Counts(50, 50, 450, 0), tolerance=0.005, seconds=1.0, max_growth=2.0)
+    begun = sequential.for_a_fault()
+    after = sequential.update(begun, Counts(50, 50, 450, 0), tolerance=0.005, seconds=1.0, max_growth=2.0)
     assert after.value <= begun.value * math.exp(2.0) + 0.01
 
 
 def test_equal_versions_soon_give_evidence_of_no_difference() -> None:
-    evidence = sequential_test.for_no_difference()
+    evidence = sequential.for_no_difference()
     for _ in range(25):
-        evidence = sequential_test.update(
-            evidence, Counts(50, 0, 450, 1), tolerance=0.01, seconds=1.0, max_growth=_NO_LIMIT
-        )
+        evidence = sequential.update(evidence, Counts(50, 0, 450, 1), tolerance=0.01, seconds=1.0, max_growth=_NO_LIMIT)
     assert evidence.value > 1000
 
 
 def test_the_expected_time_falls_with_traffic_and_with_the_size_of_the_fault() -> None:
     def seconds(rate: float, probability: float) -> float:
-        return sequential_test.seconds_to_decision(
+        return sequential.seconds_to_decision(
             canary_rate=rate, stable_rate=9 * rate, failure_probability=probability, tolerance=0.005, threshold=1000
         )
 
