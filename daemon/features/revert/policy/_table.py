@@ -1,4 +1,4 @@
-"""Chooses the target of a revert for which a person has named none. The manual shows the same table. Pure.
+"""Chooses the target of a revert for which a person has named none. Pure.
 
     The last release                                                  The target
     was promoted
