@@ -58,7 +58,7 @@ class ChangeReader:
         is_compared = canary.is_under_analysis and canary.configuration.serving is not None
         has_new_config = canary.stable_config_digests not in {"", canary.config_digests}
         if changes is not None and canary.tracked_configs and (has_new_config or not (changes or is_compared)):
-            changes.append(f"possibly the content of {', '.join(canary.tracked_configs)}")
+            changes.append(f"possibly the data of {', '.join(canary.tracked_configs)}")
         return changes
 
     def _find_promotion(self, canary: Canary) -> _Specs:

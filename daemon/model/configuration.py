@@ -79,7 +79,7 @@ class Leftover(_Stored, frozen=True):
     replaced_at: datetime.datetime | None = None
     """When the last of these ConfigMaps got other content."""
     pods: tuple[str, ...] = ()
-    """The stable pods that have started with that content."""
+    """The stable pods that have started with that data."""
     harm: str = ""
     """How requests have failed while those pods served, outside a bake. It stays until the last of them is gone."""
 

@@ -86,7 +86,7 @@ async def test_a_corrected_config_map_is_released_and_revert_names_it(start, pul
 
     assert "other ConfigMaps or Secrets" in release.condition("Completed")
     code, _, err = await pullback("revert", NAME, "-n", release.namespace, "--yes")
-    assert (code, f"restore the earlier content of configmap/{NAME}" in err) == (1, True), err
+    assert (code, f"restore the earlier data of configmap/{NAME}" in err) == (1, True), err
 
 
 async def test_flagger_fails_a_config_map_by_its_own_criteria_and_gets_a_record(start):

@@ -186,7 +186,7 @@ async def test_a_promotion_of_an_earlier_release_is_reverted(cluster, http, tmp_
     assert code == 0, err
     result = json.loads(out)
     assert (result["images"], result["partial"]) == (["podinfo:3"], True)
-    assert result["left"] == ["ConfigMap settings, because Pullback does not know its earlier content"]
+    assert result["left"] == ["ConfigMap settings, because Pullback does not know its earlier data"]
 
 
 async def test_a_setting_returns_from_the_copy_of_an_earlier_release(cluster, http, tmp_path, pullback):

@@ -26,7 +26,7 @@ async def copy_config_maps(
         except (errors.NotFound, errors.Rejected) as error:
             # A pruned ConfigMap lives on in its copy, and a person who cannot read one has not restored it.
             if is_committed:
-                raise errors.Rejected(f"the content of ConfigMap {name} is unknown") from error
+                raise errors.Rejected(f"the data of ConfigMap {name} is unknown") from error
             continue
         try:
             copy = await client.get(CONFIG_MAPS, canary.workload_namespace, name + _SUFFIX)

@@ -79,7 +79,7 @@ def refuse_config_revert(state: RevertState, records: Iterable[CanaryRevision], 
         return ""
     return (
         "the last release has changed only a Secret, or a ConfigMap of which Pullback has no copy; restore "
-        f"the earlier content of {' or '.join(canary.tracked_configs)}, and {canary.controller} releases it"
+        f"the earlier data of {' or '.join(canary.tracked_configs)}, and {canary.controller} releases it"
     )
 
 

@@ -62,12 +62,12 @@ def choose(facts: RevertFacts, log: Log, progress: Progress) -> Choice:
 def _choose_after_promotion(facts: RevertFacts, log: Log) -> Choice:
     has_failed = facts.canary.promotion_failed
     if log.has_returned and not has_failed:
-        doubt = f"people have taken a setting back, and {log.serving.name} is new too, so it can be the cause"
+        doubt = f"people have taken ConfigMap data back, and {log.serving.name} is new too, so it can be the cause"
         return Question(doubt) if _failures.follows_trial(facts, log) else Target(log.serving)
     if _differs_only_in_metadata(facts, log):
         return Question(
             "the last release has changed only labels or annotations, or has restarted the pods; "
-            "if it has brought other content of a ConfigMap, a Secret or an image, restore that"
+            "if it has brought other data in a ConfigMap or a Secret, or another build of an image, restore that"
         )
     if _is_partial_undo(facts, [log.serving, *log.earlier]) and not (
         has_failed or _failures.list_open_pages(facts, log)

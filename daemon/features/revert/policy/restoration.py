@@ -48,7 +48,7 @@ class Restoration:
     sharers: tuple[str, ...] = ()
     """The other workloads of the release that read a restored ConfigMap."""
     stale_pods: tuple[str, ...] = ()
-    """The few stable pods that have started with other content. The revert deletes them in place of a restart."""
+    """The few stable pods that have started with other data. The revert deletes them in place of a restart."""
     failed_eviction: str = dataclasses.field(default="", kw_only=True)
     """Tells a person why all pods restart instead. ``stale_pods`` are then those that were evicted before."""
 
@@ -58,9 +58,9 @@ class Restoration:
 
     def describe(self) -> list[str]:
         """One line for each object, for a confirmation."""
-        shared = (f"gives that content to {name} too, but keeps its pods" for name in self.sharers)
+        shared = (f"gives that data to {name} too, but keeps its pods" for name in self.sharers)
         restored, left = (f"restores {write}" for write in self.writes), (f"leaves {left}" for left in self.left)
-        deleted = (f"deletes pod {pod}, which has started with other content" for pod in self.stale_pods)
+        deleted = (f"deletes pod {pod}, which has started with other data" for pod in self.stale_pods)
         return [*restored, *shared, *deleted, *left]
 
 
@@ -90,7 +90,7 @@ def _plan_config_map(
     current, history = known.config_maps.get(name), known.history
     digest = wanted.identity.config_maps.get(name, UNKNOWN)
     if digest == UNKNOWN:
-        return Left(label, "Pullback does not know its earlier content", has_hint)
+        return Left(label, "Pullback does not know its earlier data", has_hint)
     released = {change.after for change in _list_later_changes(facts, wanted) if change.name == name}
     if current is None:
         return Left(label, "you may not get it, or it could not be read") if released else None
@@ -107,7 +107,7 @@ def _plan_config_map(
     if is_committed and settings.list_lines(current) == settings.list_lines(known.copies[digest]):
         return None  # the team has brought the content back, with a later stamp
     if obstacle := _find_obstacle(facts, name, current, released):
-        source = f" (ConfigMap {history.copies[digest]} has the earlier content)" if digest in history.copies else ""
+        source = f" (ConfigMap {history.copies[digest]} has the earlier data)" if digest in history.copies else ""
         return Left(label, obstacle + source)
     return ConfigWrite(name, current, known.copies[digest])
 

@@ -38,7 +38,7 @@ def find(history: ConfigHistory, config_maps: Mapping[str, ConfigMap], others: S
 
 def _explain(change: ConfigChange, history: ConfigHistory, others: Sequence[Workload]) -> str:
     if change.before not in history.copies:
-        return "Pullback has no copy of the earlier content"
+        return "Pullback has no copy of the earlier data"
     is_renamed = all(entry.version.config_maps.get(change.name) != change.before for entry in history.stable)
     if change.after == ABSENT or is_renamed:
         return ""  # a revert creates it, or returns to another name

@@ -208,7 +208,7 @@ def test_neither_the_good_commit_nor_an_alert_repeats_the_page_about_left_conten
             return list_texts(incident)
 
     _, page = incident_setup.simulate(scenario, tmp_path)
-    assert "These stable pods have started with that content: successor." in page
+    assert "These stable pods have started with that data: successor." in page
 
 
 @pytest.mark.parametrize(("window", "quiet_seconds"), [("", 280), ("1m", 40)])

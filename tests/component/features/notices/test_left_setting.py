@@ -41,7 +41,7 @@ def test_the_pod_is_the_first_cause_and_its_restart_the_next_step(tmp_path):
 
     page, status = incident_setup.simulate(scenario, tmp_path)
 
-    cause = f"These stable pods have started with that content: {SUCCESSOR}."
+    cause = f"These stable pods have started with that data: {SUCCESSOR}."
     restart = f"kubectl delete pod {SUCCESSOR} -n {NAMESPACE} --ignore-not-found"
     story, *steps = page["payload"]["summary"].splitlines()
     assert story.index(cause) < story.index("requests failed")
@@ -83,7 +83,7 @@ def test_outside_a_bake_the_pod_pages_only_if_requests_fail(tmp_path, is_committ
                 await rollout.enter("Healthy", FIRST)
             await asyncio.sleep(150)
             health = (await incident.read(path))["health"]
-            assert f"have started with that content: {SUCCESSOR}." in str(health["causes"])
+            assert f"have started with that data: {SUCCESSOR}." in str(health["causes"])
             if setting == "harmless":
                 assert (len(incident.pages), health["affectsUsers"]) == (1, False)
                 return

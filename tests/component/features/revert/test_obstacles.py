@@ -33,7 +33,7 @@ async def test_a_worker_of_the_same_release_may_share_the_config_map(release, se
     await release.promote(3, BAD)
     code, output = await release.revert()
     assert (code, await release.read_mode()) == (0, GOOD), output
-    assert "Deployment worker reads that content too" in output
+    assert "Deployment worker reads that ConfigMap too" in output
 
 
 async def test_the_status_says_what_to_commit_if_a_revert_would_refuse(release, setup):
@@ -42,7 +42,7 @@ async def test_the_status_says_what_to_commit_if_a_revert_would_refuse(release, 
     await release.system.alert(canary="", deployment="podinfo-primary")
     await setup.record("Failed")
     _, status = await release.command("status")
-    assert "Commit the earlier content of ConfigMap settings (key mode)" in status
+    assert "Commit the earlier data of ConfigMap settings (key mode)" in status
     assert "pullback revert" not in status
     assert (await release.revert())[0] == 1
 

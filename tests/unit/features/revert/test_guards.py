@@ -179,7 +179,7 @@ async def test_a_setting_that_flagger_has_not_noticed_does_not_put_stable_under_
 
 async def test_a_setting_without_a_copy_is_named_and_its_undo_is_left_alone():
     history = promote(ConfiguredHistory(FLAGGER, V1, "plain"), V2, (2, 2))
-    assert "restore the earlier content of configmap/settings" in await read_refusal(history)
+    assert "restore the earlier data of configmap/settings" in await read_refusal(history)
     assert (await promote(history, V2).plan_revert()).is_undone
 
 
@@ -296,7 +296,7 @@ async def test_a_client_of_an_earlier_release_has_no_config_maps_to_verify():
 
 async def test_an_earlier_undo_does_not_hide_a_later_setting_without_a_copy():
     history = promote(ConfiguredHistory(FLAGGER, V1, "plain"), V2, V1, SETTING)
-    assert "restore the earlier content of configmap/settings" in await read_refusal(history)
+    assert "restore the earlier data of configmap/settings" in await read_refusal(history)
 
 
 async def test_the_log_takes_no_commit_for_stable_that_flagger_has_not_noticed():

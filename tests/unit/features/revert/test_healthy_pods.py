@@ -36,7 +36,7 @@ async def test_stable_is_not_restarted_into_content_that_its_owner_writes_back(h
         history.edit("settings", "operator", mode="2")
 
     history.evict()
-    with mock.patch("asyncio.sleep", heal), pytest.raises(errors.Rejected, match="commit the earlier content"):
+    with mock.patch("asyncio.sleep", heal), pytest.raises(errors.Rejected, match="commit the earlier data"):
         await history.revert()
     history.settle()
     assert GOOD in history.served
@@ -61,8 +61,7 @@ async def test_only_the_pod_that_has_started_with_the_bad_content_is_replaced(hi
     {"sync": history.sync, "page": history.page, "commit": lambda: history.commit(GOOD)}[event]()
     stable_template = history._stable.template
     assert (
-        "deletes pod pod-1, which has started with other content"
-        in (await history.plan_revert()).restoration.describe()
+        "deletes pod pod-1, which has started with other data" in (await history.plan_revert()).restoration.describe()
     )
     for _ in range(2):
         await history.revert()

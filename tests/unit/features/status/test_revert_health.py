@@ -34,7 +34,7 @@ def test_a_release_of_only_a_config_map_is_undone_in_the_config_map():
 
     replaced = revert_health.replace_refused_revert(health, canary, same)
 
-    assert (replaced.next_step, replaced.command) == ("Restore the earlier content of configmap/podinfo.", "")
+    assert (replaced.next_step, replaced.command) == ("Restore the earlier data of configmap/podinfo.", "")
     assert revert_health.replace_refused_revert(health, canary, other) == health
     assert (can_revert(canary, None, same), can_revert(canary, None, other)) == (False, True)
 
@@ -83,7 +83,7 @@ def test_the_page_about_a_fix_names_the_last_version_that_has_not_failed():
 def test_the_restart_of_pods_with_a_bad_setting_never_stops_most_of_stable(phase, pods, command):
     records = configurations.left(pods=pods, replaced_at=samples.after(990))
     health = Scene("", phase, other_records=records, controller=Controller.ARGO).read_status()["canaries"][0]["health"]
-    assert "These stable pods have started with that content: a" in health["why"]
+    assert "These stable pods have started with that data: a" in health["why"]
     assert (health["command"] or "none").startswith(command)
 
 

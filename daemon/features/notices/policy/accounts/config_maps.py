@@ -29,8 +29,7 @@ def add_to_rollback(account: Account, record: Rollback, canary: Canary) -> Accou
     if is_replaced or not any(change.is_shared for change in stopped.changes):
         return dataclasses.replace(account, why=why)
     effect = (
-        _describe_deleted(stopped.changes)
-        or "Stable reads it too, so each stable pod that starts gets the new content."
+        _describe_deleted(stopped.changes) or "Stable reads it too, so each stable pod that starts gets the new data."
     )
     why += f" {effect}"
     return dataclasses.replace(account, why=why, advice=(advise_restore(canary), *account.advice), is_warning=True)
@@ -63,7 +62,7 @@ def describe_left(canary: Canary) -> str:
         return ""
     if deleted := _describe_deleted(leftover.changes):
         return deleted
-    return f"The content of the release that was taken back is still in {join_names(leftover.changes)}."
+    return f"The data of the rolled-back or undone release is still in {join_names(leftover.changes)}."
 
 
 def _describe_deleted(changes: Sequence[ConfigChange]) -> str:
@@ -86,7 +85,7 @@ def describe_commit(canary: Canary, changes: Sequence[ConfigChange]) -> str:
     if not blocked:
         return ""
     why = obstacles[next(iter(blocked))]
-    return f"commit the earlier content of {join_names(list(blocked.values()))}. No revert restores it, because {why}."
+    return f"commit the earlier data of {join_names(list(blocked.values()))}. No revert restores it, because {why}."
 
 
 def advise_restore(canary: Canary) -> Advice:
@@ -94,7 +93,7 @@ def advise_restore(canary: Canary) -> Advice:
     stopped = log.candidate.changes if log.candidate is not None else ()
     if commit := describe_commit(canary, (*log.left_changes, *stopped)):
         return Advice(commit[0].upper() + commit[1:])
-    text = "Restore the earlier content, also in the stable pods."
+    text = "Restore the earlier ConfigMap data, also in the stable pods."
     return Advice(text, revert_command(canary, find_restored(canary)))
 
 
@@ -104,7 +103,7 @@ def describe_pods(canary: Canary, stable: Workload | None) -> tuple[str, Advice]
     if leftover is None or not leftover.pods:
         return None
     origin = describe_left(canary) or f"The release that was taken back had changed {join_names(leftover.changes)}."
-    why = f"{origin} These stable pods have started with that content: {join_names(leftover.pods)}."
+    why = f"{origin} These stable pods have started with that data: {join_names(leftover.pods)}."
     if leftover.replaced_at is None:
         return why, advise_restore(canary)
     return why, Advice("Restart them.", _build_restart(canary, leftover.pods, leftover.replaced_at, stable))
