@@ -167,7 +167,7 @@ class _Revert:
         log, last = self.log, find_last_release(self.facts)
         pages = _failures.list_open_pages(self.facts, log) if self._is_settled else []
         if log.is_undo or not log.has_returned:
-            return self._ask(f"{log.serving.name} serves, but it has an open incident too") if pages else idle
+            return self._ask(f"{log.serving.name} serves, but it has paged too") if pages else idle
         # New pods of the same version can have ended the harm, as after the undo of a Secret.
         restored_at = last.started_at if last is not None else None
         fails_again = any(page.started_at >= (restored_at or page.started_at) for page in pages)
