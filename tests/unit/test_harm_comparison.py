@@ -1,4 +1,4 @@
-"""The order and the arithmetic of the comparison in the README."""
+"""The order and the arithmetic of the comparison with the controllers."""
 
 import collections
 import itertools
