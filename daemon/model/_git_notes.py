@@ -10,4 +10,4 @@ REVERT = "gitops-revert"
 def find(records: Iterable[CanaryRevision], key: str) -> TimelineEntry | None:
     """The newest entry with this key."""
     entries = (one for record in records for one in record.timeline if one.kind is EntryKind.ACTION and one.key == key)
-    return max(entries, key=lambda one: one.last_at or one.at, default=None)
+    return max(entries, key=lambda one: one.latest_at, default=None)

@@ -91,6 +91,11 @@ class TimelineEntry:
     def is_by_person(self) -> bool:
         return self.kind is EntryKind.ACTION and _OF_PERSON.match(self.key) is not None
 
+    @property
+    def latest_at(self) -> datetime.datetime:
+        """When the last event of this entry happened, also if it was the only one."""
+        return self.last_at or self.at
+
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class WeightRecord:
@@ -312,6 +317,11 @@ class CanaryRevision:
     def began_at(self) -> datetime.datetime:
         """The start of its analysis. Before that, the creation of the record."""
         return self.started_at or self.created_at
+
+    @property
+    def last_promoted_at(self) -> datetime.datetime | None:
+        """When this attempt was promoted, or else an earlier one."""
+        return self.promoted_at or self.milestones.promoted_at
 
     @property
     def is_ended(self) -> bool:

@@ -81,5 +81,5 @@ def _find_last_call(canary: Canary, records: Sequence[CanaryRevision]) -> dateti
     """None if Flagger has not called in this release."""
     current = (one for one in records if not one.is_ended)
     entries = (entry for one in current for entry in one.timeline if entry.kind in {EntryKind.HOOK, EntryKind.FLAGGER})
-    last = max((one.last_at or one.at for one in entries), default=None)
+    last = max((one.latest_at for one in entries), default=None)
     return last and max(last, canary.analysis_started_at or last)

@@ -34,7 +34,7 @@ def find_end(page: Rollback, records: Iterable[CanaryRevision]) -> datetime.date
     if page.alert is not None:
         resolved = f"{page.alert.fingerprint} False "
         entries = (entry for record in records for entry in record.timeline if entry.kind is EntryKind.ALERT)
-        times = [entry.last_at or entry.at for entry in entries if entry.key.startswith(resolved)]
+        times = [entry.latest_at for entry in entries if entry.key.startswith(resolved)]
     else:
         checks = (record.detection for record in records if record.revision == page.revision)
         times = [check.verdict.memory.recovered_at for check in checks if check is not None]
@@ -58,7 +58,7 @@ def find_open(
 
 def _has_followed(record: CanaryRevision, page: Rollback) -> bool:
     """The promotion that the page is about can end after it. A new setting can have the same revision."""
-    promoted_at = record.promoted_at or record.milestones.promoted_at
+    promoted_at = record.last_promoted_at
     times = (promoted_at, record.started_at) if record.revision == page.revision else (promoted_at,)
     return all(time is not None and time > page.started_at for time in times)
 

@@ -59,4 +59,4 @@ def _find_earlier_promotion(canary: Canary, revisions: Sequence[CanaryRevision])
     """The last one before the present release."""
     current = find_current(revisions, canary)
     others = (record for record in revisions if record is not current or record.promoted_at is None)
-    return max(filter(None, (record.promoted_at or record.milestones.promoted_at for record in others)), default=None)
+    return max(filter(None, (record.last_promoted_at for record in others)), default=None)

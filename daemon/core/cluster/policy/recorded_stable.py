@@ -48,7 +48,7 @@ class _Sighting(NamedTuple):
 def _list_sightings(record: CanaryRevision, canary: Canary) -> Iterator[_Sighting]:
     # This also shows versions that have no record. Without a controller, stable has other templates than the canary.
     if record.stable_template and canary.has_controller:
-        yield _Sighting(record.started_at or record.created_at, StableRevision(record.stable_template))
+        yield _Sighting(record.began_at, StableRevision(record.stable_template))
     if record.promoted_at:
         yield _Sighting(record.promoted_at, StableRevision(record.revision, record.milestones.is_undo))
     elif record.milestones.promoted_at:  # in an earlier analysis

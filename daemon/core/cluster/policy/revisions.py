@@ -28,7 +28,7 @@ def find_by_template(records: Iterable[CanaryRevision], template: str) -> Canary
 def find_current(records: Iterable[CanaryRevision], canary: Canary) -> CanaryRevision | None:
     """The record of the canary's revision, if it belongs to the present analysis."""
     bound = [record for record in records if canary.revision and record.revision == canary.revision]
-    latest = max(bound, key=lambda record: (record.attempt > 0, record.started_at or record.created_at), default=None)
+    latest = max(bound, key=lambda record: (record.attempt > 0, record.began_at), default=None)
     return None if latest is None or is_new_run(latest, canary) else latest
 
 
@@ -105,7 +105,7 @@ def is_known_good(workload: Workload, records: Iterable[CanaryRevision], revisio
     return any(
         record.stable_template == revision != ""
         or (
-            (record.promoted_at or record.milestones.promoted_at) is not None
+            record.last_promoted_at is not None
             and (record.template_hash == workload.template_hash or record.revision == revision != "")
         )
         for record in records

@@ -87,7 +87,7 @@ def _was_held(canary: Canary, record: CanaryRevision | None, now: datetime.datet
     if record is None:
         return False
     openings = (answer.at for answer in record.gates if answer.opened)
-    ends = (entry.last_at or entry.at for entry in record.timeline if entry.key == "end of hold")
+    ends = (entry.latest_at for entry in record.timeline if entry.key == "end of hold")
     return any((now - at).total_seconds() <= _read_patience(canary) for at in (*openings, *ends))
 
 

@@ -56,7 +56,7 @@ def find_failure(record: CanaryRevision, events: Iterable[Event], failed_at: dat
 def _list_newest_first(record: CanaryRevision, events: Iterable[Event]) -> list[Event]:
     """Those of this analysis. If Flagger calls the ``event`` webhook, the timeline has them all."""
     entries = (entry for entry in record.timeline if entry.kind is EntryKind.FLAGGER)
-    received = (Event(entry.last_at or entry.at, "", entry.text) for entry in entries)
+    received = (Event(entry.latest_at, "", entry.text) for entry in entries)
     started_at = record.began_at.replace(microsecond=0)
     own_events = (event for event in (*events, *received) if event.at >= started_at)
     return sorted(own_events, key=lambda event: event.at)[::-1]
