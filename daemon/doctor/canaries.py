@@ -347,7 +347,7 @@ def _examine_profile(canary: Canary, document: Document, context: DoctorContext)
 def _examine_stage_driver(
     canary: Canary, document: Document, store: DocumentStore, context: DoctorContext
 ) -> Iterator[Finding]:
-    profile = context.profiles.get(canary.profile or "default")
+    profile = context.profiles.get(canary.profile_name)
     if profile is None:
         return
     where = document.locate("metadata", "annotations", discovery.STAGE_DRIVER_ANNOTATION)

@@ -10,7 +10,7 @@ from typing import NamedTuple
 
 from daemon.core.cluster.policy.revisions import find_by_template
 from daemon.model import lineage
-from daemon.model.canary import PRIMARY_CHANGING, Canary, CanaryPhase
+from daemon.model.canary import Canary, CanaryPhase
 from daemon.model.revision import CanaryRevision, RevisionPhase, newest
 from daemon.model.rollback import Rollback
 from daemon.model.version import Version
@@ -34,8 +34,7 @@ def list_revisions(canary: Canary, records: Sequence[CanaryRevision]) -> list[St
     earlier = [revision for _, revision in sorted(sightings, key=lambda sighting: sighting.at)][::-1]
     if not canary.has_controller:
         return earlier
-    is_promoting = canary.phase in PRIMARY_CHANGING or canary.promotion_failed
-    name = canary.revision if is_promoting else canary.promoted_revision
+    name = canary.revision if canary.has_begun_promotion else canary.promoted_revision
     is_undo = any(record.milestones.is_undo for record in records if record.revision == name)
     return [StableRevision(name, is_undo), *earlier]
 

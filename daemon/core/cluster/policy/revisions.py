@@ -170,8 +170,7 @@ def compare_tracked(canary: Canary, records: Iterable[CanaryRevision]) -> Tracke
 
 def has_changed_only_config(canary: Canary, records: Iterable[CanaryRevision]) -> bool:
     """Whether the release has changed only Secrets, or ConfigMaps without a copy. A revert cannot undo that."""
-    recorded = canary.configuration.find(canary.release)
-    if recorded is not None and recorded.has_new_content:
+    if canary.has_new_content:
         return False
     return bool(canary.tracked_configs) and any(
         one.revision == one.stable_template == canary.revision for one in records

@@ -112,7 +112,7 @@ def find_start(
     patience = _read_patience(canary)
     if awaits_release(canary, workload, stable, records):
         since = workload.template_changed_at
-    elif (canary.is_under_analysis or canary.phase in PRIMARY_CHANGING) and canary.stepped_at and workload.settled_at:
+    elif canary.is_releasing and canary.stepped_at and workload.settled_at:
         # The time for a step begins when the new pods are ready, and a test of the team can use all of its timeout.
         ready_at = stable.settled_at if canary.phase in PRIMARY_CHANGING else workload.settled_at
         since = max(canary.stepped_at, ready_at or canary.stepped_at)

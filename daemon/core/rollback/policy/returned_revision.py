@@ -117,9 +117,8 @@ def _identify_exactly(
     judged, current = overrules.identify(canary, workload), find_current(revisions, canary)
     if judged is None or current is None or not current.identity.has_images_of(judged.version):
         return None
-    recorded = canary.configuration.find(canary.release)
     has_new_images = stable is not None and not stable.has_images_of(current)
-    is_new = has_new_images or (recorded is not None and recorded.has_new_content)
+    is_new = has_new_images or canary.has_new_content
     is_known = judged.version.is_known or bool(canary.config_digests) or workload.config_sources == NO_SOURCES
     return judged if is_new and is_known and not canary.is_way_back else None
 
