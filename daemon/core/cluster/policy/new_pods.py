@@ -74,17 +74,16 @@ def _is_due(canary: Canary, workload: Workload, records: Sequence[CanaryRevision
         return False
     if canary.phase is CanaryPhase.FAILED:
         return not is_back_at_stable(canary, records)
-    return workload.replicas > 0 and workload.has_status
+    return workload.expects_pods
 
 
 def _awaits_first_weight(canary: Canary, workload: Workload, stable: Workload | None) -> bool:
     """Without a controller, a version gets its record only with its first requests, which wait for its pods."""
-    has_pods = workload.replicas > 0 and workload.has_status
-    return not canary.has_controller and has_pods and is_new_version(workload, stable or workload)
+    return not canary.has_controller and workload.expects_pods and is_new_version(workload, stable or workload)
 
 
 def _of_deployment(record: CanaryRevision | None, workload: Workload | None, *, is_promotion: bool) -> NewPods | None:
-    if record is None or record.is_ended or workload is None or not (workload.replicas and workload.has_status):
+    if record is None or record.is_ended or workload is None or not workload.expects_pods:
         return None
     return _select(record, workload)._replace(is_promotion=is_promotion)
 

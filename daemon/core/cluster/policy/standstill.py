@@ -145,4 +145,4 @@ def awaits_release(
 
 
 def _describe_missing_pods(workload: Workload | None) -> str:
-    return workload.pending_rollout if workload is not None and workload.replicas and workload.has_status else ""
+    return workload.pending_rollout if workload is not None and workload.expects_pods else ""
