@@ -299,9 +299,7 @@ def _examine_paths(canary: Canary, document: Document, store: DocumentStore) -> 
 def _examine_workloads(canary: Canary, document: Document, store: DocumentStore) -> Iterator[Finding]:
     if not store.has_all_deployments(canary.workload_namespace):
         return
-    has_weight = any(
-        path.weighted and path.fraction for status in store.store.statuses(canary.backends) for path in status.paths
-    )
+    has_weight = any(status.has_weight for status in store.store.statuses(canary.backends))
     if not canary.workload and canary.stable_workload and not has_weight:
         yield warn(
             "canary/no-workload",

@@ -414,6 +414,11 @@ class RouteStatus:
     def sends_requests(self) -> bool:
         return any(path.fraction > 0 for path in self.paths)
 
+    @property
+    def has_weight(self) -> bool:
+        """A weight sends requests to the canary. Opt-in rules and mirrors do not count."""
+        return any(path.weighted and path.fraction for path in self.paths)
+
 
 def describe_needed_pods(routes: Iterable[RouteStatus]) -> str:
     """Why a canary at 0% must keep its pods. Empty if they can be removed."""

@@ -537,7 +537,7 @@ class CanaryDiscovery:
 
     def _has_weight(self, backends: CanaryBackends) -> bool:
         statuses = (status for status in self._store.statuses(backends) if status.has_consent)
-        return any(path.weighted and path.fraction for status in statuses for path in status.paths)
+        return any(status.has_weight for status in statuses)
 
 
 def _list_services(backends: CanaryBackends) -> set[Service]:

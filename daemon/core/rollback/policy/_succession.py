@@ -147,7 +147,7 @@ def _find_undone(snapshot: CanarySnapshot) -> tuple[RouteStatus, ...]:
 
 def _find_raised(canary: Canary, routes: Iterable[RouteStatus]) -> list[RouteStatus]:
     own = (one for one in routes if one.ref.namespace == canary.ref.namespace)
-    return [one for one in own if any(path.weighted and path.fraction for path in one.paths)]
+    return [one for one in own if one.has_weight]
 
 
 # -- with Flagger
