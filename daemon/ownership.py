@@ -214,8 +214,7 @@ def _is_own(entry: WeightedBackend, key: tuple[str, Backend | None], backends: C
     """Services that share the annotations of one canary Ingress can only change together."""
     backend = entry.backend
     shares_rule = key[1] is not None and backend is not None and backend.namespace == backends.namespace
-    is_mixed = backend is not None and not backend.subset and backend.key in backends.mixed_services
-    return shares_rule or is_mixed or role_of_entry(entry, backends) is not Role.OTHER
+    return shares_rule or backends.is_mixed(backend) or role_of_entry(entry, backends) is not Role.OTHER
 
 
 def _changed_entries(before: Rule | None, after: Rule | None) -> Iterator[WeightedBackend]:

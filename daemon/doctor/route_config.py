@@ -14,7 +14,7 @@ from daemon.doctor.documents import Document, Path, format_path
 from daemon.doctor.examination import DoctorContext, Finding, fail, not_checked, ok, warn
 from daemon.kubernetes.client import KubernetesClient
 from daemon.model.canary import Canary
-from daemon.model.route import Backend, CanaryBackends, Route, RouteRef, RouteStatus
+from daemon.model.route import Backend, CanaryBackends, Route, RouteRef, RouteStatus, whole_services
 from daemon.parsing.lenient import list_mappings, list_texts, mapping, sequence
 from daemon.routing import routes
 from daemon.routing.backends import STABLE_ANNOTATION, base_name, infer_backends, is_canary_name, is_stable_name
@@ -261,7 +261,7 @@ def _assume_backends(route: Route) -> CanaryBackends:
     declared = infer_backends(route) or CanaryBackends(route.ref.namespace)
     applications = {(namespace, base_name(name)) for namespace, name in route.services}
     primaries = frozenset(Backend(namespace, f"{name}-primary") for namespace, name in applications)
-    canary_services = {one.key for one in declared.canary if not one.subset}
+    canary_services = whole_services(declared.canary)
     shared = declared.shared | applications - canary_services
     return CanaryBackends(declared.namespace, declared.canary, declared.stable or primaries, shared)
 

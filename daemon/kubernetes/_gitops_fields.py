@@ -15,7 +15,7 @@ from daemon.model import _field_owner
 from daemon.model._field_owner import FieldOwner
 from daemon.model.canary import Canary
 from daemon.model.resources import DEPLOYMENTS, ROLLOUTS, SERVICES, Resource
-from daemon.model.route import Route
+from daemon.model.route import Route, whole_services
 from daemon.ownership import USER
 from daemon.routing import routes
 from daemon.routing.kinds import ROUTE_KINDS
@@ -69,7 +69,7 @@ class FieldOwners:
         """Argo Rollouts adds the revision to the selectors of its Services."""
         if not controller_of(canary).traits.revision_label:
             return []
-        services = sorted(one.key for one in canary.backends.canary | canary.backends.stable if not one.subset)
+        services = sorted(whole_services(canary.backends.canary | canary.backends.stable))
         return list(filter(None, [await self.of_field(SERVICES, *one, "/spec/selector") for one in services]))
 
     async def of_field(self, resource: Resource, namespace: str, name: str, pointer: str) -> FieldOwner | None:

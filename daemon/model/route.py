@@ -154,6 +154,11 @@ def used_backends(rules: Iterable[Rule]) -> Iterator[Backend]:
         yield from (mirror.backend for mirror in rule.mirrors if mirror.backend is not None)
 
 
+def whole_services(backends: Iterable[Backend]) -> frozenset[Service]:
+    """The Services that are listed without a subset."""
+    return frozenset(backend.key for backend in backends if not backend.subset)
+
+
 @dataclasses.dataclass(frozen=True, slots=True)
 class Route:
     """A route object as last observed.
@@ -276,6 +281,10 @@ class CanaryBackends:
     def has_subsets(self) -> bool:
         """Whether a subset selects the canary pods, so that no Service selects them alone."""
         return bool(self.shared) or any(backend.subset for backend in self.canary)
+
+    def is_mixed(self, backend: Backend | None) -> bool:
+        """Whether ``backend`` reaches the pods of both versions: it is a mixed Service, and names no subset."""
+        return backend is not None and not backend.subset and backend.key in self.mixed_services
 
 
 @dataclasses.dataclass(frozen=True, slots=True)

@@ -4,7 +4,16 @@ import dataclasses
 from collections import defaultdict
 from collections.abc import Iterable
 
-from daemon.model.route import Backend, CanaryBackends, Role, Route, Service, WeightedBackend, used_backends
+from daemon.model.route import (
+    Backend,
+    CanaryBackends,
+    Role,
+    Route,
+    Service,
+    WeightedBackend,
+    used_backends,
+    whole_services,
+)
 
 CANARY_ANNOTATION = "pullback.dev/canary"
 STABLE_ANNOTATION = "pullback.dev/stable"
@@ -100,8 +109,7 @@ def infer_backends(route: Route) -> CanaryBackends | None:
         stable = _named(stable_value, route, used) if stable_value else _find_related(used, canary)
     if not canary:
         return None
-    whole = {one.key for one in canary if not one.subset}
-    shared = frozenset(one.key for one in canary if one.subset) - whole
+    shared = frozenset(one.key for one in canary) - whole_services(canary)
     return CanaryBackends(route.ref.namespace, canary, stable - canary, shared)
 
 
@@ -163,7 +171,7 @@ class StableReplacements:
                 self._used_by_name.setdefault((one.namespace, base_name(one.service)), one)
                 if one.subset:
                     self._used_subsets[one.key].append(one.subset)
-        canary = {one.key for one in backends.canary if not one.subset} | backends.shared
+        canary = whole_services(backends.canary) | backends.shared
         known = {one for one in backends.stable if not one.subset and one.key not in canary}
         self._known = sorted(one for one in known if not local or one.namespace == local)
         self._known_by_name: dict[Service, Backend] = {}

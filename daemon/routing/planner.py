@@ -6,7 +6,7 @@ none. So a weight is enough where a stable backend is in the same rule, and the 
 """
 
 import dataclasses
-from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 
 from daemon.model.resources import CANARIES, ROLLOUTS
 from daemon.model.route import (
@@ -18,7 +18,6 @@ from daemon.model.route import (
     Role,
     Route,
     Rule,
-    Service,
     WeightChange,
     WeightedBackend,
 )
@@ -63,16 +62,12 @@ def shared_paths(route: Route, backends: CanaryBackends) -> tuple[str, ...]:
     for rule in map(route.rules.__getitem__, route.find_rules(mixed)):
         is_undefined = _is_undefined(rule)
         for entry, weight in zip(rule.backends, rule.weights, strict=True):
-            if _is_without_subset(entry.backend, mixed) and (weight != 0 or is_undefined):
+            if backends.is_mixed(entry.backend) and (weight != 0 or is_undefined):
                 found[rule.path] = None
         for mirror in rule.mirrors:
-            if mirror.fraction > 0 and _is_without_subset(mirror.backend, mixed):
+            if mirror.fraction > 0 and backends.is_mixed(mirror.backend):
                 found[mirror.path] = None
     return tuple(found)
-
-
-def _is_without_subset(backend: Backend | None, services: Collection[Service]) -> bool:
-    return backend is not None and not backend.subset and backend.key in services
 
 
 def plan_weight(route: Route, backends: CanaryBackends, percent: float) -> RoutePlan:

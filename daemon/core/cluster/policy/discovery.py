@@ -16,7 +16,16 @@ from daemon.model import annotations
 from daemon.model.canary import Canary, CanaryPhase, CanaryRef, Controller, Workload
 from daemon.model.resources import ObjectKind
 from daemon.model.revision import CanaryRevision, RevisionPhase, newest
-from daemon.model.route import Backend, CanaryBackends, Route, RouteRef, Service, ServiceSubsets, used_backends
+from daemon.model.route import (
+    Backend,
+    CanaryBackends,
+    Route,
+    RouteRef,
+    Service,
+    ServiceSubsets,
+    used_backends,
+    whole_services,
+)
 from daemon.model.service import ServiceSpec
 from daemon.ownership import Grants
 from daemon.routing.backends import CANARY_ANNOTATION, STABLE_ANNOTATION, base_name, infer_backends, is_stable_name
@@ -181,12 +190,11 @@ def merge_backends(claims: Sequence[RouteClaim]) -> CanaryBackends:
     """The backends of all route objects. A backend that one object declares as canary is not stable for the others."""
     found = [one.backends for one in claims]
     canary = frozenset[Backend]().union(*(one.canary for one in found))
-    whole = {one.key for one in canary if not one.subset}
     return CanaryBackends(
         namespace=found[0].namespace,
         canary=canary,
         stable=frozenset[Backend]().union(*(one.stable for one in found)) - canary,
-        shared=frozenset[Service]().union(*(one.shared for one in found)) - whole,
+        shared=frozenset[Service]().union(*(one.shared for one in found)) - whole_services(canary),
     )
 
 
