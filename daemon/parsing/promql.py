@@ -68,7 +68,7 @@ def metric_names(query: str) -> tuple[str, ...]:
         expression = promql_syntax.parse(string.Template(query).safe_substitute(defaultdict(lambda: _SAMPLE_VALUE)))
     except promql_syntax.PromqlError:
         return ()
-    names = (one.metric for one in promql_syntax.iterate_nodes(expression) if isinstance(one, promql_syntax.Selector))
+    names = (one.metric for one in promql_syntax.list_selectors(expression))
     return tuple(dict.fromkeys(name for name in names if name and _SAMPLE_VALUE not in name))
 
 

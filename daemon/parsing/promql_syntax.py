@@ -179,6 +179,11 @@ def iterate_nodes(expression: Expression) -> Iterator[Expression]:
             yield from iterate_nodes(expression.expression)
 
 
+def list_selectors(expression: Expression) -> list[Selector]:
+    """All selectors in the expression, from left to right."""
+    return [node for node in iterate_nodes(expression) if isinstance(node, Selector)]
+
+
 def _convert(parsed: parser.Expr, patterns: _Patterns) -> Expression:
     match parsed:
         case parser.ParenExpr():

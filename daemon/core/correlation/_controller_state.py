@@ -7,7 +7,7 @@ mere state: Argo Rollouts leaves a degraded canary its traffic.
 import re
 from collections.abc import Iterator, Mapping
 
-from daemon.parsing.promql_syntax import Binary, Expression, Selector, iterate_nodes
+from daemon.parsing.promql_syntax import Binary, Expression, list_selectors
 
 _STATE_METRIC = re.compile(
     r"flagger_(?!canary_metric_analysis)\w+"  # that one has the measured error rate and latency
@@ -41,7 +41,7 @@ def find_source(labels: Mapping[str, str], expression: Expression | None) -> str
         job = labels.get("job", "")
         is_measurement = "metric" in labels
         return f'job="{job}"' if _CONTROLLER_JOB.fullmatch(job) and not is_measurement else ""
-    metrics = [node.metric for node in iterate_nodes(expression) if isinstance(node, Selector)]
+    metrics = [selector.metric for selector in list_selectors(expression)]
     measured = [metric for metric in metrics if not _METADATA_METRIC.fullmatch(metric)]
     return measured[0] if measured and all(map(_is_state, measured)) else ""
 
@@ -58,8 +58,8 @@ def _list_selected_phases(expression: Expression) -> Iterator[str]:
     if isinstance(expression, Binary) and expression.operator in {"and", "unless"}:
         yield from _list_selected_phases(expression.left)  # the right operand is only a condition
         return
-    for node in iterate_nodes(expression):
-        for matcher in node.matchers if isinstance(node, Selector) else ():
+    for selector in list_selectors(expression):
+        for matcher in selector.matchers:
             if matcher.label in _PHASE_LABELS and matcher.operator in {"=", "=~"}:
                 yield from matcher.value.strip("^()$").split("|")
 

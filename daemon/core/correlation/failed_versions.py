@@ -13,7 +13,16 @@ from daemon.core.correlation.versions import recorded_versions, without_prefix
 from daemon.model.alert import Alert
 from daemon.model.revision import CanaryRevision
 from daemon.model.rollback import AlertRecord, Rollback
-from daemon.parsing.promql_syntax import Aggregation, Binary, Call, Expression, Selector, Subquery, iterate_nodes
+from daemon.parsing.promql_syntax import (
+    Aggregation,
+    Binary,
+    Call,
+    Expression,
+    Selector,
+    Subquery,
+    iterate_nodes,
+    list_selectors,
+)
 from daemon.routing.backends import base_name
 
 _MAX_DELAY = datetime.timedelta(hours=1)
@@ -77,8 +86,8 @@ def is_late(alert: Alert, reader: LabelReader, name: str, versions: set[str], *,
 
 def _read_selected_names(expression: Expression | None, reader: LabelReader) -> dict[str, str]:
     """The matchers that name an application, as labels."""
-    nodes = () if expression is None else iterate_nodes(expression)
-    matchers = (matcher for node in nodes if isinstance(node, Selector) for matcher in node.matchers)
+    selectors = [] if expression is None else list_selectors(expression)
+    matchers = (matcher for selector in selectors for matcher in selector.matchers)
     return {
         matcher.label: read_literal(matcher) or "" for matcher in matchers if reader.kind(matcher.label) in _OWN_NAMES
     }
