@@ -19,7 +19,7 @@ from daemon.clients import http_responses
 from daemon.clients.access import Access
 from daemon.model.alert import Alert, AlertGroup, MalformedAlert, is_drill
 from daemon.model.alert_routing import list_mappings
-from daemon.parsing import formats, json_reader, strict_yaml
+from daemon.parsing import formats, json_reader, lenient, strict_yaml
 from daemon.parsing.lenient import at, mapping
 from daemon.parsing.text import ELLIPSIS, without_credentials
 
@@ -94,8 +94,7 @@ def parse_webhook(body: bytes) -> AlertGroup:
 def _parse_alert(document: Any, position: int, external_url: str) -> Alert | MalformedAlert:
     if not isinstance(document, dict):
         return MalformedAlert(position, "", f"alerts[{position}]: expected an object, got {type(document).__name__}")
-    fingerprint = document.get("fingerprint")
-    quoted_fingerprint = fingerprint[:_MAX_QUOTED_LENGTH] if isinstance(fingerprint, str) else ""
+    quoted_fingerprint = lenient.text(document.get("fingerprint"))[:_MAX_QUOTED_LENGTH]
 
     def malformed(problem: str) -> MalformedAlert:
         labels = _limit_texts(document.get("labels"))
@@ -139,8 +138,7 @@ def _check_size(alert: _Alert) -> None:
 
 def _limit_texts(values: Any) -> dict[str, str]:
     """Truncates long texts, and skips other values. No decision depends on an annotation."""
-    items = values.items() if isinstance(values, dict) else ()
-    texts = ((name, without_credentials(value)) for name, value in items if isinstance(value, str))
+    texts = ((name, without_credentials(value)) for name, value in lenient.string_map(values).items())
     return {
         name[:MAX_NAME_LENGTH]: value if len(value) <= MAX_VALUE_LENGTH else value[: MAX_VALUE_LENGTH - 1] + ELLIPSIS
         for name, value in itertools.islice(texts, MAX_LABELS)

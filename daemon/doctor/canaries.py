@@ -20,7 +20,7 @@ from daemon.model.canary import Canary, CanaryRef
 from daemon.model.resources import ObjectKind
 from daemon.model.route import CanaryBackends, Route, RouteRef, ServiceSubsets, used_backends
 from daemon.parsing.formats import duration_or_default
-from daemon.parsing.lenient import mapping, sequence
+from daemon.parsing.lenient import list_mappings, mapping, sequence
 from daemon.routing import routes
 from daemon.routing.backends import CANARY_ANNOTATION, STABLE_ANNOTATION, has_canary_annotation
 from daemon.routing.kinds import ROUTE_KINDS, gateway_api, istio
@@ -58,7 +58,7 @@ class FlaggerCanary:
 
     @property
     def webhooks(self) -> list[Mapping[str, Any]]:
-        return _filter_mappings(self.analysis.get("webhooks"))
+        return [webhook for _, webhook in list_mappings(self.analysis, "webhooks")]
 
     @property
     def webhooks_without_holds(self) -> list[Mapping[str, Any]]:
@@ -71,7 +71,7 @@ class FlaggerCanary:
 
     @property
     def metrics(self) -> list[Mapping[str, Any]]:
-        return _filter_mappings(self.analysis.get("metrics"))
+        return [metric for _, metric in list_mappings(self.analysis, "metrics")]
 
     def locate(self, *field: str | int) -> str:
         """The position of a field of the analysis. See ``Document.locate``."""
@@ -115,10 +115,6 @@ def _merge(first: Mapping[str, Any], second: Mapping[str, Any]) -> dict[str, Any
         else:
             merged[key] = value
     return merged
-
-
-def _filter_mappings(values: Any) -> list[Mapping[str, Any]]:
-    return [one for one in sequence(values) if isinstance(one, Mapping)]
 
 
 # -- a store, so that the examinations find canaries as the daemon does

@@ -214,10 +214,10 @@ def _read_revert(annotations: Mapping[str, str]) -> Revert | None:
     if not value:
         return None
     try:
-        fields = json.loads(value)
+        fields = mapping(json.loads(value))
     except (TypeError, ValueError, RecursionError):
         return None
-    at = formats.parse_time(fields.get("at")) if isinstance(fields, dict) else None
+    at = formats.parse_time(fields.get("at"))
     if at is None:
         return None
     written_hash, replaced_hash, revision, by = (

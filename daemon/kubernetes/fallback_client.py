@@ -12,7 +12,7 @@ from daemon.model.canary import CanaryRef, Workload
 from daemon.model.resources import SERVICES
 from daemon.ownership import Actor
 from daemon.parsing import json_reader
-from daemon.parsing.lenient import at, mapping, sequence
+from daemon.parsing.lenient import at, list_mappings, mapping
 
 ORIGINAL_SELECTOR = "pullback.dev/original-selector"
 """JSON of the selector before the redirect, written together with the new selector. It is on the Service, so that the
@@ -93,7 +93,7 @@ def _describe_difference(canary_service: Mapping[str, Any], stable_service: Mapp
 
 
 def _read_ports(spec: Mapping[str, Any]) -> list[tuple[Any, ...]]:
-    ports = (port for port in sequence(spec.get("ports")) if isinstance(port, Mapping))
+    ports = (port for _, port in list_mappings(spec, "ports"))
     return sorted(
         (
             port.get("port"), str(port.get("targetPort") or port.get("port")), port.get("protocol") or "TCP",

@@ -32,7 +32,7 @@ from daemon.model.rollback import (
 from daemon.model.rollback_status import DrillOutcome, DrillResult
 from daemon.model.route import OriginalValue, RouteRef, WeightChange
 from daemon.ownership import DAEMON
-from daemon.parsing import formats, json_reader
+from daemon.parsing import formats, json_reader, lenient
 from daemon.parsing.text import without_credentials
 
 RECEIVED_AT = "pullback.dev/received-at"
@@ -370,7 +370,7 @@ def _read_route_ref(item: Mapping[str, Any]) -> RouteRef:
 def _read_conditions(status: Mapping[str, Any], created_at: datetime.datetime) -> tuple[Condition, ...]:
     conditions = []
     for item in status_fields.read_list(status, "conditions"):
-        type_ = status_fields.read_enum(ConditionType, item.get("type"), None) if isinstance(item, dict) else None
+        type_ = status_fields.read_enum(ConditionType, lenient.at(item, "type"), None)
         if type_ is not None:
             at = status_fields.read_time(item, "lastTransitionTime") or created_at
             reason, message = status_fields.read_text(item, "reason"), status_fields.read_text(item, "message")

@@ -43,7 +43,7 @@ def read_list(document: Any, field: str, limit: int = _MAX_ENTRIES) -> Sequence[
 
 
 def read_text(document: Any, field: str) -> str:
-    value = document.get(field) if isinstance(document, dict) else None
+    value = lenient.mapping(document).get(field)
     return "" if isinstance(value, dict | list) else str(value or "")
 
 
@@ -58,7 +58,7 @@ def read_text_mapping(document: Any, field: str) -> dict[str, str]:
 
 def read_number(document: Any, field: str) -> float | None:
     """None also for a number that is too large to calculate with."""
-    value = document.get(field) if isinstance(document, dict) else None
+    value = lenient.mapping(document).get(field)
     return value if isinstance(value, int | float) and -_MAX_NUMBER < value < _MAX_NUMBER else None
 
 
@@ -67,7 +67,7 @@ def read_integer(document: Any, field: str) -> int:
 
 
 def read_time(document: Any, field: str) -> datetime.datetime | None:
-    return formats.parse_time(document.get(field)) if isinstance(document, dict) else None
+    return formats.parse_time(lenient.mapping(document).get(field))
 
 
 def read_enum(enum: Any, value: object, default: Any) -> Any:
@@ -234,7 +234,7 @@ def write_notice(notice: DeliveryState) -> dict[str, Any]:
 def read_notices(document: Any) -> tuple[DeliveryState, ...]:
     """``notices`` of a status, without entries that name no channel."""
     items = read_list(document, "notices")
-    return tuple(_read_notice(item) for item in items if isinstance(item, dict) and item.get("channel"))
+    return tuple(_read_notice(item) for item in items if lenient.at(item, "channel"))
 
 
 def _read_notice(item: Mapping[str, Any]) -> DeliveryState:

@@ -23,7 +23,7 @@ from daemon.model.route import (
 )
 from daemon.model.weights import WeightSemantics
 from daemon.parsing import formats
-from daemon.parsing.lenient import mapping, sequence, text
+from daemon.parsing.lenient import list_mappings, mapping, sequence, text
 from daemon.routing import route_plan
 from daemon.routing.backends import host_names
 from daemon.routing.kind import (
@@ -62,11 +62,7 @@ class GatewayRoutes:
     def parse(self, document: Mapping[str, Any], cluster_domain: str) -> Route:
         common = read_metadata(self.kind, document)
         namespace, spec = common["ref"].namespace, common["spec"]
-        rules = (
-            _rule(index, body, namespace)
-            for index, body in enumerate(sequence(spec.get(_SECTION)))
-            if isinstance(body, Mapping)
-        )
+        rules = (_rule(index, body, namespace) for index, body in list_mappings(spec, _SECTION))
         return Route(
             **common,
             cluster_domain=cluster_domain,
@@ -83,7 +79,7 @@ class GatewayRoutes:
         A route without a status stays pending, because the API does not show what its gateway does. Only metrics can
         prove that its traffic is 0.
         """
-        parents = [one for one in sequence(route.status.get("parents")) if isinstance(one, Mapping)]
+        parents = [one for _, one in list_mappings(route.status, "parents")]
         if "parentRefs" in route.spec:
             # A controller that no longer runs does not remove the entry of a former parent.
             current = {_parent_key(one, route) for one in sequence(route.spec["parentRefs"])}
@@ -158,10 +154,10 @@ def _reference(entry: object) -> dict[str, Any]:
 
 
 def _backend(native: Mapping[str, Any], namespace: str) -> Backend | None:
-    name, owner = native.get("name"), native.get("namespace")
+    name, owner = text(native.get("name")), native.get("namespace")
     if native.get("group") not in _CORE_GROUPS or native.get("kind") not in (None, "Service"):
         return None
-    if not isinstance(name, str) or not name or not isinstance(owner, str | None):
+    if not name or not isinstance(owner, str | None):
         return None
     return Backend(owner or namespace, name)
 
@@ -183,7 +179,7 @@ def _filter_mirrors(
     holder: Mapping[str, Any], field: str, path: str, pointer: str, source: int | None, namespace: str
 ) -> Iterator[Mirror]:  # fmt: skip
     for index, value in enumerate(limit_entries(sequence(holder.get("filters")))):
-        mirror = value.get("requestMirror") if isinstance(value, Mapping) else None
+        mirror = mapping(value).get("requestMirror")
         if not isinstance(mirror, Mapping) or value.get("type") not in ("RequestMirror", None):
             continue
         target = mirror.get("backendRef")
@@ -214,7 +210,7 @@ def _part(value: Any, whole: Any) -> float:
 
 def _hostnames(spec: Mapping[str, Any], namespace: str, cluster_domain: str) -> Iterator[str]:
     """Host names of a gateway's route. For a mesh's route, the Services that it is attached to."""
-    yield from (one for one in sequence(spec.get("hostnames")) if isinstance(one, str) and one)
+    yield from (host for host in map(text, sequence(spec.get("hostnames"))) if host)
     for parent in map(mapping, sequence(spec.get("parentRefs"))):
         service = _backend(_reference(parent), namespace) if parent.get("kind") == "Service" else None
         if service is not None:

@@ -21,7 +21,7 @@ from daemon.model.route import (
     WeightedBackend,
 )
 from daemon.model.weights import AllZero, WeightSemantics
-from daemon.parsing.lenient import mapping, sequence, string_map, text
+from daemon.parsing.lenient import list_mappings, mapping, sequence, string_map, text
 from daemon.routing.backends import host_names, resolve_host
 from daemon.routing.kind import (
     BackendPatcher,
@@ -89,9 +89,8 @@ def read_subsets(document: Mapping[str, Any], cluster_domain: str) -> ServiceSub
 
 def _rules(spec: Mapping[str, Any], namespace: str, cluster_domain: str) -> Iterator[Rule]:
     for section in _SECTIONS:
-        for index, body in enumerate(sequence(spec.get(section))):
-            if isinstance(body, Mapping):
-                yield _rule(section, index, body, namespace, cluster_domain)
+        for index, body in list_mappings(spec, section):
+            yield _rule(section, index, body, namespace, cluster_domain)
 
 
 def _rule(section: str, index: int, body: Mapping[str, Any], namespace: str, cluster_domain: str) -> Rule:
