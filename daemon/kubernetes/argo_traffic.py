@@ -6,6 +6,7 @@ from collections.abc import Iterator
 from daemon.kubernetes.adapter import Json, SubsetLookup
 from daemon.model.canary import ReportedTraffic
 from daemon.model.route import Backend, CanaryBackends, RouteRef
+from daemon.parsing import lenient
 from daemon.parsing.lenient import mapping, sequence, text
 from daemon.routing.kinds import ROUTE_KINDS
 
@@ -109,7 +110,7 @@ def read_max_weight(strategy: Json) -> int:
 
 def read_count(value: object) -> int:
     """Argo Rollouts leaves a number out if it is 0."""
-    return value if isinstance(value, int) and 0 < value < 2**31 else 0
+    return lenient.count(value)
 
 
 def _read_routers(strategy: Json) -> dict[str, Json]:

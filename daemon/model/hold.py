@@ -6,7 +6,7 @@ import json
 
 from daemon.model.limit import Cause
 from daemon.model.weights import FULL_PERCENT
-from daemon.parsing import formats, json_reader
+from daemon.parsing import formats, json_reader, lenient
 from daemon.parsing.text import truncate_line
 
 OVERRULABLE = tuple(cause for cause in Cause if cause.traits.can_resume)
@@ -78,7 +78,7 @@ def read_hold(value: str | None) -> Hold | None:
             ended_by=_limit(fields.get("endedBy") or ""),
             cause=next((one for one in OVERRULABLE if one == fields.get("cause")), Cause.SUSPICION),
             keeps_weight=fields.get("keepsWeight") is True,
-            pods=_read_count(fields.get("pods")),
+            pods=lenient.count(fields.get("pods")),
         )
     except (LookupError, RecursionError, TypeError, ValueError):
         return _UNREADABLE
@@ -86,10 +86,6 @@ def read_hold(value: str | None) -> Hold | None:
 
 def _read_percent(value: object) -> float | None:
     return float(value) if isinstance(value, int | float) and 0 <= value <= FULL_PERCENT else None
-
-
-def _read_count(value: object) -> int:
-    return value if isinstance(value, int) and 0 < value < 2**31 else 0
 
 
 def _limit(text: object) -> str:

@@ -19,6 +19,11 @@ def text(value: object) -> str:
     return value if isinstance(value, str) else ""
 
 
+def count(value: object) -> int:
+    """The value if it is a positive integer of 32 bits, else 0."""
+    return value if isinstance(value, int) and 0 < value < 2**31 else 0
+
+
 def string_map(value: object) -> dict[str, str]:
     """The entries of an object whose values are strings."""
     return {key: entry for key, entry in mapping(value).items() if isinstance(entry, str)}
