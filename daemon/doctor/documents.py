@@ -16,7 +16,7 @@ from daemon import errors
 from daemon.doctor._kubernetes_yaml import KubernetesLoader, TabLoader
 from daemon.options import decode_text
 from daemon.parsing import strict_yaml
-from daemon.parsing.lenient import at, mapping
+from daemon.parsing.lenient import at, field_text, mapping
 
 Path = tuple[str | int, ...]
 """Keys and indexes that lead to a value of a document."""
@@ -41,11 +41,11 @@ class Document:
 
     @property
     def name(self) -> str:
-        return str(self._metadata.get("name") or "")
+        return field_text(self._metadata, "name")
 
     @property
     def namespace(self) -> str:
-        return str(self._metadata.get("namespace") or "")
+        return field_text(self._metadata, "namespace")
 
     @property
     def labels(self) -> Mapping[str, Any]:

@@ -25,7 +25,7 @@ from daemon.model.annotations import PROFILE
 from daemon.model.gate import SHORT_WEBHOOK_PATHS, GateProfile, find_short_webhook
 from daemon.model.resources import DEPLOYMENT
 from daemon.parsing.formats import duration_or_default, format_duration
-from daemon.parsing.lenient import at, mapping, sequence
+from daemon.parsing.lenient import at, field_text, mapping, sequence
 
 _TEMPLATE = re.compile(r"\{\{[^}]*\}\}")
 _INTERVAL_TEMPLATE = re.compile(r"\{\{-?\s*interval\s*-?\}\}")
@@ -325,7 +325,7 @@ def _examine_metric(
     context: DoctorContext,
     templates: Mapping[tuple[str, str], str],
 ) -> Iterator[Finding]:
-    query = str(metric.get("query") or "")
+    query = field_text(metric, "query")
     where = canary.locate("metrics", index, "query")
     name = metric.get("name") or f"metrics[{index}]"
     if query:

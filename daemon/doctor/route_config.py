@@ -15,7 +15,7 @@ from daemon.doctor.examination import DoctorContext, Finding, fail, not_checked,
 from daemon.kubernetes.client import KubernetesClient
 from daemon.model.canary import Canary
 from daemon.model.route import Backend, CanaryBackends, Route, RouteRef, RouteStatus, whole_services
-from daemon.parsing.lenient import list_mappings, list_texts, mapping, sequence
+from daemon.parsing.lenient import field_text, list_mappings, list_texts, mapping, sequence
 from daemon.routing import routes
 from daemon.routing.backends import STABLE_ANNOTATION, base_name, infer_backends, is_canary_name, is_stable_name
 from daemon.routing.kinds import FLAGGER_PROVIDERS, ROUTE_KINDS, describe_kinds
@@ -242,7 +242,7 @@ def _find_foreign_backends(document: Document) -> Iterator[Finding]:
 
 
 def _examine_version(document: Document) -> Iterator[Finding]:
-    version = str(document.data.get("apiVersion") or "")
+    version = field_text(document.data, "apiVersion")
     if document.kind == "HTTPRoute" and version == "gateway.networking.k8s.io/v1beta1":
         yield warn(
             "routes/http-route-v1beta1", document.locate("apiVersion"), "v1beta1 of HTTPRoute is deprecated",
@@ -280,7 +280,7 @@ def _iterate_names(entry: Mapping[str, Any]) -> Iterator[str]:
     """The short name of the Service, and the subset if there is one."""
     destination = entry.get("destination")
     if isinstance(destination, Mapping):
-        yield str(destination.get("host") or "").partition(".")[0]
+        yield field_text(destination, "host").partition(".")[0]
         if destination.get("subset"):
             yield str(destination["subset"])
     elif entry.get("name"):

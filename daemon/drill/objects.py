@@ -19,7 +19,7 @@ from daemon.kubernetes.workload_client import read_deployment
 from daemon.model.resources import CANARIES, DEPLOYMENTS, Resource
 from daemon.ownership import USER
 from daemon.parsing import formats
-from daemon.parsing.lenient import at, mapping
+from daemon.parsing.lenient import at, field_text, mapping
 from daemon.routing.backends import STABLE_ANNOTATION
 
 NAME = routes.NAME
@@ -178,7 +178,7 @@ class TestCanary:
                 metadata = item["metadata"]
                 annotations = mapping(metadata.get("annotations"))
                 found.append(DrillObject(
-                    resource, metadata["name"], metadata["uid"], str(annotations.get(ID_ANNOTATION) or ""),
+                    resource, metadata["name"], metadata["uid"], field_text(annotations, ID_ANNOTATION),
                     formats.parse_time(annotations.get(EXPIRES_ANNOTATION)),
                 ))  # fmt: skip
         return found

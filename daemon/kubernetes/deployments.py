@@ -16,7 +16,7 @@ from daemon.model.version import RESTARTED_AT, find_sources
 from daemon.model.version import template_hash as template_hash  # noqa: PLC0414 - also importable from this module
 from daemon.ownership import Actor
 from daemon.parsing import formats
-from daemon.parsing.lenient import at, mapping, sequence, string_map
+from daemon.parsing.lenient import at, field_text, mapping, sequence, string_map
 
 REVISION_NUMBER = "deployment.kubernetes.io/revision"
 """Written by the Deployment controller. ``kubectl rollout undo --to-revision`` takes this number."""
@@ -120,7 +120,7 @@ def _read_max_unavailable(document: Mapping[str, Any]) -> int:
 def _read_creation_failure(status: Mapping[str, Any]) -> str:
     for condition in map(mapping, sequence(status.get("conditions"))):
         if condition.get("reason") == "FailedCreate" and condition.get("status") == "True":
-            return str(condition.get("message") or "")[:_MAX_MESSAGE_LENGTH]
+            return field_text(condition, "message")[:_MAX_MESSAGE_LENGTH]
     return ""
 
 
@@ -221,7 +221,7 @@ def _read_revert(annotations: Mapping[str, str]) -> Revert | None:
     if at is None:
         return None
     written_hash, replaced_hash, revision, by = (
-        str(fields.get(name) or "")[:_MAX_TEXT_LENGTH]
+        field_text(fields, name)[:_MAX_TEXT_LENGTH]
         for name in ("templateHash", "replacedTemplateHash", "revision", "by")
     )
     return Revert(
@@ -230,14 +230,14 @@ def _read_revert(annotations: Mapping[str, str]) -> Revert | None:
         revision,
         " ".join(by.split()),
         at,
-        limit_text(str(fields.get("reason") or "")),
+        limit_text(field_text(fields, "reason")),
         was_deployed=fields.get("deployed") is True,
-        replaced_content=str(fields.get("replacedContent") or "")[:_MAX_TEXT_LENGTH],
+        replaced_content=field_text(fields, "replacedContent")[:_MAX_TEXT_LENGTH],
     )
 
 
 def _read_images(pod_spec: Mapping[str, Any], field: str) -> tuple[str, ...]:
-    return tuple(str(container.get("image") or "") for container in pod_spec.get(field) or ())
+    return tuple(field_text(container, "image") for container in pod_spec.get(field) or ())
 
 
 def _read_always_pulled(pod_spec: Mapping[str, Any]) -> tuple[str, ...]:

@@ -14,7 +14,7 @@ from daemon.model.canary import Canary, CanaryPhase, CanaryRef, SavedDeadline, S
 from daemon.model.controller_failure import ControllerFailure, FailureKind
 from daemon.model.gate import WebhookType, find_short_webhook
 from daemon.parsing import formats
-from daemon.parsing.lenient import mapping, sequence, string_map
+from daemon.parsing.lenient import field_text, mapping, sequence, string_map
 
 SAVED_DEADLINE = "pullback.dev/saved-progress-deadline"
 """``spec.progressDeadlineSeconds`` before Pullback shortened it. ``ABSENT`` if it was not set."""
@@ -73,11 +73,11 @@ def read_canary(document: Mapping[str, Any]) -> Canary:
     status = document.get("status") or {}
     analysis = spec.get("analysis") or {}
     target = spec.get("targetRef") or {}
-    workload = str(target.get("name") or "")
+    workload = field_text(target, "name")
     annotations = metadata.get("annotations") or {}
     conditions = status.get("conditions") or [{}]
     suspended, configs = bool(spec.get("suspend")), mapping(status.get("trackedConfigs"))
-    phase, digests = _PHASES.get(str(status.get("phase") or ""), CanaryPhase.UNKNOWN), _digest_configs(configs)
+    phase, digests = _PHASES.get(field_text(status, "phase"), CanaryPhase.UNKNOWN), _digest_configs(configs)
     own_webhooks = list(filter(_calls_pullback, _list_webhooks(analysis)))
     webhook_types = frozenset(_read_webhook_types(own_webhooks, hold_only=False))
     # In other phases, Flagger also renews the time of its status while it waits.
@@ -87,14 +87,14 @@ def read_canary(document: Mapping[str, Any]) -> Canary:
         ref=CanaryRef(metadata.get("namespace", ""), metadata["name"]),
         uid=str(metadata.get("uid", "")),
         phase=phase,
-        revision=str(status.get("lastAppliedSpec") or ""),
-        promoted_revision=str(status.get("lastPromotedSpec") or ""),
+        revision=field_text(status, "lastAppliedSpec"),
+        promoted_revision=field_text(status, "lastPromotedSpec"),
         analysis_started_at=formats.parse_time(conditions[0].get("lastTransitionTime")),
         status_weight=int(status.get("canaryWeight") or 0),
         workload=workload,
-        workload_kind=str(target.get("kind") or ""),
+        workload_kind=field_text(target, "kind"),
         service=str((spec.get("service") or {}).get("name") or workload),
-        provider=str(spec.get("provider") or ""),
+        provider=field_text(spec, "provider"),
         suspended=suspended,
         deleting=bool(metadata.get("deletionTimestamp")),
         resource_version=str(metadata.get("resourceVersion", "")),
@@ -102,7 +102,7 @@ def read_canary(document: Mapping[str, Any]) -> Canary:
         saved_progress_deadline=_read_saved_deadline(annotations),
         analysis_skipped=_read_skipped_analysis(annotations),
         skips_analysis=bool(spec.get("skipAnalysis") or analysis.get("skipAnalysis")),
-        analysis_interval=str(analysis.get("interval") or ""),
+        analysis_interval=field_text(analysis, "interval"),
         weight_steps=_read_weight_steps(analysis),
         is_promoted_without_users=_is_plain_blue_green(analysis),
         uses_step_weights=bool(analysis.get("stepWeights")) and not _read_integer(analysis.get("stepWeight")),
@@ -201,7 +201,7 @@ def _read_skipped_analysis(annotations: Mapping[str, str]) -> SkippedAnalysis | 
     if not isinstance(originals, dict):
         originals = {"skipAnalysis": None}
     return SkippedAnalysis(
-        template_hash=str(fields.get("templateHash") or ""),
+        template_hash=field_text(fields, "templateHash"),
         since=formats.parse_time(fields.get("since")) or datetime.datetime.fromtimestamp(0, datetime.UTC),
         originals=tuple(
             (name, original if isinstance(original, type(SKIP_ANALYSIS_FIELDS[name])) else None)
@@ -265,9 +265,9 @@ def _read_team_webhooks(analysis: Mapping[str, Any]) -> tuple[TeamWebhook, ...]:
     found = []
     for webhook in _list_webhooks(analysis):
         if not _calls_pullback(webhook):
-            timeout = formats.duration_or_default(str(webhook.get("timeout") or ""), _DEFAULT_WEBHOOK_SECONDS)
+            timeout = formats.duration_or_default(field_text(webhook, "timeout"), _DEFAULT_WEBHOOK_SECONDS)
             attempts = 1 + (_read_integer(webhook.get("retries")) or 0)
-            found.append(TeamWebhook(str(webhook.get("name") or ""), read_webhook_type(webhook), attempts * timeout))
+            found.append(TeamWebhook(field_text(webhook, "name"), read_webhook_type(webhook), attempts * timeout))
     return tuple(found)
 
 
@@ -281,7 +281,7 @@ def read_webhook_type(webhook: Mapping[str, Any]) -> str:
 
 
 def read_webhook_url(webhook: Mapping[str, Any]) -> str:
-    return str(webhook.get("url") or "")
+    return field_text(webhook, "url")
 
 
 def _calls_pullback(webhook: Mapping[str, Any]) -> bool:

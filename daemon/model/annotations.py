@@ -15,7 +15,7 @@ from daemon.model.canary import AdvanceRequest, AlertPause, Approval, ResolvedAl
 from daemon.model.hold import Hold, read_hold
 from daemon.model.rollout_steps import HeldAt, read_held_at
 from daemon.parsing import formats, json_reader, text
-from daemon.parsing.lenient import mapping
+from daemon.parsing.lenient import field_text, mapping
 
 PAUSED = "pullback.dev/paused"
 PAUSED_BY = "pullback.dev/paused-by"
@@ -118,16 +118,16 @@ def read(annotations: Mapping[str, str]) -> AnnotationFields:
         "alert_pauses": tuple(_read_alert_pauses(annotations)),
         "resolved_alerts": tuple(itertools.islice(_read_resolved_alerts(annotations), _MAX_READ_ENDS)),
         "staged_weight": _read_staged_weight(annotations),
-        "profile": str(annotations.get(PROFILE) or ""),
-        "detection_acts": _is_act(str(annotations.get(DETECTION) or "")),
+        "profile": field_text(annotations, PROFILE),
+        "detection_acts": _is_act(field_text(annotations, DETECTION)),
         "intended_changes": _read_list(annotations, INTENDED_CHANGE),
-        "protection": str(annotations.get(PROTECTION) or "")[: 8 * MAX_TEXT_LENGTH],
+        "protection": field_text(annotations, PROTECTION)[: 8 * MAX_TEXT_LENGTH],
         "hold": read_hold(annotations.get(HOLD)),
         "held_at": read_held_at(annotations.get(HELD_AT)),
         "approval": _read_approval(annotations),
         "advance_request": _read_advance_request(annotations),
         "action_reason": _read_text(annotations, ACTION_REASON),
-        "finish_revision": str(annotations.get(FINISH) or ""),
+        "finish_revision": field_text(annotations, FINISH),
     }
 
 
@@ -213,11 +213,11 @@ def _parse_percent(value: str | None) -> float | None:
 
 def _read_text(annotations: Mapping[str, str], key: str) -> str:
     """A text by a person, on one line and truncated, because answers and timelines contain it."""
-    return limit_text(str(annotations.get(key) or ""))
+    return limit_text(field_text(annotations, key))
 
 
 def _read_list(annotations: Mapping[str, str], key: str) -> tuple[str, ...]:
-    items = str(annotations.get(key) or "")[:MAX_TEXT_LENGTH].replace("\n", ",").split(",")
+    items = field_text(annotations, key)[:MAX_TEXT_LENGTH].replace("\n", ",").split(",")
     return tuple(limit_text(one.strip()) for one in items if one.strip())
 
 
@@ -266,6 +266,6 @@ def _write_resolved(alert: ResolvedAlert) -> dict[str, str]:
 
 
 def _read_staged_weight(annotations: Mapping[str, str]) -> tuple[str, float] | None:
-    revision, _, value = str(annotations.get(STAGED_WEIGHT) or "").partition(" ")
+    revision, _, value = field_text(annotations, STAGED_WEIGHT).partition(" ")
     weight = _parse_percent(value) if revision else None
     return None if weight is None else (revision, weight)

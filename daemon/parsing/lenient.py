@@ -34,6 +34,11 @@ def list_mappings(parent: Mapping[str, Any], field: str) -> Iterator[tuple[int, 
     return ((index, entry) for index, entry in enumerate(sequence(parent.get(field))) if isinstance(entry, Mapping))
 
 
+def field_text(parent: Mapping[str, Any], field: str) -> str:
+    """The field as a string, also if it is a number. Empty if it is missing, null, false, 0 or empty."""
+    return str(parent.get(field) or "")
+
+
 def list_texts(parent: Mapping[str, Any], field: str) -> tuple[str, ...]:
     return tuple(map(str, sequence(parent.get(field))))
 

@@ -9,7 +9,7 @@ from daemon.kubernetes.object_parser import object_parser
 from daemon.model.resources import LEASES, LeaderElectionRecord
 from daemon.ownership import DAEMON
 from daemon.parsing import formats
-from daemon.parsing.lenient import at, mapping
+from daemon.parsing.lenient import at, field_text, mapping
 
 
 class KubernetesLeaseClient:
@@ -63,7 +63,7 @@ def read_lease(document: Mapping[str, Any]) -> LeaderElectionRecord:
         raise errors.Unavailable("lease: expected a Lease with a resourceVersion")
     spec = mapping(document.get("spec"))
     return LeaderElectionRecord(
-        holder=str(spec.get("holderIdentity") or ""),
+        holder=field_text(spec, "holderIdentity"),
         duration_seconds=_read_count(spec.get("leaseDurationSeconds")),
         transitions=_read_count(spec.get("leaseTransitions")),
         acquired_at=formats.parse_time(spec.get("acquireTime")),

@@ -21,7 +21,7 @@ from daemon.model.revision import PodTemplate, RevertState
 from daemon.model.rollout_steps import Enforcement
 from daemon.model.route import PatchOperation
 from daemon.ownership import Actor
-from daemon.parsing.lenient import mapping
+from daemon.parsing.lenient import field_text, mapping
 
 REQUEST_REPEATED = "pullback.dev/request-repeated"
 """Makes Argo Rollouts read the Rollout again. After each pass it overwrites its cache with its own last write, and so
@@ -210,7 +210,7 @@ class ArgoRolloutsAdapter:
                 canary, phase=read.phase, revision=read.revision, promoted_revision=read.promoted_revision
             ),
             workload=deployments.read_deployment(workload),
-            pending_rollout="" if status.get("phase") == "Healthy" else str(status.get("message") or ""),
+            pending_rollout="" if status.get("phase") == "Healthy" else field_text(status, "message"),
             skips_analysis=bool(status.get("promoteFull")) and status.get("phase") != "Paused",
             max_unavailable=_read_max_unavailable(document),
         )

@@ -24,6 +24,7 @@ from daemon import errors
 from daemon.clients import http_responses
 from daemon.kubernetes.transport.kubeconfig import Context
 from daemon.parsing import _yaml_writer
+from daemon.parsing.lenient import field_text
 
 _EARLY_SECONDS = 10
 _TIMEOUT = aiohttp.ClientTimeout(total=30)
@@ -61,7 +62,7 @@ class OidcToken:
                 document = yaml.safe_load(self._file.read_bytes())
                 user = next(one["user"] for one in document["users"] if one["name"] == self._user)
                 config = user["auth-provider"]["config"]
-                if str(config.get("id-token") or "") == self._token:  # else another program has renewed it
+                if field_text(config, "id-token") == self._token:  # else another program has renewed it
                     config |= await _request_tokens(config, self._file.parent)
                     _replace(self._file.resolve(), _yaml_writer.dump(document, sort_keys=False))
                 self._token, self._is_expired = config["id-token"], False

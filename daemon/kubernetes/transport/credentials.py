@@ -19,6 +19,7 @@ import aiohttp
 from daemon import errors
 from daemon.kubernetes.transport.kubeconfig import Context, configuration_error
 from daemon.parsing import formats
+from daemon.parsing.lenient import field_text
 
 _TOKEN_FILE_SECONDS = 60.0
 _PLUGIN_VERSIONS = ("client.authentication.k8s.io/v1", "client.authentication.k8s.io/v1beta1")
@@ -95,7 +96,7 @@ class ExecPlugin:
                 file.flush()
                 self._tls.load_cert_chain(file.name)
             self._certificate = certificate
-        return str(status.get("token") or "")
+        return field_text(status, "token")
 
     def observe(self, response: aiohttp.ClientResponse) -> None:
         """Drops an answer that the API server has refused, or that has expired by the clock of the API server."""

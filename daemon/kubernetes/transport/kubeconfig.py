@@ -12,6 +12,7 @@ from typing import Any
 import yaml
 
 from daemon import errors
+from daemon.parsing.lenient import field_text
 
 SERVICE_ACCOUNT = pathlib.Path("/var/run/secrets/kubernetes.io/serviceaccount")
 _SECTIONS = ("cluster", "user", "context")
@@ -43,7 +44,7 @@ def select(kubeconfig: pathlib.Path | None, context: str | None) -> Context:
         # Path.expanduser raises an error for a uid without a home directory, as in a container.
         file = pathlib.Path(os.path.expanduser(path))  # noqa: PTH111
         document = _read(file, is_required=kubeconfig is not None)
-        context = context or str(document.get("current-context") or "")
+        context = context or field_text(document, "current-context")
         entries = dict(_read_entries(document, file)) | entries
         files = dict.fromkeys(entries, str(file.absolute())) | files
     source = ", ".join(map(str, paths))

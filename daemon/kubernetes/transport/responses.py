@@ -15,7 +15,7 @@ import msgspec
 from daemon import errors
 from daemon.concurrency.time_slices import TimeSlices
 from daemon.parsing import json_reader
-from daemon.parsing.lenient import mapping
+from daemon.parsing.lenient import field_text, mapping
 
 _FLATTENED_DEPTH = json_reader.MAX_DEPTH + 8
 """Levels that are kept of a list or event that is too deep. An object in it still counts as too deep."""
@@ -195,7 +195,7 @@ def _read_status_object(raw: bytes) -> tuple[str, str]:
         return "", raw[:_MAX_QUOTED_LENGTH].decode(errors="replace").strip()
     if isinstance(status.get("object"), dict):
         status = status["object"]
-    return str(status.get("reason") or ""), str(status.get("message") or "")
+    return field_text(status, "reason"), field_text(status, "message")
 
 
 def _read_retry_after(headers: Mapping[str, str]) -> float:
