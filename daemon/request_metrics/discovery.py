@@ -126,7 +126,7 @@ def describe_series(
         names, scrape = find_names(canary, place.naming), scrapes.get(str(number), 0.0)
         own = [one for one in series if names and _is_at(one[0], place, canary, names)]
         try:
-            if names and own and (found := _describe(canary, place, own, probe_paths, custom, scrape)):
+            if own and (found := _describe(canary, place, own, probe_paths, custom, scrape)):
                 return spellings.restore(found)
         except errors.Rejected as error:
             problem = problem or error

@@ -221,5 +221,4 @@ async def _wait_after_failure(wakeup: asyncio.Event, seconds: float) -> None:
     shortest = min(seconds, _MIN_RETRY_SECONDS)
     wakeup.clear()
     await asyncio.sleep(shortest)
-    if not wakeup.is_set():
-        await backoff.sleep(seconds - shortest, wakeup)
+    await backoff.sleep(seconds - shortest, wakeup)

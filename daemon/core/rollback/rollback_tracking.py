@@ -13,8 +13,7 @@ def track_rollback(state: ReconcileState, observed: CanarySnapshot) -> None:
     """``observed`` is the result of ``SnapshotBuilder.observe``."""
     if observed.records:
         _adopt_record(state, observed)
-    if state.rollback is not None:
-        state.apply(active_rollback.Observed(observed, find_record(state, observed)))
+    state.apply(active_rollback.Observed(observed, find_record(state, observed)))
 
 
 def find_record(state: ReconcileState, observed: CanarySnapshot) -> Rollback | None:

@@ -35,7 +35,7 @@ def find_after_failure(snapshot: CanarySnapshot, alert: Alert) -> AlertPause | N
     canary, failed_at = snapshot.canary, snapshot.traffic.ended_at
     if canary is None or canary.phase is not CanaryPhase.FAILED or failed_at is None:
         return None
-    if snapshot.dry_run or alert.is_drill or alert.is_dry_run or versions.names_version(alert):
+    if snapshot.dry_run or alert.is_drill or versions.names_version(alert):
         return None
     pause = AlertPause(alert.fingerprint, alert.starts_at, ANY_REVISION, alert.name, seen_at=snapshot.now)
     if len(canary.alert_pauses) >= MAX_ALERT_PAUSES and pause not in canary.alert_pauses:
