@@ -369,17 +369,18 @@ class Store(ClusterCache):
             self.notify(record.canary)
 
     def drop_record(self, namespace: str, name: str) -> None:
-        if (known := self._records.find(namespace, name)) is not None:
-            self._note_deletion(known)
-        ref, routes = self._records.drop(namespace, name)
-        if ref is not None:
-            for listener in self.listeners:
-                listener.handle_deleted_record(ref, name)
-            self._update_history(ref)
-            with self.updates.change(namespace):
-                self.discovery.routes_changed(routes)
-                self.discovery.record_changed(ref)
-                self.notify(ref)
+        known = self._records.find(namespace, name)
+        if known is None:
+            return
+        self._note_deletion(known)
+        _, routes = self._records.drop(namespace, name)
+        for listener in self.listeners:
+            listener.handle_deleted_record(known.canary, name)
+        self._update_history(known.canary)
+        with self.updates.change(namespace):
+            self.discovery.routes_changed(routes)
+            self.discovery.record_changed(known.canary)
+            self.notify(known.canary)
 
     def put_revision(self, record: CanaryRevision) -> None:
         if record.generation:

@@ -153,7 +153,8 @@ def find_other_version(
 
 def describe_revision(version: str, revision: str) -> str:
     """``version v4 (revision 5f6d)``, or ``revision 5f6d`` if the version is unknown."""
-    return f"version {version} (revision {revision or '?'})" if version else f"revision {revision or '?'}"
+    named = f"revision {revision or '?'}"
+    return f"version {version} ({named})" if version else named
 
 
 def _tag_without_digest(image: str) -> str:

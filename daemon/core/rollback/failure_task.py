@@ -62,8 +62,10 @@ class ControllerFailureTask:
     async def work(self, ref: CanaryRef, leadership: Leadership) -> float | None:
         events, _ = await asyncio.gather(self._read_events(ref), asyncio.sleep(_SETTLE_SECONDS))
         canary = self._store.canary(ref)
-        revision = find_current(self._store.revisions(ref), canary) if canary is not None else None
-        if canary is None or revision is None or not self._is_unrecorded(canary):
+        if canary is None:
+            return None
+        revision = find_current(self._store.revisions(ref), canary)
+        if revision is None or not self._is_unrecorded(canary):
             return None
         leadership.check()
         now = self._clock.now()

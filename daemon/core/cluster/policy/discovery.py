@@ -228,8 +228,7 @@ def find_phase(*, at_zero: bool, staged: bool, workload: Workload | None, stable
     """Progressing while the canary gets requests. With the stage driver, as soon as its version differs from stable."""
     if not at_zero:
         return CanaryPhase.PROGRESSING
-    has_pods = workload is not None and workload.replicas > 0
-    is_new = has_pods and (stable is None or workload is None or is_new_version(workload, stable))
+    is_new = workload is not None and workload.replicas > 0 and (stable is None or is_new_version(workload, stable))
     return CanaryPhase.PROGRESSING if staged and is_new else CanaryPhase.AT_ZERO
 
 

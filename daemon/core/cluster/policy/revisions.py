@@ -41,10 +41,11 @@ def find_traffic_end(
     records: Iterable[CanaryRevision], canary: Canary, now: datetime.datetime
 ) -> datetime.datetime | None:
     """When the release has failed, or has lost its traffic without an end. ``now`` if that is not recorded yet."""
-    is_stopped = canary.phase in {CanaryPhase.AT_ZERO, CanaryPhase.FAILED} and not canary.is_removed
-    record = find_current(records, canary) if is_stopped else None
+    if canary.phase not in {CanaryPhase.AT_ZERO, CanaryPhase.FAILED} or canary.is_removed:
+        return None
+    record = find_current(records, canary)
     if record is None:
-        return canary.observed_traffic_end if is_stopped else None
+        return canary.observed_traffic_end
     if record.finish is not None:
         return None
     if canary.phase is CanaryPhase.FAILED:

@@ -456,9 +456,11 @@ def remaining_hold_seconds(snapshot: CanarySnapshot) -> float | None:
     This applies only to canaries without a controller. Without its Canary or Rollout, a controller raises no weight.
     """
     record = snapshot.record
-    if snapshot.canary is None and snapshot.absence.read_error:
+    if snapshot.canary is not None:
+        return None
+    if snapshot.absence.read_error:
         return DELETED_CANARY_HOLD_SECONDS  # the object exists, so the rollback is not over
-    if snapshot.canary is not None or snapshot.absence.since is None or record is None or not record.is_active:
+    if snapshot.absence.since is None or record is None or not record.is_active:
         return None
     if is_controller_kind(record.canary_kind):
         return None

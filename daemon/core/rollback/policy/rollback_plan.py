@@ -138,8 +138,10 @@ def _plan_zero(snapshot: CanarySnapshot, canary: Canary, *, is_stable_ready: boo
         return []
     if canary.is_by_replicas:
         workload = snapshot.workload
-        is_failed = workload is not None and workload.replicas > 0 and workload.template_hash == canary.revision
-        return [ScaleCanaryToZero(canary.ref, workload)] if workload and is_failed and is_stable_ready else []
+        if workload is None or not is_stable_ready:
+            return []
+        is_failed = workload.replicas > 0 and workload.template_hash == canary.revision
+        return [ScaleCanaryToZero(canary.ref, workload)] if is_failed else []
     controller = controller_of(canary)
     is_due = controller.needs_abort(canary, is_stable_ready=is_stable_ready) or _abort_delay(snapshot, canary) == 0
     aborts = [AbortRollout(canary.ref, canary.revision)] if is_due and not _has_next_template(snapshot) else []
