@@ -130,9 +130,9 @@ async def _examine_gateways(gateways: GatewayReader) -> list[Finding]:
     problems = list(gateways.problems.values())
     if not problems and not gateways.counters:
         problems = ["no running pod has these labels"]
-    if problems and _is_out_of_reach(problems[0]):
-        return [not_checked("detection/gateways", where, _NO_ROUTE, RUN_IN_POD)]
     if problems:
+        if _is_out_of_reach(problems[0]):
+            return [not_checked("detection/gateways", where, _NO_ROUTE, RUN_IN_POD)]
         fix = f"correct namespace, labels, port and path; from outside the cluster run {RUN_IN_POD}"
         return [warn("detection/gateways", where, problems[0], expected, fix)]
     keys = {key for found in gateways.counters.values() for key in found}

@@ -38,8 +38,8 @@ def split_commands(script: Script) -> Iterator[tuple[int, str]]:
     for number, line in enumerate(script.text.splitlines(), script.line):
         if not command:
             first_line = number
-        if not command and line.lstrip().startswith("#"):
-            continue
+            if line.lstrip().startswith("#"):
+                continue
         command += line.strip().removeprefix("$ ").removesuffix("\\") + " "
         if not line.rstrip().endswith("\\"):
             if command.strip():

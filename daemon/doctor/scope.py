@@ -120,8 +120,10 @@ def _examine_actions(selected: Sequence[AlertingRule], source: str, context: Doc
     for rule in selected:
         action = context.find_action(rule.fixed_labels)
         variable = sorted(name for name in matched_labels - {"alertname"} if rule.has_variable_label(name))
-        can_roll_back = can_roll_back or action is AlertAction.ROLLBACK or (action is None and bool(variable))
-        if action is None and variable:
+        if action is AlertAction.ROLLBACK:
+            can_roll_back = True
+        elif action is None and variable:
+            can_roll_back = True
             yield not_checked("rules/action-unknown", rule.locate("labels"),
                               f"the action for {rule.name} depends on the value of {', '.join(variable)}")  # fmt: skip
         elif action is None:

@@ -238,10 +238,12 @@ def find_endpoint(
     program: str, url: str, services: Sequence[Service], build: Callable[[str], Endpoint], preferred_namespace: str = ""
 ) -> Endpoint:
     """A loopback address, such as that of a port-forward, only serves this computer. Raises MissingError."""
-    if url and not _is_loopback(url):
+    if not url:
+        return build(find_url(program, services, preferred_namespace))
+    if not _is_loopback(url):
         return build(url)
     try:
         found = find_url(program, services, preferred_namespace)
     except MissingError as error:
-        raise MissingError(f"{error} as the pods of Pullback reach it" if url else str(error)) from None
-    return build(found + yarl.URL(url).path.rstrip("/")).reached_at(yarl.URL(url)) if url else build(found)
+        raise MissingError(f"{error} as the pods of Pullback reach it") from None
+    return build(found + yarl.URL(url).path.rstrip("/")).reached_at(yarl.URL(url))

@@ -195,8 +195,7 @@ def _restore_backends(
         return  # other backends of this rule were removed, so the canary would get all its requests
     edits += [RestoreBackend(index, place, original) for place, original in places.items()]
     guards += [Guard(index, place, weight=bool(rest)) for place in places]
-    freed = sum(weights[place] for place in places) if rest and weights else 0
-    if weights and freed:
+    if rest and weights and (freed := sum(weights[place] for place in places)):
         largest = _largest(stable, weights)
         guards.append(Guard(index, largest, weight=True))
         edits += [SetWeight(index, place, 0) for place in places]
