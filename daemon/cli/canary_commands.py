@@ -30,7 +30,7 @@ from daemon.limit.traffic_limit import find_limit
 from daemon.model import annotations
 from daemon.model._field_owner import FieldOwner
 from daemon.model.canary import Canary, CanaryRef, Controller
-from daemon.model.weights import FULL_PERCENT, is_same_weight
+from daemon.model.weights import FULL_PERCENT, exceeds
 from daemon.parsing import text
 from daemon.settings import Settings
 
@@ -230,12 +230,12 @@ def _plan_advance(status: CanaryStatus, weight: float, revision: str, user: str)
     canary, current, next_weight = status.canary, status.weight, _next_weight(status)
     if current is None:
         raise errors.PullbackError(f"{canary.ref}: the weight on its routes is unknown")
-    if weight <= current or is_same_weight(weight, current):
+    if not exceeds(weight, current):
         raise errors.PullbackError(
             f"{canary.ref} is at {current:g}%, and promote only raises the weight; to set it to 0%: "
             f"pullback rollback {canary.ref.name} -n {canary.ref.namespace} --reason …"
         )
-    if next_weight is not None and weight < next_weight and not is_same_weight(weight, next_weight):
+    if next_weight is not None and exceeds(next_weight, weight):
         raise errors.PullbackError(
             f"{canary.ref} is at {current:g}%, and its next weight is {next_weight:g}%: expected --weight "
             f"{next_weight:g} or more, got {weight:g}"

@@ -11,6 +11,7 @@ import msgspec
 
 from daemon.model.lineage import Lineage, trace
 from daemon.model.version import ABSENT, UNKNOWN, Version
+from daemon.parsing.text import abridge
 
 _MAX_NAMED = 3
 """Of keys, ConfigMaps or pods in one sentence. The next step must still fit into a page."""
@@ -200,5 +201,4 @@ def name_keys(keys: Sequence[str]) -> str:
 
 
 def join_names(names: Sequence[object]) -> str:
-    omitted = f" and {len(names) - _MAX_NAMED} more" if len(names) > _MAX_NAMED else ""
-    return ", ".join(map(str, names[:_MAX_NAMED])) + omitted
+    return abridge(names, _MAX_NAMED)

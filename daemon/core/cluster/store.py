@@ -549,15 +549,15 @@ class Store(ClusterCache):
             discard(self._canaries_by_service, service, canary.ref)
 
 
-def _is_outdated(record: Rollback | CanaryRevision, known: Rollback | CanaryRevision) -> bool:
-    """Whether the store has this version of the record or a newer one."""
-    return known.uid == record.uid and is_not_newer(record.resource_version, known.resource_version)
+def _is_outdated(received: Rollback | CanaryRevision | Workload, known: Rollback | CanaryRevision | Workload) -> bool:
+    """Whether the store has this version of the object or a newer one."""
+    return known.uid == received.uid and is_not_newer(received.resource_version, known.resource_version)
 
 
 def _is_outdated_workload(workload: Workload, known: Workload) -> bool:
     if workload.resource_version == known.resource_version:
         return workload == known  # objects from files have no version
-    return known.uid == workload.uid and is_not_newer(workload.resource_version, known.resource_version)
+    return _is_outdated(workload, known)
 
 
 def _is_outdated_canary(canary: Canary, known: Canary) -> bool:
