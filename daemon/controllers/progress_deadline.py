@@ -39,9 +39,7 @@ DeadlineStep = ShortenDeadline | RestoreDeadline | DeadlineOverride
 
 def has_shortened_deadline(cleanup: Cleanup | None) -> bool:
     """Whether the deadline is or can be shortened."""
-    return (
-        cleanup is not None and cleanup.deadline_override is not None and cleanup.deadline_override.restored_at is None
-    )
+    return cleanup is not None and cleanup.has_shortened_deadline
 
 
 def plan_orphan_restore(canary: Canary | None, records: Iterable[Rollback]) -> RestoreDeadline | None:

@@ -127,6 +127,10 @@ class ConfigHistory(_Stored, frozen=True):
         return self.leftover.changes if self.leftover is not None else ()
 
     @property
+    def candidate_changes(self) -> tuple[ConfigChange, ...]:
+        return self.candidate.changes if self.candidate is not None else ()
+
+    @property
     def left_harm(self) -> str:
         return self.leftover.harm if self.leftover is not None else ""
 

@@ -85,10 +85,13 @@ class Cleanup:
     scaled_from: int = 0
 
     @property
+    def has_shortened_deadline(self) -> bool:
+        return self.deadline_override is not None and self.deadline_override.restored_at is None
+
+    @property
     def needs_restore(self) -> bool:
         """Pullback has not restored all original values."""
-        shortened = self.deadline_override is not None and self.deadline_override.restored_at is None
-        return shortened or any(scaler.restored_at is None for scaler in self.autoscalers)
+        return self.has_shortened_deadline or any(scaler.restored_at is None for scaler in self.autoscalers)
 
 
 class FollowUpKind(enum.StrEnum):

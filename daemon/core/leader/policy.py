@@ -38,7 +38,7 @@ def find_expired_rollbacks(
         newest_first = sorted(found, key=lambda one: (one.created_at, one.name), reverse=True)
         for index, record in enumerate(newest_first[1:], start=1):
             age = now - (record.timeline.completed_at or record.created_at)
-            if (index >= retention.max_records or age > retention.max_age) and _can_delete(record, retention):
+            if _is_old(index, age, retention) and _can_delete(record, retention):
                 expired.append(record)
     return tuple(sorted(expired, key=lambda one: (one.created_at, one.namespace, one.name)))
 
@@ -50,6 +50,10 @@ def _can_delete(record: Rollback, retention: Retention) -> bool:
     channels = retention.channels
     has_notices = any(notice.pending for notice in record.notices if channels is None or notice.channel in channels)
     return record.is_finished and not (has_saved_values or has_suspension or has_notices or record.needs_route_restore)
+
+
+def _is_old(newer_records: int, age: datetime.timedelta, retention: Retention) -> bool:
+    return newer_records >= retention.max_records or age > retention.max_age
 
 
 def find_expired_revisions(
@@ -69,7 +73,7 @@ def find_expired_revisions(
         promoted = [one for one in newest_first if one.phase is RevisionPhase.PROMOTED][:2]
         for index, record in enumerate(newest_first[1:], start=1):
             age = now - record.began_at
-            is_old = index >= retention.max_records or age > retention.max_age
+            is_old = _is_old(index, age, retention)
             if is_old and record.is_ended and record not in promoted and not record.closed_rules:
                 expired.append(record)
     return tuple(sorted(expired, key=lambda one: (one.created_at, one.namespace, one.name)))

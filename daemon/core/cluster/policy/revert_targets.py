@@ -38,8 +38,7 @@ def find_restored(canary: Canary) -> RecordedVersion | None:
     if canary.is_way_back:
         return log.find(canary.release)
     # With a checksum in both Deployments, the entry of stable has that content itself.
-    stopped = log.candidate.changes if log.candidate is not None else ()
-    left = {(change.name, change.after) for change in (*stopped, *log.left_changes)}
+    left = {(change.name, change.after) for change in (*log.candidate_changes, *log.left_changes)}
     return log.serving if log.serving is not None and left.isdisjoint(log.serving.version.config_maps.items()) else None
 
 
