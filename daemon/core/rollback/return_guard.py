@@ -101,9 +101,10 @@ class ReturnGuard:
         """
         last = returned_revision.find_last_rollback(canary, self._store.records(canary.ref))
         known = self._observed.get(canary.ref)
-        if last is not None and (known is None or canary.is_in_rollback_window):
-            last = last if last.is_finished else None
-        elif last is not None and known is not None and known[0] == canary.revision and known[1] != last.uid:
-            last = None
+        if last is not None:
+            if known is None or canary.is_in_rollback_window:
+                last = last if last.is_finished else None
+            elif known[0] == canary.revision and known[1] != last.uid:
+                last = None
         self._observed[canary.ref] = canary.revision, last.uid if last is not None else ""
         return last
