@@ -93,5 +93,4 @@ async def _find_targets(
 
 async def _find_pod(client: KubernetesClient, namespace: str | None, labels: Mapping[str, str]) -> Json | None:
     pods, _ = await client.list(PODS, namespace, labels=",".join(f"{name}={one}" for name, one in labels.items()))
-    running = (one for one in pods if at(one, "status", "phase") == "Running")
-    return next((one for one in running if not at(one, "metadata", "deletionTimestamp")), None)
+    return next((pod for pod in pods if _port_forward.is_running(pod)), None)

@@ -17,6 +17,7 @@ from daemon.kubernetes.client import KubernetesClient
 from daemon.kubernetes.status_fields import read_list, read_mapping
 from daemon.kubernetes.transport.connection import POD_NAMESPACE_FILE, ApiConnection
 from daemon.model.resources import PODS, SERVICES
+from daemon.parsing.lenient import at
 
 _PROTOCOL = "v4.channel.k8s.io"
 _DATA = b"\0"
@@ -63,13 +64,17 @@ async def find_pods(client: KubernetesClient, host: str, port: int) -> list[PodP
     return [
         PodPort(namespace, pod["metadata"]["name"], number)
         for pod in pods
-        if wanted in ([], [pod["metadata"]["name"]]) and read_mapping(pod, "status").get("phase") == "Running"
-        and not pod["metadata"].get("deletionTimestamp") and (number := _find_port(pod, target))
-    ]  # fmt: skip
+        if wanted in ([], [pod["metadata"]["name"]]) and is_running(pod) and (number := _find_port(pod, target))
+    ]
 
 
 async def find_pods_at(client: KubernetesClient, url: yarl.URL) -> list[PodPort]:
     return await find_pods(client, url.host or "", url.port or 0)
+
+
+def is_running(pod: Mapping[str, Any]) -> bool:
+    """Whether the pod runs, and is not being deleted."""
+    return at(pod, "status", "phase") == "Running" and not at(pod, "metadata", "deletionTimestamp")
 
 
 def _find_port(pod: Mapping[str, Any], target: int | str) -> int:

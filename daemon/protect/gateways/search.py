@@ -12,6 +12,7 @@ from collections import defaultdict
 from collections.abc import Sequence
 
 from daemon import errors
+from daemon.kubernetes._port_forward import is_running
 from daemon.kubernetes.client import KubernetesClient
 from daemon.model.resources import CONFIG_MAPS, PODS, Resource
 from daemon.model.route import Route
@@ -101,7 +102,7 @@ class GatewaySearch:
         async for page in self._client.pages(PODS):
             async for item in page.objects():
                 document = item.document
-                if at(document, "status", "phase") != "Running" or at(document, "metadata", "deletionTimestamp"):
+                if not is_running(document):
                     continue
                 account = text(at(document, "spec", "serviceAccountName")) or "default"
                 self._accounts[document["metadata"]["namespace"]].add(account)
