@@ -5,6 +5,6 @@
 
 from daemon.compat._old_imports import _install
 
-__version__ = "0.10.0"
+__version__ = "0.11.0"
 
 _install()
