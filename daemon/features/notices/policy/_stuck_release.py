@@ -7,7 +7,7 @@ from daemon.core.cluster.policy.standstill import Obstacle, find_standstill
 from daemon.features.notices.policy import _due, alarms
 from daemon.features.notices.policy.accounts import pod_starts, standstills
 from daemon.model.account import Account
-from daemon.model.canary import Canary, CanaryPhase, Workload
+from daemon.model.canary import Canary, Workload
 from daemon.model.revision import CanaryRevision, RevisionPhase, newest
 from daemon.model.rollback import Rollback
 
@@ -65,5 +65,5 @@ def describe_end(record: CanaryRevision, canary: Canary, rollbacks: Sequence[Rol
 
 
 def _has_failed(record: CanaryRevision, canary: Canary, rollbacks: Sequence[Rollback]) -> bool:
-    is_stopped = record.revision == canary.revision and (canary.abort_requested or canary.phase is CanaryPhase.FAILED)
+    is_stopped = record.revision == canary.revision and canary.is_given_up
     return is_stopped or alarms.is_rolled_back(record.revision, rollbacks) or record.phase is RevisionPhase.FAILED

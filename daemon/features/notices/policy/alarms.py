@@ -4,7 +4,7 @@ import dataclasses
 import datetime
 from collections.abc import Sequence
 
-from daemon.model.canary import PRIMARY_CHANGING, Canary, Workload
+from daemon.model.canary import Canary, Workload
 from daemon.model.notice import DeliveryState, Notice
 from daemon.model.revision import CanaryRevision, RevisionPhase, TimelineEntry, newest
 from daemon.model.rollback import Rollback
@@ -49,7 +49,7 @@ def is_switched_off(
     canary: Canary, stable: Workload | None, revisions: Sequence[CanaryRevision], now: datetime.datetime
 ) -> bool:
     """Between releases, people and autoscalers scale an unused application to 0. That ends no earlier alarm."""
-    if stable is None or stable.replicas or canary.is_under_analysis or canary.phase in PRIMARY_CHANGING:
+    if stable is None or stable.replicas or canary.is_releasing:
         return False
     record = newest(revisions)
     if record is None:

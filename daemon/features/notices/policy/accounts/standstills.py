@@ -7,7 +7,7 @@ from daemon.core.cluster.policy.standstill import Obstacle, Standstill
 from daemon.features.notices.policy.accounts import advice, canary_pods, words
 from daemon.features.notices.policy.accounts.pod_starts import describe_object
 from daemon.model.account import Account, Advice
-from daemon.model.canary import PRIMARY_CHANGING, Canary, CanaryPhase, Workload
+from daemon.model.canary import Canary, CanaryPhase, Workload
 from daemon.model.controller_failure import FailureKind
 from daemon.parsing.text import quote_line
 
@@ -16,7 +16,7 @@ _MAX_QUOTE_LENGTH = 400
 
 def describe(standstill: Standstill, canary: Canary, stable: Workload | None) -> Account:
     controller, since = canary.controller, f"{standstill.since:%H:%M:%SZ}"
-    if canary.is_under_analysis or canary.phase in PRIMARY_CHANGING:
+    if canary.is_releasing:
         news, state = "the release stands still", f"{controller} has taken no step since {since}."
     else:
         news, state = "the release does not begin", f"{controller} has not begun to release the deployment of {since}."
