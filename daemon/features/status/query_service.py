@@ -191,7 +191,7 @@ class QueryService:
         canary = self._store.canary(ref)
         if canary is None:
             return None
-        records = sorted(self._store.revisions(ref), key=lambda one: one.started_at or one.created_at, reverse=True)
+        records = sorted(self._store.revisions(ref), key=lambda one: one.began_at, reverse=True)
         return self.canary(canary) | {"revisions": [revision_document(record) for record in records]}
 
     def canary_status(self, ref: CanaryRef) -> CanaryStatus | None:

@@ -324,7 +324,7 @@ def build_promotion_notice(
 
 
 def _is_open_page(rollback: Rollback, record: CanaryRevision, canary: Canary) -> bool:
-    is_own = rollback.revision == record.revision and rollback.started_at >= (record.started_at or record.created_at)
+    is_own = rollback.revision == record.revision and rollback.started_at >= record.began_at
     needs_person = find_state(rollback) is RollbackState.ACTION_REQUIRED
     return is_own and needs_person and describe_recovery(rollback, record, canary) is None
 

@@ -104,7 +104,7 @@ def _has_stable_changed(facts: RevertFacts, log: Log, *, margin: datetime.timede
         has_other_spec = read_spec_hash(last.stable_content) not in {"", log.serving.version.spec_hash}
         # A record before schema version 10 has only its phase. And a release of only a setting keeps the spec.
         # After a restart, only the time of the entry shows that its setting has come with this release.
-        is_newer = log.serving.recorded.recorded_at > (last.started_at or last.created_at)
+        is_newer = log.serving.recorded.recorded_at > last.began_at
         needs_phase = not last.stable_content or log.serving.recorded.has_new_content or is_newer
         if has_other_spec or (needs_phase and last.phase is RevisionPhase.PROMOTED):
             return True
