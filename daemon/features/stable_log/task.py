@@ -101,7 +101,7 @@ class ConfigurationTask:
         workload = self.store.workload(canary) or (None if canary.has_controller else stable)
         if workload is None or canary.deleting:
             return None
-        active = (record for record in self.store.revision_rollbacks(canary) if record.is_active and not record.dry_run)
+        active = (record for record in self.store.revision_rollbacks(canary) if record.is_active)
         is_rolled_back = any(record.timeline.zeroed_at for record in active)
         return Observation(self.clock.now(), canary, workload, stable, is_rolled_back)
 
