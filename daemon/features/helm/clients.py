@@ -199,7 +199,7 @@ def secret_name(release: str, number: int) -> str:
 def read_number(secret: Mapping[str, Any]) -> int:
     """The number of the revision. 0 if Helm has not written the Secret."""
     version = str(_read_labels(secret).get("version", ""))
-    return int(version) if version.isascii() and version.isdigit() and len(version) < 10 else 0
+    return int(version) if formats.is_digits(version) and len(version) < 10 else 0
 
 
 def read_status(secret: Mapping[str, Any]) -> str:

@@ -150,7 +150,7 @@ def parse_config_map(existing: Mapping[str, Any], now: datetime.datetime) -> Evi
     return EvidenceRecord(
         config_map=str(metadata.get("name") or ""),
         at=formats.parse_time(annotations.get(COLLECTED_AT)) or created_at or now,
-        pods=int(pods) if pods.isascii() and pods.isdigit() and len(pods) <= _MAX_POD_COUNT_DIGITS else 0,
+        pods=int(pods) if formats.is_digits(pods) and len(pods) <= _MAX_POD_COUNT_DIGITS else 0,
         missing=limit_missing([str(one) for one in missing]) if isinstance(missing, list) else (),
     )
 

@@ -71,8 +71,7 @@ class AlertsCheck:
             group = await self._alerts.read_firing_alerts()
         names = sorted({_name(alert) async for alert in iterate_in_slices(_firing(group)) if is_relevant(alert)})
         if names:
-            more = f" and {len(names) - _MAX_NAMED_ALERTS} more" if len(names) > _MAX_NAMED_ALERTS else ""
-            return failed(f"expected no alert to fire, got {', '.join(names[:_MAX_NAMED_ALERTS])}{more}")
+            return failed(f"expected no alert to fire, got {text.abridge(names, _MAX_NAMED_ALERTS)}")
         return passed("no matching alert fires")
 
     def _build_filter(self, target: CheckTarget) -> Callable[[Alert | MalformedAlert], bool]:

@@ -40,7 +40,7 @@ from daemon.features.gates.checks import (
 from daemon.features.gates.checks.templates import DocumentTemplate, Template, UrlTemplate, fill, fill_document
 from daemon.model.gate import CheckResult, CheckTarget
 from daemon.options import Secret, SecretFile
-from daemon.parsing import json_reader
+from daemon.parsing import formats, json_reader
 from daemon.parsing.patterns import Pattern
 from daemon.redaction import Redactor
 
@@ -343,7 +343,7 @@ def _find_value(document: Any, path: str) -> Any:
     for key in path.split("."):
         if isinstance(value, Mapping) and key in value:
             value = value[key]
-        elif isinstance(value, list) and key.isascii() and key.isdigit() and int(key) < len(value):
+        elif isinstance(value, list) and formats.is_digits(key) and int(key) < len(value):
             value = value[int(key)]
         else:
             return _MISSING

@@ -40,6 +40,7 @@ from daemon.kubernetes.workload_client import read_deployment
 from daemon.model.gate import CheckResult, CheckTarget
 from daemon.model.resources import DEPLOYMENTS
 from daemon.options import HttpUrl, KindOptions, Secret, SecretFile, require_exactly_one
+from daemon.parsing import formats
 from daemon.parsing.lenient import at, mapping, text
 
 KIND = "workflow"
@@ -246,7 +247,7 @@ def _is_rate_limit(answer: HttpResponse) -> bool:
 
 def _seconds_until_reset(answer: HttpResponse, now: datetime.datetime) -> float:
     reset = answer.headers.get("X-RateLimit-Reset", "")
-    if "Retry-After" not in answer.headers and reset.isascii() and reset.isdigit():
+    if "Retry-After" not in answer.headers and formats.is_digits(reset):
         return min(max(float(reset[:12]) - now.timestamp(), 1.0), 3600.0)
     return http_responses.retry_after(answer.headers, now)
 
