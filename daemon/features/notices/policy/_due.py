@@ -2,7 +2,7 @@
 
 import dataclasses
 import datetime
-from collections.abc import Callable, Iterable, Sequence
+from collections.abc import Callable, Iterable, Mapping, Sequence
 from typing import NamedTuple
 
 from daemon.core.cluster.policy.empty_routes import Destinations
@@ -11,7 +11,7 @@ from daemon.features.notices.policy import (
 )
 from daemon.limit.traffic_limit import find_stored_limit
 from daemon.model.account import Account
-from daemon.model.canary import Canary, CanaryRef
+from daemon.model.canary import Canary, CanaryRef, Workload
 from daemon.model.limit import TrafficLimit
 from daemon.model.notice import (
     ChannelStyle,
@@ -78,3 +78,12 @@ def close(facts: ReleaseFacts, record: CanaryRevision, key: str, reason: str) ->
 
 def summarize(facts: ReleaseFacts, record: CanaryRevision, key: str, account: Account) -> NoticeSummary:
     return revision_notices.summarize(record, facts.canary, key, facts.severity, account, facts.now)
+
+
+def read_workload(canary: Canary, workloads: Mapping[str, Workload]) -> Workload | None:
+    """``workloads`` are the Deployments by name. A Rollout is its own workload."""
+    return canary.own_workload or workloads.get(canary.workload)
+
+
+def read_stable(canary: Canary, workloads: Mapping[str, Workload]) -> Workload | None:
+    return canary.own_stable_workload or workloads.get(canary.stable_workload)

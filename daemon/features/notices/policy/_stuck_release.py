@@ -47,7 +47,7 @@ def is_due(record: CanaryRevision, canary: Canary, rollbacks: Sequence[Rollback]
 
 def describe(record: CanaryRevision, canary: Canary, workloads: Mapping[str, Workload]) -> Account | None:
     """None if a deployment has replaced the revision. ``workloads`` are the Deployments of its namespace."""
-    workload = canary.own_workload or workloads.get(canary.workload)
+    workload = _due.read_workload(canary, workloads)
     pods = find_new_pods(canary, workload, workloads.get(canary.stable_workload), (record,))
     return pod_starts.describe_stuck(pods, record, canary)
 
