@@ -39,8 +39,12 @@ def find_messages(facts: ReleaseFacts) -> Iterator[DueNotice]:
 
 def find_pages(facts: ReleaseFacts) -> Iterator[DueNotice]:
     for due in _open_and_close(facts):
-        closing = due.notice if due.notice is not None and due.notice.action is NoticeAction.CLOSE else None
-        is_needed = closing and any(_covers(closing.key, second) for second in _list_held(facts).values())
+        notice = due.notice
+        is_needed = (
+            notice is not None
+            and notice.action is NoticeAction.CLOSE
+            and any(_covers(notice.key, second) for second in _list_held(facts).values())
+        )
         yield due._replace(patience=math.inf) if is_needed else due
 
 

@@ -201,13 +201,13 @@ def limit_zero_commands(commands: Sequence[str], canary: CanaryRef) -> tuple[str
 def _list_commands(
     record: Rollback, zero_commands: Sequence[str], revert_command: str, state: RollbackState
 ) -> Iterator[str]:
-    moves_no_traffic = has_reason(record, *NO_TRAFFIC_CHANGE_REASONS, Reason.REVISION_PROMOTED)
-    if state is RollbackState.ACTION_REQUIRED and moves_no_traffic:
-        # Without ready stable pods, a revert would replace the only pods that work.
-        if revert_command and not has_reason(record, Reason.STABLE_NOT_READY):
+    if state is RollbackState.ACTION_REQUIRED:
+        moves_traffic = not has_reason(record, *NO_TRAFFIC_CHANGE_REASONS, Reason.REVISION_PROMOTED)
+        if moves_traffic:
+            yield from limit_zero_commands(zero_commands, record.canary)
+        elif revert_command and not has_reason(record, Reason.STABLE_NOT_READY):
+            # Without ready stable pods, a revert would replace the only pods that work.
             yield revert_command
-    elif state is RollbackState.ACTION_REQUIRED:
-        yield from limit_zero_commands(zero_commands, record.canary)
     namespace = shlex.quote(record.namespace)
     yield f"kubectl describe rollback {shlex.quote(record.name)} -n {namespace}"
     config_map = _evidence_config_map(record)
