@@ -13,12 +13,7 @@ from daemon.model.revision import CanaryRevision
 
 def lacks_approval(record: CanaryRevision, canary: Canary, profile: GateProfile | None) -> bool:
     """An undo needs none, because its version has served before (invariant 15)."""
-    if (
-        canary.has_controller
-        or record.milestones.is_undo
-        or profile is None
-        or not (profile.enforce and profile.promotion.approvals)
-    ):
+    if canary.has_controller or record.milestones.is_undo or profile is None or not profile.enforce:
         return False
     approval, has_passed = canary.approval, has_passed_gates(record, canary)
     people = approval.by if approval is not None and approval.revision == record.revision else ()
