@@ -95,9 +95,10 @@ def describe_suspicion(verdict: CanaryVerdict, record: CanaryRevision, canary: C
     roll_back, resume = advise_on_hold(canary.ref, "Wait. Pullback decides without a person.")
     is_held = can_hold(canary)
     can_resume = is_held and canary.is_held and not verdict.has_no_ready_pod
+    state, effect = ("its weight is held", HELD) if is_held else ("nothing holds its weight", NOT_HELD)
     return Account(
-        f"{canary.ref} may harm users, and {'its weight is held' if is_held else 'nothing holds its weight'}",
-        f"{describe_share(record)} {HELD if is_held else NOT_HELD}",
+        f"{canary.ref} may harm users, and {state}",
+        f"{describe_share(record)} {effect}",
         explain_hold(canary, Cause.SUSPICION, verdict.evidence),
         (roll_back, resume) if can_resume else (roll_back,),
     )

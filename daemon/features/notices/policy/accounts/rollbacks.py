@@ -299,11 +299,15 @@ def _describe_promoted(record: Rollback, canary: Canary, facts: CanaryFacts) -> 
         return _describe_unfinished_update(record, canary, facts.stable)
     # Only the detection knows whether the service has been well in between.
     is_unended = stored.tells_of_older_trouble(record.reason) if record.trigger is Trigger.DETECTION else is_older
-    outlook = "A revert may not help." if is_older else "The promotion has begun, so only a revert helps."
-    revert = advice.revert(canary, facts.revisions, "If this version has made it worse" if is_older else "")
+    if is_older:
+        outlook, condition = "A revert may not help.", "If this version has made it worse"
+        steps = [outages.CHECK_DEPENDENCIES]
+    else:
+        outlook, condition, steps = "The promotion has begun, so only a revert helps.", "", []
+    revert = advice.revert(canary, facts.revisions, condition)
     if revert.command and not facts.can_revert:
         revert = Advice("Revert the release in Git or in the Helm values.")
-    steps = [outages.CHECK_DEPENDENCIES, revert] if is_older else [revert]
+    steps.append(revert)
     if not record.is_finished:
         doubt = "the alert is wrong" if record.alert is not None else "the new version is not the cause"
         steps.append(
