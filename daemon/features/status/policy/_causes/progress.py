@@ -37,11 +37,8 @@ def describe(facts: StatusFacts) -> Account:
     if facts.bake_ends_at is not None and count_earlier_pods(facts.canary, facts.stable):
         why = f"{facts.canary.stable_workload} still has pods of the previous version."
         return tell(why, Advice("Wait until they are replaced. Until then, users can get that version."))
-    if not facts.is_running and facts.workload is not None and facts.workload.is_reverting(facts.canary.revision):
-        return tell(f"A revert waits for the next pass of {facts.canary.controller}.", _AWAIT_REVERT)
     if not facts.is_running:
-        is_reverted = facts.bake_ends_at is not None and facts.workload is not None and facts.workload.revert
-        return tell(_describe_bake(facts) or NO_ANALYSIS, _KEEP_REVERT if is_reverted else _NOTHING)
+        return _describe_idle(facts)
     account = _describe_analysis(facts)
     if pending := next((stated for stated in facts.limit.obstacles if not stated.cause.traits.has_own_status), None):
         why = account.why or sentence(pending.cause.traits.headline)
@@ -70,6 +67,14 @@ def awaits_finish(facts: StatusFacts) -> bool:
 def is_revert(facts: StatusFacts) -> bool:
     """``promote --full`` skips the analysis too, but leaves no revert in the workload."""
     return facts.canary.analysis_skipped is not None and (facts.workload is None or facts.workload.revert is not None)
+
+
+def _describe_idle(facts: StatusFacts) -> Account:
+    workload = facts.workload
+    if workload is not None and workload.is_reverting(facts.canary.revision):
+        return tell(f"A revert waits for the next pass of {facts.canary.controller}.", _AWAIT_REVERT)
+    is_reverted = facts.bake_ends_at is not None and workload is not None and workload.revert
+    return tell(_describe_bake(facts) or NO_ANALYSIS, _KEEP_REVERT if is_reverted else _NOTHING)
 
 
 def _describe_analysis(facts: StatusFacts) -> Account:
