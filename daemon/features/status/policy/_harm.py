@@ -6,8 +6,8 @@ can, or the end of the last pod that has failed. A cause can only add harm by th
 
 from daemon.core.cluster.policy import bake_failures
 from daemon.features.notices.policy.accounts import outages, rollbacks, words
+from daemon.features.status.policy.revert_health import _is_gone
 from daemon.features.status.policy.status_facts import StatusFacts
-from daemon.model.revision import RevisionPhase
 from daemon.model.rollback import Rollback
 from daemon.model.stable_update import count_earlier_pods
 
@@ -28,8 +28,7 @@ def describe(facts: StatusFacts) -> str:
 
 def _has_replaced_stable(facts: StatusFacts, page: Rollback) -> bool:
     """A controller reports the end of a promotion or a revert only some time after the last earlier pod has gone."""
-    own = (record for record in facts.revisions if record.revision == page.revision)
-    if any(record.phase is RevisionPhase.REVERTED and record.milestones.closed_at for record in own):
+    if _is_gone(page.revision, facts.revisions):
         return True
     is_replacing = facts.is_promoting and facts.effective_rollback is not page
     return is_replacing and not count_earlier_pods(facts.canary, facts.stable)
