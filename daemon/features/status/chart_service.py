@@ -11,6 +11,7 @@ from daemon import errors, protocols
 from daemon.concurrency.time_slices import iterate_in_slices
 from daemon.core.cluster.store import Store
 from daemon.features.status.policy import canary_health, comparison_views, last_requests
+from daemon.features.status.policy.comparison_views import _round
 from daemon.model import measurements
 from daemon.model.canary import PRIMARY_CHANGING, Canary, CanaryRef
 from daemon.model.measurements import (
@@ -277,7 +278,7 @@ def _pair(readings: Readings, pair: ComparedVersions) -> dict[str, Points | None
 
 
 def _rounded(points: Points | None) -> Points | None:
-    return None if points is None else [None if one is None else float(f"{one:.4g}") for one in points]
+    return None if points is None else [_round(point) for point in points]
 
 
 def _time(span: ChartRange, position: int) -> datetime.datetime:
