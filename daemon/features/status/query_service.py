@@ -110,7 +110,7 @@ class QueryService:
             "namespace": canary.ref.namespace,
             "name": canary.ref.name,
             "kind": canary.object_kind.kind,
-            "controller": "stage driver" if canary.stage_driven else canary.controller.value,
+            "controller": _name_controller(canary),
             "phase": canary.phase.value,
             "revision": canary.revision,
             "version": self.version(canary) or None,
@@ -278,6 +278,10 @@ class QueryService:
                 since = revision_notices.read_closing_time(gate)
                 found.append((record.canary, gate.hook, max(0.0, (now - since).total_seconds())))
         return found
+
+
+def _name_controller(canary: Canary) -> str:
+    return "stage driver" if canary.stage_driven else canary.controller.value
 
 
 def _verdict_document(
