@@ -15,6 +15,7 @@ from daemon.core.cluster.policy.revisions import (
     MIN_RUN_INTERVAL,
     has_earlier_content,
     is_new_run,
+    is_template_replaced,
 )
 from daemon.core.correlation import missed_alerts
 from daemon.features.history.policy import _deployments, timeline
@@ -298,11 +299,7 @@ def _end_revision(
         return _end_release_by_deployment(record, observed)
     has_successor = record.phase is RevisionPhase.ANALYSING and bool(canary.revision)
     is_overtaken = has_successor and _has_successor_started(records, canary)
-    is_replaced = (
-        record.phase is RevisionPhase.PENDING
-        and workload is not None
-        and workload.template_hash != record.template_hash
-    )
+    is_replaced = record.phase is RevisionPhase.PENDING and is_template_replaced(record, workload)
     is_stable = record.revision == canary.promoted_revision != record.stable_template
     if (is_overtaken and is_stable) or (has_successor and _is_taken_over(record, observed)):
         # The promotion was not observed, or an opt-in rule has kept the release open until the next one.
