@@ -80,8 +80,10 @@ def _find_under_controller(facts: RevertFacts, log: Log) -> Progress:
         return Progress.UNNOTICED
     # A Rollout also completes when it gets its stable template back.
     last = find_last_release(facts)
-    is_withdrawn = last is not None and last.stable_template == log.serving_revision != last.revision
-    return Progress.STOPPED if is_withdrawn and last is not None and not last.promoted_at else Progress.PROMOTED
+    is_withdrawn = (
+        last is not None and not last.promoted_at and last.stable_template == log.serving_revision != last.revision
+    )
+    return Progress.STOPPED if is_withdrawn else Progress.PROMOTED
 
 
 def _has_reached_stable(facts: RevertFacts, log: Log) -> bool:

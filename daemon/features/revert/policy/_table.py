@@ -222,5 +222,6 @@ def _is_stable_deployed(facts: RevertFacts, log: Log) -> bool:
 def _was_kept(facts: RevertFacts, log: Log) -> datetime.datetime | None:
     """When a revert has written the stable template. If it has spared all pods, no release shows that."""
     revert, serving = facts.state.workload.last_revert, log.serving
-    is_written = revert is not None and revert.template_hash == serving.template.template_hash
-    return revert.at if revert is not None and is_written and serving.version.config_maps else None
+    if revert is None or revert.template_hash != serving.template.template_hash:
+        return None
+    return revert.at if serving.version.config_maps else None

@@ -140,11 +140,13 @@ def _find_obstacle(facts: RevertFacts, name: str, current: ConfigMap, released: 
 def _list_secrets(facts: RevertFacts, wanted: PodTemplate, replaced: PodTemplate | None) -> Iterator[Left]:
     """Only Flagger's digest shows that one of them has changed, and not which one."""
     names = wanted.config_sources.secrets
+    if not names:
+        return
     has_changed = compare_tracked(facts.canary, facts.revisions).secrets
     has_changed |= replaced is not None and wanted.identity.has_other_secrets(replaced.identity)
-    if names and has_changed:
+    if has_changed:
         yield Left(f"Secret {join_names(names)}", "a Secret has changed, and Pullback keeps none")
-    elif names and wanted.identity.secrets is None:
+    elif wanted.identity.secrets is None:
         yield Left(f"Secret {join_names(names)}", "Pullback reads no Secret", is_suspect=False)
 
 
