@@ -85,7 +85,7 @@ def find_reopened(
     """A record whose closed opt-in rules can lead to the canary again. After a finish, they wait for its end."""
     closed = (record for record in records if not all(copy.is_weights for copy in record.closed_rules))
     due = next((record for record in closed if record.finish is None), None)
-    return due if due is not None and may_reach_canary(canary, limit, workload) else None
+    return due if may_reach_canary(canary, limit, workload) else None
 
 
 def record_opening(record: CanaryRevision, now: datetime.datetime) -> CanaryRevision:
