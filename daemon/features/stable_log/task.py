@@ -80,10 +80,12 @@ class ConfigurationTask:
 
     async def work(self, ref: CanaryRef, leadership: Leadership) -> float | None:
         canary, last = self.store.canary(ref), self._last_reads.pop(ref, None)
-        if canary is not None and not self._may_keep(canary):
+        if canary is None:
+            return None
+        if not self._may_keep(canary):
             await self._delete(self.store.configuration_records(ref), leadership)  # they would become outdated
             return None
-        observed = self._observe(canary) if canary is not None and self.concerns(ref) else None
+        observed = self._observe(canary)
         if observed is None:
             return None
         state = _summarize(observed)

@@ -114,7 +114,8 @@ class StageDriver:
             self._accepted.pop(ref, None)
             self._increases.pop(ref, None)
             self._zeroed.pop(ref, None)
-        return canary is not None and policy.has_steps(canary, self._gates_with_checks(canary))
+            return False
+        return policy.has_steps(canary, self._gates_with_checks(canary))
 
     async def work(self, ref: CanaryRef, leadership: Leadership) -> float | None:
         canary = self._store.canary(ref)
