@@ -11,7 +11,6 @@ from collections.abc import Iterable, Mapping, Sequence
 from daemon.core.cluster.policy import revisions
 from daemon.core.cluster.policy.revisions import has_taken_over
 from daemon.features.gates.policy import stages
-from daemon.features.history.policy.annotations import advance_value
 from daemon.model.canary import AdvanceRequest, Canary, Workload
 from daemon.model.gate import ACCEPTANCE_GATES, CheckState, CheckStatus, GateProfile, WebhookType
 from daemon.model.revision import CanaryRevision, Finish, RevisionPhase, newest
@@ -286,9 +285,7 @@ def _plan_advance(state: StageInput, weight: float) -> NextStep:
         return _plan_checks(state, weight)
     if not exceeds(advance.weight, weight):
         return RemoveAdvance()
-    is_valid = bool(advance.by) and bool(canary.revision) and advance.revision == canary.revision
-    is_outdated = state.record is not None and state.record.annotations.stale_advance == advance_value(advance)
-    if not is_valid or is_outdated or canary.paused or canary.active_alert_pauses:
+    if stages.find_valid_advance(canary, state.record) is None or canary.paused or canary.active_alert_pauses:
         return _plan_checks(state, weight)
     return _plan_increase(state, weight, advance.weight, WebhookType.CONFIRM_TRAFFIC_INCREASE)
 

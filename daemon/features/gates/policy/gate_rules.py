@@ -295,14 +295,15 @@ def _check_soak(snapshot: GateSnapshot) -> GateAnswer | None:
     if stages.find_stage(profile.stages, snapshot.weight) is None:
         return None
     has_no_requests = snapshot.canary.is_by_pipeline and snapshot.unreached
-    if has_no_requests or (not snapshot.canary.has_controller and _is_soak_skipped(snapshot)):
+    is_skipped = _is_soak_skipped(snapshot, snapshot.weight)
+    if has_no_requests or (not snapshot.canary.has_controller and is_skipped):
         return None  # without a controller, the record starts with the first requests
     if snapshot.record is None:
         return closed_as_unknown(_describe_missing_record(snapshot.canary))
     soak = stages.find_served_soak(snapshot.canary, profile, snapshot.record, snapshot.weight, snapshot.now)
     if soak is None:
         return closed_as_unknown(f"the weight {snapshot.weight:g}% is not recorded yet")
-    if soak.left <= _soak_tolerance(snapshot.canary, soak.stage.soak) or _is_soak_skipped(snapshot):
+    if soak.left <= _soak_tolerance(snapshot.canary, soak.stage.soak) or is_skipped:
         return None
     return closed_gate(
         Verdict.IGNORE, Reason.SOAKING,
@@ -327,18 +328,13 @@ def _describe_missing_record(canary: Canary) -> str:
     return f"revision {canary.revision or '(none)'} has no record yet, so the soak time is unknown"
 
 
-def _is_soak_skipped(snapshot: GateSnapshot) -> bool:
+def _is_soak_skipped(snapshot: GateSnapshot, weight: float) -> bool:
     """Whether ``advance-to`` is valid for this revision and covers the next weight."""
-    advance, canary = snapshot.canary.advance_request, snapshot.canary
-    if advance is None or not advance.by or not canary.revision or advance.revision != canary.revision:
+    canary = snapshot.canary
+    advance = stages.find_valid_advance(canary, snapshot.record)
+    if advance is None:
         return False
-    if snapshot.record is not None and snapshot.record.annotations.stale_advance == advance.raw:
-        return False
-    if snapshot.weight is None:
-        return False
-    target = (
-        stages.next_step_weight(canary.weight_steps, snapshot.weight) if canary.weight_steps else snapshot.weight + 0.1
-    )
+    target = stages.next_step_weight(canary.weight_steps, weight) if canary.weight_steps else weight + 0.1
     return target <= advance.weight + 0.01
 
 

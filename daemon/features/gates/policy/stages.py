@@ -11,7 +11,7 @@ from collections.abc import Sequence
 
 from daemon.core.cluster.policy.verdicts import read_verdict
 from daemon.limit.restrictions import find_acceptance
-from daemon.model.canary import Canary
+from daemon.model.canary import AdvanceRequest, Canary
 from daemon.model.gate import ACCEPTANCE_GATES, CheckState, GateProfile, Stage
 from daemon.model.revision import CanaryRevision, WeightRecord
 from daemon.model.weights import FULL_PERCENT, TOLERANCE_PERCENT, is_same_weight
@@ -98,3 +98,12 @@ def next_step_weight(steps: Sequence[float], weight: float) -> float:
     if weight > TOLERANCE_PERCENT and not any(is_same_weight(step, weight) for step in steps):
         return FULL_PERCENT
     return min((step for step in steps if step > weight + TOLERANCE_PERCENT), default=FULL_PERCENT)
+
+
+def find_valid_advance(canary: Canary, record: CanaryRevision | None) -> AdvanceRequest | None:
+    """The request in ``advance-to``, if it names a person and this revision, and is not from an earlier attempt."""
+    advance = canary.advance_request
+    if advance is None or not advance.by or not canary.revision or advance.revision != canary.revision:
+        return None
+    is_outdated = record is not None and record.annotations.stale_advance == advance.raw
+    return None if is_outdated else advance
