@@ -93,7 +93,11 @@ def _is_superseded(state: CleanupInput, cleanup: Cleanup) -> bool:
         return True
     if state.record.released_by or (canary.is_under_analysis and state.record.is_finished):
         return True  # a person has released the rollback, or the same revision is analysed again
-    return workload is not None and bool(cleanup.template_hash) and workload.template_hash != cleanup.template_hash
+    return workload is not None and _has_other_template(workload, cleanup)
+
+
+def _has_other_template(workload: Workload, cleanup: Cleanup) -> bool:
+    return bool(cleanup.template_hash) and workload.template_hash != cleanup.template_hash
 
 
 def _plan_release(state: CleanupInput, cleanup: Cleanup) -> CleanupStep:
@@ -110,7 +114,7 @@ def _plan_release(state: CleanupInput, cleanup: Cleanup) -> CleanupStep:
         needs_pods = canary is not None and (canary.phase is CanaryPhase.PROGRESSING or not canary.has_controller)
         if workload.replicas == 0 and needs_pods:
             return RestoreReplicas(state.record.canary, workload, cleanup.scaled_from)
-        if workload.replicas > 0 and cleanup.template_hash and workload.template_hash != cleanup.template_hash:
+        if workload.replicas > 0 and _has_other_template(workload, cleanup):
             return RecordCleanup(dataclasses.replace(cleanup, scaled_from=0))  # the new template has its own pods
     if cleanup.state in FINISHED_CLEANUPS:
         return Wait()
