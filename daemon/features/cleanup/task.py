@@ -211,29 +211,37 @@ class CleanupTask:
         ref, now = record.canary, self._clock.now()
         canary = self._store.canary(ref)
         workload = self._find_workload(canary)
-        routes_known = canary is not None and self._store.routes_known(canary)
-        statuses = self._snapshots.route_statuses(canary)
         if canary is not None and canary.phase is CanaryPhase.FAILED and workload is not None and workload.replicas:
             self._replicas_since.setdefault(ref, now)
         else:
             self._replicas_since.pop(ref, None)
-        is_at_zero = all(status.at_zero for status in statuses)
-        revision = revisions.find_current(self._store.revisions(ref), canary) if canary else None
-        return cleanup_steps.CleanupInput(
+        without_canary = cleanup_steps.CleanupInput(
             now=now,
             record=record,
+            canary=None,
+            workload=None,
+            routes_at_zero=False,
+            awaits_controller=True,
+            evidence_waited=self._seconds_without_evidence(record),
+            options=self._options,
+        )
+        if canary is None:
+            return without_canary
+        routes_known, statuses = self._store.routes_known(canary), self._snapshots.route_statuses(canary)
+        is_at_zero = all(status.at_zero for status in statuses)
+        revision = revisions.find_current(self._store.revisions(ref), canary)
+        return dataclasses.replace(
+            without_canary,
             canary=canary,
             workload=workload,
             routes_at_zero=routes_known and is_at_zero,
             awaits_controller=is_at_zero and not routes_known,
-            shared_paths=describe_paths_to_pods(self._store, canary, statuses) if canary else "",
-            is_stable_empty=canary is not None and empty_routes.is_stable_empty(self._store.destinations(canary)),
+            shared_paths=describe_paths_to_pods(self._store, canary, statuses),
+            is_stable_empty=empty_routes.is_stable_empty(self._store.destinations(canary)),
             needed_pods=describe_needed_pods(statuses),
             raised_since=self._replicas_since.get(ref),
-            evidence_waited=self._seconds_without_evidence(record),
-            options=self._options,
             has_outage=cleanup_policy.has_outage(revision),
-            stable=self._store.stable_workload(canary) if canary else None,
+            stable=self._store.stable_workload(canary),
             analysed_template=revision.template_hash if revision is not None else "",
         )
 
