@@ -58,10 +58,9 @@ class GitOpsClient:
                 "annotations": stored.write_annotation(SUSPENDED, annotation),
             }
         }
-        if field is not None and state.owner.kind is FollowUpKind.APPLICATION:
-            body["spec"] = {"syncPolicy": {"automated": {"selfHeal": json.loads(field)}}}
-        elif field is not None:
-            body["spec"] = {"suspend": json.loads(field)}
+        if field is not None:
+            value, is_application = json.loads(field), state.owner.kind is FollowUpKind.APPLICATION
+            body["spec"] = {"syncPolicy": {"automated": {"selfHeal": value}}} if is_application else {"suspend": value}
         owner, resource = state.owner, RESOURCES[state.owner.kind]
         try:
             await self._client.merge(_ACTOR, resource, owner.namespace, owner.name, body)

@@ -110,10 +110,10 @@ def _examine_container(container: Json, now: datetime.datetime, *, is_init: bool
     reason, message = text(at(state, "waiting", "reason")), text(at(state, "waiting", "message"))
     if reason in _IMAGE_REASONS:
         image = text(container.get("image"))
-        # The kubelet alternates between two reasons, and each layer of its message repeats the image.
-        reason = "ImagePullBackOff" if reason in _PULL_REASONS else reason
-        answer = message.rpartition(f'{image}"')[2].lstrip(": ") if reason == "ImagePullBackOff" else message
-        return Finding(StartCause.IMAGE, f"the image {image} of {subject} cannot be pulled ({reason})", answer)
+        if reason in _PULL_REASONS:
+            # The kubelet alternates between two reasons, and each layer of its message repeats the image.
+            reason, message = "ImagePullBackOff", message.rpartition(f'{image}"')[2].lstrip(": ")
+        return Finding(StartCause.IMAGE, f"the image {image} of {subject} cannot be pulled ({reason})", message)
     if reason in _CREATION_REASONS:
         return Finding(StartCause.CONFIGURATION, f"{subject} cannot be created", message)
     if is_init and at(state, "terminated", "exitCode") == 0:

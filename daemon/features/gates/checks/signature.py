@@ -164,8 +164,10 @@ class SignatureCheck:
             arguments.append(f"--key={options.key}")
         else:
             arguments.append(f"--certificate-oidc-issuer={options.issuer}")
-            option = "identity" if options.identity else "identity-regexp"
-            arguments.append(f"--certificate-{option}={options.identity or options.identity_regexp}")
+            if options.identity:
+                arguments.append(f"--certificate-identity={options.identity}")
+            else:
+                arguments.append(f"--certificate-identity-regexp={options.identity_regexp}")
         if options.trusted_root is not None:
             arguments.append(f"--trusted-root={options.trusted_root}")
         if not options.transparency_log:
