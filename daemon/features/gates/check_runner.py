@@ -120,12 +120,12 @@ class CheckRunner:
         return tuple(self._use_result(name, self._get_entry(gate, name, target), max_age) for name in names)
 
     def _use_result(self, name: str, entry: _Entry, max_age: float | None) -> CheckStatus:
-        status = self._status(name, entry)
-        if max_age is not None and entry.late:
-            max_age = max(max_age, _MAX_LATE_RESULT_AGE)
+        status, was_late = self._status(name, entry), entry.late
         entry.late, entry.missed = False, entry.task is not None
         if max_age is None or status.finished_at is None or self._checks[name].once:
             return status
+        if was_late:
+            max_age = max(max_age, _MAX_LATE_RESULT_AGE)
         too_old = (self._clock.now() - status.finished_at).total_seconds() > max_age
         return dataclasses.replace(status, result=None) if too_old else status
 
