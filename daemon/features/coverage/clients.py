@@ -78,9 +78,9 @@ class _AlertSignal:
     async def examine(self, canary: Canary, *, has_traffic: bool) -> Link:
         fix, api = protect_command(canary), self.prometheus
         if api is None:
-            is_possible = self.read_routing is not None or self.has_watchdog()
-            text = "Pullback knows no Prometheus" if is_possible else "no alert can reach Pullback"
-            return Link(None if is_possible else False, text, fix)
+            if self.read_routing is not None or self.has_watchdog():
+                return Link(None, "Pullback knows no Prometheus", fix)
+            return Link(False, "no alert can reach Pullback", fix)
         if self.lacks_grpc_status(canary):
             return Link(False, "no alert rule can tell whether its gRPC calls succeed")
         rules = await self.cache.get("rules", functools.partial(self._read_rules, api))

@@ -8,7 +8,7 @@ from typing import NamedTuple
 from daemon import errors, protocols
 from daemon.core.cluster.store import Store
 from daemon.features.coverage.worker_survey import WorkerSurvey
-from daemon.features.detection.gateway_reader import GatewayReader, declares_grpc, is_undivided
+from daemon.features.detection.gateway_reader import GatewayIntervals, GatewayReader, declares_grpc, is_undivided
 from daemon.features.detection.policy import read_cost, sight
 from daemon.features.detection.request_monitor import RequestMonitor
 from daemon.features.detection.request_readers import PodReader
@@ -125,14 +125,8 @@ class RequestSignal:
             text = "the gateways do not count, because another namespace has a route without consent"
             return _Source(Link(False, text))
         counted = reader.gateways.list_stable(canary)
-        if not counted and (merged := reader.gateways.list_merged(canary)):
-            return _Source(_MERGED_BY_ENVOY, merged)
-        if not counted and is_undivided(canary):
-            by_gateway = count_whole_service(self.store, canary, self.gateways)
-            if whole := [counters for counters in by_gateway.values() if counters.requests]:
-                return _Source(_TOGETHER, whole)
         if not counted:
-            return _Source(Link(False, reader.gateways.explain_absence(canary)))
+            return self._examine_together(canary, self.gateways, reader.gateways)
         has_only_waypoint = all(counters.source == families.WAYPOINT for counters in counted)
         if has_only_waypoint and any(map(_has_ingress, reader.gateways.routes)):
             text = "only a waypoint is read, and the requests of the ingress gateway can bypass it"
@@ -140,6 +134,16 @@ class RequestSignal:
         if measuring is not None and not (measuring.uses_gateways and reader.gateways.has_counted_canary):
             return _Source(Link(None, "the gateways have counted too few requests of this release"), counted)
         return _Source(Link(True, "the gateways count its requests"), counted)
+
+    def _examine_together(self, canary: Canary, gateways: GatewayReader, intervals: GatewayIntervals) -> _Source:
+        """Gateways without a counter of stable can still count both versions together."""
+        if merged := intervals.list_merged(canary):
+            return _Source(_MERGED_BY_ENVOY, merged)
+        if is_undivided(canary):
+            by_gateway = count_whole_service(self.store, canary, gateways)
+            if whole := [counters for counters in by_gateway.values() if counters.requests]:
+                return _Source(_TOGETHER, whole)
+        return _Source(Link(False, intervals.explain_absence(canary)))
 
     async def _examine_pods(self, canary: Canary, reader: PodReader | None, *, has_traffic: bool) -> _Source:
         if self.pods is None:

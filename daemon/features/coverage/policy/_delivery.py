@@ -35,10 +35,11 @@ def examine(delivery: Delivery, own_labels: Mapping[str, str], fix: str) -> Link
         return Link(False, f"Pullback ignores {name} with the external labels of Prometheus", fix)
     if delivery.routing is not None and match and all(one.matches(labels) for one in match):
         return Link(True, f"Prometheus evaluates {name} for it, and Pullback polls Alertmanager")
-    receivers = alert_routing.find_pullback_receivers(delivery.routing or {})
-    if any(one.receiver in receivers for one in alert_routing.find_routes(delivery.routing or {}, labels)):
+    routing = delivery.routing or {}
+    receivers = alert_routing.find_pullback_receivers(routing)
+    if any(one.receiver in receivers for one in alert_routing.find_routes(routing, labels)):
         return Link(True, f"Prometheus evaluates {name} for it, and Alertmanager has a route to Pullback")
-    if delivery.routing:
+    if routing:
         return Link(False, f"Alertmanager does not send {name} to Pullback", fix)
     if delivery.has_watchdog:
         return Link(True, f"Prometheus evaluates {name} for it, and the Watchdog alert arrives")
