@@ -82,9 +82,10 @@ def keep_beginning(text: str, max_bytes: int) -> str:
 
 def keep_end(text: str, max_bytes: int, *, is_truncated: bool) -> str:
     """At most ``max_bytes``, if possible complete lines. If the beginning is missing, the first line says so."""
+    whole = _BEGINNING_CUT + text if is_truncated else text
+    if len(whole.encode()) <= max_bytes:
+        return whole
     content = text.encode()
-    if len(content) + (len(_BEGINNING_CUT) if is_truncated else 0) <= max_bytes:
-        return _BEGINNING_CUT + text if is_truncated else text
     kept = content[len(content) - max(0, max_bytes - len(_BEGINNING_CUT)) :]
     line_end = kept.find(b"\n")
     # A single long line stays incomplete instead of being removed.

@@ -166,7 +166,7 @@ async def compare_templates(
     Each redacted value has a mark such as ``#1a2b``. Equal marks in one diff mean equal values, so that a changed
     secret is visible. References to Secrets stay references.
     """
-    if any(len(json.dumps(one)) > _MAX_TEMPLATE_LENGTH for one in (stable, canary) if one is not None):
+    if any(len(json.dumps(one)) > _MAX_TEMPLATE_LENGTH for one in (stable, canary)):
         return "the pod templates are too large for a comparison\n"
     # In a thread, because PyYAML and difflib are slow and would block the event loop.
     return await asyncio.to_thread(_compare, stable, canary, _TemplateRedactor(redactor))
