@@ -56,6 +56,7 @@ _LOST_ROUTE = 6.0
 _MILD_SHARE = 0.15
 """Below this share of failures, most users are well, and one bad moment of a pod can explain them."""
 _ALL = ""
+_NO_WATCH = Watch()
 _NO_REQUESTS = EndpointCounters(_ALL, 0.0, 0.0)
 
 Rules = Mapping[Harm, Rule]
@@ -160,10 +161,14 @@ class _Scope:
                 watches[harm] = watch.add(new[harm], old[harm], rule, context)
         return _Scope(self.canary.add(_narrow(canary)), all_stable, watches)
 
+    def find_watch(self, harm: Harm) -> Watch:
+        """An empty one if neither version has had this harm."""
+        return self.watches.get(harm, _NO_WATCH)
+
     def count_harmed(self, harm: Harm) -> float:
         """In the present run."""
-        watch = self.watches.get(harm)
-        return watch.run.canary[1] if watch and watch.run else 0.0
+        run = self.find_watch(harm).run
+        return run.canary[1] if run else 0.0
 
     def name_status(self, harm: Harm) -> str:
         of_status = None if harm is Harm.THROTTLED else harm
@@ -206,7 +211,7 @@ class Harms:
 
     def restart(self, unanswered: Iterable[str] = ()) -> "Harms":
         """Keeps how often stable has failed, so that the first failures of the canary meet a known rate."""
-        stable, before = self.total.stable, self.total.watches.get(Harm.FAILED, Watch())
+        stable, before = self.total.stable, self.total.find_watch(Harm.FAILED)
         total = _Scope(watches={Harm.FAILED: Watch(stable=(stable.requests, stable.failed), refuting=before.refuting)})
         harmful = {name for name, one in self.endpoints.items() if one.has_repeated_harm}
         denials = self.denials.restart(stable.requests, stable.statuses)
@@ -335,8 +340,8 @@ class Harms:
     def describe_waits(self, limits: DetectionLimits) -> str:
         """The requests since the last restart that were given up or very late. Empty unless stable has far fewer."""
         for harm in (Harm.ABANDONED,) if self.is_slow_by_intent(limits) else (Harm.ABANDONED, Harm.SLOW):
-            watch = self.total.watches.get(harm)
-            if watch is not None and watch.is_clear_overall(build_rules(limits)[harm]):
+            watch = self.total.find_watch(harm)
+            if watch.is_clear_overall(build_rules(limits)[harm]):
                 return describe_counts(_round(watch.canary, watch.stable), harm.words)
         return ""
 
