@@ -26,8 +26,8 @@ class Neighborhood:
         self.forget(ref)
         if (report := _release.report_outage(followed.state, at)) is not None:
             self._reports[ref] = report._replace(is_own=report.is_own or has_open_page())
-        neighbor = followed.state.memory.neighbor
-        if followed.is_analysed and neighbor is not None and not neighbor.is_over:
+        neighbor = neighbors.find_open(followed.state.memory)
+        if followed.is_analysed and neighbor is not None:
             self._held_for[ref] = CanaryRef(ref.namespace, neighbor.name)
 
     def forget(self, ref: CanaryRef) -> None:
