@@ -57,9 +57,8 @@ class Followed:
     @property
     def is_between_releases(self) -> bool:
         """Only its past is measured. The service after a rollback is still a part of that release."""
-        memory = self.state.memory
-        awaits_recovery = memory.outage is not None and memory.outage.phase is OutagePhase.ROLLED_BACK
-        return self.state.stage is Stage.IDLE and not (memory.baselines or awaits_recovery)
+        awaits_recovery = self.state.has_outage(OutagePhase.ROLLED_BACK)
+        return self.state.stage is Stage.IDLE and not (self.state.memory.baselines or awaits_recovery)
 
     @property
     def is_by_gateway(self) -> bool:
