@@ -4,11 +4,12 @@ import dataclasses
 from collections.abc import Iterator, Mapping
 
 from daemon.features.detection.policy._rules import RuleName
+from daemon.features.detection.policy._symptoms import select
 from daemon.features.detection.policy.harm import Harms, Sign
 from daemon.features.detection.policy.harm_run import Level
 from daemon.features.detection.policy.slowness import FAR_SLOWER_SECONDS, Slowness
 from daemon.model.annotations import INTENDED_CHANGE
-from daemon.model.measurements import NO_COUNTERS, DetectionLimits, RequestCounters
+from daemon.model.measurements import DetectionLimits, RequestCounters
 from daemon.parsing.formats import describe_duration
 
 
@@ -24,7 +25,7 @@ class SlowEndpoints:
         followed = {}
         for name in dict.fromkeys((*self.by_name, *slow)):
             if name in known.endpoints and known.endpoints[name].works_on_stable:
-                added = self.by_name.get(name, Slowness()).add(_select(canary, name), _select(stable, name), seconds)
+                added = self.by_name.get(name, Slowness()).add(select(canary, name), select(stable, name), seconds)
                 if added.spell or added.unfinished.seconds:
                     followed[name] = added
         return SlowEndpoints(followed)
@@ -50,8 +51,3 @@ class SlowEndpoints:
         for subject, slowness in self.by_subject(limits).items():
             if text := slowness.describe_spell(subject):
                 yield text, slowness
-
-
-def _select(counters: RequestCounters, name: str) -> RequestCounters:
-    found = next((one for one in counters.endpoints if one.name == name), None)
-    return NO_COUNTERS if found is None else RequestCounters(found.requests, found.failed, duration=found.duration)

@@ -43,6 +43,7 @@ _VERSIONS = "on the canary", "on stable"
 
 
 def _timed(counters: RequestCounters) -> float:
+    """Envoy adds requests to its histograms every five seconds, so this number can differ from ``requests``."""
     if counters.buckets:
         return counters.buckets[-1][1]
     return counters.requests if counters.duration else 0.0

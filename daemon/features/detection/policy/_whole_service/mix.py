@@ -7,6 +7,7 @@ endpoint is. Only the pods know the endpoints, so they also answer for what a ga
 from daemon.features.detection.policy import _symptoms
 from daemon.features.detection.policy._whole_service.sources import Sources
 from daemon.features.detection.policy.baseline import Baseline
+from daemon.features.detection.policy.harm_run import rate
 from daemon.model.measurements import RequestCounters, add_up
 from daemon.model.release_memory import Source, Symptom
 
@@ -51,5 +52,4 @@ def _weigh_per_request(counters: RequestCounters, symptom: Symptom) -> float:
     """An endpoint has no histogram, so slowness is weighed by the time that the requests take."""
     if symptom.slower_than:
         return _symptoms.mean_seconds(counters) / symptom.slower_than
-    requests, failed = _symptoms.count_failures(counters)
-    return failed / requests if requests else 0.0
+    return rate(_symptoms.count_failures(counters))
