@@ -13,10 +13,10 @@ _BAD_NEWS = frozenset({VerdictState.SUSPECT, VerdictState.FAILING})
 
 def find_restriction(verdict: CanaryVerdict | None) -> tuple[object, ...] | None:
     """What leader tasks act on. None if the verdict restricts nothing."""
-    is_restricting = verdict is not None and (
-        verdict.state in _BAD_NEWS or verdict.awaits_evidence or verdict.awaits_sample
-    )
-    return verdict.effect if verdict is not None and is_restricting else None
+    if verdict is None:
+        return None
+    is_restricting = verdict.state in _BAD_NEWS or verdict.awaits_evidence or verdict.awaits_sample
+    return verdict.effect if is_restricting else None
 
 
 def seconds_between_reports(verdict: CanaryVerdict, last: CanaryVerdict) -> float:
