@@ -89,9 +89,11 @@ def find_remedy(seen: Faults, at_pods: Sequence[RequestCounters], *, is_grpc: bo
     if is_grpc and Fault.ERRORS not in seen:
         return GRPC_REMEDY
     if Fault.REFUSALS not in seen:
-        if not is_merged_by_envoy and (by_class := [counters for counters in at_pods if counters.has_only_classes]):
+        if is_merged_by_envoy:
+            return MERGE_REMEDY
+        if by_class := [counters for counters in at_pods if counters.has_only_classes]:
             return _CODES_REMEDY if by_class[0].is_from_application else _GATEWAY_REMEDY
-        return MERGE_REMEDY if is_merged_by_envoy else METRICS_REMEDY
+        return METRICS_REMEDY
     if not {Fault.HANGS, Fault.CLOSED} <= seen:
         return _MESH_REMEDY if is_grpc else _GATEWAY_REMEDY
     return "" if Fault.SLOW in seen else _HISTOGRAM_REMEDY
