@@ -11,7 +11,7 @@ from daemon import errors, protocols
 from daemon.core.cluster.store import Store
 from daemon.core.leader.election import Leadership
 from daemon.features.gitops import policy
-from daemon.features.gitops.task import GitOpsOwners
+from daemon.features.gitops.task import GitOpsOwners, _write_resumption
 from daemon.model._field_owner import FieldOwner
 from daemon.model.canary import Canary, CanaryRef, Revert
 from daemon.model.gitops import COMPARISON_DELAY, GitOpsOwner, GitOpsState
@@ -114,10 +114,7 @@ class RevertSuspension:
         if read_revert is not None and _is_needed(state, await read_revert()):
             return True
         check()
-        if isinstance(step, policy.KeepSuspended):
-            await self._owners.update_holders(state, step.suspension)
-        else:
-            await self._owners.resume(state, step.original)
+        await _write_resumption(self._owners, state, step)
         return False
 
 

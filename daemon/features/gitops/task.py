@@ -266,10 +266,7 @@ class GitOpsTask:
         if found is None or step is None:
             return
         leadership.check()
-        if isinstance(step, policy.KeepSuspended):
-            await self._owners.update_holders(found, step.suspension)
-        else:
-            await self._owners.resume(found, step.original)
+        await _write_resumption(self._owners, found, step)
 
     # -- objects whose record was deleted
 
@@ -313,6 +310,15 @@ class GitOpsTask:
 def _owner(entry: FollowUp) -> GitOpsOwner:
     namespace, _, name = entry.name.partition("/")
     return GitOpsOwner(entry.kind, namespace, name)
+
+
+async def _write_resumption(
+    owners: GitOpsOwners, state: GitOpsState, step: policy.Resume | policy.KeepSuspended
+) -> None:
+    if isinstance(step, policy.KeepSuspended):
+        await owners.update_holders(state, step.suspension)
+    else:
+        await owners.resume(state, step.original)
 
 
 def _replace_entry(record: Rollback, entry: FollowUp) -> StatusPatch:
