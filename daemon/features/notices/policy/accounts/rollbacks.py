@@ -230,8 +230,7 @@ def _describe_progress(record: Rollback, canary: Canary, facts: CanaryFacts) -> 
 def _describe_escalation(record: Rollback, canary: Canary, facts: CanaryFacts) -> Account:
     """A rollback that needs a person."""
     if record.requested_by == UNDONE_REVERT:
-        workload = canary.workload if canary.has_controller else canary.stable_workload
-        return describe_undone_revert(record, workload, record.version or "the reverted version")
+        return describe_undone_revert(record, _name_reverted_workload(canary), record.version or "the reverted version")
     if record.failure is not None and canary.promotion_failed and canary.revision == record.revision:
         return controller_failures.describe_failed_promotion(record, canary, facts.revisions)
     if is_after_promotion(record) or canary.phase in PRIMARY_CHANGING:
@@ -258,6 +257,11 @@ def _describe_escalation(record: Rollback, canary: Canary, facts: CanaryFacts) -
     obstacle = words.sentence(words.without_command(without_reason(record.message)))
     why = f"{obstacle} {describe_cause(record)}".strip()
     return Account(f"{record.canary}: {title}", users, why, (step,), affects_users=bool(weight))
+
+
+def _name_reverted_workload(canary: Canary) -> str:
+    """The workload into which a revert writes the earlier pod template."""
+    return canary.workload if canary.has_controller else canary.stable_workload
 
 
 def _look_for_requests(record: Rollback, canary: Canary, workload: Workload | None) -> Advice:
