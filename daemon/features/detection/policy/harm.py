@@ -175,6 +175,9 @@ class _Scope:
         counts = {status.name: count for status, count in self.canary.statuses if status.harm is of_status}
         return max(counts, key=counts.__getitem__, default="")
 
+    def describe_status(self, harm: Harm) -> str:
+        return f" (status {status})" if (status := self.name_status(harm)) else ""
+
     @property
     def has_repeated_harm(self) -> bool:
         return any(one.level is not None and self.count_harmed(harm) > 1 for harm, one in self.watches.items())
@@ -297,7 +300,7 @@ class Harms:
                 counts = _round(run.canary, run.stable)
                 text = describe(counts, f"to {name} {harm.words}" if name else harm.words)
                 has_hung = harm is Harm.SLOW and scope.count_harmed(Harm.ABANDONED) > _MOST * run.canary[1]
-                text += _describe_status(scope, Harm.ABANDONED if has_hung else harm)
+                text += scope.describe_status(Harm.ABANDONED if has_hung else harm)
                 text += "" if name else application.describe_endpoint(harm, counts)
                 sign = Sign(text, watch.level, harm is Harm.SLOW, run.is_from_start, seconds=now - run.began_at)
                 yield sign._replace(is_mild=harm is Harm.FAILED and is_mild(counts), rule=_RULE_NAMES[harm])
@@ -385,11 +388,7 @@ class Harms:
 
     def describe_failures(self, *, with_hung: bool = False) -> str:
         """``with_hung``: most of the failures are requests whose clients gave up."""
-        return _describe_status(self.total, Harm.ABANDONED if with_hung else Harm.FAILED)
-
-
-def _describe_status(scope: _Scope, harm: Harm) -> str:
-    return f" (status {status})" if (status := scope.name_status(harm)) else ""
+        return self.total.describe_status(Harm.ABANDONED if with_hung else Harm.FAILED)
 
 
 def _may_change(name: str, scope: _Scope, harm: Harm, limits: DetectionLimits) -> bool:
