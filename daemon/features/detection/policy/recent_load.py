@@ -4,6 +4,7 @@ import dataclasses
 import math
 from collections.abc import Mapping
 
+from daemon.features.detection.policy.harm_run import rate
 from daemon.model.measurements import NO_COUNTERS, RequestCounters
 
 _OVERLOAD = 1.3
@@ -41,7 +42,7 @@ class Load:
 
     @property
     def error_share(self) -> float:
-        return (self.failed + self.refused) / (self.requests or math.inf)
+        return rate((self.requests, self.failed + self.refused))
 
     @property
     def mean(self) -> float:
@@ -61,7 +62,7 @@ def decayed(before: RequestCounters, new: RequestCounters, kept: float) -> Reque
 
 def refuses_most(canary: Load, stable: Load) -> bool:
     """Whether most requests get a 401 or 404 on the canary, and at most half as many on stable."""
-    shares = [one.refused / (one.requests or math.inf) for one in (canary, stable)]
+    shares = [rate((one.requests, one.refused)) for one in (canary, stable)]
     return shares[0] > max(0.5, 2 * shares[1])
 
 
