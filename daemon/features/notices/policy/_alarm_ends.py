@@ -11,7 +11,7 @@ from daemon.core.cluster.policy import _rollback_bake, standstill
 from daemon.core.cluster.policy.empty_routes import Destinations, find_empty, has_stable_pods
 from daemon.core.cluster.policy.verdicts import read_verdict
 from daemon.core.correlation import missed_alerts
-from daemon.features.notices.policy import alarms, neighbor_page, revision_notices
+from daemon.features.notices.policy import _after_rollback, alarms, neighbor_page, revision_notices
 from daemon.features.notices.policy.accounts import ends, outages, releases, standstills, words
 from daemon.features.notices.policy.accounts.rollbacks import _name_reverted_workload
 from daemon.model import _git_notes, _protection, webhook_silence
@@ -121,7 +121,7 @@ def _has_had_outage_alarm(record: CanaryRevision) -> bool:
 
 def _end_harm_after_rollback(moment: Moment) -> Account | None:
     canary = moment.canary
-    if _rollback_bake.find_harm(moment.revisions, canary.revision, moment.now) or canary.configuration.left_harm:
+    if _after_rollback.has_harm(canary, moment.revisions, moment.now):
         return None
     _, memory = _rollback_bake.find_last(moment.revisions) or (None, read_verdict(moment.record).memory)
     if memory.outage is not None and memory.outage.phase is OutagePhase.RECOVERED:
