@@ -94,10 +94,13 @@ def _end_outage(moment: Moment) -> Account | None:
         return _end_by_successor(moment)
     if moment.is_running and not moment.canary.is_hold_ended:
         return ends.describe(ref, "Pullback no longer sees the outage", _describe_outlook(moment))
-    if moment.is_running or not moment.is_current:
-        why = "A person has let the release continue." if moment.is_running else "The release has ended."
-        return ends.describe_unknown(ref, "Pullback no longer follows the outage", why, _CHECK_SERVICE)
-    return None
+    if moment.is_running:
+        why = "A person has let the release continue."
+    elif not moment.is_current:
+        why = "The release has ended."
+    else:
+        return None
+    return ends.describe_unknown(ref, "Pullback no longer follows the outage", why, _CHECK_SERVICE)
 
 
 def _end_by_successor(moment: Moment) -> Account | None:
