@@ -10,7 +10,7 @@ import functools
 import math
 import re
 from collections import defaultdict
-from collections.abc import Callable, Iterator, Mapping
+from collections.abc import Callable, Iterable, Iterator, Mapping
 from typing import NamedTuple
 
 from daemon import errors
@@ -188,17 +188,21 @@ def _sort_series(text: str, counter: str, *, by_workload: bool) -> dict[Service,
     for labels, requests in map(_large_pages.split_value, lines):
         counted = _read_labels(counter, labels)
         if counted is not None and counted.outcome is not Outcome.UNKNOWN:
-            for key in counted.workload_keys if by_workload else (counted.service,):
+            for key in _list_keys(counted, by_workload=by_workload):
                 values[key].counters.append((counted, requests))
 
     histograms = list(_large_pages.find_histograms(text, _GATEWAYS[counter].histogram))
     for labels, numbers in histograms if len(histograms) <= _MAX_TIMED_SERIES else ():
         counted = _read_labels(counter, labels)
         if counted is not None and not counted.is_stream:
-            for key in counted.workload_keys if by_workload else (counted.service,):
+            for key in _list_keys(counted, by_workload=by_workload):
                 if key in values:
                     values[key].histograms.append(numbers)
     return values
+
+
+def _list_keys(counted: _Counted, *, by_workload: bool) -> Iterable[Service]:
+    return counted.workload_keys if by_workload else (counted.service,)
 
 
 @functools.lru_cache(2 * _MAX_SERIES)
