@@ -123,9 +123,10 @@ class Followed:
     def _count_interval(self, found: Interval) -> None:
         gateway = found.gateway if self.state.requests.is_by_gateway else None
         if self.state.memory.raised_at:  # from its first traffic on, and so also during a strike
+            to_canary, to_stable = (gateway.canary, gateway.stable) if gateway else (None, None)
             self.totals = (
-                _add_to_total(self.totals[0], found.canary, gateway.canary if gateway else None),
-                _add_to_total(self.totals[1], found.stable, gateway.stable if gateway else None),
+                _add_to_total(self.totals[0], found.canary, to_canary),
+                _add_to_total(self.totals[1], found.stable, to_stable),
             )
         for (weight, margin), known in self.margins.items():
             self.margins[weight, margin] = requests_check.add_to_no_difference(
