@@ -71,6 +71,7 @@ SAMPLES = {
     "kubectl get pods -l VALUE -n VALUE": "kubectl get pods -l app=podinfo -n shop",
     "kubectl get pods -n VALUE": "kubectl get pods -n shop",
     "kubectl scale deployment/VALUE -n VALUE --replicas=0": "kubectl scale deployment/podinfo -n shop --replicas=0",
+    "kubectl scale VALUE -n VALUE --replicas=VALUE": "kubectl scale deployment/podinfo -n shop --replicas=3",
     "kubectl rollout restart VALUE/VALUE -n VALUE": (
         "kubectl rollout restart deployment/podinfo -n shop --field-manager=flux-client-side-apply"
     ),
