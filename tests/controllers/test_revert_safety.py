@@ -169,7 +169,7 @@ async def test_the_revert_keeps_the_capacity_that_the_strategy_demands(team, dri
 
 async def grant_role_of_manual(team):
     """The role may do everything, except for pods. There, it has what the manual lists."""
-    manual = (ROOT / "docs/how-to/revert.md").read_text()
+    manual = (ROOT / "docs/reference/revert.md").read_text()
     (sentence,) = re.findall(r"To replace single pods, [^.]*", manual)
     listed = re.findall(r"`(\w+)` on `?([\w/]+)", sentence)
     rules = [{"apiGroups": [""], "resources": [resource], "verbs": [verb]} for verb, resource in listed]
@@ -200,7 +200,9 @@ async def test_a_restart_in_place_of_an_eviction_is_reported(team, driver):
     team = await team(driver)
     await team.roll_back_and_scale(4, 5)
     selector = {"matchLabels": {"app": team.stable.split("/")[1]}}
-    budget = {"metadata": {"name": NAME}, "spec": {"minAvailable": 5, "selector": selector}}
+    # A Rollout keeps the pods of v1 and v3 for a while, and the budget counts them too.
+    all_pods = len(team.release.of_kind("Pod"))
+    budget = {"metadata": {"name": NAME}, "spec": {"minAvailable": all_pods, "selector": selector}}
     await team.create("/apis/policy/v1/namespaces/{}/poddisruptionbudgets", budget)
     await asyncio.sleep(3)
     before = team.list_ready()
