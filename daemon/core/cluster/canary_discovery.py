@@ -208,9 +208,7 @@ class CanaryDiscovery:
                 route = dataclasses.replace(route, annotations={**route.annotations, **revision.route_annotations})
                 declared = discovery.declared_backends(route)
             is_stand_in = declared is None and route.ref.kind == "Ingress"
-            declared = (
-                self._expect_for_ingress(route) if is_stand_in else declared or discovery.expected_backends(route)
-            )
+            declared = self._expect_for_ingress(route) if is_stand_in else declared or self._expect_for_route(route)
         recorded = discovery.find_recorded_stable(route, declared, self._store.revisions(_canary_ref(route.ref)))
         declared = recorded or declared
         backends, refusal = discovery.filter_backends(route, declared, self._store.grants)
@@ -231,6 +229,11 @@ class CanaryDiscovery:
             selected_applications=discovery.list_selected_applications(self._find_specs(_list_services(backends))),
         )
         return dataclasses.replace(claim, workload=self._find_workload_name(claim))
+
+    def _expect_for_route(self, route: Route) -> CanaryBackends | None:
+        """A rollback can remove the canary from its route before any record says what the route has named."""
+        is_pending = discovery.has_pending_revision(self._store.revisions(_canary_ref(route.ref)), route.ref.kind)
+        return discovery.expected_backends(route, route.services if is_pending else ())
 
     def _expect_for_ingress(self, route: Route) -> CanaryBackends | None:
         """``None`` while another route object describes a canary of the same stable Service."""
@@ -441,27 +444,32 @@ class CanaryDiscovery:
     def _add_stable(self, backends: CanaryBackends, held: Canary | None) -> CanaryBackends:
         """Adds the stable backend if no object names it.
 
-        It is the Service that other route objects use under the application's name. Objects of other namespaces count
-        only with consent: they could name a Service that does not exist. During an active rollback (``held``), an edit
-        that leaves only the canary in its route is a raise, and the stable backend stays the same.
+        It is the Service with the application's name that other route objects use, or that selects only the pods of
+        stable. Objects of other namespaces count only with consent: they could name a Service that does not exist.
+        During an active rollback (``held``), an edit that leaves only the canary in its route is a raise, and the
+        stable backend stays the same.
         """
         if backends.has_stable:
             named = discovery.possible_subset_services(backends)
-            used = [Backend(*one) for one in named if self._is_used(one) or self._selects_only_stable(one, backends)]
+            used = [Backend(*service) for service in named if self._leads_to_stable(service, backends)]
             return discovery.with_stable(backends, [*backends.stable, *used]) if used else backends
         possible = discovery.possible_stable_services(backends)
-        found = next((one for one in possible if self._is_used(one)), None)
+        found = next((service for service in possible if self._leads_to_stable(service, backends)), None)
         if found is not None:
             return discovery.with_stable(backends, [Backend(*found)])
         if held is None or held.explicit_backends is None:
             return backends
         return discovery.with_stable(backends, held.explicit_backends.stable)
 
+    def _leads_to_stable(self, service: Service, backends: CanaryBackends) -> bool:
+        return self._is_used(service) or self._selects_only_stable(service, backends)
+
     def _selects_only_stable(self, service: Service, backends: CanaryBackends) -> bool:
-        """A rule that cannot name a subset needs such a Service. Otherwise it reaches both versions."""
+        """A rule that cannot name a subset needs such a Service, and so does a route that names only the canary."""
         spec = self._store.services(service[0]).get(service[1])
         if spec is None:
             return False
+        backends = discovery.with_stable(backends, backends.stable or [Backend(*service)])
         stable, canary = (self._find_workload(backends, "", stable=one) for one in (True, False))
         return stable is not None and spec.selects(stable.labels) and not (canary and spec.selects(canary.labels))
 

@@ -351,6 +351,11 @@ def find_described_revision(records: Iterable[CanaryRevision], kind: str) -> Can
     return latest if latest is not None and latest.phase in _DESCRIBED_PHASES else None
 
 
+def has_pending_revision(records: Iterable[CanaryRevision], kind: str) -> bool:
+    """Whether a release of a route object of this ``kind`` has a record, and nothing else is stored about it yet."""
+    return (kind, RevisionPhase.PENDING) in {(record.canary_kind.kind, record.phase) for record in records}
+
+
 def find_recorded_stable(
     route: Route, declared: CanaryBackends | None, records: Iterable[CanaryRevision]
 ) -> CanaryBackends | None:
