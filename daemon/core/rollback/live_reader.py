@@ -15,6 +15,7 @@ from daemon.core.cluster.store import Store
 from daemon.core.rollback.policy.rollback_records import next_record_name
 from daemon.model.canary import Canary, CanaryRef, Workload
 from daemon.model.route import Route, RouteRef
+from daemon.routing.kinds import ROUTE_KINDS
 
 _MAX_ROUTES = 8
 """For one decision. A controller or a chart sets the same weight in all of its routes."""
@@ -49,17 +50,22 @@ class LiveReader:
     def expect_unchanged(self, ref: CanaryRef) -> Callable[[], Awaitable[None]]:
         """For a plan that was just made. The result reads the canary, and raises Conflict if the plan is outdated.
 
-        An object that can never be read must not keep a rollback from ending, so its cached version counts.
+        An object that can never be read must not keep a rollback from ending, so its cached version counts. A canary
+        that the cache lacks can have a new route object of any kind.
         """
         planned = self._summarize(ref)
 
         async def confirm() -> None:
             with contextlib.suppress(*_LASTING_ERRORS):
-                await self.read(ref)
+                await (self._read_named_routes(ref) if planned is None else self.read(ref))
             if self._summarize(ref) != planned:
                 raise errors.Conflict(f"the release of {ref} has changed since it was observed")
 
         return confirm
+
+    async def _read_named_routes(self, ref: CanaryRef) -> None:
+        await _complete(self.read_route(RouteRef(kind, ref.namespace, ref.name)) for kind in ROUTE_KINDS)
+        await self.store.wait_for_updates(ref)
 
     async def find_outdated(self, refs: Iterable[CanaryRef]) -> set[CanaryRef]:
         """Of canaries that seemed to have no release, those that have changed, or cannot be read now.
