@@ -6,7 +6,7 @@
 import datetime
 
 from daemon.controllers.kinds import controller_of, is_controller_kind
-from daemon.core.cluster.policy import revisions
+from daemon.core.cluster.policy import discovery, revisions
 from daemon.core.correlation import versions
 from daemon.core.rollback.policy import _succession, application_alerts
 from daemon.model.alert import Alert, LabelNames
@@ -196,6 +196,17 @@ def has_request_taken_effect(snapshot: CanarySnapshot) -> bool:
     """Whether the traffic has ended after the request. Another replica can have acted before this one evaluates it."""
     request, ended_at = snapshot.request, snapshot.traffic.ended_at
     return request is not None and ended_at is not None and request.received_at <= ended_at and not request.dry_run
+
+
+def can_get_traffic(snapshot: CanarySnapshot) -> bool:
+    """Whether a pipeline can still raise a new version at 0%, because no record says that its traffic has ended.
+
+    It waits for its first step, or a replica has written the routes and stopped before it could store anything.
+    """
+    canary, workload, stable = snapshot.canary, snapshot.workload, snapshot.stable_workload
+    if canary is None or canary.has_controller or workload is None or stable is None:
+        return False
+    return snapshot.traffic.ended_at is None and workload.replicas > 0 and discovery.is_new_version(workload, stable)
 
 
 def check_no_revert(snapshot: CanarySnapshot) -> Decision | None:
