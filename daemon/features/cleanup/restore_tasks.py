@@ -9,7 +9,7 @@ from daemon.core.leader.election import Leadership
 from daemon.core.rollback.live_reader import LiveReader
 from daemon.model.canary import CanaryRef
 from daemon.model.rollback import ConditionType, Rollback
-from daemon.model.route import Route
+from daemon.model.route import Route, RouteRef
 
 _QUIET_SECONDS = 1.0
 """Before fields are released. If another client raises the canary's weight again, Pullback writes them again."""
@@ -132,6 +132,9 @@ class FieldReleaseTask:
         if canary is None:
             return []
         written = {change.route for record in self._store.records(ref) for change in record.weights}
+        # If a write has removed the canary from its own object, a replica can have stopped before it recorded that.
+        written.add(RouteRef(canary.object_kind.kind, ref.namespace, ref.name))
+        written |= {original.route for record in self._store.records(ref) for original in record.originals}
         finishes = (record.finish for record in self._store.revisions(ref) if record.finish is not None)
         written |= {original.route for finish in finishes for original in finish.originals}
         written |= {original.route for record in self._store.revisions(ref) for original in record.closed_rules}
