@@ -40,14 +40,14 @@ class Team:
         metadata = {"annotations": builders.pullback_annotations(**values)}
         self.incident.api.patch(self.shape.resource, self.shape.name, NAMESPACE, {"metadata": metadata})
 
-    async def roll_back(self):
+    async def roll_back(self, wait=20):
         """Like `pullback rollback`."""
         spec = {"canaryRef": {"name": self.shape.name}, "reason": "errors"}
         metadata = {"namespace": NAMESPACE, "name": "by-hand"}
         self.incident.api.create(
             {"apiVersion": "pullback.dev/v1alpha1", "kind": "Rollback", "metadata": metadata, "spec": spec}
         )
-        await asyncio.sleep(20)
+        await asyncio.sleep(wait)
         assert not any(self.shares.values())
 
     async def release(self):
@@ -57,8 +57,8 @@ class Team:
         await asyncio.sleep(30)
 
 
-def run(scenario, folder, shape, **groups):
-    """The scenario gets the ``Team`` when v1 is stable, and v2 has had 25% for a while."""
+def run(scenario, folder, shape, *, has_route=True, **groups):
+    """The scenario gets the ``Team`` when v1 is stable. With ``has_route``, v2 has had 25% for a while."""
 
     async def main(incident, setup):
         async with FakeKubelet(
@@ -72,7 +72,8 @@ def run(scenario, folder, shape, **groups):
             await asyncio.sleep(10)
             team.deploy("v2")
             await asyncio.sleep(10)
-            await team.apply(25)
+            if has_route:
+                await team.apply(25)
             return await scenario(team)
 
     return incident_setup.simulate(main, folder, **{"detection": {"mode": "off"}, **groups})
