@@ -104,7 +104,8 @@ def _can_stop_at_once(facts: RevertFacts, pods: Sequence[str]) -> bool:
     """An evicted pod stops before its successor is ready. While requests succeed, the strategy limits their number."""
     stable = facts.stable_workload
     missing = max(0, stable.replicas - stable.ready_replicas)
-    # Argo Rollouts restarts pods in the same way: one may always stop, if all others are ready.
+    # One may always stop if all others are ready, as in a restart by Argo Rollouts. Otherwise a single stale pod would
+    # restart every pod of a workload with `maxUnavailable: 0`.
     spare = max(0, max(1, facts.state.max_unavailable) - missing)
     return _can_stop(pods, stable.ready_replicas, facts.configuration.history, spare=spare)
 
