@@ -78,4 +78,4 @@ def read_weight(record: CanaryRevision) -> float:
 
 
 def read_last_time(entry: TimelineEntry) -> datetime.datetime:
-    return entry.last_at or entry.at
+    return entry.latest_at
