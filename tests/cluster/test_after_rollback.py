@@ -23,16 +23,44 @@ RATE = 12
 PAGE_WITHIN_SECONDS = 90
 QUIET_SECONDS = 150
 CALM_SECONDS = 10
+AUTOSCALER = "autoscaling/v2", "HorizontalPodAutoscaler"
+
+
+async def add_autoscalers(controller):
+    """Their target is so low that the requests of a release move them."""
+    api, (api_version, kind) = controller.api, controller.workload_kind
+    names = [body["metadata"]["name"] for body in controller.objects() if body["kind"] == kind]
+    cpu = {"name": "cpu", "target": {"type": "AverageValue", "averageValue": "4m"}}
+    for name in names:
+        spec = {
+            "scaleTargetRef": {"apiVersion": api_version, "kind": kind, "name": name},
+            "minReplicas": 2,
+            "maxReplicas": 4,
+            "metrics": [{"type": "Resource", "resource": cpu}],
+            "behavior": {"scaleDown": {"stabilizationWindowSeconds": 30}},
+        }
+        await api.create(resource(*AUTOSCALER, name, spec=spec))
+    if isinstance(controller, controllers.Flagger):
+        reference = {"apiVersion": AUTOSCALER[0], "kind": AUTOSCALER[1], "name": controller.name}
+        await api.patch(controllers.FLAGGER, "Canary", controller.name, autoscalerRef=reference)
+
+
+async def list_rescaled(api, name):
+    autoscalers = (await api.call("GET", api.path(*AUTOSCALER)))["items"]
+    rescaled = (autoscaler["metadata"]["name"] for autoscaler in autoscalers if "lastScaleTime" in autoscaler["status"])
+    return [found for found in rescaled if found.startswith(name)]
 
 
 @contextlib.asynccontextmanager
-async def rolled_back(shared_runner, name, controller_name, behavior):
+async def rolled_back(shared_runner, name, controller_name, behavior, *, is_autoscaled=False):
     """Flagger has its default interval of one minute."""
     async with shared_runner.apart() as runner:
         scenario = Scenario(behavior, controller_name, pods=2)
         controller = controllers.BY_NAME[controller_name](runner.api, name, scenario)
         controller.step_seconds, controller.interval = 60, 59  # its spec adds a second
         await controller.create()
+        if is_autoscaled:
+            await add_autoscalers(controller)
         on_call = OnCall(runner, controller, None)
         try:
             async with runner.users(name, RATE) as on_call.users:
@@ -63,9 +91,10 @@ async def spoil_data(runner, name, *, controller, delay):
         assert len(await channels.pages(on_call.api, name)) == 2
 
 
-async def roll_back_only(runner, name, *, controller, behavior):
-    async with rolled_back(runner, name, controller, behavior) as on_call:
+async def roll_back_only(runner, name, *, controller, behavior, is_autoscaled=False):
+    async with rolled_back(runner, name, controller, behavior, is_autoscaled=is_autoscaled) as on_call:
         await asyncio.sleep(QUIET_SECONDS)
+        assert bool(await list_rescaled(on_call.api, name)) == is_autoscaled, "an HPA needs metrics-server"
         assert "Users are affected" not in await on_call.status()
         assert len(await channels.pages(on_call.api, name)) == 1
 
@@ -123,6 +152,8 @@ def list_stories():
         for behavior in ("ejected", "errors", "crash"):
             story = partial(roll_back_only, controller=controller, behavior=behavior)
             yield f"only-{behavior}-{controller}", story
+        story = partial(roll_back_only, controller=controller, behavior="errors", is_autoscaled=True)
+        yield f"autoscaled-{controller}", story
     for style in ("checksum", "plain"):
         yield f"commit-after-page-{style}", partial(commit_after_page, style=style)
     yield "commit-after-eviction", commit_after_eviction
