@@ -143,8 +143,8 @@ class Executor:
 
     async def _write(self, step: Step) -> None:
         match step:
-            case SetRouteToZero(patch, backends) | RestoreRoute(patch, backends):
-                await self._store.put_answer(self._routes.write(patch, backends))
+            case SetRouteToZero() | RestoreRoute():
+                await self._write_route(step)
             case AbortRollout(canary, revision):
                 if revision and (known := self._store.canary(canary)) and known.revision != revision:
                     raise errors.Conflict(f"{canary} has revision {known.revision} now")
@@ -171,6 +171,13 @@ class Executor:
                 await self._store.put_answer(self._canaries.forget_resolved_alerts(canary, fingerprints))
             case _:
                 assert_never(step)
+
+    async def _write_route(self, step: SetRouteToZero | RestoreRoute) -> None:
+        written = await self._store.put_answer(self._routes.write(step.patch, step.backends))
+        # A server-side apply removes only the fields of its own tool, so restored ones must not wait for a leader.
+        if isinstance(step, RestoreRoute) and not written.controller_owner:
+            with contextlib.suppress(errors.ExternalError):  # the leader tries it again
+                await self._store.put_answer(self._routes.release_fields(written.ref))
 
     async def _update_record(self, record: Rollback, status_patch: StatusPatch) -> Rollback:
         """Raises Conflict if another replica has changed the progress of the rollback since the plan was made.

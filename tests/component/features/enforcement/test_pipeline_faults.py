@@ -6,7 +6,7 @@ import pytest
 
 from tests.support.cluster import route_shapes, team_pipeline
 from tests.support.cluster.incident_setup import NAMESPACE
-from tests.support.cluster.route_shapes import REST, STABLE, Shape
+from tests.support.cluster.route_shapes import REST, STABLE, TESTERS, Shape
 
 BARE = Shape("HTTPRoute", is_annotated=False)
 
@@ -119,3 +119,16 @@ def test_the_next_process_gives_the_fields_of_the_route_back(tmp_path):
             await team.apply(0, testers=0)  # it fails for a conflict
 
     team_pipeline.run(scenario, tmp_path, Shape("HTTPRoute", tool="helm"))
+
+
+def test_a_tool_can_remove_a_restored_rule_while_no_replica_leads(tmp_path):
+    async def scenario(team):
+        await team.roll_back()
+        team.incident.api.faults.fail(503, resource="leases", times=None)
+        await asyncio.sleep(70)
+        await team.release()
+        assert team.shares[TESTERS] == 100
+        await team.apply(0, testers=0)
+        assert team.shares[TESTERS] == 0
+
+    team_pipeline.run(scenario, tmp_path, Shape("Ingress", tool="helm"), cleanup={"policy": "keep"})
