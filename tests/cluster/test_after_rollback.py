@@ -2,6 +2,7 @@
 
 import asyncio
 import contextlib
+import math
 import time
 from functools import partial
 
@@ -99,15 +100,20 @@ async def roll_back_only(runner, name, *, controller, behavior, is_autoscaled=Fa
         assert len(await channels.pages(on_call.api, name)) == 1
 
 
+def list_harmed(incident, start, end=math.inf):
+    """The good pair has its usual 0.3% of errors, which are no harm."""
+    answers = (answer for answer in incident.users.answers if start < answer.sent < end)
+    return [answer for answer in answers if answer.failed and answer.version != GOOD_PAIR]
+
+
 async def check_status_while_failing(incident):
     """Reads it until it is cancelled. It may be calm only in the first seconds of the harm, and after its end."""
     for _ in range(300):
         asked_at, health = time.time(), await incident.read_health()
-        failed = [answer.sent for answer in incident.users.answers if answer.failed and answer.version != GOOD_PAIR]
-        has_lasted = any(0 < asked_at - CALM_SECONDS - sent < 3 for sent in failed)
+        earlier = list_harmed(incident, asked_at - CALM_SECONDS - 3, asked_at - CALM_SECONDS)
         await asyncio.sleep(3)
-        goes_on = any(answer.failed for answer in incident.users.answers if answer.sent > time.time() - 3)
-        assert health["affectsUsers"] or not (has_lasted and goes_on), health
+        later = list_harmed(incident, time.time() - 3)
+        assert health["affectsUsers"] or not (earlier and later), f"at {asked_at:.1f}: {health['why']} {later}"
 
 
 async def commit_after_page(runner, name, *, style):
