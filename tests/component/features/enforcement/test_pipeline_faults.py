@@ -1,4 +1,4 @@
-"""A rollback of a pipeline's canary stays in force, although records or watches fail (invariants 6 and 28)."""
+"""A rollback of a pipeline's canary stays active, although records or watches fail (invariants 6 and 28)."""
 
 import asyncio
 
@@ -15,7 +15,7 @@ def refuse_status(team, resource):
     return team.incident.api.faults.fail(503, resource=resource, subresource="status", times=None)
 
 
-async def assert_in_force(team):
+async def assert_active(team):
     """The pipeline takes its next step, as one that does not ask the gates."""
     await team.apply(50)
     (rollback,) = team.incident.rollbacks
@@ -28,7 +28,7 @@ def test_a_route_that_has_never_named_stable_is_rolled_back_to_the_service_of_st
     async def scenario(team):
         await team.apply(100)
         await team.roll_back()
-        await assert_in_force(team)
+        await assert_active(team)
 
     team_pipeline.run(scenario, tmp_path, Shape(kind, is_annotated=False), has_route=False)
 
@@ -51,7 +51,7 @@ def test_the_canary_outlasts_a_rollback_that_removes_it_from_its_route_before_an
         await team.roll_back(wait=3)
         team.incident.api.faults.remove(refusal)
         await asyncio.sleep(10)
-        await assert_in_force(team)
+        await assert_active(team)
 
     team_pipeline.run(scenario, tmp_path, BARE, has_route=False)
 
@@ -62,7 +62,7 @@ def test_a_rollback_waits_for_no_watch_of_a_new_route(tmp_path):
         await team.apply(25, wait=1)
         await team.roll_back(wait=2)
         team.incident.api.faults.thaw_watches()
-        await assert_in_force(team)
+        await assert_active(team)
 
     team_pipeline.run(scenario, tmp_path, Shape("HTTPRoute"), has_route=False)
 
@@ -77,7 +77,7 @@ def test_the_next_process_continues_a_rollback_of_which_only_the_route_tells(tmp
             for refusal in refusals:
                 team.incident.api.faults.remove(refusal)
             await asyncio.sleep(30)
-            await assert_in_force(team)
+            await assert_active(team)
 
     team_pipeline.run(scenario, tmp_path, shape, has_route=False)
 
@@ -86,7 +86,7 @@ def test_a_version_that_is_rolled_back_before_its_first_step_gets_none(tmp_path)
     async def scenario(team):
         await team.apply(0, testers=0)
         await team.roll_back()
-        await assert_in_force(team)
+        await assert_active(team)
         team.deploy("v3")
         await asyncio.sleep(30)
         await team.apply(10)
