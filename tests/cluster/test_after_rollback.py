@@ -2,6 +2,7 @@
 
 import asyncio
 import contextlib
+import math
 import time
 from functools import partial
 
@@ -99,22 +100,20 @@ async def roll_back_only(runner, name, *, controller, behavior, is_autoscaled=Fa
         assert len(await channels.pages(on_call.api, name)) == 1
 
 
-async def check_status_while_failing(incident):
-    """Reads it until it is cancelled. The time since the last reading that has named the harm counts as calm.
+def list_harmed(incident, start, end=math.inf):
+    """The good pair has its usual 0.3% of errors, which are no harm."""
+    answers = (answer for answer in incident.users.answers if start < answer.sent < end)
+    return [answer for answer in answers if answer.failed and answer.version != GOOD_PAIR]
 
-    A replaced pod gets requests for a moment after its end, and the good pair has its usual 0.3% of errors.
-    """
-    calm_since = time.time()
-    for _ in range(900):
+
+async def check_status_while_failing(incident):
+    """Reads it until it is cancelled. It may be calm only in the first seconds of the harm, and after its end."""
+    for _ in range(300):
         asked_at, health = time.time(), await incident.read_health()
-        if health["affectsUsers"]:
-            calm_since = asked_at
-        else:
-            failed = (answer for answer in incident.users.answers if answer.failed and answer.version != GOOD_PAIR)
-            times = [answer.sent for answer in failed if answer.sent > calm_since]
-            seconds = max(times, default=0) - min(times, default=0)
-            assert seconds <= CALM_SECONDS, f"calm while requests failed for {seconds:.0f} s: {health['why']}"
-        await asyncio.sleep(1)
+        earlier = list_harmed(incident, asked_at - CALM_SECONDS - 3, asked_at - CALM_SECONDS)
+        await asyncio.sleep(3)
+        later = list_harmed(incident, time.time() - 3)
+        assert health["affectsUsers"] or not (earlier and later), f"at {asked_at:.1f}: {health['why']} {later}"
 
 
 async def commit_after_page(runner, name, *, style):
