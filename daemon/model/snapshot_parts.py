@@ -132,6 +132,8 @@ class TrafficFacts:
     """When the weight first rose from 0. None if that was not observed, or if other rules reached the canary before."""
     was_held_as_different: bool = False
     """The detection has begun the one hold that this revision gets for slowness or missing answers."""
+    is_unrecorded: bool = False
+    """A pipeline has given this version requests, and no replica could write the status of its record."""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)

@@ -40,10 +40,10 @@ class Team:
         metadata = {"annotations": builders.pullback_annotations(**values)}
         self.incident.api.patch(self.shape.resource, self.shape.name, NAMESPACE, {"metadata": metadata})
 
-    async def roll_back(self, wait=20):
+    async def roll_back(self, wait=20, name="by-hand"):
         """Like `pullback rollback`."""
         spec = {"canaryRef": {"name": self.shape.name}, "reason": "errors"}
-        metadata = {"namespace": NAMESPACE, "name": "by-hand"}
+        metadata = {"namespace": NAMESPACE, "name": name}
         self.incident.api.create(
             {"apiVersion": "pullback.dev/v1alpha1", "kind": "Rollback", "metadata": metadata, "spec": spec}
         )

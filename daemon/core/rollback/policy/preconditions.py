@@ -6,7 +6,7 @@
 import datetime
 
 from daemon.controllers.kinds import controller_of, is_controller_kind
-from daemon.core.cluster.policy import discovery, revisions
+from daemon.core.cluster.policy import revisions
 from daemon.core.correlation import versions
 from daemon.core.rollback.policy import _succession, application_alerts
 from daemon.model.alert import Alert, LabelNames
@@ -193,20 +193,15 @@ def _explains_zero(record: Rollback, snapshot: CanarySnapshot, canary: Canary, e
 
 
 def has_request_taken_effect(snapshot: CanarySnapshot) -> bool:
-    """Whether the traffic has ended after the request. Another replica can have acted before this one evaluates it."""
-    request, ended_at = snapshot.request, snapshot.traffic.ended_at
-    return request is not None and ended_at is not None and request.received_at <= ended_at and not request.dry_run
+    """Whether the traffic has ended after the request. Another replica can have acted before this one evaluates it.
 
-
-def can_get_traffic(snapshot: CanarySnapshot) -> bool:
-    """Whether a pipeline can still raise a new version at 0%, because no record says that its traffic has ended.
-
-    It waits for its first step, or a replica has written the routes and stopped before it could store anything.
+    That replica can also have stopped before it stored anything. A version that has had no traffic does not count: it
+    can be the fix, and the request a late one for the version before it (invariant 15).
     """
-    canary, workload, stable = snapshot.canary, snapshot.workload, snapshot.stable_workload
-    if canary is None or canary.has_controller or workload is None or stable is None:
+    request, ended_at = snapshot.request, snapshot.traffic.ended_at
+    if request is None or request.dry_run:
         return False
-    return snapshot.traffic.ended_at is None and workload.replicas > 0 and discovery.is_new_version(workload, stable)
+    return snapshot.traffic.is_unrecorded if ended_at is None else request.received_at <= ended_at
 
 
 def check_no_revert(snapshot: CanarySnapshot) -> Decision | None:

@@ -82,17 +82,20 @@ def test_the_next_process_continues_a_rollback_of_which_only_the_route_tells(tmp
     team_pipeline.run(scenario, tmp_path, shape, has_route=False)
 
 
-def test_a_version_that_is_rolled_back_before_its_first_step_gets_none(tmp_path):
+@pytest.mark.parametrize("kind", ["VirtualService", "Ingress"])
+def test_a_late_request_does_not_stop_a_fix_that_waits_for_its_first_step(tmp_path, kind):
     async def scenario(team):
-        await team.apply(0, testers=0)
         await team.roll_back()
-        await assert_active(team)
         team.deploy("v3")
         await asyncio.sleep(30)
+        await team.apply(0, testers=0)
+        await team.roll_back(name="late")
+        late = team.incident.api.read("rollbacks.pullback.dev", "late", NAMESPACE)
+        assert late["status"]["message"] == "no-active-canary: phase AtZero"
         await team.apply(10)
         assert team.shares[REST] == 10
 
-    team_pipeline.run(scenario, tmp_path, Shape("VirtualService"), has_route=False)
+    team_pipeline.run(scenario, tmp_path, Shape(kind))
 
 
 def test_a_rollback_of_the_stable_version_does_not_hold_it(tmp_path):
