@@ -17,8 +17,9 @@ async def retry(
     refresh: Callable[[], Awaitable[object]] | None = None,
     pause: float = 0.0,
     attempts: int = 8,
+    after: type[errors.ExternalError] = errors.Conflict,
 ) -> _Result:
-    """Calls ``attempt`` again after a Conflict. Raises the Conflict of the last attempt.
+    """Calls ``attempt`` again after a Conflict, or the error that ``after`` names. Raises that of the last attempt.
 
     ``attempt`` must start from the current object each time: it reads the object, or ``refresh`` does in between.
     ``pause`` is the time before the second attempt. It doubles with each further one.
@@ -26,7 +27,7 @@ async def retry(
     for number in range(attempts - 1):
         try:
             return await attempt()
-        except errors.Conflict:
+        except after:
             if pause:
                 await asyncio.sleep(min(pause * 2**number, _MAX_PAUSE_SECONDS))
         if refresh is not None:

@@ -40,6 +40,8 @@ _MAX_ROUTE_WRITES = 32
 _ABORT_WAIT_SECONDS = 0.3
 """The longest wait of the routes for the answer to an abort. Before it, the controller would undo their write."""
 _SLOW_STEP_SECONDS = 0.25
+_HAND_OVER_SECONDS = 3.0
+"""For all attempts to give restored fields back. The next rollback of this canary waits for the end of the pass."""
 
 _RANKS: dict[type[Step], Rank] = {
     AbortRollout: Rank.TRAFFIC, SetRouteToZero: Rank.TRAFFIC, RedirectService: Rank.TRAFFIC,
@@ -173,11 +175,26 @@ class Executor:
                 assert_never(step)
 
     async def _write_route(self, step: SetRouteToZero | RestoreRoute) -> None:
-        written = await self._store.put_answer(self._routes.write(step.patch, step.backends))
-        # A server-side apply removes only the fields of its own tool, so restored ones must not wait for a leader.
-        if isinstance(step, RestoreRoute) and not written.controller_owner:
-            with contextlib.suppress(errors.ExternalError):  # the leader tries it again
-                await self._store.put_answer(self._routes.release_fields(written.ref))
+        try:
+            await self._store.put_answer(self._routes.write(step.patch, step.backends))
+        except errors.Unavailable:
+            # The answer can be all that is lost. The next pass would then find nothing to restore.
+            await self._hand_over_restored(step)
+            raise
+        await self._hand_over_restored(step)
+
+    async def _hand_over_restored(self, step: SetRouteToZero | RestoreRoute) -> None:
+        """A server-side apply removes only the fields of its own tool, so restored ones must not wait for a leader."""
+        route = self._store.route(step.patch.route)
+        if isinstance(step, SetRouteToZero) or route is None or route.controller_owner:
+            return
+
+        async def attempt() -> None:
+            await self._store.put_answer(self._routes.release_fields(route.ref))
+
+        with contextlib.suppress(errors.ExternalError, TimeoutError):  # the leader tries it again
+            async with asyncio.timeout(_HAND_OVER_SECONDS):
+                await _conflicts.retry(attempt, pause=0.1, after=errors.Unavailable)
 
     async def _update_record(self, record: Rollback, status_patch: StatusPatch) -> Rollback:
         """Raises Conflict if another replica has changed the progress of the rollback since the plan was made.

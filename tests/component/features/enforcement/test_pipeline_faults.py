@@ -9,6 +9,7 @@ from tests.support.cluster.incident_setup import NAMESPACE
 from tests.support.cluster.route_shapes import REST, STABLE, TESTERS, Shape
 
 BARE = Shape("HTTPRoute", is_annotated=False)
+ROUTE_WRITE = {"verb": "patch", "resource": "ingresses", "user_agent": "pullback"}
 
 
 def refuse_status(team, resource):
@@ -124,11 +125,20 @@ def test_the_next_process_gives_the_fields_of_the_route_back(tmp_path):
     team_pipeline.run(scenario, tmp_path, Shape("HTTPRoute", tool="helm"))
 
 
-def test_a_tool_can_remove_a_restored_rule_while_no_replica_leads(tmp_path):
+@pytest.mark.parametrize(
+    "disturb",
+    [
+        pytest.param(lambda _: None, id="no fault"),
+        pytest.param(lambda faults: faults.lose_response(**ROUTE_WRITE), id="the answer to the restore is lost"),
+        pytest.param(lambda faults: faults.reset(**ROUTE_WRITE, after=1, times=3), id="the second write fails"),
+    ],
+)
+def test_a_tool_can_remove_a_restored_rule_while_no_replica_leads(tmp_path, disturb):
     async def scenario(team):
         await team.roll_back()
         team.incident.api.faults.fail(503, resource="leases", times=None)
         await asyncio.sleep(70)
+        disturb(team.incident.api.faults)
         await team.release()
         assert team.shares[TESTERS] == 100
         await team.apply(0, testers=0)
