@@ -69,7 +69,8 @@ def read_deployment(document: Mapping[str, Any]) -> Workload:
     annotations = string_map(metadata.get("annotations"))
     revert = _read_revert(annotations)
     revision = status.get("currentPodHash") if pods.is_observed else None
-    changes = template_changed_at(metadata), _rolled_out_at(metadata, status)
+    rolled_out_at = _rolled_out_at(metadata, status)
+    changes = template_changed_at(metadata), rolled_out_at
     updates = (formats.parse_time(at(one, "lastUpdateTime")) for one in sequence(status.get("conditions")))
     return Workload(
         namespace=metadata.get("namespace", ""),
@@ -94,6 +95,7 @@ def read_deployment(document: Mapping[str, Any]) -> Workload:
         content_hash=_hash_content(template, images),
         declared_workloads=read_declared_workloads(annotations, metadata["name"]),
         settled_at=max(filter(None, updates), default=None),
+        rolled_out_at=rolled_out_at,
         creation_failure=_read_creation_failure(status),
         config_sources=find_sources(pod_spec),
         template_managers=tuple(str(entry.get("manager")) for entry in _list_template_owners(metadata)),

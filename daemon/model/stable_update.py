@@ -1,6 +1,11 @@
 """Flagger reports a promotion without an analysis before it has replaced the pods of stable."""
 
+import datetime
+
 from daemon.model.canary import Canary, Workload, read_spec_hash
+
+_DRAIN_TIME = datetime.timedelta(seconds=10)
+"""A Deployment does not count a pod that ends, but proxies send it requests until they have learned that."""
 
 
 def count_earlier_pods(canary: Canary, stable: Workload | None) -> int:
@@ -9,6 +14,11 @@ def count_earlier_pods(canary: Canary, stable: Workload | None) -> int:
     if stable is None or canary.own_stable_workload is not None:
         return 0
     return stable.earlier_pods
+
+
+def is_draining(stable: Workload | None, now: datetime.datetime) -> bool:
+    """Whether the last pods that stable has replaced can still answer requests."""
+    return stable is not None and stable.rolled_out_at is not None and now - stable.rolled_out_at < _DRAIN_TIME
 
 
 def is_ahead_of_controller(canary: Canary, workload: Workload | None, stable: Workload | None) -> bool:

@@ -171,6 +171,10 @@ def test_a_commit_after_a_page_does_not_calm_the_status(tmp_path, has_new_image)
         assert health["nextStep"].startswith("To end the harm sooner")
         assert health["command"].startswith("pullback revert")
         assert await watch <= 10
+        await asyncio.sleep(2)  # a proxy still sends requests to the last pod that has failed
+        assert (await incident.read())["health"]["affectsUsers"]
+        await asyncio.sleep(20)
+        assert not (await incident.read())["health"]["affectsUsers"]
         await incident.wait_for(lambda: incident.phase == "Succeeded")
         await asyncio.sleep(60)
         assert not (await incident.read())["health"]["affectsUsers"]
