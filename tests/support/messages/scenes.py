@@ -460,6 +460,10 @@ def _after_rollback():
     yield "The same after a version whose own requests were good", harmed(verdict=good)
     weights = (WeightRecord(50, after(600), stable_pods=4), WeightRecord(0, after(940), stable_pods=2))
     yield "An autoscaler has shrunk stable", harmed({"weights": weights}, stable={"replicas": 2})
+    failed_version = {"images": ("podinfo:v2",), "content_hash": "v2"}
+    before = {"images": ("podinfo:v2",), "stable_content": "v1"}
+    yield "Stable has got the rolled-back version", harmed(before, stable=failed_version)
+    yield "Stable has had its images all along", harmed(before, stable=failed_version | {"content_hash": "v1"})
     latest = {"workload": {"images": ("podinfo:latest",)}, "stable": {"images": ("podinfo:latest",)}}
     yield "Both versions have one tag", Scene("", _FAILED, rollback=_completed(_detected()), **latest)
     yield "A new stable pod has pulled the failed build", harmed(shared_image="podinfo:latest", **latest)

@@ -64,10 +64,23 @@ def advise_sooner_end(canary: Canary) -> tuple[Advice, ...]:
 
 
 def _list_known_causes(canary: Canary, stopped: StoppedRelease) -> Iterator[tuple[str, Advice]]:
+    yield from _explain_failed_stable(stopped)
     yield from filter(None, [config_maps.describe_pods(canary, stopped.stable)])
     yield from _failed_builds.list_causes(canary)
     yield from filter(None, [canary_pods.explain_staying(canary, stopped.remains)])
     yield from _explain_shrunk_stable(canary, stopped)
+
+
+def _explain_failed_stable(stopped: StoppedRelease) -> Iterator[tuple[str, Advice]]:
+    """A pipeline can go on after the rollback. Flagger creates a deleted primary again from the failed template."""
+    record, stable = stopped.record, stopped.stable
+    if record is None or stable is None or not stopped.is_last:
+        return
+    # After a release of only ConfigMaps, stable has had these images all along.
+    has_changed = record.stable_content not in {"", stable.content_hash}
+    if has_changed and stable.has_images_of(record):
+        why = f"The stable Deployment {stable.name} has got the version that was rolled back."
+        yield why, Advice("Give that Deployment the last good image again, or release a fix.")
 
 
 def _explain_shrunk_stable(canary: Canary, stopped: StoppedRelease) -> Iterator[tuple[str, Advice]]:
