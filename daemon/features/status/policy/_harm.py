@@ -28,9 +28,10 @@ def describe(facts: StatusFacts) -> str:
 
 def _has_replaced_stable(facts: StatusFacts, page: Rollback) -> bool:
     """A controller reports the end of a promotion or a revert only some time after the last earlier pod has gone."""
+    if _is_gone(page.revision, facts.revisions):
+        return True
     is_replacing = facts.is_promoting and facts.effective_rollback is not page
-    is_replaced = is_replacing and not count_earlier_pods(facts.canary, facts.stable)
-    return not facts.has_ending_pods and (is_replaced or _is_gone(page.revision, facts.revisions))
+    return is_replacing and not (count_earlier_pods(facts.canary, facts.stable) or facts.has_ending_pods)
 
 
 def is_stable_broken(facts: StatusFacts) -> bool:

@@ -53,8 +53,10 @@ def test_users_are_affected_from_the_page_until_a_commit_has_replaced_the_pods(t
         await expect_affected_users(incident, until=lambda: incident.phase == "Promoting")
         assert (await incident.read("overview"))["affectingUsers"] == 1
         await incident.wait_for(lambda: incident.serving == f"podinfo:{tag}")
-        await asyncio.sleep(1)
-        assert not (await incident.read())["health"]["affectsUsers"]
+        await asyncio.sleep(1)  # a real proxy still sends requests to the pod that ends
+        assert (await incident.read())["health"]["affectsUsers"]
+        await asyncio.sleep(10)
+        assert (incident.phase, (await incident.read())["health"]["affectsUsers"]) == ("Promoting", False)
         await expect_one_all_clear(incident)
 
     incident_setup.run(scenario, tmp_path, **groups)
