@@ -133,7 +133,7 @@ class TrafficFacts:
     was_held_as_different: bool = False
     """The detection has begun the one hold that this revision gets for slowness or missing answers."""
     is_unrecorded: bool = False
-    """A pipeline has given this version requests, and no replica could write the status of its record."""
+    """A pipeline has given this version requests, and no replica could record that."""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)

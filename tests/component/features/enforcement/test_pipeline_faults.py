@@ -83,6 +83,22 @@ def test_the_next_process_continues_a_rollback_of_which_only_the_route_tells(tmp
     team_pipeline.run(scenario, tmp_path, shape, has_route=False)
 
 
+def test_the_next_process_continues_a_rollback_of_a_version_without_a_record(tmp_path):
+    async def scenario(team):
+        faults = team.incident.api.faults
+        faults.fail(503, resource="canaryrevisions", verb="create", times=None)
+        await team.apply(10)
+        refuse_status(team, "rollbacks")
+        faults.fail(503, resource="httpproxies", verb="patch", after=1, times=None)  # Pullback keeps the fields
+        await team.roll_back(wait=0.5)
+        async with team.incident.replace_daemon():
+            faults.clear()
+            await asyncio.sleep(30)
+            await assert_active(team)
+
+    team_pipeline.run(scenario, tmp_path, Shape("HTTPProxy", tool="helm"), has_route=False)
+
+
 @pytest.mark.parametrize("kind", ["VirtualService", "Ingress"])
 def test_a_late_request_does_not_stop_a_fix_that_waits_for_its_first_step(tmp_path, kind):
     async def scenario(team):
