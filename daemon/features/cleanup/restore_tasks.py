@@ -127,17 +127,19 @@ class FieldReleaseTask:
         return None
 
     def _find_owned(self, ref: CanaryRef) -> list[Route]:
-        """Skips routes that a controller has created, because no other client applies them."""
-        canary = self._store.canary(ref)
-        if canary is None:
-            return []
+        """Skips routes that a controller has created, because no other client applies them.
+
+        A route that no longer names its canary is no canary after the rollback, so the records count without one.
+        """
         written = {change.route for record in self._store.records(ref) for change in record.weights}
-        # If a write has removed the canary from its own object, a replica can have stopped before it recorded that.
-        written.add(RouteRef(canary.object_kind.kind, ref.namespace, ref.name))
         written |= {original.route for record in self._store.records(ref) for original in record.originals}
         finishes = (record.finish for record in self._store.revisions(ref) if record.finish is not None)
         written |= {original.route for finish in finishes for original in finish.originals}
         written |= {original.route for record in self._store.revisions(ref) for original in record.closed_rules}
-        found = {route.ref: route for route in self._store.routes(canary)}
+        found: dict[RouteRef, Route] = {}
+        if (canary := self._store.canary(ref)) is not None:
+            # If a write has removed the canary from its own object, a replica can have stopped before it recorded that.
+            written.add(RouteRef(canary.object_kind.kind, ref.namespace, ref.name))
+            found = {route.ref: route for route in self._store.routes(canary)}
         found |= {route: known for route in written if (known := self._store.route(route)) is not None}
         return [route for route in found.values() if route.has_own_fields and not route.controller_owner]

@@ -141,6 +141,24 @@ def test_the_next_process_gives_the_fields_of_the_route_back(tmp_path):
     team_pipeline.run(scenario, tmp_path, Shape("HTTPRoute", tool="helm"))
 
 
+def test_the_fields_of_a_route_return_although_its_canary_has_ended_with_the_rollback(tmp_path):
+    async def scenario(team):
+        unrecorded = refuse_status(team, "canaryrevisions")  # a status would keep the canary
+        await team.apply(100, api=0)
+        refusal = team.incident.api.faults.fail(503, **ROUTE_WRITE | {"resource": "httpproxies"}, after=1, times=None)
+        await team.roll_back(wait=5)
+        await team.apply(0, testers=0)
+        team.deploy("v3")
+        team.incident.api.faults.remove(unrecorded)
+        await asyncio.sleep(60)
+        team.incident.api.faults.remove(refusal)
+        await asyncio.sleep(70)
+        await team.apply(10)  # it fails for a conflict
+        assert team.shares[REST] == 10
+
+    team_pipeline.run(scenario, tmp_path, Shape("HTTPProxy", tool="helm", is_annotated=False), has_route=False)
+
+
 @pytest.mark.parametrize(
     "disturb",
     [
