@@ -198,6 +198,7 @@ async def test_after_a_failed_canary_a_person_can_replace_the_promoted_version(
         command = ("revert", "podinfo", "-n", setup.namespace, "--yes")
         assert (await pullback(*command))[0] == 0  # a rollback of the canary
         await system.tick_until("Failed")
+        await setup.record("Completed")  # until then, the command joins that rollback
         assert await image(system, "podinfo-primary") == "podinfo:2"
 
         code, _, err = await pullback(*command)
