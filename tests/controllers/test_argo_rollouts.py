@@ -230,11 +230,11 @@ async def test_the_printed_command_ends_an_abort_that_stops_at_a_step(start, fie
 
 
 async def test_zero_is_not_proved_while_an_experiment_has_a_weight(start):
-    """A race in Argo Rollouts 1.9.1 can fail the final check for outages, also without Pullback.
+    """A race in Argo Rollouts 1.9.1 can make the fixture `start` report an outage, also without Pullback.
 
-    The Experiment then loses the name of its Service, and Argo Rollouts logs `additional: [{20  }]` and gives the
-    weight to an empty host. Istio refuses such a route, but these tests have only its definitions. Repeat the test
-    only if the log has that line.
+    If the Experiment's status loses the name of its Service, Argo Rollouts gives the weight to an empty host. Istio's
+    admission webhook refuses such a route, but it does not run in these tests. A failure has this cause only if
+    rollouts-controller.log in the test's temporary directory contains `additional: [{20  }]`.
     """
     templates = [{"name": "trial", "specRef": "canary", "weight": 20}]
     release = await start(Argo(steps=[{"experiment": {"duration": "1h", "templates": templates}}]))
