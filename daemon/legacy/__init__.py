@@ -1,1 +1,0 @@
-"""Functions of earlier releases that the daemon no longer uses. Only old import paths lead here."""
