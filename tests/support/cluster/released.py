@@ -8,7 +8,8 @@ import yaml
 from tests.support.cluster.api import ROOT
 
 DATA = ROOT / "tests/data/upgrade"
-COMMITS = ("66a7de6", "cb98a9e", "1588a0e", "0790167")
+COMMITS = ("66a7de6", "cb98a9e", "1588a0e", "0790167", "b532537d")
+"""The releases whose values and settings are recorded, besides their state."""
 STATES = (
     *COMMITS,
     "d49e397f",
