@@ -24,9 +24,9 @@ ANALYSIS_SKIPPED = "pullback.dev/analysis-skipped"
 """JSON of ``SkippedAnalysis``: the fields of ``spec`` before a revert changed them."""
 
 SKIP_ANALYSIS_FIELDS: Mapping[str, str | bool] = {"skipAnalysis": True, "interval": "10s", "suspend": False}
-"""Values that a revert writes, so that Flagger promotes a ready revision within 10 s, its shortest interval.
+"""The fields that the annotation ``ANALYSIS_SKIPPED`` can name, with the values that they have during the revert.
 
-``interval`` is a field of ``spec.analysis``, the others are fields of ``spec``."""
+Only a stored revert of 0.11.0 or earlier names ``spec.analysis.interval``. The others are fields of ``spec``."""
 
 DRILL = "pullback.dev/drill"
 """Marks a ``Canary`` of ``pullback drill``. It is only valid with ``spec.suspend``, so that the alert of a drill cannot

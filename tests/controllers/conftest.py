@@ -43,8 +43,8 @@ async def start(assets, cluster, setup, pullback, tmp_path):
     async with contextlib.AsyncExitStack() as stack:
         releases = []
 
-        async def start_release(driver, **settings):
-            release = RealRelease(driver, cluster, setup, pullback, tmp_path, settings)
+        async def start_release(driver, manager="pipeline", **settings):
+            release = RealRelease(driver, cluster, setup, pullback, tmp_path, settings, manager)
             await release.start(stack, assets)
             releases.append(release)
             return release

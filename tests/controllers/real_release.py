@@ -70,7 +70,8 @@ def process(folder, program, *flags):
 class RealRelease:
     """``objects`` has the objects of the namespace by ``Kind/name``. ``broken`` has versions and pods that fail."""
 
-    def __init__(self, driver, cluster, setup, pullback, folder, settings):
+    def __init__(self, driver, cluster, setup, pullback, folder, settings, manager="pipeline"):
+        self.manager = manager
         self.driver, self.namespace, self.port = driver, setup.namespace, free_port()
         self.objects, self.events, self.broken, self.starts_pods = {}, [], set(), True
         self._cluster, self.setup, self._pullback, self._folder = cluster, setup, pullback, folder
@@ -107,17 +108,18 @@ class RealRelease:
     async def create(self, kind, name, spec):
         document = {"apiVersion": API_VERSIONS[kind], "kind": kind, "metadata": {"name": name}, "spec": spec}
         path = collection(kind).format(self.namespace)
-        async with self.setup.http.post(path, json=document, params={"fieldManager": "pipeline"}) as response:
+        async with self.setup.http.post(path, json=document, params={"fieldManager": self.manager}) as response:
             assert response.status == 201, await response.text()
 
-    async def patch(self, key, manager="pipeline", **body):
+    async def patch(self, key, manager=None, **body):
         kind, name = key.split("/")
         if kind == "Rollout":
             # Argo Rollouts can miss a change that closely follows its own write.
             await self.until(
                 lambda: all((now() - at).total_seconds() > 1 for at, _, one in self.events if one["kind"] == kind)
             )
-        await self.setup.merge(collection(kind), f"{name}/status" if "status" in body else name, body, manager=manager)
+        path = f"{name}/status" if "status" in body else name
+        await self.setup.merge(collection(kind), path, body, manager=manager or self.manager)
 
     async def deploy(self, version):
         """Returns when the version waits at its first step, and Pullback has recorded it."""

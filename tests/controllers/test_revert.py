@@ -39,15 +39,16 @@ async def test_the_good_version_serves_in_each_order_of_commit_and_command(start
 
 
 @pytest.mark.parametrize("wait", ["0", "80"])
-async def test_the_primary_keeps_its_pods_under_self_heal(start, tmp_path, wait):
+@pytest.mark.parametrize("manager", ["argocd-controller", "helm"])
+async def test_the_primary_keeps_its_pods_if_a_tool_applies_the_canary(start, tmp_path, manager, wait):
     def count_promotions():
         return (tmp_path / "flagger.log").read_text().count('"msg":"Copying')
 
     async def heal():
         await release.until(lambda: release.status(CANARY)["phase"] == "Progressing")
-        await release.patch(CANARY, "argocd-controller", spec=IN_GIT)
+        await release.patch(CANARY, manager, spec=IN_GIT)
 
-    release = await start(WithDefaultLoop())
+    release = await start(WithDefaultLoop(), manager=manager)
     await release.deploy("v2")
     await release.promote("v2")
     await release.patch(CANARY, spec=IN_GIT)

@@ -9,23 +9,11 @@ from tests.support.cluster.canary_setup import CANARIES, DEPLOYMENTS
 from tests.support.cluster.finish_setup import kubelet
 from tests.support.cluster.revert_setup import image, promoted
 
-FLUX = {"kustomize.toolkit.fluxcd.io/name": "apps"}
 
-
-@pytest.mark.parametrize(
-    ("manager", "labels", "phase", "interval"),
-    [
-        ("helm", {}, "Succeeded", "10s"),
-        ("kubectl-client-side-apply", {}, "Failed", "10s"),
-        ("helm", {}, "Progressing", "1m"),
-        ("helm", FLUX, "Succeeded", "1m"),
-        ("argocd-controller", {}, "Succeeded", "1m"),
-        ("an-operator", {}, "Succeeded", "1m"),
-    ],
-)
-async def test_the_interval_changes_only_where_it_stays(cluster, setup, pullback, manager, labels, phase, interval):
+@pytest.mark.parametrize("manager", ["helm", "argocd-controller"])
+@pytest.mark.parametrize("phase", ["Succeeded", "Failed", "Progressing"])
+async def test_a_revert_leaves_the_interval_alone(cluster, setup, pullback, manager, phase):
     canary = builders.canary(setup.namespace, "podinfo")
-    canary["metadata"]["labels"] = labels
     canary["spec"]["analysis"]["interval"] = "1m"
     async with setup.http.post(
         CANARIES.format(setup.namespace), json=canary, params={"fieldManager": manager}
@@ -41,7 +29,7 @@ async def test_the_interval_changes_only_where_it_stays(cluster, setup, pullback
     await pullback("revert", "podinfo", "-n", setup.namespace, "--yes", "--wait", "0", "--to-revision", "1")
 
     spec = (await setup.get(CANARIES, "podinfo"))["spec"]
-    assert (spec["skipAnalysis"], spec["analysis"]["interval"]) == (True, interval)
+    assert (spec["skipAnalysis"], spec["analysis"]["interval"]) == (True, "1m")
 
 
 async def test_with_a_long_interval_the_primary_gets_the_earlier_setting_before_the_next_pass(
