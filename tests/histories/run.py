@@ -75,7 +75,6 @@ def simulate(seed, folder, histories=HISTORIES, run_type=None):
     random.seed(seed)
     with pytest.MonkeyPatch.context() as patched:
         patched.setattr(schemas, "validation_errors", lambda *_: ())  # it is slow, and other tests check the schemas
-        patched.delattr("daemon.kubernetes.client.guess_rank")  # the daemon names the rank of each write
         patched.setattr(uuid, "uuid4", lambda: uuid.UUID(int=random.getrandbits(128)))
         patched.setattr(managed_fields, "now", lambda: asyncio.get_running_loop().now())
         return simulation.run(main, seed)
