@@ -1,5 +1,6 @@
 """Parses Flagger's ``Canary`` objects, and creates the webhooks for them."""
 
+import dataclasses
 import datetime
 import hashlib
 import json
@@ -7,14 +8,18 @@ from collections.abc import Mapping
 from typing import Any
 
 from daemon.compat import stored
+from daemon.kubernetes import managed_fields
 from daemon.kubernetes.object_parser import object_parser
 from daemon.model import annotations as model_annotations
+from daemon.model import suspension, webhook_copy
 from daemon.model.analysis import ControllerAnalysis, TeamWebhook, describe_failures
 from daemon.model.canary import Canary, CanaryPhase, CanaryRef, SavedDeadline, SkippedAnalysis
 from daemon.model.controller_failure import ControllerFailure, FailureKind
 from daemon.model.gate import WebhookType, find_short_webhook
+from daemon.model.resources import FIELD_MANAGER
+from daemon.model.suspension import Suspension, Switch
 from daemon.parsing import formats
-from daemon.parsing.lenient import field_text, mapping, sequence, string_map
+from daemon.parsing.lenient import at, field_text, mapping, sequence, string_map
 
 SAVED_DEADLINE = "pullback.dev/saved-progress-deadline"
 """``spec.progressDeadlineSeconds`` before Pullback shortened it. ``ABSENT`` if it was not set."""
@@ -27,6 +32,17 @@ SKIP_ANALYSIS_FIELDS: Mapping[str, str | bool] = {"skipAnalysis": True, "interva
 """The fields that the annotation ``ANALYSIS_SKIPPED`` can name, with the values that they have during the revert.
 
 Only a stored revert of 0.11.0 or earlier names ``spec.analysis.interval``. The others are fields of ``spec``."""
+
+SWITCHED: Mapping[Switch, int] = {Switch.SUSPEND: True, Switch.READY_THRESHOLD: 200}
+"""The values with which Pullback suspends Flagger. With 200%, a single pod is not enough either."""
+_SWITCH_PATHS = {
+    Switch.SUSPEND: ("spec", "suspend"),
+    Switch.READY_THRESHOLD: ("spec", "analysis", "canaryReadyThreshold"),
+}
+WEBHOOKS_PATH = ("spec", "analysis", "webhooks")
+
+FAILING_CHECKS = 1_000_000_000
+"""Pullback adds this to ``status.failedChecks`` to make Flagger fail a release. The rest is Flagger's own count."""
 
 DRILL = "pullback.dev/drill"
 """Marks a ``Canary`` of ``pullback drill``. It is only valid with ``spec.suspend``, so that the alert of a drill cannot
@@ -76,9 +92,9 @@ def read_canary(document: Mapping[str, Any]) -> Canary:
     workload = field_text(target, "name")
     annotations = metadata.get("annotations") or {}
     conditions = status.get("conditions") or [{}]
-    suspended, configs = bool(spec.get("suspend")), mapping(status.get("trackedConfigs"))
+    configs = mapping(status.get("trackedConfigs"))
     phase, digests = _PHASES.get(field_text(status, "phase"), CanaryPhase.UNKNOWN), _digest_configs(configs)
-    own_webhooks = list(filter(_calls_pullback, _list_webhooks(analysis)))
+    own_webhooks = list(filter(calls_pullback, _list_webhooks(analysis)))
     webhook_types = frozenset(_read_webhook_types(own_webhooks, hold_only=False))
     # In other phases, Flagger also renews the time of its status while it waits.
     is_stepping = phase in {CanaryPhase.PROGRESSING, CanaryPhase.PROMOTING}
@@ -95,7 +111,6 @@ def read_canary(document: Mapping[str, Any]) -> Canary:
         workload_kind=field_text(target, "kind"),
         service=str((spec.get("service") or {}).get("name") or workload),
         provider=field_text(spec, "provider"),
-        suspended=suspended,
         deleting=bool(metadata.get("deletionTimestamp")),
         resource_version=str(metadata.get("resourceVersion", "")),
         progress_deadline=_read_integer(spec.get("progressDeadlineSeconds")),
@@ -113,19 +128,65 @@ def read_canary(document: Mapping[str, Any]) -> Canary:
         checksum=compute_checksum(status),
         webhook_types=webhook_types,
         hold_webhook_types=frozenset(_read_webhook_types(own_webhooks, hold_only=True)) - webhook_types,
-        is_drill=suspended and annotations.get(DRILL) == "true",
+        is_drill=bool(spec.get("suspend")) and annotations.get(DRILL) == "true",
         labels=string_map(metadata.get("labels")),
         analysis=_read_failed_checks(analysis, status),
         failure=_read_failure(analysis, status),
         stepped_at=formats.parse_time(last_step),
         team_webhooks=_read_team_webhooks(analysis),
+        own_webhooks=tuple(own_webhooks),
+        **_read_own_changes(document),
         **model_annotations.read(annotations),
     )
 
 
+def _read_own_changes(document: Mapping[str, Any]) -> dict[str, Any]:
+    """The fields of ``Canary`` that tell Pullback's changes of the object from those of the team."""
+    own, paths = read_suspension(document), (WEBHOOKS_PATH, *_SWITCH_PATHS.values())
+    is_own = own is not None and own.is_in_force and own.switch is Switch.SUSPEND
+    return {
+        "suspended": bool(read_switch(document, Switch.SUSPEND)) and not is_own,
+        "suspension": own,
+        "declares_suspension": _declares_suspension(document),
+        "webhook_copy": webhook_copy.read(at(document, "metadata", "annotations", webhook_copy.ANNOTATION)),
+        "gitops_tool": managed_fields.find_gitops_tool(document),
+        "owns_settings": any(FIELD_MANAGER in managed_fields.list_owners(document, *path) for path in paths),
+        "is_told_to_fail": (_read_integer(at(document, "status", "failedChecks")) or 0) >= FAILING_CHECKS,
+        "has_mirror": bool(at(document, "spec", "analysis", "mirror")),
+    }
+
+
+def read_suspension(document: Mapping[str, Any]) -> Suspension | None:
+    """A team that applies ``spec.suspend`` during Pullback's suspension takes it over."""
+    own = suspension.read(at(document, "metadata", "annotations", suspension.ANNOTATION))
+    if own is None or own.switch is None:
+        return own
+    is_taken_over = own.switch is Switch.SUSPEND and _declares_suspension(document)
+    is_changed = read_switch(document, own.switch) != SWITCHED[own.switch]
+    return dataclasses.replace(own, is_undone=is_taken_over or is_changed)
+
+
+def read_switch(document: Mapping[str, Any], switch: Switch) -> int | None:
+    return _read_integer(at(document, *_SWITCH_PATHS[switch]))
+
+
+def _declares_suspension(document: Mapping[str, Any]) -> bool:
+    path = _SWITCH_PATHS[Switch.SUSPEND]
+    is_owned = bool(at(document, *path)) and bool(managed_fields.list_owners(document, *path) - {FIELD_MANAGER})
+    return is_owned or bool(at(managed_fields.read_last_applied(document), *path))
+
+
+def list_with_lost_webhooks(document: Mapping[str, Any]) -> list[Mapping[str, Any]]:
+    """The webhooks of the ``Canary`` in their order, and then those of Pullback that a deployment has removed."""
+    canary = read_canary(document)
+    lost = canary.webhook_copy.find_lost(canary.own_webhooks) if canary.webhook_copy is not None else []
+    return [*sequence(at(document, *WEBHOOKS_PATH)), *lost]
+
+
 def _count_failed_checks(analysis: Mapping[str, Any], status: Mapping[str, Any]) -> tuple[int, int]:
     """Their number, and the number that ends the release."""
-    return _read_integer(status.get("failedChecks")) or 0, _read_integer(analysis.get("threshold")) or 1
+    failed = (_read_integer(status.get("failedChecks")) or 0) % FAILING_CHECKS
+    return failed, _read_integer(analysis.get("threshold")) or 1
 
 
 def _read_failure(analysis: Mapping[str, Any], status: Mapping[str, Any]) -> ControllerFailure | None:
@@ -264,7 +325,7 @@ def _read_webhook_types(own_webhooks: list[Mapping[str, Any]], *, hold_only: boo
 def _read_team_webhooks(analysis: Mapping[str, Any]) -> tuple[TeamWebhook, ...]:
     found = []
     for webhook in _list_webhooks(analysis):
-        if not _calls_pullback(webhook):
+        if not calls_pullback(webhook):
             timeout = formats.duration_or_default(field_text(webhook, "timeout"), _DEFAULT_WEBHOOK_SECONDS)
             attempts = 1 + (_read_integer(webhook.get("retries")) or 0)
             found.append(TeamWebhook(field_text(webhook, "name"), read_webhook_type(webhook), attempts * timeout))
@@ -284,7 +345,7 @@ def read_webhook_url(webhook: Mapping[str, Any]) -> str:
     return field_text(webhook, "url")
 
 
-def _calls_pullback(webhook: Mapping[str, Any]) -> bool:
+def calls_pullback(webhook: Mapping[str, Any]) -> bool:
     type_, url = read_webhook_type(webhook), read_webhook_url(webhook)
     return url.partition("?")[0].endswith(WEBHOOK_PATH + type_) or find_short_webhook(url) == type_
 

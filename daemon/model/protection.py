@@ -158,6 +158,15 @@ def protect_command(canary: Canary) -> str:
     return f"run `pullback protect {canary.ref}`"
 
 
+def print_command(canary: Canary) -> str:
+    return f"pullback protect {canary.ref} -o yaml"
+
+
+def describe_removal(canary: Canary) -> str:
+    tool = canary.gitops_tool or "A tool"
+    return f"{tool} keeps removing Pullback's webhooks from the Canary, because its manifest does not have them"
+
+
 def evaluate(canary: Canary, now: datetime.datetime, *, is_running: bool = True) -> ProtectionState:
     """``is_running``: a replica of the daemon is active."""
     evidence = read_evidence(canary.protection)
@@ -234,6 +243,9 @@ def _examine_controller(canary: Canary) -> Link | None:
     if canary.skips_analysis and canary.analysis_skipped is None:
         text = "skipAnalysis is true, so Flagger promotes each revision at once"
         return Link(False, text, "remove skipAnalysis from the Canary")
+    copy = canary.webhook_copy
+    if copy is not None and copy.is_reported and copy.find_lost(canary.own_webhooks):
+        return Link(False, describe_removal(canary), f"commit the webhooks that `{print_command(canary)}` prints")
     if canary.object_kind == FLAGGER_CANARY and "rollback" not in canary.webhook_types:
         return Link(False, "Flagger has no rollback webhook to Pullback", protect_command(canary))
     return None

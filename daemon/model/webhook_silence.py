@@ -43,7 +43,7 @@ def find_silence(
 ) -> WebhookSilence | None:
     """``workloads`` of its namespace, by name. Flagger calls no webhook while pods of one version start."""
     polled = WebhookType.CONFIRM_ROLLOUT if canary.phase is CanaryPhase.WAITING else WebhookType.ROLLBACK
-    if polled not in canary.webhook_types or not canary.is_under_analysis or canary.suspended:
+    if polled not in canary.webhook_types or not canary.is_under_analysis or canary.is_resting:
         return None
     known = [workloads[name] for name in (canary.workload, canary.stable_workload) if name in workloads]
     started_at = _find_start(canary, records)

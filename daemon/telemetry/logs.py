@@ -239,6 +239,9 @@ class Logs(Observer):
     def hold_changed(self, canary: CanaryRef, detail: str) -> None:
         self.log.info("hold.changed", canary=str(canary), detail=detail)
 
+    def webhooks_restored(self, canary: CanaryRef) -> None:
+        self.log.info("webhooks.restored", canary=str(canary))
+
     def record_deleted(self, canary: CanaryRef, name: str) -> None:
         self.log.info("record.deleted", canary=str(canary), record=name)
 

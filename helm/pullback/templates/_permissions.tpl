@@ -11,10 +11,14 @@ There are no wildcards. A new kind of route, check or cleanup that sends a new r
 {{- end }}
 {{- end -}}
 {{- define "pullback.permissions" -}}
-# Canaries: annotations (pauses by alerts, used approvals) and spec.progressDeadlineSeconds.
+# Canaries: annotations (pauses by alerts, used approvals), webhooks, the suspension and spec.progressDeadlineSeconds.
 - apiGroups: [flagger.app]
   resources: [canaries]
   verbs: [get, list, watch, patch]
+# The count of failed checks, for a rollback that no webhook brings to Flagger.
+- apiGroups: [flagger.app]
+  resources: [canaries/status]
+  verbs: [patch]
 # Route objects, which contain the weights.
 {{- include "pullback.routeRules" (dict "files" .Files "verbs" "get, list, watch, patch") }}
 # Permission of a namespace that route objects of other namespaces refer to its Services.

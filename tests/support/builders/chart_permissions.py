@@ -11,6 +11,7 @@ ROUTES = {f"{version.plural}.{version.group}" for kind in ROUTE_KINDS.values() f
 DAEMON: Permissions = {
     "canaries.flagger.app": READ | {"patch"},  # canary_client.py
     **dict.fromkeys(ROUTES, READ | {"patch"}),  # route_client.py
+    "canaries/status.flagger.app": {"patch"},  # flagger_writer.py
     "destinationrules.networking.istio.io": READ,
     "referencegrants.gateway.networking.k8s.io": READ,
     "rollouts.argoproj.io": READ | {"patch"},  # argo_rollouts.py, canary_client.py

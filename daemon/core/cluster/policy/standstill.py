@@ -56,7 +56,7 @@ def find_standstill(
 ) -> Standstill | None:
     """``workloads`` are the Deployments of its namespace. None if something else explains the wait."""
     since = find_start(canary, workloads, records, now)
-    if since is None or canary.suspended or any(rollback.is_active for rollback in rollbacks):
+    if since is None or canary.is_resting or any(rollback.is_active for rollback in rollbacks):
         return None
     if not controller_of(canary).traits.polls_gates:
         return Standstill(Obstacle.INCONCLUSIVE, since)

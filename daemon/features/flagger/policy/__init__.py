@@ -1,0 +1,1 @@
+"""The decisions about the webhooks and the suspension of a ``Canary``. Pure."""

@@ -1,0 +1,127 @@
+"""Decides when Flagger rests (invariant 20).
+
+Flagger takes 0% for the start of a release. In each interval, it calls the team's ``pre-rollout`` webhooks again, and
+then asks for the first weight. So Pullback suspends it while Pullback keeps the release at 0%.
+
+- Flagger is suspended only while the canary gets no requests, because its own checks rest too.
+- When the gate opens, Pullback writes the first weight itself, and then lifts the suspension.
+- A promotion is never suspended, and a suspension of the team is never lifted.
+- If another client undoes the suspension, Pullback does not repeat it in this release.
+"""
+
+import dataclasses
+
+from daemon.model.canary import Canary, CanaryPhase, Workload
+from daemon.model.gate import WebhookType
+from daemon.model.limit import TrafficLimit
+from daemon.model.suspension import Suspension, Switch
+from daemon.model.verdict import can_hold
+from daemon.model.version import NO_SOURCES
+
+_RUNNING = frozenset({CanaryPhase.PROGRESSING, CanaryPhase.WAITING_PROMOTION})
+
+
+@dataclasses.dataclass(frozen=True, slots=True, kw_only=True)
+class RestFacts:
+    canary: Canary
+    workload: Workload | None
+    limit: TrafficLimit
+    is_at_zero: bool
+    """Pullback reads Flagger's routes, and none of their rules reaches the canary."""
+    is_template_known: bool
+    """The workload has the pod template that Flagger analyses."""
+    is_rolled_back: bool
+    is_failure_due: bool
+    """Flagger may accept the rollback now. It removes the pods at once, so that can have to wait."""
+
+
+def is_running(canary: Canary) -> bool:
+    """Whether Flagger takes the steps of an analysis."""
+    return canary.phase in _RUNNING and not (canary.deleting or canary.skips_analysis)
+
+
+def plan_suspension(facts: RestFacts) -> Suspension | None:
+    """The suspension that the ``Canary`` must have. One that waits only for the gate stays until ``lift``."""
+    canary, present = facts.canary, facts.canary.current_suspension
+    if not is_running(canary):
+        return None
+    if present is not None and present.is_undone:
+        return present
+    if not _may_suspend(facts):
+        return present and lift(present)
+    if _keeps_at_zero(facts) or (present is not None and present.is_in_force):
+        return _suspend(facts, has_passed_start=False)
+    return present
+
+
+def plan_after_refusal(facts: RestFacts) -> Suspension | None:
+    """Flagger has asked for a higher weight, and the gate was closed. At 0%, it has just run the team's webhooks.
+
+    The wait can be long, so Flagger keeps running for a team that rolls back with a webhook of its own.
+    """
+    canary, present = facts.canary, facts.canary.current_suspension
+    is_needed = canary.has_team_webhook(WebhookType.PRE_ROLLOUT) and not canary.has_team_webhook(WebhookType.ROLLBACK)
+    is_possible = is_running(canary) and facts.is_at_zero and _may_suspend(facts)
+    if not (is_needed and is_possible) or (present is not None and present.switch is not None):
+        return None
+    # A gate of the team, or a step with a mirror, can still come before the first weight.
+    is_next = not (canary.has_team_webhook(WebhookType.CONFIRM_TRAFFIC_INCREASE) or canary.has_mirror)
+    return _suspend(facts, has_passed_start=is_next)
+
+
+def awaits_gate(facts: RestFacts) -> bool:
+    """Whether the suspension lasts only until the gate of the first weight opens."""
+    present = facts.canary.current_suspension
+    return present is not None and present.is_in_force and not _keeps_at_zero(facts)
+
+
+def lift(suspension: Suspension) -> Suspension:
+    return Suspension(suspension.release, suspension.has_passed_start)
+
+
+def find_first_weight(facts: RestFacts) -> float | None:
+    """The weight from which Flagger continues without the team's webhooks. None if it must begin at 0%."""
+    canary = facts.canary
+    may_skip_start = _has_passed_start(canary) and facts.is_template_known and not facts.is_rolled_back
+    return canary.first_weight if may_skip_start and is_running(canary) and not canary.suspended else None
+
+
+def _may_suspend(facts: RestFacts) -> bool:
+    """Flagger must run to fail a release. Pullback sees a fix only in a Deployment."""
+    canary = facts.canary
+    is_told = WebhookType.ROLLBACK in canary.webhook_types or canary.is_told_to_fail
+    is_failing = canary.failure is not None or (facts.is_failure_due and is_told)
+    return facts.workload is not None and not (is_failing or canary.suspended)
+
+
+def _keeps_at_zero(facts: RestFacts) -> bool:
+    canary, hold = facts.canary, facts.canary.current_hold
+    repeats_webhook = canary.has_team_webhook(WebhookType.PRE_ROLLOUT)
+    if not facts.is_at_zero:
+        return False
+    if facts.is_rolled_back:
+        return repeats_webhook or not can_hold(canary)
+    if hold is None or facts.limit.weight != 0 or not (hold.is_active and hold.takes_traffic):
+        return False
+    # Flagger waits for ready pods by itself, but would begin again as soon as it has them.
+    return not hold.has_no_ready_pod or (repeats_webhook and _has_passed_start(canary))
+
+
+def _has_passed_start(canary: Canary) -> bool:
+    """Flagger's status keeps its last weight while the routes are at 0%, and loses it with each new version."""
+    present = canary.current_suspension
+    has_had_weight = canary.status_weight > 0 or canary.phase is CanaryPhase.WAITING_PROMOTION
+    return has_had_weight or (present is not None and present.has_passed_start)
+
+
+def _suspend(facts: RestFacts, *, has_passed_start: bool) -> Suspension:
+    """``spec.suspend`` blinds Flagger, so it is only for a release in which Pullback would see every change.
+
+    Pullback watches no ConfigMap, and may not read a Secret.
+    """
+    canary, workload, present = facts.canary, facts.workload, facts.canary.current_suspension
+    is_plain = workload is not None and workload.config_sources == NO_SOURCES and not workload.pending_rollout
+    may_blind = is_plain and facts.is_template_known and not canary.declares_suspension
+    switch = Switch.SUSPEND if may_blind else Switch.READY_THRESHOLD
+    original = present.original if present is not None and present.switch is switch else None
+    return Suspension(canary.release, has_passed_start or _has_passed_start(canary), switch, original)

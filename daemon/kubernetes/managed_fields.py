@@ -1,0 +1,41 @@
+"""Reads from the metadata of an object which clients have written its fields."""
+
+from collections.abc import Mapping
+from typing import Any
+
+from daemon.model.field_owner import MANAGERS
+from daemon.model.rollback_status import FollowUpKind
+from daemon.parsing import json_reader
+from daemon.parsing.lenient import at, mapping, sequence, text
+from daemon.routing.kind import LAST_APPLIED
+
+_Json = Mapping[str, Any]
+
+
+def list_entries(document: _Json) -> list[_Json]:
+    return list(map(mapping, sequence(at(document, "metadata", "managedFields"))))
+
+
+def owns(entry: _Json, *path: str) -> bool:
+    return at(entry, "fieldsV1", *(f"f:{name}" for name in path)) is not None
+
+
+def list_owners(document: _Json, *path: str) -> set[str]:
+    """The managers of this field, or of a field below it."""
+    return {text(entry.get("manager")) for entry in list_entries(document) if owns(entry, *path)}
+
+
+def find_gitops_tool(document: _Json) -> str:
+    """``Argo CD`` or ``Flux`` if it has written the spec. Otherwise empty."""
+    kinds = {MANAGERS[manager] for manager in list_owners(document, "spec") & MANAGERS.keys()}
+    if not kinds:
+        return ""
+    return "Argo CD" if FollowUpKind.APPLICATION in kinds else "Flux"
+
+
+def read_last_applied(document: _Json) -> _Json:
+    """The manifest of the last client-side apply. Empty if there was none."""
+    try:
+        return mapping(json_reader.loads(text(at(document, "metadata", "annotations", LAST_APPLIED)) or "{}"))
+    except (RecursionError, ValueError):
+        return {}
