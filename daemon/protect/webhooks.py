@@ -4,18 +4,20 @@ import urllib.parse
 from collections.abc import Mapping, Sequence
 from typing import Any
 
+from daemon import errors
 from daemon.doctor.flagger_config import webhook_type
 from daemon.kubernetes import flagger
 from daemon.kubernetes.client import KubernetesClient
+from daemon.kubernetes.flagger_writer import FlaggerWriter, Patch, plan_suspension
+from daemon.model import suspension, webhook_copy
 from daemon.model.annotations import HELD_AT, HOLD, PROTECTION
+from daemon.model.canary import CanaryRef
 from daemon.model.gate import WebhookType
 from daemon.model.resources import CANARIES
-from daemon.model.route import PatchOperation
+from daemon.model.webhook_copy import Webhook, WebhookCopy
 from daemon.ownership import USER
 from daemon.parsing.lenient import at, mapping, sequence
 from daemon.protect.changes import Change
-
-Webhook = Mapping[str, Any]
 
 _STATE_ANNOTATIONS = (
     "kubectl.kubernetes.io/",
@@ -24,6 +26,8 @@ _STATE_ANNOTATIONS = (
     PROTECTION,
     HOLD,
     HELD_AT,
+    suspension.ANNOTATION,
+    webhook_copy.ANNOTATION,
 )
 
 
@@ -35,26 +39,6 @@ def is_own(webhook: Webhook, service: str) -> bool:
     """``service`` is NAME.NAMESPACE of the daemon. Other services also have short paths such as ``/rollback``."""
     url = urllib.parse.urlsplit(flagger.read_webhook_url(webhook))
     return flagger.WEBHOOK_PATH in url.path or f"{url.hostname}.".startswith(f"{service}.")
-
-
-def describe_repeated(present: Sequence[Webhook], service: str) -> str:
-    """A note on the team's own ``pre-rollout`` webhooks. Empty if there are none."""
-    hooks = (hook for hook in present if webhook_type(hook) == WebhookType.PRE_ROLLOUT and not is_own(hook, service))
-    names = ", ".join(str(hook.get("name")) for hook in hooks)
-    return names and (
-        f"its pre-rollout webhooks ({names}) can run again after a strike, because Flagger calls them at each "
-        "interval while the weight is 0; they must be safe to repeat"
-    )
-
-
-def describe_helm_release(canary: Mapping[str, Any], *, gates: bool) -> str:
-    """A warning for a ``Canary`` that Helm deploys. Empty for any other."""
-    release = str(canary["metadata"].get("annotations", {}).get("meta.helm.sh/release-name", ""))
-    loss = "without checks, soak times or an approval" if gates else "although Pullback holds them"
-    return release and (
-        f"the next helm upgrade of {release} can remove the webhooks, and Flagger then promotes versions {loss}; "
-        "add the webhooks to the chart (-o yaml prints them)"
-    )
 
 
 def add(
@@ -94,36 +78,51 @@ def add(
 
 
 def plan(client: KubernetesClient, canary: Mapping[str, Any], wanted: Sequence[Webhook]) -> list[Change]:
-    present, metadata, analysis = read(canary), canary["metadata"], canary["spec"].get("analysis")
+    """The same write stores the copy from which the daemon restores the webhooks after a deployment."""
+    present, ref = read(canary), CanaryRef(canary["metadata"]["namespace"], canary["metadata"]["name"])
     if list(wanted) == present:
         return []
+
+    def build_patch(document: Mapping[str, Any]) -> Patch:
+        if read(document) != present:
+            raise errors.Conflict(f"the webhooks of the Canary {ref} have changed")
+        copy = WebhookCopy(tuple(filter(flagger.calls_pullback, wanted)))
+        return Patch({webhook_copy.ANNOTATION: copy.dump()}, analysis={"webhooks": list(wanted)})
+
     written = [webhook_type(one) for one in wanted if one not in present]
-    types = written or [webhook_type(one) for one in present if one not in wanted]
-    changed = {key: value for key, value in mapping(analysis).items() if key != "webhooks"}
-    changed |= {"webhooks": list(wanted)} if wanted else {}
-    namespace, name = metadata["namespace"], metadata["name"]
-
-    async def apply() -> None:
-        operations = [
-            PatchOperation("test", "/spec/analysis", analysis),
-            PatchOperation("add", "/spec/analysis", changed),
-        ]
-        patched = await client.patch(USER, CANARIES, namespace, name, operations)
-        await client.release_fields(USER, CANARIES, namespace, name, document=patched)
-
-    annotations = {
-        key: one for key, one in metadata.get("annotations", {}).items() if not key.startswith(_STATE_ANNOTATIONS)
-    }
-    kept = {"namespace": namespace, "name": name, "labels": metadata.get("labels"), "annotations": annotations}
-    manifest = {
-        "apiVersion": CANARIES.api_version,
-        "kind": CANARIES.kind,
-        "metadata": {key: value for key, value in kept.items() if value},
-        "spec": {**canary["spec"], "analysis": changed},
-    }
-    action = f"{'set' if written else 'remove'} the webhook{'s' if len(types) > 1 else ''} {', '.join(types)}"
+    action = f"set {describe(written)}"
     if not set(written).isdisjoint(flagger.HOLD_WEBHOOKS):
         action += "; its releases then wait while Pullback does not run"
     if WebhookType.PRE_ROLLOUT in written:
         action += "; Flagger counts a refusal of pre-rollout, or a missing answer, as a failed check"
-    return [Change(f"Canary {namespace}/{name}: {action}", apply, manifest)]
+    writer = FlaggerWriter(client, lambda _: USER)
+    return [Change(f"Canary {ref}: {action}", lambda: writer.change(ref, build_patch), build_manifest(canary, wanted))]
+
+
+def describe(types: Sequence[str]) -> str:
+    return f"the webhook{'s' if len(types) > 1 else ''} {', '.join(types)}"
+
+
+def build_manifest(canary: Mapping[str, Any], wanted: Sequence[Webhook]) -> dict[str, Any]:
+    """The ``Canary`` for Git, without what Pullback stores in it, and without Pullback's suspension."""
+    metadata, lifted = canary["metadata"], plan_suspension(canary, None)
+    annotations = {
+        key: one for key, one in metadata.get("annotations", {}).items() if not key.startswith(_STATE_ANNOTATIONS)
+    }
+    kept = {
+        "namespace": metadata["namespace"],
+        "name": metadata["name"],
+        "labels": metadata.get("labels"),
+        "annotations": annotations,
+    }
+    analysis = {**mapping(canary["spec"].get("analysis")), **lifted.analysis, "webhooks": list(wanted) or None}
+    return {
+        "apiVersion": CANARIES.api_version,
+        "kind": CANARIES.kind,
+        "metadata": {key: value for key, value in kept.items() if value},
+        "spec": _without_none({**canary["spec"], **lifted.spec, "analysis": _without_none(analysis)}),
+    }
+
+
+def _without_none(fields: Mapping[str, Any]) -> dict[str, Any]:
+    return {name: value for name, value in fields.items() if value is not None}

@@ -18,6 +18,7 @@ KINDS = {
     "ConfigMap": "v1",
     "CronJob": "batch/v1",
     "Deployment": "apps/v1",
+    "Job": "batch/v1",
     "NetworkPolicy": "networking.k8s.io/v1",
     "PodDisruptionBudget": "policy/v1",
     "PrometheusRule": "monitoring.coreos.com/v1",

@@ -2,7 +2,6 @@
 
 import asyncio
 import base64
-import importlib
 import types
 
 import pytest
@@ -10,10 +9,7 @@ import yaml
 from aiohttp import web
 
 from daemon.cli.cluster import parse_installation
-from daemon.kubernetes import flagger
-from daemon.kubernetes.client import KubernetesClient
 from daemon.protect import verification, webhooks
-from daemon.protect.installation import Installation
 from daemon.protect.monitoring import Endpoint
 from tests.support.cluster.canary_setup import CANARIES, DEPLOYMENTS, CanarySetup
 from tests.support.cluster.cli_runner import pullback
@@ -144,15 +140,6 @@ async def test_the_rules_of_an_earlier_release_go_only_after_the_new_ones_exist(
     assert await fleet.members() == ["web=web"]
 
 
-async def test_the_class_of_earlier_releases_plans_one_canary(fleet, cluster):
-    protection = importlib.import_module("daemon.protect.protection").Protection
-    config_map, canary = await fleet.own.get(CORE, "configmaps/pullback"), await fleet.red.get(CANARIES, "web")
-    async with await KubernetesClient.connect(kubeconfig=cluster.kubeconfig, context=None, timeout=30) as client:
-        installation = Installation(client, config_map, parse_installation(config_map))
-        planned = await protection(installation, flagger.read_canary(canary), None, None).plan(gates=False, url=None)
-    assert [one.description.partition(":")[0] for one in planned] == ["Canary red/web"] * 2
-
-
 async def test_a_refused_canary_does_not_stop_the_others(fleet, cluster):
     cluster.emulator.faults.fail(403, verb="patch", resource="canaries", namespace="blue", times=None)
     out = await fleet.run(*PROTECT, "--all", code=1)
@@ -235,12 +222,17 @@ async def test_the_rule_file_has_the_rules_that_an_operator_would_get(fleet):
     assert [one["spec"] for one in await fleet.read("prometheusrules")] == [yaml.safe_load(printed)]
 
 
-async def test_protect_warns_that_helm_removes_the_gates(fleet):
-    metadata = {"annotations": {"meta.helm.sh/release-name": "web"}}
-    await fleet.red.merge(CANARIES, "web", {"metadata": metadata, "spec": {"analysis": {"webhooks": None}}})
-    out = " ".join((await fleet.run(*PROTECT, "red/web", "--gates")).split())
-    assert "the next helm upgrade of web can remove the webhooks" in out
-    assert "without checks, soak times or an approval" in out
+async def test_protect_prints_the_gates_that_a_deployment_has_removed(fleet):
+    """No daemon runs that would put them back."""
+    await fleet.red.merge(CANARIES, "web", {"spec": {"analysis": {"webhooks": None}}})
+    await fleet.run(*PROTECT, "red/web", "--gates")
+    gates = webhooks.read(await fleet.red.get(CANARIES, "web"))
+    await fleet.red.merge(CANARIES, "web", {"spec": {"analysis": {"webhooks": None}}})
+
+    printed = await fleet.run(*PROTECT, "red/web", "-o", "yaml")
+
+    (canary,) = (one for one in yaml.safe_load_all(printed) if one["kind"] == "Canary")
+    assert (webhooks.read(canary), "pullback.dev/webhooks" in printed) == (gates, False)
 
 
 async def test_only_an_ab_test_with_first_checks_gets_the_counted_webhook(fleet):
