@@ -20,6 +20,7 @@ NEED_TRAEFIK = [
         "after_rollback",
         "causes",
         "coverage",
+        "flagger_chart",
         "lost_sight",
         "neighbors",
         "on_call",
