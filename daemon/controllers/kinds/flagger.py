@@ -224,14 +224,28 @@ class Flagger:
             return False  # the templates differ only in a checksum
         interval = formats.duration_or_default(canary.analysis_interval, _DEFAULT_INTERVAL_SECONDS)
         is_slow = interval > _SHORTEST_INTERVAL_SECONDS
-        if canary.phase not in {CanaryPhase.SUCCEEDED, CanaryPhase.FAILED, CanaryPhase.WAITING}:
-            # Ready pods show that the version still starts. A primary that is stuck would block the next fix.
-            return is_slow and workload.ready_replicas > 0 and not state.pending_rollout
+        # Ready pods show that the version still starts. A primary that is stuck would block the next fix.
+        if is_slow and workload.ready_replicas > 0 and not state.pending_rollout:
+            return True
         first_pass = datetime.timedelta(seconds=min(interval, _DEFAULT_INTERVAL_SECONDS) if is_slow else 0)
-        return now - revert.at > first_pass + STALLED_AFTER
+        is_idle = canary.phase in {CanaryPhase.SUCCEEDED, CanaryPhase.FAILED, CanaryPhase.WAITING}
+        return is_idle and now - revert.at > first_pass + STALLED_AFTER
 
     def describe_revert(self, canary: Canary) -> str:
         return "" if canary.promotion_failed else ", and lets Flagger promote it without an analysis"
+
+
+def count_early_pods(state: RevertState) -> int:
+    """The pods that a revert starts itself, because Flagger's first pass can be a whole interval away. Otherwise 0.
+
+    Flagger would start as many, and copies their number to the primary.
+    """
+    canary, workload = state.canary, state.workload
+    interval = formats.duration_or_default(canary.analysis_interval, _DEFAULT_INTERVAL_SECONDS)
+    is_waiting = canary.phase is CanaryPhase.SUCCEEDED and state.skips_analysis and not has_ended(canary, workload)
+    if state.stable is None or workload.replicas or not is_waiting or interval <= _SHORTEST_INTERVAL_SECONDS:
+        return 0
+    return state.stable.replicas
 
 
 def _plan_before_failed(state: CleanupInput, cleanup: Cleanup, canary: Canary) -> CleanupStep:

@@ -55,6 +55,23 @@ async def test_with_a_long_interval_the_primary_gets_the_earlier_setting_before_
         assert (code, await read_primary()) == (0, good), out + err
 
 
+async def test_with_a_long_interval_a_revert_needs_no_pass_of_flagger(cluster, setup, tmp_path, pullback):
+    async with promoted(cluster, setup, tmp_path) as system:
+        good = await image(system, "podinfo-primary")
+        await system.simulator.deploy("3")
+        await system.tick()
+        await system.tick_until("Succeeded")
+        await setup.merge(CANARIES, "podinfo", {"spec": {"analysis": {"interval": "1m"}}})
+
+        system.simulator.kubelet.start()
+        code, out, err = await asyncio.wait_for(pullback("revert", "podinfo", "-n", setup.namespace, "--yes"), 25)
+        assert (code, await image(system, "podinfo-primary")) == (0, good), out + err
+
+        await system.tick()
+        await system.tick_until("Succeeded")
+        assert (await setup.replicas("podinfo-primary"), await setup.replicas("podinfo")) == (2, 0)
+
+
 @pytest.mark.parametrize("phase", ["Promoting", "Finalising"])
 async def test_with_a_long_interval_a_revert_does_not_wait_for_the_end_of_the_bad_promotion(
     cluster, setup, tmp_path, pullback, phase
