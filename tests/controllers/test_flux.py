@@ -1,12 +1,15 @@
 """Releases that the real kustomize-controller deploys. Each piece of printed advice is applied as it is printed."""
 
+import asyncio
 import contextlib
+import itertools
 import re
 import shlex
 
 import pytest
 import yaml
 
+from tests.controllers import team_webhooks
 from tests.controllers.committed_release import (
     end_by_the_printed_commits,
     promote,
@@ -26,7 +29,9 @@ from tests.controllers.drivers import (
     virtual_service,
 )
 from tests.controllers.flux import Flux, FluxRelease, is_suspended
+from tests.controllers.team_webhooks import Migration
 from tests.support.cluster.api import ROOT
+from tests.support.cluster.scripted_verdicts import STRUCK, ScriptedVerdicts
 
 
 @pytest.fixture(scope="session")
@@ -223,3 +228,34 @@ async def test_the_definitions_of_flux_accept_the_example(flux, setup):
         "create", "--dry-run=server", "--validate=strict", "-f", "-", text=yaml.safe_dump_all(documents)
     )
     assert output.count("created") == 3
+
+
+async def test_a_canary_in_git_keeps_its_own_webhooks_and_a_rollback_holds(start):
+    """Flux removes Pullback's webhooks at each reconciliation."""
+    async with Migration().serve() as migration:
+        release = await start(Flagger(stepWeights=[10, 25, 50], webhooks=[migration.webhook]))
+        await team_webhooks.protect(release, migration.webhook)
+        await release.until_event("WebhooksRemoved")
+        await team_webhooks.deploy_until(release, "v2", 10)
+        assert await release.alert() == "alert-fires"
+        await release.until(lambda: team_webhooks.phase(release) == "Failed")
+
+    lists = [len(one["spec"]["analysis"]["webhooks"]) for _, _, one in release.events if one["kind"] == "Canary"]
+    returns = sum(before < after for before, after in itertools.pairwise(lists))
+    assert (returns, migration.counts, team_webhooks.weights(release, "v2")) == (3, [1], [0, 10, 0])
+    assert "commit the webhooks" in " ".join((await release.run("status", "-o", "wide"))[1].split())
+
+
+async def test_a_strike_returns_to_the_first_step_if_git_forbids_the_suspension(start, monkeypatch):
+    verdicts = ScriptedVerdicts(monkeypatch)
+    async with Migration().serve() as migration:
+        release = await start(Flagger(stepWeights=[10, 25, 50]))
+        hooks = [migration.webhook, *team_webhooks.spec(release)["analysis"]["webhooks"]]
+        await release.patch(team_webhooks.CANARY, spec={"suspend": False, "analysis": {"webhooks": hooks}})
+        await team_webhooks.deploy_until(release, "v2", 25)
+        verdicts.set(release.namespace, STRUCK)
+        await asyncio.sleep(35)
+
+    flags = [one["spec"].get("suspend", False) for _, _, one in release.events if one["kind"] == "Canary"]
+    suspensions = sum(before < after for before, after in itertools.pairwise(flags))
+    assert (suspensions, release.percent("v2"), migration.counts) == (1, 10, [1])
