@@ -2,7 +2,8 @@
 
 A rule *selects users* if a client must opt in: by a header, a cookie, a query parameter, its identity, or a preview
 host such as ``canary.shop.example``. Such a rule serves every version. Any other rule is *for all users*, also if it
-matches only some paths or hosts. If it names only the canary, it is a weight of 100%, which belongs to one version.
+matches only some paths or hosts, or a header that every client sends. If it names only the canary, it is a weight of
+100%, which belongs to one version.
 
 In doubt, a rule is for all users. An opt-in rule that stays on stable harms nobody, but a weight that returns gives an
 untested version all requests.

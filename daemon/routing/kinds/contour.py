@@ -12,6 +12,7 @@ from daemon.model.route import Backend, Mirror, OriginalValue, Route, RoutePatch
 from daemon.model.weights import AllZero, WeightSemantics
 from daemon.parsing.lenient import mapping, sequence, text
 from daemon.routing.kind import (
+    PROTOCOL_HEADER,
     BackendPatcher,
     describe_pending,
     limit_entries,
@@ -89,7 +90,8 @@ def _rule(section: str, index: int, path: str, pointer: str, body: Mapping[str, 
 
 def _selects_users(condition: object) -> bool:
     """A request must fulfil all conditions of a rule. Every ordinary request fulfils one such as ``notpresent``."""
-    operators = {name for field in ("header", "queryParameter") for name in mapping(mapping(condition).get(field))}
+    header, query = (mapping(mapping(condition).get(field)) for field in ("header", "queryParameter"))
+    operators = query.keys() | (() if PROTOCOL_HEADER.fullmatch(text(header.get("name"))) else header.keys())
     return not operators.isdisjoint({"present", "exact", "contains", "prefix", "suffix", "regex"})
 
 

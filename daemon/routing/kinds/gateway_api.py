@@ -140,7 +140,7 @@ def _rule(index: int, body: Mapping[str, Any], namespace: str) -> Rule:
         mirrors=tuple(_mirrors(body, entries, path, pointer, namespace)),
         pins_sessions=body.get("sessionPersistence") is not None,
         weight_semantics=_WEIGHTS,
-        is_for_all=has_match_for_all(body.get("matches"), ("headers", "queryParams")),
+        is_for_all=has_match_for_all(body.get("matches"), ("queryParams",)),
     )
 
 

@@ -38,7 +38,7 @@ VIRTUAL_SERVICES_V1BETA1 = Resource("networking.istio.io", "v1beta1", "virtualse
 
 _SECTIONS = ("http", "tcp", "tls")
 _WEIGHTS = WeightSemantics(default=0, all_zero=AllZero.UNDEFINED)
-_USER_MATCHES = ("headers", "queryParams", "sourceLabels", "sourceNamespace", "sourceSubnet")
+_USER_MATCHES = ("queryParams", "sourceLabels", "sourceNamespace", "sourceSubnet")
 
 
 class VirtualServices:

@@ -205,8 +205,9 @@ def find_main_backends(route: Route, canary: Collection[Backend], others: Iterab
     return {path.backend for main in mains for path in _paths(main.spec, namespace) if _name_place(path) in shared}
 
 
-def _name_place(path: _Path) -> tuple[str, str]:
-    return text(path.match.get("host")), text(path.match.get("path", "/"))
+def _name_place(path: _Path) -> tuple[str, str, bool]:
+    """ingress-nginx also compares ``pathType``, and reads ``ImplementationSpecific`` as ``Prefix``."""
+    return text(path.match.get("host")), text(path.match.get("path", "/")), path.match.get("pathType") == "Exact"
 
 
 def _service(backend: Mapping[str, Any]) -> str:

@@ -13,7 +13,15 @@ from daemon.model.resources import Resource
 from daemon.model.route import Backend, Mirror, OriginalValue, Route, RoutePatch, Rule, WeightedBackend
 from daemon.model.weights import AllZero, WeightSemantics
 from daemon.parsing.lenient import mapping, sequence, text
-from daemon.routing.kind import BackendPatcher, limit_entries, read_hostnames, read_metadata, rule_fields, select_fields
+from daemon.routing.kind import (
+    PROTOCOL_HEADER,
+    BackendPatcher,
+    limit_entries,
+    read_hostnames,
+    read_metadata,
+    rule_fields,
+    select_fields,
+)
 from daemon.routing.route_plan import RoutePlan
 
 _REFERENCE = ("kind", "namespace", "name", "port")
@@ -23,6 +31,7 @@ _ONLY_BACKEND = WeightSemantics(all_zero=AllZero.EQUAL_PARTS)
 _HOST = re.compile(r"\bHost\([`\"]([^`\"]{1,253})[`\"]")
 _QUOTED = re.compile(r'`[^`]*`|"[^"]*"')
 _USER_MATCHER = re.compile(r"(?<!!)\b(Headers?(Regexp)?|Query(Regexp)?|ClientIP)\([^()]*\)")
+_PROTOCOL_MATCHER = re.compile(rf"\bHeaders?(Regexp)?\(\s*[`\"]({PROTOCOL_HEADER.pattern})[`\"]", re.IGNORECASE)
 _OTHER_MATCHER = re.compile(r"!?[A-Za-z]\w*\([^()]*\)")
 _INNERMOST_GROUP = re.compile(r"(!?)\(([^()]*)\)")
 _MAX_GROUP_DEPTH = 8
@@ -87,7 +96,7 @@ def _is_for_all(match: str) -> bool:
 
     ``Host(`a`) && (Header(`b`, `c`) || Query(`d`))`` becomes ``1&&(0||0)``, and then ``1&&0``.
     """
-    expression = _QUOTED.sub("", match[:_MAX_MATCH_LENGTH])
+    expression = _QUOTED.sub("", _PROTOCOL_MATCHER.sub("Protocol(``", match[:_MAX_MATCH_LENGTH]))
     expression = _OTHER_MATCHER.sub("1", _USER_MATCHER.sub("0", "".join(expression.split())))
     for _ in range(_MAX_GROUP_DEPTH):
         # A negated group leaves some requests out, and so selects no users.
