@@ -38,7 +38,7 @@ except SystemExit:
 def test_the_kubernetes_client_is_imported_without_its_model_classes() -> None:
     code = """
 import sys
-from daemon.kubernetes import library
+from daemon.kubernetes.transport import library
 assert not [name for name in sys.modules if name.startswith("kubernetes_asyncio")]
 import kubernetes_asyncio
 print(kubernetes_asyncio.client.V1Pod.__name__, library.config.load_kube_config.__name__)
@@ -49,7 +49,7 @@ print(kubernetes_asyncio.client.V1Pod.__name__, library.config.load_kube_config.
 def test_urllib3_is_loaded_for_basic_authentication_only() -> None:
     code = """
 import sys
-from daemon.kubernetes import library
+from daemon.kubernetes.transport import library
 assert "urllib3.util" not in sys.modules
 configuration = library.Configuration(username="ann", password="secret")
 print(configuration.get_basic_auth_token())
