@@ -64,8 +64,9 @@ class KubernetesRouteClient:
         return await self._parse(ref, document)
 
     async def release_fields(self, ref: RouteRef) -> Route:
-        resource = self.served[ref.kind]
-        document = await hand_over.release_route(self._client, Actor(ref.namespace), resource, ref.namespace, ref.name)
+        known = self._cache.route(ref)
+        before = known.last_without_own_fields if known is not None else None
+        document = await hand_over.release_route(self._client, self.served[ref.kind], ref, before)
         return await self._parse(ref, document)
 
     async def _parse(self, ref: RouteRef, document: Mapping[str, Any]) -> Route:

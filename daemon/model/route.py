@@ -181,6 +181,10 @@ class Route:
     writers: tuple[str, ...] = ()
     has_own_fields: bool = False
     """The daemon owns fields of the object, so a server-side apply that changes them has a conflict."""
+    appliers: Mapping[str, Mapping[str, Any]] = dataclasses.field(default_factory=dict, compare=False)
+    """The fields of each manager that applies on the server side, as ``managedFields`` has them."""
+    before_own_write: "Route | None" = dataclasses.field(default=None, compare=False, repr=False)
+    """With ``has_own_fields``: the last version without them, if this process has seen one. The cache adds it."""
     uid: str = ""
     labels: Mapping[str, str] = dataclasses.field(default_factory=dict)
     annotations: Mapping[str, str] = dataclasses.field(default_factory=dict)
@@ -211,6 +215,10 @@ class Route:
     is_alternative: bool = dataclasses.field(default=False, kw_only=True)
     """It has only the canary's backends, and another object has those of stable. A canary Ingress is one."""
     _rules_by_service: Mapping[Service, tuple[int, ...]] = dataclasses.field(init=False, repr=False, compare=False)
+
+    @property
+    def last_without_own_fields(self) -> "Route | None":
+        return self.before_own_write if self.has_own_fields else self
 
     def __post_init__(self) -> None:
         object.__setattr__(self, "_rules_by_service", index_rules(self.rules))
