@@ -231,7 +231,7 @@ alert_polling:
   alertmanager_urls: []
   interval: 30s
   receiver: ""                      # RE2 pattern: only alerts that are routed to such a receiver. "": to that of Pullback
-  match: []                         # matchers for further alerts, which are not routed to Pullback
+  match: []                         # matchers for further alerts about protected canaries, without a route to Pullback
   bearer_token_file: null
   username: pullback                # for basic authentication
   password_file: null

@@ -15,7 +15,8 @@ from daemon.clients import alertmanager
 from daemon.controllers.kinds import controller_of
 from daemon.core.rollback.policy import evaluation, messages, preconditions
 from daemon.model.alert import Alert, AlertGroup, MalformedAlert, PolicyRule, find_rule
-from daemon.model.canary import CanaryRef
+from daemon.model.alert_delivery import describe_not_given
+from daemon.model.canary import Canary, CanaryRef
 from daemon.model.decision import Decision, Reason, Verdict
 from daemon.model.resources import Resource
 from daemon.model.rollback import RollbackFilter, RollbackPhase, Trigger
@@ -76,7 +77,7 @@ def _explain_alert(
     if decision.verdict is not Verdict.IGNORE:
         # A webhook names one receiver for its group, and the API names those of each alert.
         routed = dataclasses.replace(alert, receivers=(*alert.receivers, receiver))
-        decision = _check_is_polled(settings, routed) or decision
+        decision = _check_is_polled(settings, routed, snapshot.canary) or decision
     would_write = decision.verdict is Verdict.ROLL_BACK and decision.reason is Reason.ALERT_FIRES
     writes = [
         f"{change.route} {change.path}: {change.before:g}% -> {change.after:g}%"
@@ -88,9 +89,11 @@ def _explain_alert(
     )
 
 
-def _check_is_polled(settings: Settings, alert: Alert) -> Decision | None:
+def _check_is_polled(settings: Settings, alert: Alert, canary: Canary | None) -> Decision | None:
     """Without ``alert_polling.match``, alerts come by a route, which this command cannot see."""
     selection = settings.alert_polling.selection
+    if canary is not None and selection.lacks_route(alert) and not (alert.is_drill or settings.is_given(canary)):
+        return Decision(Verdict.IGNORE, Reason.POLICY_IGNORES, describe_not_given(canary))
     unmet = ", ".join(map(str, selection.find_unmet(alert)))
     if not unmet:
         return None

@@ -1,12 +1,17 @@
-"""Decides from the configuration of Alertmanager which alerts are meant for this Pullback, and how to send a drill."""
+"""Decides from the configuration of Alertmanager which alerts are meant for this Pullback, and how to send a drill.
+
+Polling sees the alerts of all teams. One without a route to Pullback counts only for a canary that a team has given to
+Pullback (invariant 29).
+"""
 
 import dataclasses
 import datetime
 from collections.abc import Callable, Collection, Mapping
 from typing import Any
 
-from daemon.model import alert_routing, time_intervals
+from daemon.model import alert_routing, protection, time_intervals
 from daemon.model.alert import CANARY_ALERT_PREFIX, DRILL_SEVERITY_LABEL, Alert, is_probe
+from daemon.model.canary import Canary
 from daemon.parsing.matchers import Matcher
 from daemon.parsing.patterns import Pattern
 
@@ -35,13 +40,7 @@ class PollSelection:
         ``config`` is empty if Alertmanager does not show it. ``senders`` are the receivers from which this replica has
         had a webhook.
         """
-        own = find_own_receivers(config) | {name.removesuffix(_WATCHDOG_SUFFIX) for name in senders}
-
-        def is_own(name: str) -> bool:
-            if self.receiver is not None:
-                return self.receiver.matches(name)
-            # The Prometheus operator adds the prefix NAMESPACE/NAME/.
-            return name in own or (not config and name.rpartition("/")[2] == _DEFAULT_RECEIVER)
+        is_own = self.build_receiver_filter(config, senders)
 
         def is_selected(alert: Alert) -> bool:
             if not any(map(is_own, alert.receivers)):
@@ -53,6 +52,18 @@ class PollSelection:
 
         return is_selected
 
+    def build_receiver_filter(self, config: Mapping[str, Any], senders: Collection[str]) -> Callable[[str], bool]:
+        """Selects the names of the receivers that lead to this Pullback."""
+        if self.receiver is not None:
+            return self.receiver.matches
+        own = find_own_receivers(config) | {name.removesuffix(_WATCHDOG_SUFFIX) for name in senders}
+        # The Prometheus operator adds the prefix NAMESPACE/NAME/.
+        return lambda name: name in own or (not config and name.rpartition("/")[2] == _DEFAULT_RECEIVER)
+
+    def lacks_route(self, alert: Alert) -> bool:
+        """For a command, which knows no routes: whether only ``match`` can bring the alert to Pullback."""
+        return bool(self.match) and not any(map(self._can_be_own, alert.receivers))
+
     def is_left_out_by_name(self, alert: Alert) -> bool:
         """Whether only its name keeps a team's alert from Pullback. Other matchers and routes exclude on purpose."""
         if alert.is_drill or alert.name.startswith(CANARY_ALERT_PREFIX) or any(map(self._can_be_own, alert.receivers)):
@@ -62,7 +73,7 @@ class PollSelection:
 
     def find_unmet(self, alert: Alert) -> tuple[Matcher, ...]:
         """The matchers that keep an alert from the polling. Empty if one of its receivers can be Pullback."""
-        if any(map(self._can_be_own, alert.receivers)):
+        if not self.lacks_route(alert):
             return ()
         return tuple(matcher for matcher in self.match if not self._accepts(matcher, alert))
 
@@ -80,6 +91,20 @@ class PollSelection:
         if matcher.operator == "=" and (matcher.label, matcher.value) in self.external_labels and not alert.is_drill:
             return bool(alert.labels.get(matcher.label))
         return matcher.matches(alert.labels)
+
+
+def is_given(canary: Canary, *, settings_act: bool) -> bool:
+    """Whether a team has given its releases to Pullback. ``settings_act``: its ``detection.mode`` is ``act``."""
+    asks_pullback = bool(canary.webhook_types or canary.hold_webhook_types) or canary.stage_driven
+    # Only its annotation makes a Deployment a canary by replicas, and `protect` has nothing to add to it.
+    return settings_act or asks_pullback or canary.is_by_replicas or protection.is_expected(canary)
+
+
+def describe_not_given(canary: Canary) -> str:
+    return (
+        f"nobody has protected {canary.ref}, and Alertmanager does not route the alert to Pullback; "
+        f"{protection.protect_command(canary)}"
+    )
 
 
 def find_own_receivers(config: Mapping[str, Any]) -> set[str]:

@@ -177,7 +177,8 @@ class AlertPollingSettings(Group):
     timeout: Annotated[Seconds, pydantic.Field(gt=0)] = 5.0
     """Time limit of one request."""
     match: tuple[str, ...] = ()
-    """Matchers as in Alertmanager. Alerts that match all of them count even if they are not routed to Pullback."""
+    """Matchers as in Alertmanager. Alerts that match all of them count for protected canaries, even if they are not
+    routed to Pullback."""
     ca_file: pathlib.Path | None = None
     """The certificate authority in PEM format. Default: the authorities of the system."""
     headers: Headers = pydantic.Field(default={})

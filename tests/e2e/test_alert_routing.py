@@ -131,6 +131,7 @@ async def test_polling_acts_on_the_alerts_that_alertmanager_sends(
         given = {"alertname": "CanaryErrors", "severity": "critical", "namespace": setup.namespace, "canary": name}
         async with session.post(f"{alertmanager.url}/api/v2/alerts", json=[{"labels": given | more}]) as response:
             assert response.ok
+    await setup.protect("matched")
     await webhook.arrived.wait()
     url = alertmanager.url.replace("://", "://ops:madeUpPw1@")
     polling = {"alertmanager_urls": [url], "match": ["alertname=QueueGrows"], "interval": 1}

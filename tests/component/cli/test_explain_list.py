@@ -15,6 +15,8 @@ def listed(alert, receiver="team", **status):
 @pytest.mark.parametrize("encoding", ["utf-8", "utf-8-sig", "utf-16"])
 async def test_each_alert_gets_the_decision_of_a_daemon_that_polls(encoding, setup, tmp_path, pullback):
     await setup.add_canary(weight=10)
+    await setup.protect()
+    await setup.add_canary("cart")
     firing = objects.alert(setup.namespace, prometheus="main")
     other_name = objects.alert(setup.namespace, prometheus="main", alertname="OrdersFail")
     cases = [
@@ -27,6 +29,7 @@ async def test_each_alert_gets_the_decision_of_a_daemon_that_polls(encoding, set
         (firing | {"status": "resolved"}, "IGNORE", "resolved"),
         (listed(firing) | {"labels": None}, "IGNORE", "alerts[7].labels"),
         (None, "IGNORE", "alerts[8]: expected an object"),
+        (listed(objects.alert(setup.namespace, "cart", prometheus="main")), "IGNORE", "nobody has protected"),
     ]
     config, saved = tmp_path / "polling.json", tmp_path / "alerts.json"
     config.write_text(json.dumps({"alert_polling": {"match": ['alertname=~"Canary.+"', 'prometheus="main"']}}))

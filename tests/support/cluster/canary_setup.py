@@ -33,6 +33,12 @@ class CanarySetup:
         await self.create(CANARIES, builders.canary(self.namespace, name))
         await self.set_status(name, **status)
 
+    async def protect(self, name: str = "podinfo", collection: str = CANARIES) -> None:
+        """Add the annotation that ``pullback protect`` sets."""
+        await self.merge(
+            collection, name, {"metadata": {"annotations": builders.pullback_annotations(detection="act")}}
+        )
+
     async def set_status(self, name: str = "podinfo", phase: str = "Progressing", **status: Any) -> None:
         document = {"status": builders.canary_status(phase, **status)}
         await self.merge(CANARIES, f"{name}/status", document)

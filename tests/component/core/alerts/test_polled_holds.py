@@ -67,6 +67,7 @@ async def release(cluster, setup, tmp_path, monkeypatch):
     monkeypatch.setattr(poller.AlertPoller, "_jittered_interval", lambda _: 0.1)
     monkeypatch.setattr(missed_alert_ends, "_ENDED_AFTER", datetime.timedelta(0))
     await setup.add_canary(weight=25)
+    await setup.protect()
     async with serving() as alertmanager, notice_servers(tmp_path) as channels:
         settings = SETTINGS | {"alert_polling": SETTINGS["alert_polling"] | {"alertmanager_urls": [alertmanager.url]}}
         async with running(cluster, tmp_path, notices=channels.notices, **settings) as daemon:
