@@ -425,7 +425,7 @@ class RecordingOpsgenie(Recorder):
         if request.headers.get("Authorization") != f"GenieKey {self.api_key}":
             return _opsgenie(422, "Key format is not valid!")
         if request.path.startswith(f"{self.prefix}/v2/alerts/requests/"):
-            return web.json_response({"data": self._result})
+            return web.json_response(self._result if self.prefix == JIRA_SERVICE_MANAGEMENT else {"data": self._result})
         if request.path == f"{self.prefix}/v2/alerts":
             self._result = {"isSuccess": True, "status": "Created alert"}
             return self._create(request.json)

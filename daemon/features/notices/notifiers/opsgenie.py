@@ -122,8 +122,10 @@ class OpsgenieNotifier:
                 return  # the key has no read access, so a repetition could not be verified either
             if answer.status == 404:
                 continue
-            result = text.truncate_line(http_responses.hide(str(answer.field("data", "status")), [key]), 200)
-            is_success = answer.field("data", "isSuccess") or answer.field("data", "success")
+            # Opsgenie wraps the result in `data`. The reference of Jira Service Management shows it without.
+            place = ("data",) if answer.field("data") else ()
+            result = text.truncate_line(http_responses.hide(str(answer.field(*place, "status")), [key]), 200)
+            is_success = answer.field(*place, "isSuccess") or answer.field(*place, "success")
             if is_success or any(one in result.lower() for one in harmless):
                 return
             raise errors.Unavailable(f"{self._service} accepted the request, but did not carry it out: {result}")
