@@ -1,6 +1,7 @@
 """Notifies people of a rollback whose record cannot be written, or that no canary object could have.
 
-Every replica does this for its own rollbacks: no other one knows of them, and there may be no leader.
+Every replica does this for its own rollbacks: no other one knows of them, and there may be no leader. For the same
+reason, it ends these notices itself.
 """
 
 import asyncio
@@ -12,6 +13,7 @@ from daemon import errors, protocols
 from daemon.concurrency import backoff
 from daemon.concurrency.time_slices import iterate_in_slices
 from daemon.core.cluster.store import Store
+from daemon.core.rollback.policy.active_rollback import ActiveRollback
 from daemon.core.rollback.reconcile_state import ReconcileStates
 from daemon.core.rollback.snapshot import SnapshotBuilder
 from daemon.features.notices.policy import unrecorded_notices
@@ -21,7 +23,7 @@ from daemon.model.alert import Alert, AlertSource, PolicyRule
 from daemon.model.canary import CanaryRef
 from daemon.model.channel_selector import EVERYTHING, ChannelSelector
 from daemon.model.decision import Decision, Reason, RollbackRequest
-from daemon.model.notice import Notice, Severity
+from daemon.model.notice import Notice, NoticeAction, Severity
 from daemon.model.steps import CreateRollback, StepResult, UpdateRollback
 from daemon.protocols import Observer
 
@@ -45,6 +47,16 @@ class _Failure:
     """By channel."""
 
 
+@dataclasses.dataclass(slots=True)
+class _Sent:
+    """A notice that a channel has, and that needs an end."""
+
+    failure: _Failure
+    notice: Notice
+    reference: str = ""
+    is_ending: bool = False
+
+
 class UnrecordedRollbacks(Observer):
     """Collects the failed writes. ``run`` sends each notice once, in the background (invariant 2)."""
 
@@ -57,6 +69,7 @@ class UnrecordedRollbacks(Observer):
         channels: Mapping[str, protocols.Notifier],
         observer: protocols.Observer,
         random_source: protocols.Random,
+        clock: protocols.Clock,
         severity: Severity,
         selectors: Mapping[str, ChannelSelector] | None = None,
         rules: tuple[PolicyRule, ...] = (),
@@ -68,11 +81,14 @@ class UnrecordedRollbacks(Observer):
         self._channels = channels
         self._observer = observer
         self._random_source = random_source
+        self._clock = clock
         self._severity = severity
         self._slots = {name: asyncio.Semaphore(_CONCURRENCY) for name in channels}
         self._turns = defaultdict[tuple[str, str], asyncio.Lock](asyncio.Lock)
         """By channel and namespace. Each namespace waits for a slot with one notice, so it delays no other one."""
         self._failures: dict[CanaryRef, _Failure] = {}
+        self._sent: dict[tuple[CanaryRef, str, str], _Sent] = {}
+        """By canary, channel and the ``dedup_key`` of the notice."""
         self._has_failures = asyncio.Event()
         self._without_route = ReplicaCanaryNotices(channels, observer, severity, self._selects, rules)
 
@@ -116,7 +132,9 @@ class UnrecordedRollbacks(Observer):
                         self._start_deliveries(ref, deliveries)
                     except Exception as error:  # noqa: BLE001 - reported; the other canaries still get their notices
                         self._observer.reconcile_failed(ref, error)
-                if not self._failures:
+                async for ref, channel, key in iterate_in_slices(tuple(self._sent)):
+                    self._start_end(ref, channel, key, deliveries)
+                if not (self._failures or self._sent):
                     self._has_failures.clear()
 
     def _find_request(self, ref: CanaryRef) -> RollbackRequest | None:
@@ -136,8 +154,7 @@ class UnrecordedRollbacks(Observer):
             return
         record = self._store.record(ref, rollback.request.record_name)
         seconds = asyncio.get_running_loop().time() - failure.since
-        is_escalated = rollback.is_escalated or bool(rollback.writes.refused or rollback.abort.refused)
-        key = unrecorded_notices.find_due_key(rollback.request, record, seconds, is_escalated=is_escalated)
+        key = unrecorded_notices.find_due_key(rollback.request, record, seconds, is_escalated=_is_escalated(rollback))
         severity = rollback.request.severity or self._severity
         selected = (name for name in self._channels if self._selects(name, ref, severity))
         due = [name for name in selected if key and (name, key) not in failure.started]
@@ -156,18 +173,62 @@ class UnrecordedRollbacks(Observer):
         try:
             async with self._turns[channel, ref.namespace], self._slots[channel]:
                 if failure.problem:
-                    await self._channels[channel].deliver(notice, "", uncertain=True)
+                    sent, place = _Sent(failure, notice), (ref, channel, notice.summary.dedup_key)
+                    if notice.action is NoticeAction.OPEN:
+                        self._sent[place] = sent  # an attempt without an answer can have opened the incident
+                    sent.reference = await self._channels[channel].deliver(notice, "", uncertain=True)
+                    self._sent[place] = sent
+                    self._has_failures.set()
                     self._observer.notice_sent(ref, channel, notice.key, None)
                     return
         except errors.ExternalError as error:
             self._observer.notice_sent(ref, channel, notice.key, error)
             if isinstance(error, errors.Rejected):
                 return
-            attempts = failure.failed_deliveries[channel]
-            failure.failed_deliveries[channel] += 1
-            delay = backoff.delay(attempts, _BACKOFF_INITIAL_SECONDS, _BACKOFF_MAX_SECONDS, self._random_source)
-            await asyncio.sleep(max(delay, error.retry_after if isinstance(error, errors.RateLimited) else 0.0))
+            await self._back_off(failure, channel, error)
         except Exception as error:  # noqa: BLE001 - reported; a notifier must not stop the daemon
             self._observer.reconcile_failed(ref, error)
             return
         failure.started.discard((channel, notice.key))
+
+    async def _back_off(self, failure: _Failure, channel: str, error: errors.ExternalError) -> None:
+        attempts = failure.failed_deliveries[channel]
+        failure.failed_deliveries[channel] += 1
+        delay = backoff.delay(attempts, _BACKOFF_INITIAL_SECONDS, _BACKOFF_MAX_SECONDS, self._random_source)
+        await asyncio.sleep(max(delay, error.retry_after if isinstance(error, errors.RateLimited) else 0.0))
+
+    def _start_end(self, ref: CanaryRef, channel: str, key: str, deliveries: asyncio.TaskGroup) -> None:
+        sent, state = self._sent.get((ref, channel, key)), self._states.get(ref)
+        if sent is None or sent.is_ending:
+            return
+        request = sent.failure.request
+        record, rollback = self._store.record(ref, request.record_name), state.rollback if state is not None else None
+        if rollback is not None and rollback.request.record_name == request.record_name:
+            # An escalation that has passed during the fault is never stored.
+            is_escalated = bool(sent.failure.problem) and _is_escalated(rollback)
+            if not unrecorded_notices.is_replaced(request, record, channel, is_escalated=is_escalated):
+                return
+        sent.is_ending = True
+        end = unrecorded_notices.build_end(sent.notice, self._clock.now(), is_recorded=record is not None)
+        deliveries.create_task(self._deliver_end(ref, channel, end, sent))
+
+    async def _deliver_end(self, ref: CanaryRef, channel: str, end: Notice, sent: _Sent) -> None:
+        """Makes one attempt, like ``_deliver``."""
+        try:
+            async with self._turns[channel, ref.namespace], self._slots[channel]:
+                await self._channels[channel].deliver(end, sent.reference, uncertain=True)
+            self._observer.notice_sent(ref, channel, end.key, None)
+        except errors.ExternalError as error:
+            self._observer.notice_sent(ref, channel, end.key, error)
+            if not isinstance(error, errors.Rejected):
+                await self._back_off(sent.failure, channel, error)
+                sent.is_ending = False
+                return
+        except Exception as error:  # noqa: BLE001 - reported; a notifier must not stop the daemon
+            self._observer.reconcile_failed(ref, error)
+        self._sent.pop((ref, channel, end.summary.dedup_key), None)
+        sent.failure.started.discard((channel, sent.notice.key))  # the fault can return
+
+
+def _is_escalated(rollback: ActiveRollback) -> bool:
+    return rollback.is_escalated or bool(rollback.writes.refused or rollback.abort.refused)

@@ -1,14 +1,20 @@
 """Plans the notices about a rollback whose record the API server does not store.
 
 All other notices come from the record. But the fault that blocks a route write often blocks every write, for example
-a policy engine that is down, or a full etcd.
+a policy engine that is down, or a full etcd. Such a notice ends when the channel has had a notice from the record, or
+when the rollback has ended.
 """
+
+import dataclasses
+import datetime
+import math
 
 from daemon.core.correlation import versions
 from daemon.core.rollback.policy import evaluation, messages
 from daemon.features.notices.policy import rollback_summary
-from daemon.features.notices.policy.accounts import unrecorded
+from daemon.features.notices.policy.accounts import ends, unrecorded
 from daemon.features.notices.policy.notice_plan import NoticeEvent
+from daemon.model.canary import CanaryRef
 from daemon.model.decision import CanarySnapshot, Decision, Reason, RollbackRequest
 from daemon.model.notice import ChannelStyle, Fact, Notice, NoticeAction, NoticeSummary, RollbackState, Severity
 from daemon.model.rollback import Rollback
@@ -75,6 +81,35 @@ def build_notice(
         canary_kind=canary.object_kind,
     )
     return Notice(key, _ACTIONS[style], summary, snapshot.now, summary.description, is_page=True)
+
+
+def is_replaced(request: RollbackRequest, record: Rollback | None, channel: str, *, is_escalated: bool) -> bool:
+    """Whether the record has what the notice has told, and the channel has heard of the record."""
+    state = record.notice(channel) if record is not None else None
+    is_told = state is not None and bool(state.delivered)
+    return is_told and not find_due_key(request, record, math.inf, is_escalated=is_escalated)
+
+
+def build_end(notice: Notice, now: datetime.datetime, *, is_recorded: bool) -> Notice:
+    """Closes the incident of ``notice``, or replaces its message."""
+    earlier = notice.summary
+    ref = CanaryRef(earlier.namespace, earlier.canary)
+    if is_recorded:
+        account = ends.describe(ref, "its rollback is recorded now", f"The notices of Rollback {earlier.record} apply.")
+    else:
+        why = "Pullback no longer tries to store the record."
+        account = ends.describe_unknown(ref, "its rollback has ended without a record", why, "Check what users get.")
+    summary = dataclasses.replace(
+        earlier,
+        state=RollbackState.COMPLETED,
+        title=account.title,
+        description=account.body,
+        account=account,
+        facts=(),
+        commands=(),
+    )
+    action = NoticeAction.CLOSE if notice.action is NoticeAction.OPEN else notice.action
+    return Notice(f"{notice.key}-ended", action, summary, now, account.body, is_page=False)
 
 
 def _list_commands(snapshot: CanarySnapshot, request: RollbackRequest, decision: Decision) -> tuple[str, ...]:

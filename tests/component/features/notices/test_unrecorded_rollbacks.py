@@ -7,6 +7,7 @@ from unittest.mock import Mock
 import pytest
 
 from daemon import errors
+from daemon.core.rollback.policy.active_rollback import ActiveRollback, State
 from daemon.core.rollback.reconcile_state import ReconcileStates
 from daemon.features.notices.policy import unrecorded_notices
 from daemon.features.notices.unrecorded_rollbacks import UnrecordedRollbacks
@@ -106,6 +107,27 @@ def test_a_short_fault_causes_no_second_incident(run):
     run(scenario)
 
 
+@pytest.mark.parametrize("resources", [["rollbacks"], ["rollbacks", "virtualservices"]], ids=["record", "all"])
+def test_the_notice_ends_when_those_of_the_record_take_over(run, resources):
+    async def scenario(release, channels):
+        for resource in resources:
+            refuse_writes(release, KYVERNO, resource=resource)
+        started_at = release.loop.now()
+        assert await release.alert(started_at) == 503
+        await release.wait_for(lambda: channels.pager.incidents and channels.slack.cards, within=30)
+        await asyncio.sleep(60)
+        assert ["unrecorded" in key for key in channels.pager.incidents] == [True]
+
+        channels.pager.fail(*[notifier_servers.status(500)] * 3)
+        release.api.faults.clear()
+        await release.alert(started_at)
+        await release.wait_for(lambda: channels.pager.resolved, within=120)
+        assert ["unrecorded" in key for key in channels.pager.incidents] == [False]
+        assert [card["text"] for card in channels.slack.cards if "cannot be recorded" in card["text"]] == []
+
+    run(scenario, resolve=True)
+
+
 def test_a_channel_that_is_down_for_a_long_time_still_gets_the_notice(run):
     async def scenario(release, channels):
         refuse_writes(release, KYVERNO)
@@ -151,10 +173,12 @@ async def test_many_notices_of_one_namespace_do_not_delay_another_one(monkeypatc
         channels={"pager": Mock(deliver=deliver)},
         observer=Mock(),
         random_source=loop,
+        clock=loop,
         severity=Severity.P1,
     )
     for ref in [*(CanaryRef("noisy", str(number)) for number in range(100)), CanaryRef("shop", "cart")]:
-        states.get_or_create(ref).request = request = Mock(dry_run=False, is_drill=False)
+        request = Mock(dry_run=False, is_drill=False)
+        states.get_or_create(ref).begin(ActiveRollback(request, State.ZEROING))
         record = SimpleNamespace(name=request.record_name)
         unrecorded.step_done(ref, StepResult(CreateRollback(record), loop.now(), errors.Rejected("exceeded quota")))
     running = asyncio.create_task(unrecorded.run())
