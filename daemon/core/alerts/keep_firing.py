@@ -11,8 +11,8 @@ from daemon.model.alert import Alert, AlertGroup
 from daemon.model.decision import GroupAnswer, Reason
 
 _MAX_AGE = datetime.timedelta(minutes=1)
-_EARLIER = frozenset({Reason.ALERT_OLDER_THAN_REVISION, Reason.ALREADY_HANDLED})
-"""Only an alert that began before the revision needs the time."""
+_EARLIER = frozenset({Reason.ALERT_OLDER_THAN_REVISION, Reason.ALREADY_HANDLED, Reason.AMBIGUOUS})
+"""Only an alert that can be about earlier pods needs the time."""
 
 
 class KeepFiring:

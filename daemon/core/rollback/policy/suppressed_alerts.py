@@ -19,7 +19,11 @@ def soften(snapshot: CanarySnapshot, alert: Alert, rule: PolicyRule, decision: D
     has_weight_to_hold = canary is not None and canary.is_under_analysis and not canary.is_by_replicas
     if rule.action is not AlertAction.ROLLBACK or snapshot.dry_run or not has_weight_to_hold:
         return Decision(Verdict.IGNORE, Reason.ALERT_SUPPRESSED, detail)
-    if decision.verdict is Verdict.PAUSE and not _holds_already(snapshot, alert):
+    if (
+        decision.verdict is Verdict.PAUSE
+        and decision.reason is not Reason.AMBIGUOUS
+        and not _holds_already(snapshot, alert)
+    ):
         return Decision(Verdict.IGNORE, Reason.ALERT_OLDER_THAN_REVISION, f"{detail}, and is older than this revision")
     if decision.verdict is Verdict.PAUSE or decision.reason in {Reason.ALERT_FIRES, Reason.STABLE_NOT_READY}:
         return Decision(Verdict.PAUSE, Reason.ALERT_SUPPRESSED, f"{detail}; no traffic increase while it fires")

@@ -11,7 +11,7 @@ from daemon.model.verdict import can_hold
 from daemon.parsing.text import quote_line
 
 LOST_PAUSE = "The Rollout waits in no pause step, and spec.paused is not set, so the weight can rise."
-_EARLIER_ALERT = "The alert can be about the previous version. Wait for its end, or roll back if this one fails too."
+_EARLIER_ALERT = "The alert can be about other pods. Wait for its end, or roll back if this version fails too."
 _AT_ZERO = "Wait for the end of the alert. If this version is its fix, or the alert is harmless, end its hold now."
 _MAX_QUOTES = 3
 _MAX_QUOTE_LENGTH = 200
