@@ -7,6 +7,7 @@ Prometheus and Alertmanager::
     examination, documents          the settings and documents that an examination needs, and its findings
     scope, embedded_config          which documents and rules are examined; configurations within objects
     alert_rules, promql*            alert rules and their expressions
+    rule_effects                    the canaries that each rule would roll back, hold or miss
     alertmanager_config             routes and receivers of Alertmanager
     other_receivers                 what Pullback's routes do to the team's own alerts
     flagger_config                  Canary objects: webhooks, analysis, metrics

@@ -2,13 +2,14 @@
 
 import dataclasses
 import enum
-from collections.abc import Iterable, Mapping
+from collections.abc import Callable, Iterable, Mapping
 from typing import Any
 
 from daemon import errors
 from daemon.kubernetes import flagger
 from daemon.model import alert_routing
 from daemon.model.alert import AlertAction, DefaultMode, LabelNames, PolicyRule, find_rule
+from daemon.model.canary import Canary
 from daemon.model.gate import GateProfile
 from daemon.parsing.matchers import Matcher
 from daemon.server.authentication import WebhookAuthenticator
@@ -45,6 +46,8 @@ class DoctorContext:
     """Maximum seconds from the first failed request to 0%, at an error rate of 5%."""
     checks: Mapping[str, Mapping[str, Any]]
     """``gates.checks`` of the configuration."""
+    is_given: Callable[[Canary], bool]
+    """Whether polled alerts without a route count for a canary."""
     shared_flagger_user: str | None = None
     """The user name of the deprecated password for all namespaces, if there is one."""
     external_labels: Mapping[str, str] = dataclasses.field(default_factory=dict)
@@ -82,6 +85,7 @@ def build_context(settings: Settings, budget: float = 60.0) -> DoctorContext:
         kubernetes=settings.kubernetes,
         budget=budget,
         checks=settings.gates.checks,
+        is_given=settings.is_given,
         alertmanager_replicas=len(settings.alert_polling.alertmanager_urls),
         polls_default_receiver=bool(settings.alert_polling.alertmanager_urls) and not settings.alert_polling.receiver,
         polled=settings.alert_polling.selection.match if settings.alert_polling.alertmanager_urls else (),
@@ -124,6 +128,10 @@ class Finding:
     observed: str
     expected: str = ""
     fix: str = ""
+
+    @property
+    def is_problem(self) -> bool:
+        return self.severity in {FindingSeverity.FAIL, FindingSeverity.WARN}
 
     def as_json(self) -> dict[str, Any]:
         return {**dataclasses.asdict(self), "severity": self.severity.value}

@@ -1,0 +1,93 @@
+"""``doctor`` says which canaries each rule would roll back, only hold, or miss."""
+
+import pytest
+import yaml
+
+from tests.support.builders import objects
+from tests.support.builders.doctor_rules import rule
+from tests.support.builders.examination import examine, find_one
+from tests.support.cluster import argo_rollout_setup as argo
+
+ERRORS = "sum{by}(rate(http_requests_total{{{matchers}}}[1m])) > 1"
+BOTH = f"shop/cart, shop/{argo.NAME}"
+ROUTES = "route: {receiver: team}\nreceivers: [{name: team}]"
+
+
+def build_objects():
+    deployment = objects.deployment("shop", "cart")
+    deployment["spec"]["template"]["metadata"]["labels"]["team"] = "storefront"
+    cart = objects.canary("shop", "cart"), objects.virtual_service("shop", "cart", canary_weight=0), deployment
+    return yaml.safe_dump_all([*cart, argo.rollout("shop", argo.BY_SERVICES), argo.virtual_service("shop", 0)])
+
+
+def build_rule(matchers="", by="", **labels):
+    return rule(ERRORS.format(by=by and f" by ({by}) ", matchers=matchers), labels=labels)
+
+
+@pytest.mark.parametrize(
+    ("given", "expected"),
+    [
+        (build_rule(), f"would roll back {BOTH}"),
+        (build_rule('namespace="shop"', component="canary"), f"would roll back {BOTH}"),
+        (build_rule('version="canary"', "status"), f"would roll back {BOTH}"),
+        (build_rule(severity="warning"), f"would only hold {BOTH}"),
+        (build_rule(namespace="shop", canary="cart"), f"would roll back shop/cart, and miss shop/{argo.NAME}"),
+        (build_rule('app="cart"', "app"), f"would roll back shop/cart, and miss shop/{argo.NAME}; if the rule"),
+    ],
+)
+def test_a_rule_that_works_lists_its_canaries(given, expected):
+    found = examine(given, build_objects())
+    assert expected in find_one(found, "rules/stops").observed
+    assert [one.id for one in found if one.id in {"rules/stops-nothing", "rules/fixed-version"}] == []
+
+
+@pytest.mark.parametrize(
+    ("given", "name", "observed", "fix"),
+    [
+        (
+            build_rule(team="sre"),
+            "only-holds",
+            f"roll back shop/{argo.NAME}, and only hold shop/cart",
+            "`canary: cart`",
+        ),
+        (build_rule(component="backend"), "stops-nothing", f"would miss {BOTH}", "`canary: cart`"),
+        (build_rule(namespace="shop", canary="crat"), "stops-nothing", "no canary of that name", "`canary: cart`"),
+        (build_rule(namespace="bank", canary="cart"), "stops-nothing", "about namespace bank", "the namespace"),
+        (build_rule('track="stable"'), "stops-nothing", "the stable version", "the canary's pods"),
+    ],
+)
+def test_a_rule_that_does_not_work_gets_the_label_that_settles_it(given, name, observed, fix):
+    found = examine(given, build_objects())
+    finding = find_one(found, f"rules/{name}")
+    assert (observed in finding.observed, fix in finding.fix) == (True, True), finding
+    assert not {"rules/alert", "rules/stops", "rules/no-correlation"} & {one.id for one in found}
+
+
+@pytest.mark.parametrize(
+    ("given", "deciding"),
+    [
+        (build_rule(by="namespace, app, status"), "(app, namespace decide)"),
+        (build_rule(by="unit", canary="{{ $labels.unit }}"), "(canary decides)"),
+        (build_rule('version="v9"'), "(version decides)"),
+        (rule("rate(errors_total[1m]) > 1"), "(the labels of its series decide)"),
+    ],
+)
+def test_nothing_is_claimed_if_the_firing_alert_decides(given, deciding):
+    found = examine(given, build_objects())
+    assert deciding in find_one(found, "rules/depends-on-labels").observed
+    assert not [one for one in found if one.id.startswith("rules/stops")]
+
+
+def test_a_rule_that_can_never_match_fails_without_any_canary():
+    assert (
+        find_one(examine(build_rule('track="canary"', component="backend")), "rules/stops-nothing").severity == "fail"
+    )
+
+
+def test_a_polled_rule_misses_the_canaries_that_nobody_has_protected():
+    polling = {"alertmanager_urls": ["http://alertmanager"], "match": ['alertname=~"Canary.+"']}
+    documents = build_rule(), build_objects(), ROUTES
+    assert (
+        "pullback protect shop/cart" in find_one(examine(*documents, alert_polling=polling), "rules/not-protected").fix
+    )
+    assert find_one(examine(*documents, alert_polling=polling, detection={"mode": "act"}), "rules/stops")
