@@ -152,7 +152,8 @@ async def test_a_cluster_without_problems(
     assert report["budget"][0]["seconds"] == 51.0
     assert not [one for one in report["budget"][0]["segments"] if one["assumed"] and "Envoy" not in one["name"]]
     unchecked = {one["id"]: one["observed"] for one in report["findings"] if one["severity"] == "not-checked"}
-    assert unchecked.keys() == {"permissions/daemon", "daemon/not-checked", "protection/not-checked"}
+    assert unchecked.keys() == {"permissions/daemon", "daemon/not-checked", "protection/not-checked",
+                                "rules/depends-on-labels"}  # fmt: skip
     assert "no --daemon-url" in unchecked["daemon/not-checked"]
 
 
@@ -202,7 +203,7 @@ async def test_output_formats(
     if output == "yaml":
         assert sorted(read(output, out)) == ["budget", "findings", "summary"]
     else:
-        assert "0 failed, 0 warnings, 3 not checked, " in out
+        assert "0 failed, 0 warnings, 4 not checked, " in out
         assert "from the first failed request to 0%, at 5% errors" in out
 
 
