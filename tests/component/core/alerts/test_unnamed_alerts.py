@@ -177,6 +177,17 @@ async def test_the_rollback_of_the_same_service_holds_only_a_fix_without_request
     assert await shop.daemon.deliver(shop.build(begins_in=1)) == expected
 
 
+async def test_a_held_canary_is_not_blamed_while_the_fix_of_the_other_service_runs(shop, monkeypatch):
+    await shop.releases.start("cart")
+    await shop.releases.roll_back("cart")
+    await shop.releases.start("search")
+    alert = shop.build()
+    assert await shop.daemon.deliver(alert) == HOLDS
+    await shop.releases.deploy_fix("cart", 10)
+    monkeypatch.setattr(own_pods, "_RESOLVE_SECONDS", -600.0)
+    assert (await shop.daemon.deliver(alert), await shop.releases.is_held("search")) == (AMBIGUOUS, True)
+
+
 async def test_a_healthy_promotion_of_another_service_causes_no_doubt(shop):
     await shop.releases.start("cart")
     await shop.releases.promote("cart")
