@@ -50,7 +50,7 @@ async def start_prometheus(lab, binaries):
     }))  # fmt: skip
     address = f"127.0.0.1:{free_port()}"
     command = [binaries.prometheus, "--config.file=prometheus.yaml", f"--web.listen-address={address}",
-               "--rules.alert.resend-delay=1s"]  # fmt: skip
+               "--rules.alert.resend-delay=1s", "--storage.tsdb.path=data"]  # fmt: skip
     child = await lab.children.start("prometheus", command, folder=lab.folder)
     await wait_until_ready(child, f"http://{address}/-/ready", lab.session)
 

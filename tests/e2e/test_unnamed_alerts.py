@@ -54,7 +54,8 @@ async def monitoring(alerting_binaries, children, session, namespace, tmp_path):
             "alerting": {"alertmanagers": [{"static_configs": [{"targets": [alertmanager.address]}]}]},
         }))  # fmt: skip
         command = [alerting_binaries.prometheus, "--config.file=prometheus.yaml", f"--web.listen-address={address}"]
-        child = await children.start("prometheus", [*command, "--rules.alert.resend-delay=1s"], folder=tmp_path)
+        command += ["--rules.alert.resend-delay=1s", "--storage.tsdb.path=data"]
+        child = await children.start("prometheus", command, folder=tmp_path)
         await wait_until_ready(child, f"http://{address}/-/ready", session)
         yield series, port
 
