@@ -2,7 +2,7 @@
 
 With the steps ``setWeight: 20, pause, analysis, setWeight: 50``, a hold that begins in the pause lets the analysis run,
 because that adds no traffic and can stop the release. The Rollout waits in the analysis until it has passed, and
-then in the pause.
+then in the pause. It never returns into a check that has passed, because that would run the team's Job again.
 """
 
 from daemon.model import capacity
@@ -37,14 +37,36 @@ def find(canary: Canary, *, restarts: bool) -> int:
     position = max(earliest, position)
     next_increase = progress.find_next_increase(position)
 
-    reached = max(progress.index, held.reached if held is not None else 0)
+    reached = count_passed(progress, held)
     checks = [index for index in range(position, next_increase) if _is_left(progress, index, reached)]
     step = checks[-1] if checks else position
     candidates = [*range(step, next_increase)]
     if not checks:
         candidates += [*range(step, earliest - 1, -1), *range(step, first_raise)]
     highest = first_weight if _may_start(progress, held, step) else steps[step].weight
-    return next((index for index in candidates if steps[index].is_pause and steps[index].weight <= highest), step)
+    pauses = (index for index in candidates if steps[index].is_pause and steps[index].weight <= highest)
+    return next(pauses, _step_before_checks(progress, step, earliest))
+
+
+def count_passed(progress: RolloutProgress, held: HeldAt | None) -> int:
+    """How many steps have passed, also before a return."""
+    return max(progress.passed_steps, held.reached if held is not None else 0)
+
+
+def find_after_passed_checks(progress: RolloutProgress, reached: int) -> int:
+    """The step after the present one, and after the passed checks that follow it. No check changes the weight."""
+    later = range(progress.index + 1, min(reached, len(progress.steps)))
+    return next((index for index in later if progress.steps[index].check is None), max(later.start, later.stop))
+
+
+def _step_before_checks(progress: RolloutProgress, step: int, earliest: int) -> int:
+    """``step``, unless the Rollout would return into a check there. Argo Rollouts runs it even with ``spec.paused``.
+
+    In a header or mirror step, it would open the rule again whenever Pullback closes it.
+    """
+    earlier = range(step, earliest - 1, -1) if step < progress.index else ()
+    before = next((index for index in earlier if progress.steps[index].check is None), step)
+    return step if progress.steps[before].opens_route else before
 
 
 def _may_start(progress: RolloutProgress, held: HeldAt | None, step: int) -> bool:
@@ -84,4 +106,4 @@ def _is_left(progress: RolloutProgress, index: int, reached: int) -> bool:
         return progress.running_check is not None
     steps = progress.steps
     lowers_weight = index > progress.index and steps[index].weight < steps[index - 1].weight
-    return lowers_weight or (index > reached and steps[index].check is not None)
+    return lowers_weight or (index >= reached and steps[index].check is not None)

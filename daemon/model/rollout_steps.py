@@ -65,6 +65,14 @@ class RolloutProgress:
         return None if has_passed else check
 
     @property
+    def passed_steps(self) -> int:
+        """How many steps are done. The present one counts if a person has ended its pause, or its check has passed."""
+        if self.index >= len(self.steps):
+            return self.index
+        step = self.steps[self.index]
+        return self.index + (self.is_resumed if step.check is None else self.running_check is None)
+
+    @property
     def completed_weight(self) -> float:
         """The weight after the last complete step."""
         completed = self.steps[: self.index]
@@ -98,7 +106,7 @@ class HeldAt:
     step: int | None = 0
     """None after the end of the limit."""
     reached: int = 0
-    """The furthest step. No person has to end an earlier pause a second time."""
+    """The first step that has never passed. No person has to end an earlier pause a second time."""
 
     def dump(self) -> str:
         return f"{self.run} {'-' if self.step is None else self.step} {self.reached}"
