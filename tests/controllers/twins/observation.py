@@ -53,7 +53,8 @@ class Observation:
     freed_at: float = math.inf
     is_noticed: bool = False
     """Pullback has written to the object of the canary."""
-    pre_rollout_calls: int = 0
+    runs: dict = dataclasses.field(default_factory=dict)
+    """How often each webhook, analysis and experiment of the team has started. Each can be a migration."""
     trace: list[str] = dataclasses.field(default_factory=list)
 
     def periods(self, start, stop=math.inf):
@@ -110,6 +111,9 @@ def find_violations(alone, twin, interval, resting_seconds=0.0):
     for rule in sorted({rule for split in twin.splits for rule in split.shares}):
         if twin.peak(rule) > alone.peak(rule):
             yield f"the rule {rule!r} gets {twin.peak(rule)}%, but alone at most {alone.peak(rule)}%"
+    for name, count in twin.runs.items():
+        if count > alone.runs.get(name, 0):
+            yield f"{name} runs {count} times, but alone {alone.runs.get(name, 0)}"
     yield from _find_closed_rules(alone, twin)
     yield from _find_overloads(alone, twin)
     if alone.end is twin.end is End.ABORTED:

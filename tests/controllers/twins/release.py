@@ -1,7 +1,9 @@
 """One release in its own namespace, from the installation of v1 until v2 is promoted, is aborted, or waits."""
 
 import asyncio
+import collections
 import math
+import re
 import time
 
 from tests.controllers import drivers
@@ -39,9 +41,8 @@ class TwinRelease:
             for act in acts:
                 act.cancel()
         self.observation.ended_at = min(self.observation.ended_at, self._seconds())
-        self.observation.pre_rollout_calls = self._stage.team.calls[self.namespace, team.PRE_ROLLOUT]
-        if self.observation.pre_rollout_calls:
-            self._note(f"calls of the team's pre-rollout hook: {self.observation.pre_rollout_calls}")
+        self.observation.runs = self._count_runs()
+        self._note(f"runs {self.observation.runs}")
         if self.observation.end is End.ABORTED:
             await self._await_removal()
         self._deployed_at = None
@@ -66,6 +67,17 @@ class TwinRelease:
         if self._deployed_at is not None and self.observation.end is End.WAITING:
             self._observe()
         self._has_news.set()
+
+    def _count_runs(self):
+        """The name of a run has the hash, the revision and the step, and then perhaps the number of a repetition."""
+        created = {(one["kind"], one["metadata"]["name"]) for _, type_, one in self._events if type_ == "ADDED"}
+        runs = collections.Counter(
+            " ".join([kind, *re.split("[-.]", name)[3:4]])
+            for kind, name in created
+            if kind in {"AnalysisRun", "Experiment"}
+        )
+        runs["the pre-rollout webhook"] = self._stage.team.calls[self.namespace, team.PRE_ROLLOUT]
+        return dict(+runs)
 
     def _observe(self):
         seen, controller, seconds = self.observation, self._controller, self._seconds()

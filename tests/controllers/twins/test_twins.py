@@ -66,10 +66,6 @@ def find_other_faults(twin, alone, seen):
     if is_flagger and twin.restriction == "strike":
         for shares in filter(None, seen.lasting_shares(seen.restricted_at, seen.freed_at)):
             yield f"during the strike, the rules have {shares}"
-    # Flagger calls these hooks at every interval at 0%.
-    keeps_traffic = twin.restriction != "strike" and twin.step > 0
-    if keeps_traffic and seen.pre_rollout_calls > alone.pre_rollout_calls:
-        yield f"Flagger calls the pre-rollout hook {seen.pre_rollout_calls} times"
 
 
 @pytest.mark.parametrize("twin", [Twin(plan) for plan in PLANS], ids=str)
