@@ -10,7 +10,8 @@ import datetime
 import math
 from collections.abc import Iterable, Mapping
 
-from daemon.features.detection.policy.pods import OUT_OF_MEMORY, PROBE_SECONDS, PodHistory
+from daemon.features.detection.policy.pods import PROBE_SECONDS, PodHistory
+from daemon.features.detection.policy.resizes import OUT_OF_MEMORY
 from daemon.model.measurements import MeasuredPod, PodInterval, RequestCounters
 
 _STOPPED_BY_PROBE = frozenset({0, 137, 143})
