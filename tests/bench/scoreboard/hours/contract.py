@@ -95,9 +95,10 @@ def find_breach(scenario: Scenario, outcome: Outcome) -> str:
     if bound is not None and not _is_answered(outcome, bound):
         outage = f"an outage from {bound.began_at:.0f} s needs a page or a rollback by {bound.deadline:.0f} s"
         return f"{outage}, but the release is {end}, with {len(harmed)} harmed requests: {outcome.evidence}"
-    # Behind one counter, harm from before the first weight looks like a migration, so a person decides.
+    # Behind one counter, harm from before the first weight looks like a migration. It has got its page, and the
+    # release is left to its controller. The twin shows whether users fare worse for that.
     is_ambiguous = scenario.is_behind_one_counter and bound is not None and bound.began_at < 0
-    if is_ambiguous and outcome.end == RUNNING:
+    if is_ambiguous and outcome.end != ROLLED_BACK:
         return ""
     if scenario.cause in _BY_CANARY and outcome.end != ROLLED_BACK and len(harmed) >= _OUTAGE_REQUESTS:
         return f"has harmed {len(harmed)} requests, but is {end}: {outcome.evidence}"

@@ -120,8 +120,9 @@ def _analyze(
 
 def name_limit(scenario: Scenario, outcome: Outcome) -> str:
     """The entry of ``outages.md`` by which this release can be less safe than its twin. Empty if there is none."""
-    if scenario.cause in {scenarios.MIGRATION, scenarios.CAPACITY} and scenario.is_behind_one_counter:
-        return "only stable fails behind one counter"
+    is_only_stable = scenario.cause in {scenarios.MIGRATION, scenarios.CAPACITY} and scenario.is_behind_one_counter
+    if is_only_stable and outcome.end == ROLLED_BACK:
+        return "stable fails after the first weight behind one counter"
     if not outcome.pages:
         return ""
     if scenario.cause == scenarios.CANARY_PODS and scenario.is_behind_one_counter and scenario.faults[0].start < 0:

@@ -108,13 +108,23 @@ def test_the_way_out_may_fail_its_first_requests(cold_seconds):
     assert release.end == "promoted", release.story
 
 
-def test_behind_one_counter_a_person_decides_on_harm_from_before_the_first_request():
+def test_behind_one_counter_harm_from_before_the_first_request_gets_a_page_and_the_release_continues():
     def event(_, request):
         return request.pod != "canary" and request.at >= -60 and some_close(request)
 
     release = Release(event, start_seconds=60, quiet_before=120, can_cut=True, gateway="undivided", longest=100)
-    assert (release.end, release.percent) == ("stuck", 20), release.story
+    assert release.end == "promoted", release.story
     assert release.outage_paged_at < 60
+
+
+def test_behind_one_counter_harm_that_outlasts_the_promotion_is_reported():
+    def event(_, request):
+        return request.at >= -60 and some_close(request)
+
+    release = Release(event, start_seconds=60, quiet_before=120, can_cut=True, gateway="undivided", after=150)
+    assert release.end == "promoted", release.story
+    assert release.outage_paged_at < 60
+    assert release.page, release.story
 
 
 @pytest.mark.parametrize("share", [0.08, 0.5])

@@ -57,6 +57,8 @@ class Case(NamedTuple):
     """No source tells the versions apart, and the harm fits the canary alone."""
     is_lasting: bool = False
     """It has lasted for longer than the trouble of a healthy canary does."""
+    has_one_counter: bool = False
+    """Both versions get requests, and no source tells them apart. So no hold can bring evidence."""
 
 
 class Row(NamedTuple):
@@ -91,6 +93,7 @@ ROWS = (
     Row("canary alone", lambda case: case.can_strike and _is_canary_alone(case), _STALL_SECONDS, Effect.STRIKE),
     Row("follows a weight", lambda case: case.can_strike and _needs_strike(case), _BLIP_SECONDS, Effect.STRIKE),
     Row("canary alone, without 0%", _must_end_without_strike, 0.0, Effect.ROLLBACK),
+    Row("cannot tell", lambda case: case.has_one_counter and case.is_real, OUTAGE_SECONDS, Effect.TOLERATE),
     Row("few requests", lambda case: not case.is_real, LONGEST_HOLD_SECONDS, Effect.TOLERATE),
     Row("any other", lambda _: True, 0.0, Effect.HOLD),
 )
