@@ -4,20 +4,13 @@ Sleeps and timeouts use the event loop, which the simulation also replaces.
 """
 
 import dataclasses
-import datetime
 import random
 import socket
 import time
 import uuid
 
 from daemon import protocols
-
-
-class SystemClock:
-    """Implements ``protocols.Clock``."""
-
-    def now(self) -> datetime.datetime:
-        return datetime.datetime.now(datetime.UTC)
+from daemon.concurrency.clocks import SystemClock
 
 
 class SystemRandom:

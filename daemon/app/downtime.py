@@ -4,7 +4,6 @@ import asyncio
 import contextlib
 
 from daemon import errors
-from daemon.app.dependencies import Dependencies
 from daemon.core.leader.clients import KubernetesLeaseClient
 from daemon.kubernetes.client import KubernetesClient
 from daemon.settings import Settings
@@ -19,7 +18,7 @@ async def read_downtime(settings: Settings, client: KubernetesClient) -> float:
         renewed_at = (await _open_lease(settings, client).read()).renewed_at
     except errors.ExternalError:
         return 0.0  # not installed, or the user may not read it
-    age = (Dependencies().clock.now() - renewed_at).total_seconds() if renewed_at is not None else 0.0
+    age = (client.clock.now() - renewed_at).total_seconds() if renewed_at is not None else 0.0
     return age if age > _MISSED_RENEWALS * settings.lease.duration else 0.0
 
 

@@ -12,7 +12,6 @@ import sys
 from typing import Any
 
 from daemon import errors
-from daemon.app.dependencies import Dependencies
 from daemon.cli import arguments, cluster, terminal
 from daemon.cli.cluster import AnnotationChange, CanaryReading
 from daemon.core.rollback.policy import messages
@@ -56,10 +55,10 @@ async def _read_analysis(
     settings: Settings, ref: CanaryRef, request: ApprovalRequest, expected_user: str | None
 ) -> dict[str, Any]:
     """Raises PullbackError if the approval would be refused."""
-    now = Dependencies().clock.now()
     async with cluster.connect(settings) as client:
         user = await _read_user(client, expected_user)
         reading = await cluster.read_canary_status(settings, client, ref)
+    now = client.clock.now()
     plan_approval(reading.status, request, user, now, settings.correlation.clock_tolerance)
     return describe_analysis(reading.status, reading.queries.canary(reading.status.canary), now)
 
@@ -67,8 +66,8 @@ async def _read_analysis(
 async def _write_approval(
     settings: Settings, ref: CanaryRef, request: ApprovalRequest, expected_user: str | None
 ) -> dict[str, Any]:
-    clock = Dependencies().clock
     async with cluster.connect(settings) as client:
+        clock = client.clock
         user = await _read_user(client, expected_user)
 
         async def plan() -> AnnotationChange:

@@ -10,7 +10,6 @@ import dataclasses
 from collections.abc import Sequence
 
 from daemon import errors
-from daemon.app.dependencies import Dependencies
 from daemon.cli import cluster
 from daemon.cli.cluster import AnnotationChange, CanaryReading
 from daemon.cli.terminal import ProgressLine
@@ -77,7 +76,7 @@ class FullPromotion:
             self.revision,
             is_restarted=is_restarted,
             rollbacks=rollbacks,
-            now=Dependencies().clock.now(),
+            now=self.client.clock.now(),
         )
         return reading, progress
 
@@ -110,7 +109,7 @@ class FullPromotion:
 
     async def approve(self) -> int:
         """Adds the approval of this person if the stage driver needs it. Returns how many others must approve."""
-        user, now = await cluster.read_user(self.client), Dependencies().clock.now()
+        user, now = await cluster.read_user(self.client), self.client.clock.now()
         tolerance, missing = self.settings.correlation.clock_tolerance, 0
 
         async def plan() -> AnnotationChange:
@@ -135,7 +134,7 @@ class FullPromotion:
         await self._restore_analysis(canary)
 
     async def _skip_analysis(self) -> Canary:
-        user, now = await cluster.read_user(self.client), Dependencies().clock.now()
+        user, now = await cluster.read_user(self.client), self.client.clock.now()
         reading, progress = await self.wait()
         canary = reading.status.canary
         if progress is Progress.PROMOTED:

@@ -2,6 +2,9 @@
 
 The time of a controller can be too early: it stays when a new revision replaces one that is still analysed. An estimate
 from ``managedFields`` can be too late: it changes with every write, also one of ``replicas``.
+
+A controller whose clock is behind also states too early a time. The write that begins or ends a release shows by how
+much. Later writes change nothing, so a slow one cannot look like a new analysis.
 """
 
 import dataclasses
@@ -20,6 +23,9 @@ def correct_analysis_start(canary: Canary, known: Canary, now: datetime.datetime
     if not known.revision:
         return canary
     started_at = canary.analysis_started_at
+    if started_at is not None and known.is_releasing != canary.is_releasing:
+        started_at += canary.clock_lag
+        canary = with_start(canary, started_at)
     if (known.revision, known.config_hash) == (canary.revision, canary.config_hash):
         known_start = known.analysis_started_at
         if started_at is not None and known_start is not None and known_start > started_at:

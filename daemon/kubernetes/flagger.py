@@ -8,7 +8,7 @@ from collections.abc import Mapping
 from typing import Any
 
 from daemon.compat import stored
-from daemon.kubernetes import managed_fields
+from daemon.kubernetes import controller_clock, managed_fields
 from daemon.kubernetes.object_parser import object_parser
 from daemon.model import annotations as model_annotations
 from daemon.model import suspension, webhook_copy
@@ -99,13 +99,14 @@ def read_canary(document: Mapping[str, Any]) -> Canary:
     # In other phases, Flagger also renews the time of its status while it waits.
     is_stepping = phase in {CanaryPhase.PROGRESSING, CanaryPhase.PROMOTING}
     last_step = status.get("lastTransitionTime") if is_stepping else conditions[0].get("lastUpdateTime")
+    lead = controller_clock.read_lead(document)
     return Canary(
         ref=CanaryRef(metadata.get("namespace", ""), metadata["name"]),
         uid=str(metadata.get("uid", "")),
         phase=phase,
         revision=field_text(status, "lastAppliedSpec"),
         promoted_revision=field_text(status, "lastPromotedSpec"),
-        analysis_started_at=formats.parse_time(conditions[0].get("lastTransitionTime")),
+        analysis_started_at=controller_clock.read_time(conditions[0].get("lastTransitionTime"), lead),
         status_weight=int(status.get("canaryWeight") or 0),
         workload=workload,
         workload_kind=field_text(target, "kind"),
@@ -132,7 +133,8 @@ def read_canary(document: Mapping[str, Any]) -> Canary:
         labels=string_map(metadata.get("labels")),
         analysis=_read_failed_checks(analysis, status),
         failure=_read_failure(analysis, status),
-        stepped_at=formats.parse_time(last_step),
+        stepped_at=controller_clock.read_time(last_step, lead),
+        clock_lag=controller_clock.read_lag(document),
         team_webhooks=_read_team_webhooks(analysis),
         own_webhooks=tuple(own_webhooks),
         **_read_own_changes(document),

@@ -56,6 +56,8 @@ class RolloutProgress:
     """The pause conditions that belong to no pause step, such as the one after an inconclusive analysis."""
     has_passed_plugin: bool = False
     """The plugin of the present step was successful. Unlike an analysis, it does not run again after a return."""
+    clock_lead: datetime.timedelta = datetime.timedelta()
+    """How far the controller's clock is known to be ahead. It ends its pauses by that clock."""
 
     @property
     def running_check(self) -> StepCheck | None:

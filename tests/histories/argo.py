@@ -10,6 +10,7 @@ import functools
 import json
 import re
 
+from tests.histories.clocks import WrongClock
 from tests.support.cluster import controller_recordings
 
 ROLLOUTS, REPLICA_SETS = "rollouts.argoproj.io", "replicasets.apps"
@@ -40,7 +41,7 @@ class ArgoRollouts:
     """Manages the Rollout of one namespace."""
 
     def __init__(self, loop, api, namespace, never_ready):
-        self._never_ready = never_ready
+        self._never_ready, self._clock = never_ready, WrongClock(loop, f"argo {namespace}")
         self._loop, self._api, self._namespace = loop, api, namespace
         self._version, self._is_ready, self._aborted_at, self._is_queued = "", False, None, False
         self._released_at, self._complete_at = None, 0.0
@@ -107,14 +108,20 @@ class ArgoRollouts:
     def _waits(self, start, duration):
         if duration is None:
             return True
-        left = (datetime.datetime.fromisoformat(start) - self._loop.now()).total_seconds() + duration
+        left = (datetime.datetime.fromisoformat(start) - self._clock.now()).total_seconds() + duration
         if 0 < left < 3600:
             self._loop.call_later(left, self.notice_change)
         return left > 0
 
     def _set_step(self, index, conditions):
         status = {"currentStepIndex": index, "controllerPause": bool(conditions), "pauseConditions": conditions}
+        status["conditions"] = self._stamp(self._api.read(ROLLOUTS, NAME, self._namespace)["status"]["conditions"])
         self._api.patch(ROLLOUTS, NAME, self._namespace, {"status": status}, subresource="status", manager=MANAGER)
+
+    def _stamp(self, conditions):
+        """The condition ``Progressing`` has the time of the last progress."""
+        now = {"lastUpdateTime": self._timestamp()}
+        return [one | now if one["type"] == "Progressing" else one for one in conditions]
 
     def _promote(self, status):
         earlier, self.stable, self._released_at = self.stable, self._version, self._timestamp()
@@ -125,7 +132,7 @@ class ArgoRollouts:
         self._released_at = None
 
     def _timestamp(self):
-        return self._loop.now().strftime("%Y-%m-%dT%H:%M:%SZ")
+        return self._clock.now().strftime("%Y-%m-%dT%H:%M:%SZ")
 
     def _start(self, version, status):
         self._set_weight(0)
@@ -135,6 +142,9 @@ class ArgoRollouts:
         self._released_at = self._released_at or self._timestamp()
         if self._api.read(REPLICA_SETS, f"{NAME}-hash-{version}", self._namespace) is None:
             self._create_replica_set(version, ready=False)
+        else:
+            reused = {"metadata": {"annotations": {"rollout.argoproj.io/revision-history": "1"}}}
+            self._api.patch(REPLICA_SETS, f"{NAME}-hash-{version}", self._namespace, reused, manager=MANAGER)
         self._write_status("released", status)
         self._loop.call_later(self._loop.random.uniform(2, 6), self._finish_start, version)
 
@@ -156,6 +166,7 @@ class ArgoRollouts:
         status = recorded(mark, f"Rollout/{NAME}", self._namespace, self._version, self.stable)["status"]
         for condition in status["conditions"]:
             condition["lastTransitionTime"] = condition["lastUpdateTime"] = self._released_at
+        status["conditions"] = self._stamp(status["conditions"])
         if mark == "released":
             status |= {"currentStepIndex": 0, "controllerPause": None, "pauseConditions": None}
         patch = {"status": dict.fromkeys(before) | status}

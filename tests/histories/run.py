@@ -30,6 +30,7 @@ from tests.histories.applications import (
     ROUTES,
     shares,
 )
+from tests.histories.clocks import WrongClock
 from tests.histories.history import History
 from tests.histories.pipelines import PipelineHistory
 from tests.histories.replicas import Replicas
@@ -67,7 +68,7 @@ def simulate(seed, folder, histories=HISTORIES, run_type=None):
         async with (
             KubernetesApi(CRDS, namespaces) as api,
             aiohttp.ClientSession() as http,
-            Flagger(api.url, now=loop.now) as flagger,
+            Flagger(api.url, now=WrongClock(loop, "flagger").now) as flagger,
         ):
             run = (run_type or Run)(loop, api, flagger, http, Replicas(loop, api, folder), ScriptedVerdicts(patched))
             return await run.play(namespaces)

@@ -11,7 +11,7 @@ from tests.support.seeds import nightly
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("seed", [2, *nightly(0, 1, 3, 4, 5)])  # seed 2 has each story and each sequel
+@pytest.mark.parametrize("seed", [2, *nightly(0, 1, 3, 4, 5, 7)])  # seed 2 has each story and each sequel
 def test_no_history_breaks_an_invariant(seed):
     command = [sys.executable, "-m", "tests.histories", "--seeds", str(seed)]
     environment = os.environ | {"PYTHONHASHSEED": "0"}

@@ -7,6 +7,7 @@ delay of each message. Runs with the same seed are equal, and other seeds lead t
 from __future__ import annotations
 
 import asyncio
+import contextlib
 import contextvars
 import datetime
 import functools
@@ -15,7 +16,9 @@ import random
 import socket
 from collections import deque
 from collections.abc import Callable, Coroutine
+from email.utils import format_datetime
 from typing import Any, TypeVar
+from unittest import mock
 
 Result = TypeVar("Result")
 Address = tuple[str, int]
@@ -37,7 +40,17 @@ def run(main: Callable[[SimulatedLoop], Coroutine[Any, Any, Result]], seed: int)
     with asyncio.Runner(loop_factory=lambda: SimulatedLoop(seed)) as runner:
         loop = runner.get_loop()
         assert isinstance(loop, SimulatedLoop)
-        return runner.run(main(loop))
+        with dated_answers(loop.now):
+            return runner.run(main(loop))
+
+
+def dated_answers(now: Callable[[], datetime.datetime]) -> contextlib.AbstractContextManager[object]:
+    """The servers of this process state this time in their answers. The daemon follows that of the API server."""
+    return mock.patch("aiohttp.web_response.rfc822_formatted_time", functools.partial(_format_date, now))
+
+
+def _format_date(now: Callable[[], datetime.datetime]) -> str:
+    return format_datetime(now(), usegmt=True)
 
 
 def in_virtual_time(test):
@@ -90,7 +103,7 @@ class SimulatedLoop(asyncio.BaseEventLoop):
 
     def __init__(self, seed: int) -> None:
         super().__init__()
-        self.random = random.Random(seed)
+        self.seed, self.random = seed, random.Random(seed)
         self.numbers = itertools.count()
         self._now = 0.0
         self._busy_iterations = 0

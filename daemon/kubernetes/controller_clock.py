@@ -1,0 +1,46 @@
+"""Finds out how far the clock of a controller differs from the API server's (invariant 23).
+
+A controller writes its own time into the status, and the API server notes in ``managedFields`` when it has got that
+write. A stated time that is later proves that the controller's clock is ahead. An earlier one can also come from a slow
+write, or from a write that has stated no time.
+"""
+
+import datetime
+from collections.abc import Mapping
+from typing import Any
+
+from daemon.parsing import formats
+from daemon.parsing.lenient import at, mapping, sequence
+
+_NONE = datetime.timedelta()
+_ROUNDING = datetime.timedelta(seconds=1)
+_MAX_DIFFERENCE = datetime.timedelta(hours=1)
+"""A larger one has another cause, such as a restored backup."""
+_TIME_FIELDS = ("lastTransitionTime", "lastUpdateTime")
+
+
+def read_lead(document: Mapping[str, Any]) -> datetime.timedelta:
+    """The controller's clock is at least so far ahead."""
+    return max(_NONE, _read_difference(document))
+
+
+def read_lag(document: Mapping[str, Any]) -> datetime.timedelta:
+    """How long after its latest time the status was stored."""
+    return max(_NONE, -_read_difference(document))
+
+
+def read_time(value: object, lead: datetime.timedelta) -> datetime.datetime | None:
+    """A time that the controller has stated, by the clock of the API server."""
+    time = formats.parse_time(value)
+    return time and time - lead
+
+
+def _read_difference(document: Mapping[str, Any]) -> datetime.timedelta:
+    status = mapping(document.get("status"))
+    parts = (status, *sequence(status.get("conditions")))
+    stated = (formats.parse_time(at(part, field)) for part in parts for field in _TIME_FIELDS)
+    entries = sequence(at(document, "metadata", "managedFields"))
+    owners = (entry for entry in entries if "f:conditions" in mapping(at(entry, "fieldsV1", "f:status")))
+    written_at = max(filter(None, (formats.parse_time(at(entry, "time")) for entry in owners)), default=None)
+    difference = max(filter(None, stated), default=written_at) - written_at if written_at else _NONE
+    return difference if _ROUNDING < abs(difference) < _MAX_DIFFERENCE else _NONE
