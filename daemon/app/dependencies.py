@@ -4,13 +4,20 @@ Sleeps and timeouts use the event loop, which the simulation also replaces.
 """
 
 import dataclasses
+import datetime
 import random
 import socket
 import time
 import uuid
 
 from daemon import protocols
-from daemon.concurrency.clocks import SystemClock
+
+
+class SystemClock:
+    """Implements ``protocols.Clock``."""
+
+    def now(self) -> datetime.datetime:
+        return datetime.datetime.now(datetime.UTC)
 
 
 class SystemRandom:

@@ -14,15 +14,10 @@ from daemon import protocols
 
 _PRECISION = datetime.timedelta(seconds=1)
 """The header ``Date`` is rounded down to a second."""
+_EARLIEST_YEAR, _LATEST_YEAR = 2000, 3000
+"""Other times are no reading of a clock, and would overflow."""
 _SMALL = datetime.timedelta(seconds=2)
 _PATIENCE = datetime.timedelta(seconds=10)
-
-
-class SystemClock:
-    """Implements ``protocols.Clock``."""
-
-    def now(self) -> datetime.datetime:
-        return datetime.datetime.now(datetime.UTC)
 
 
 class ClusterClock:
@@ -42,6 +37,8 @@ class ClusterClock:
         try:
             stated = email.utils.parsedate_to_datetime(date).replace(tzinfo=datetime.UTC)
         except (ValueError, OverflowError):
+            return
+        if not _EARLIEST_YEAR <= stated.year < _LATEST_YEAR:
             return
         received_at = self.local.now()
         offset = min(max(self._offset, stated - received_at), stated + _PRECISION - sent_at)

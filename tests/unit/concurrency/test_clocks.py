@@ -53,7 +53,7 @@ def test_it_follows_when_the_local_clock_is_set(error):
     assert abs([node.ask() for _ in range(10)][-1]) < 1.1
 
 
-@pytest.mark.parametrize("date", ["", "yesterday", "Tue, 99 Jan 2027 03:55:31 GMT", "1 Jan 99999999999999 0:0:0 GMT"])
+@pytest.mark.parametrize("date", ["", "yesterday", "Tue, 99 Jan 2027 03:55:31 GMT", "31 Dec 9999 23:59:59 GMT"])
 def test_an_answer_without_a_time_changes_nothing(date):
     node = Node(120)
     node.clock.follow(date, node.now())
