@@ -90,11 +90,11 @@ async def test_an_old_rollback_does_not_apply_to_an_analysis_that_started_while_
     cluster: Cluster, setup: CanarySetup, tmp_path: Path
 ) -> None:
     """The canary fails and is analysed again. The old rollback does not apply any more."""
-    clock_offset = datetime.timedelta()
-    now = lambda: wall_clock() + clock_offset  # noqa: E731 - the clock of this test
-    async with run_with_flagger(cluster, setup, tmp_path, hooks=["rollback"], now=now) as system:
+    async with run_with_flagger(cluster, setup, tmp_path, hooks=["rollback"], now=wall_clock) as system:
         failed_revision = await system.revision()
         await system.alert(starts_at=ago(seconds=0))
+        # Time must really pass, because Pullback corrects a clock of Flagger that jumps ahead.
+        next_start = wall_clock() + datetime.timedelta(seconds=8)
         await setup.record("Proved")
         pause = system.simulator.flagger.pause_after("rollback")
         tick = asyncio.create_task(system.simulator.flagger.tick(setup.namespace, "podinfo"))
@@ -105,7 +105,7 @@ async def test_an_old_rollback_does_not_apply_to_an_analysis_that_started_while_
         assert await system.phase() == "Failed"
         await system.simulator.deploy("1")
         await system.tick()
-        clock_offset = datetime.timedelta(minutes=1)
+        await asyncio.sleep((next_start - wall_clock()).total_seconds())
         await system.simulator.deploy("2")
         await system.tick(2)
         assert await system.simulator.weights() == [95, 5]
