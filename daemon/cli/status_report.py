@@ -179,9 +179,8 @@ def _format_step(row: CanaryRow, width: int) -> list[str]:
 
 
 def _list_problems(overview: Overview) -> list[str]:
-    """Rejected webhooks, routes without pods, follow-ups for a person, and notices that were not accepted."""
-    problems = [f"{one.canary}  at {one.at}: {text.to_single_line(one.message)}" for one in overview.rejected]
-    problems += [f"{one.ref}  {text.to_single_line(route)}" for one in overview.canaries for route in one.empty_routes]
+    """Routes without pods, follow-ups for a person, and notices that were not accepted."""
+    problems = [f"{one.ref}  {text.to_single_line(route)}" for one in overview.canaries for route in one.empty_routes]
     for rollback in overview.rollbacks:
         problems += _describe_problems(rollback, overview.now)
     problems += [f"{one.namespace}/{one.name}  {one}" for one in overview.without_route]
@@ -222,7 +221,6 @@ def format_document(document: dict[str, Any], *, with_table: bool) -> str:
         _format_rollbacks(rollbacks),
         _format_follow_ups(rollbacks),
         _format_notices(rollbacks),
-        _format_rejected_webhooks(canaries),
     ]
     return "\n\n".join(filter(None, sections))
 
@@ -379,11 +377,4 @@ def _format_notices(rollbacks: list[dict[str, Any]]) -> str:
         {"ROLLBACK": "rollback", "CHANNEL": "channel", "UNDELIVERED": "messages", "ATTEMPTS": "attempts",
          "REJECTED": "rejectedAt", "ERROR": "error"},
         empty="",
-    )  # fmt: skip
-
-
-def _format_rejected_webhooks(canaries: list[dict[str, Any]]) -> str:
-    return "\n".join(
-        f"{one['namespace']}/{one['name']}  at {one['rejectedWebhook']['at']}: {one['rejectedWebhook']['message']}"
-        for one in canaries if one["rejectedWebhook"]
     )  # fmt: skip

@@ -117,8 +117,6 @@ def _list_changes(canary: _Json) -> list[str]:
 
 def _list_problems(canary: _Json, rollbacks: Sequence[_Json]) -> Iterator[str]:
     yield from (one for one in canary["emptyRoutes"] if one not in canary["health"]["why"])
-    if rejected := canary["rejectedWebhook"]:
-        yield f"at {rejected['at']}: {rejected['message']}"
     for rollback in rollbacks:
         yield from status_report.list_open_follow_ups(rollback)
         for notice in rollback["notices"]:

@@ -7,7 +7,6 @@ cluster belongs to others, the namespaces are listed in parallel.
 import asyncio
 import contextlib
 import dataclasses
-import math
 from collections.abc import Awaitable, Iterable, Sequence
 from typing import NamedTuple, TypeVar
 
@@ -36,33 +35,31 @@ class Listing(NamedTuple):
 class Lister:
     """Without ``namespaces``, it lists the whole cluster. Concurrent calls share the limit of connections."""
 
-    def __init__(self, client: KubernetesClient, namespaces: Sequence[str], *, limit: float = math.inf) -> None:
-        """A list ends with the page on which it reaches ``limit`` objects."""
-        self._limit = limit
+    def __init__(self, client: KubernetesClient, namespaces: Sequence[str]) -> None:
         self._client = client
         self._namespaces = namespaces
         self._connections = asyncio.Semaphore(_CONNECTIONS)
 
-    async def list_kind(self, versions: Sequence[Resource], *, fields: str = "") -> Listing:
+    async def list_kind(self, versions: Sequence[Resource]) -> Listing:
         """Uses the first of the ``versions`` that the API server has. Raises ExternalError."""
         for resource in versions:
             try:
                 # For an optional kind, the client reports a refusal as its absence, which would hide other namespaces.
-                listing = await self._list_version(dataclasses.replace(resource, is_optional=False), fields)
+                listing = await self._list_version(dataclasses.replace(resource, is_optional=False))
             except errors.NotFound:
                 continue
             return Listing(resource, listing.objects, None if resource.is_optional else listing.refusal)
         return Listing(None)
 
-    async def _list_version(self, resource: Resource, fields: str) -> Listing:
+    async def _list_version(self, resource: Resource) -> Listing:
         if len(self._namespaces) > _FEW_NAMESPACES:
             try:
-                if (objects := await self._filter_cluster(resource, fields)) is not None:
+                if (objects := await self._filter_cluster(resource)) is not None:
                     return Listing(resource, objects)
             except errors.Rejected:
                 await self._require_kind(resource)
         scopes: Sequence[str | None] = self._namespaces or (None,)
-        parts = await gather(self._list_scope(resource, scope, fields) for scope in scopes)
+        parts = await gather(self._list_scope(resource, scope) for scope in scopes)
         refusal = next((part.refusal for part in parts if part.refusal is not None), None)
         return Listing(resource, [received for part in parts for received in part.objects], refusal)
 
@@ -75,26 +72,24 @@ class Lister:
             if all(at(entry, "name") != resource.plural for entry in sequence(served.get("resources"))):
                 raise errors.NotFound(f"{resource} is not installed")
 
-    async def _filter_cluster(self, resource: Resource, fields: str) -> list[ReceivedObject] | None:
+    async def _filter_cluster(self, resource: Resource) -> list[ReceivedObject] | None:
         """None if the list is long, and most of it belongs to other namespaces."""
         wanted, objects, listed = frozenset(self._namespaces), [], 0
         async with self._connections:
-            async for page in self._client.pages(resource, None, fields=fields):
+            async for page in self._client.pages(resource, None):
                 objects += [received async for received in page.objects() if received.namespace in wanted]
                 listed += len(page.raw_objects)
                 is_wasteful = listed - len(objects) >= max(PAGE_SIZE, len(objects))
-                if page.next and (is_wasteful or listed >= self._limit):
+                if page.next and is_wasteful:
                     return None
         return objects
 
-    async def _list_scope(self, resource: Resource, namespace: str | None, fields: str) -> Listing:
+    async def _list_scope(self, resource: Resource, namespace: str | None) -> Listing:
         objects: list[ReceivedObject] = []
         async with self._connections:
             try:
-                async for page in self._client.pages(resource, namespace, fields=fields):
+                async for page in self._client.pages(resource, namespace):
                     objects += [received async for received in page.objects()]
-                    if len(objects) >= self._limit:
-                        break
             except errors.Rejected as refusal:
                 return Listing(resource, refusal=refusal)
         return Listing(resource, objects)

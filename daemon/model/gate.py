@@ -180,7 +180,7 @@ def find_short_webhook(url: str) -> WebhookType | None:
 class RejectedWebhook:
     """A Flagger webhook without valid credentials for its canary.
 
-    ``canary`` is the unverified claim of the request body. None if the body is unreadable.
+    ``canary`` is the unverified claim of the request body. None without valid credentials: that body is not read.
     """
 
     type: WebhookType

@@ -104,7 +104,7 @@ class FollowUpKind(enum.StrEnum):
     HELM_RELEASE = "HelmRelease"
     """Flux, like ``Kustomization``."""
     FLAGGER_HOOKS = "FlaggerHooks"
-    """Webhooks of a Flagger ``Canary`` with invalid credentials: Flagger does not receive the rollback."""
+    """Only in stored records: a webhook with invalid credentials has named the canary."""
 
 
 GITOPS = frozenset({FollowUpKind.APPLICATION, FollowUpKind.KUSTOMIZATION, FollowUpKind.HELM_RELEASE})

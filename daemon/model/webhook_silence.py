@@ -60,6 +60,7 @@ def find_silence(
         since,
         f"Flagger has not reached the webhooks of Pullback since {since:%H:%M:%SZ}",
         "Check that Flagger runs and waits for no other webhook, and that network and mesh policies let it connect. "
+        f"If the password in the webhooks is outdated, run `pullback protect {canary.ref}`. "
         f"To release without Pullback, run `pullback unprotect {canary.ref}`.",
     )
 

@@ -21,9 +21,6 @@ from daemon.server.dependencies import ServerDependencies, ServerLimits
 MAX_GATE_ANSWER_BYTES = 1024
 """Flagger writes the answer into an event."""
 
-_MAX_UNAUTHENTICATED_BYTES, _UNAUTHENTICATED_SECONDS = 4096, 0.5
-"""Limits for reading a body without valid credentials. Flagger's webhooks are smaller, and arrive in one packet."""
-
 
 class Webhooks:
     """The handlers. After ``close``, new webhooks get 503, and the sender repeats them."""
@@ -72,7 +69,7 @@ class Webhooks:
                 "" if authenticator.anonymous else authenticator.authenticate(request.headers.get("Authorization", ""))
             )
             if namespace is None:
-                self._report_rejection(kind, request, 401, await self._read_claimed_canary(kind, request))
+                self._report_rejection(kind, request, 401, None)
                 response = authentication.unauthorized(
                     "expected the credentials of the canary's namespace; `pullback hooks -n NAMESPACE` prints them"
                 )
@@ -96,19 +93,9 @@ class Webhooks:
         return handle
 
     def _report_rejection(self, kind: WebhookType, request: web.Request, status: int, canary: CanaryRef | None) -> None:
+        """Only to the log and the metrics: anybody can name any canary. Its own silence shows a wrong password."""
         rejected = RejectedWebhook(kind, canary, request.remote or "unknown", status)
         self._dependencies.observer.webhook_rejected(rejected)
-
-    async def _read_claimed_canary(self, kind: WebhookType, request: web.Request) -> CanaryRef | None:
-        """The canary that a webhook without valid credentials names. It is only used in reports about the rejection."""
-        length = request.content_length
-        if length is None or length > _MAX_UNAUTHENTICATED_BYTES or _content_encoding(request):
-            return None
-        try:
-            async with asyncio.timeout(_UNAUTHENTICATED_SECONDS):
-                return parse_flagger_webhook(kind, await _read_bounded(request, _MAX_UNAUTHENTICATED_BYTES)).canary
-        except (BadRequestError, web.HTTPException, TimeoutError):
-            return None
 
     async def _read_body(self, request: web.Request, max_bytes: int) -> bytes:
         """Raises the response 400, 408, 413 or 415."""

@@ -2,8 +2,8 @@
 
 from __future__ import annotations
 
-import asyncio
 import base64
+import json
 from pathlib import Path
 
 import aiohttp
@@ -14,8 +14,7 @@ from tests.support.builders import objects as builders
 from tests.support.cluster.api import Cluster
 from tests.support.cluster.canary_setup import CanarySetup
 from tests.support.cluster.cli_runner import Pullback
-from tests.support.cluster.daemon_runner import WEBHOOK_SECRET, eventually, running
-from tests.support.cluster.daemon_with_flagger import AT_5, run_with_flagger
+from tests.support.cluster.daemon_runner import WEBHOOK_SECRET, running, webhook_credentials
 
 SECRETS = "/api/v1/namespaces/{}/secrets"
 
@@ -89,56 +88,27 @@ async def test_wrong_arguments(arguments: tuple[str, ...], code: int, expected: 
     assert (exited, out, expected in err) == (code, "", True), err
 
 
-async def test_status_and_doctor_report_refused_webhooks(
-    cluster: Cluster, setup: CanarySetup, tmp_path: Path, pullback: Pullback
+@pytest.mark.parametrize("caller", ["nobody", "an old password", "another namespace"])
+async def test_a_webhook_without_the_credentials_changes_nothing_that_the_team_sees(
+    cluster: Cluster, setup: CanarySetup, tmp_path: Path, pullback: Pullback, caller: str
 ) -> None:
     await setup.add_canary(weight=10)
-    namespace = setup.namespace
+    authorization = {
+        "nobody": "",
+        "an old password": aiohttp.encode_basic_auth(setup.namespace, "the-old-password"),
+        "another namespace": webhook_credentials("another-team"),
+    }[caller]
     async with running(cluster, tmp_path) as daemon:
-        headers = {"Authorization": aiohttp.encode_basic_auth("pullback", "the-old-password")}
-        body = builders.hook(namespace)
-        async with daemon.http.post("/webhooks/flagger/rollback", json=body, headers=headers) as response:
-            assert response.status == 401
+        for hook in ("rollback", "confirm-traffic-increase"):
+            sending = daemon.http.post(
+                f"/webhooks/flagger/{hook}",
+                json=builders.hook(setup.namespace),
+                headers={"Authorization": authorization},
+            )
+            async with sending as response:
+                assert response.status == (403 if caller == "another namespace" else 401)
+        _, out, _ = await pullback("status", "podinfo", "-n", setup.namespace, "-o", "json")
 
-        async def status_with_rejection() -> str:
-            _, out, _ = await pullback("status", "-n", namespace)
-            return out if "rejected" in out else ""
-
-        status = await eventually(status_with_rejection)
-        overview = await pullback("status", "podinfo", "-n", namespace)
-        config = tmp_path / "doctor.yaml"
-        config.write_text(yaml.safe_dump({"kubernetes": {"namespaces": [namespace]}}))
-        _, report, _ = await pullback("doctor", "--config", str(config))
-
-    expected = (
-        "Flagger's rollback webhook from 127.0.0.1 was rejected with status 401; "
-        f"`pullback hooks -n {namespace}` prints"
-    )
-    assert f"{namespace}/podinfo  at 20" in status
-    assert expected in " ".join(status.split())
-    assert expected in " ".join(report.split())
-    assert "Pullback rejects the credentials of its webhooks" in overview[1]
-    assert "No problem is known" not in overview[1]
-
-
-async def test_status_does_not_show_a_refused_webhook_after_an_accepted_one(
-    cluster: Cluster, setup: CanarySetup, tmp_path: Path, pullback: Pullback
-) -> None:
-    async with run_with_flagger(cluster, setup, tmp_path, until=AT_5) as system:
-        body = builders.hook(setup.namespace)
-        headers = {"Authorization": aiohttp.encode_basic_auth("pullback", "the-old-password")}
-        async with system.daemon.http.post("/webhooks/flagger/rollback", json=body, headers=headers) as response:
-            assert response.status == 401
-
-        async def shows_rejection() -> bool:
-            _, out, _ = await pullback("status", "podinfo", "-n", setup.namespace)
-            return "Pullback rejects" in out
-
-        await eventually(shows_rejection)
-        await asyncio.sleep(1.5)  # the time of the event has no fractions of a second
-        await system.tick()
-
-        async def shows_no_rejection() -> bool:
-            return not await shows_rejection()
-
-        await eventually(shows_no_rejection)
+    assert json.loads(out)["canaries"][0]["health"]["state"] == "progressing"
+    assert "credentials" not in out
+    assert (await setup.get("/api/v1/namespaces/{}", "events"))["items"] == []

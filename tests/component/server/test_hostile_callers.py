@@ -16,7 +16,6 @@ import pytest
 import yaml
 import yarl
 
-from daemon.model.resources import EVENTS
 from daemon.server.authentication import webhook_password
 from tests.support.builders import objects as builders
 from tests.support.cluster.api import Cluster
@@ -424,11 +423,10 @@ async def test_a_webhook_with_a_wrong_checksum_does_not_affect_those_of_flagger(
 # -- reports
 
 
-async def test_a_rejected_webhook_is_counted_logged_once_and_reported_in_an_event(
+async def test_a_rejected_webhook_is_counted_and_logged_once(
     cluster: Cluster, setup: CanarySetup, tmp_path: Path, capfd: pytest.CaptureFixture[str]
 ) -> None:
     await setup.add_canary(weight=10)
-    canary = f"{setup.namespace}/podinfo"
     async with running(cluster, tmp_path, log={"level": "info", "format": "json"}) as daemon:
         for _ in range(30):
             headers = {"Authorization": basic("pullback", "the-old-password")}
@@ -439,23 +437,12 @@ async def test_a_rejected_webhook_is_counted_logged_once_and_reported_in_an_even
             body = builders.hook(setup.namespace, f"nobody-{number}")
             async with daemon.http.post(HOOK, json=body, headers=headers) as response:
                 assert response.status == 401
-
-        async def read_events() -> list[builders.Json]:
-            path = f"/api/v1/namespaces/{setup.namespace}/{EVENTS.plural}"
-            async with setup.http.get(path, params={"fieldSelector": "reason=HookRefused"}) as response:
-                found: list[builders.Json] = (await response.json())["items"]
-                return found
-
-        events = await eventually(read_events)
         _, metrics = await daemon.get("/metrics")
 
     assert 'pullback_webhooks_rejected_total{status="401"} 80.0' in metrics
-    assert [one["involvedObject"]["name"] for one in events] == ["podinfo"]
-    assert f"`pullback hooks -n {setup.namespace}`" in events[0]["message"]
     err = capfd.readouterr().err
     lines = [json.loads(line) for line in err.splitlines() if '"webhook.rejected"' in line]
-    assert [one["address"] for one in lines if one["claimed_canary"] == canary] == ["127.0.0.1"]
-    assert len(lines) <= 20
+    assert [(one["address"], one["claimed_canary"]) for one in lines] == [("127.0.0.1", "unknown")]
     assert "the-old-password" not in err
 
 

@@ -11,7 +11,6 @@ import pytest
 from daemon.cli import status_report, terminal
 from daemon.cli.status_reader import CanaryRow, Overview
 from daemon.features.status.policy.canary_health import CanaryHealth, HealthState
-from daemon.kubernetes.event_recorder import WebhookRejection
 from daemon.model.canary import CanaryRef
 from tests.support.builders import samples
 from tests.support.cluster.api import ROOT
@@ -25,9 +24,9 @@ def row(number: int, state: HealthState, why: str = "Why.", command: str = "") -
     return CanaryRow(CanaryRef("shop", f"canary-{number}"), 10.0, health)
 
 
-def overview(*rows: CanaryRow, rejected: int = 0) -> Overview:
-    rejections = [WebhookRejection(samples.REF, "10:00", HOSTILE)] * rejected
-    return Overview(samples.after(7200), list(rows), [], rejections)
+def overview(*rows: CanaryRow, problems: int = 0) -> Overview:
+    first = [dataclasses.replace(one, empty_routes=(HOSTILE,) * problems) for one in rows[:1]]
+    return Overview(samples.after(7200), [*first, *rows[1:]], [])
 
 
 def assert_fits(output: str) -> None:
@@ -58,14 +57,14 @@ def test_a_small_cluster_shows_idle_canaries_too() -> None:
 
 
 @pytest.mark.parametrize("count", [8, 17, 18, 19, 1000])
-@pytest.mark.parametrize("rejected", [0, 1, 9])
-def test_many_problems_fit_on_a_screen(count: int, rejected: int) -> None:
+@pytest.mark.parametrize("problems", [0, 1, 9])
+def test_many_problems_fit_on_a_screen(count: int, problems: int) -> None:
     rows = [row(number, HealthState.BLOCKED, HOSTILE) for number in range(count)]
-    output = status_report.format_overview(overview(*rows, rejected=rejected), SCREEN)
-    shown = output.count("shop/canary-")
+    output = status_report.format_overview(overview(*rows, problems=problems), SCREEN)
+    shown = len(set(re.findall(r"shop/canary-\d+", output)))
     assert shown >= 7
     assert (f"… and {count - shown} more\n" in output) is (shown < count)
-    assert ("more problems" in output) is (rejected > 3)
+    assert ("more problems" in output) is (problems > 3)
     assert_fits(output)
 
 
@@ -99,7 +98,7 @@ def test_a_long_command_is_not_shortened() -> None:
 
 
 def test_texts_of_the_cluster_stay_texts() -> None:
-    output = status_report.format_overview(overview(row(1, HealthState.BLOCKED, HOSTILE), rejected=1), SCREEN)
+    output = status_report.format_overview(overview(row(1, HealthState.BLOCKED, HOSTILE), problems=1), SCREEN)
     line = next(line for line in output.splitlines() if line.startswith("  why:"))
     assert "[31mred]0;title <b>שלום</b> 会議中" in line
     assert terminal.measure(line) <= SCREEN.columns
