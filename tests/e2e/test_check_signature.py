@@ -71,6 +71,22 @@ async def test_only_a_signature_with_the_right_key_passes(signer, is_theirs_bund
     assert "signed: " in await run_passing(signer.entry, signer.target)
 
 
+@pytest.mark.parametrize("is_signature_bundle", [True, False])
+@pytest.mark.parametrize("flag", ["--new-bundle-format=false", "--trusted-root=root.json"], ids=["2", "3"])
+async def test_an_attestation_is_no_signature(signer, tmp_path, flag, is_signature_bundle):
+    """A pipeline attests the scan of each build with its key, and signs only the builds that pass."""
+    (tmp_path / "scan.json").write_text('{"result": "FAILED"}')
+    await signer.cosign(
+        "attest", "--yes", "--key=ours.key", "--use-signing-config=false", "--tlog-upload=false", flag,
+        "--type=https://example.com/scan/v1", "--predicate=scan.json", f"{signer.host}/team/app@{signer.digest}",
+    )  # fmt: skip
+    assert "finds no such signature" in await run_failing(signer.entry, signer.target)
+    await signer.sign("theirs", is_bundle=is_signature_bundle)
+    assert "finds no such signature" in await run_failing(signer.entry, signer.target)
+    await signer.sign("ours", is_bundle=is_signature_bundle)
+    assert "signed: " in await run_passing(signer.entry, signer.target)
+
+
 async def test_without_internet_and_a_trusted_root_there_is_no_result(signer):
     await signer.sign("ours")
     with pytest.raises(errors.Unavailable, match="set trusted_root"):

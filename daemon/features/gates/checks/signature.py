@@ -1,5 +1,8 @@
 """Passes if cosign verifies the images of the revision.
 
+Only a signature counts. ``cosign verify`` of version 3 also accepts any attestation of the same signer, such as that of
+a failed scan, so the check reads what cosign has verified.
+
 The image of Pullback contains cosign. If you run Pullback without it, use a check of kind ``job``.
 """
 
@@ -32,15 +35,21 @@ from daemon.features.gates.checks.registry import RegistryClient, find_login, pa
 from daemon.features.gates.checks.revision_images import ImageOptions, resolve_images
 from daemon.model.gate import CheckResult, CheckTarget, ImageDigest
 from daemon.options import Regex, require_exactly_one
+from daemon.parsing import json_reader
+from daemon.parsing.lenient import at, sequence, text
 
 KIND = "signature"
 
 _MAX_OUTPUT_BYTES = 64 * 1024
+_MAX_LIST_BYTES = 1024 * 1024
+"""Each keyless signature takes some KiB."""
 # See "Exit codes" in the documentation of cosign: no signature, no such tag, no matching signature, and since v2 a
 # signature without a certificate. All other codes (network, invalid key, invalid option) say nothing about the image.
 _NOT_SIGNED_CODES = frozenset({10, 11, 12, 13})
 _NO_BUNDLE_MATCHES = "no matching attestations"
 """cosign 3 reports this, with the exit code 1, if no signature in its own format is valid."""
+_SIGNATURE_TYPES = frozenset({"cosign container image signature", "https://sigstore.dev/cosign/sign/v1"})
+"""In the formats of cosign 2 and 3. An attestation has the type of its predicate."""
 _NOT_SIGNED_OUTPUT = re.compile(
     rf"no matching signatures|no signatures found|none of the expected identities matched|{_NO_BUNDLE_MATCHES}"
 )
@@ -186,19 +195,24 @@ class SignatureCheck:
 
 async def _find_mismatch(arguments: list[str], image: ImageDigest, home: str) -> str | None:
     """The error of cosign if no signature matches, None if one does. Raises Unavailable if cosign cannot tell."""
-    exit_code, output = await _run_program(arguments, home)
+    exit_code, verified, output = await _run_program(arguments, home)
     if exit_code == 0:
-        return None
-    text = output.decode(errors="replace").lower()
-    error = "\n".join(line for line in text.splitlines() if not line.startswith("warning"))
+        return None if _has_signature(verified) else _NO_BUNDLE_MATCHES
+    printed = output.decode(errors="replace").lower()
+    error = "\n".join(line for line in printed.splitlines() if not line.startswith("warning"))
     interruption = _INTERRUPTED.search(error)
     if interruption is None and (exit_code in _NOT_SIGNED_CODES or _NOT_SIGNED_OUTPUT.search(error)):
         return error
-    cause = next((cause for cause in _CAUSES if cause in text), interruption[0] if interruption else "")
+    cause = next((cause for cause in _CAUSES if cause in printed), interruption[0] if interruption else "")
     hint = "; without internet access, set trusted_root" if "trusted root" in error or "tuf" in error else ""
     raise errors.Unavailable(
         f"cosign ended with exit code {exit_code}{cause and f' ({cause})'} for {image.image}{hint}"
     )
+
+
+def _has_signature(verified: bytes) -> bool:
+    """``verified`` is the list that cosign prints. Raises ValueError."""
+    return any(text(at(one, "critical", "type")) in _SIGNATURE_TYPES for one in sequence(json_reader.loads(verified)))
 
 
 def _copy_docker_config(source: pathlib.Path, target: pathlib.Path, images: Sequence[str]) -> None:
@@ -228,17 +242,19 @@ async def _home_directory(docker_config: pathlib.Path | None, images: Sequence[s
         await asyncio.to_thread(shutil.rmtree, directory, ignore_errors=True)
 
 
-async def _run_program(arguments: list[str], home: str) -> tuple[int, bytes]:
-    """The exit code and the end of the output. If the call is cancelled, the program and its children are killed."""
+async def _run_program(arguments: list[str], home: str) -> tuple[int, bytes, bytes]:
+    """The exit code, and the ends of its output and its errors. A cancellation kills the program and its children."""
     environment = {name: os.environ[name] for name in _ENVIRONMENT if name in os.environ}
     process = await asyncio.create_subprocess_exec(
         *arguments, cwd=home, env={**environment, "HOME": home, "DOCKER_CONFIG": home},
-        stdin=asyncio.subprocess.DEVNULL, stdout=asyncio.subprocess.DEVNULL, stderr=asyncio.subprocess.PIPE,
+        stdin=asyncio.subprocess.DEVNULL, stdout=asyncio.subprocess.PIPE, stderr=asyncio.subprocess.PIPE,
         start_new_session=True,
     )  # fmt: skip
     try:
-        output = await _read_end(process.stderr)
-        return await process.wait(), output
+        verified, output = await asyncio.gather(
+            _read_end(process.stdout, _MAX_LIST_BYTES), _read_end(process.stderr, _MAX_OUTPUT_BYTES)
+        )
+        return await process.wait(), verified, output
     finally:
         if process.returncode is None:
             with contextlib.suppress(ProcessLookupError):
@@ -246,9 +262,9 @@ async def _run_program(arguments: list[str], home: str) -> tuple[int, bytes]:
             await process.wait()
 
 
-async def _read_end(stream: Any) -> bytes:
+async def _read_end(stream: Any, max_bytes: int) -> bytes:
     output = bytearray()
     while chunk := await stream.read(16 * 1024):
         output += chunk
-        del output[:-_MAX_OUTPUT_BYTES]
+        del output[:-max_bytes]
     return bytes(output)

@@ -27,8 +27,9 @@ call = {{"arguments": sys.argv[1:], "environment": dict(os.environ), "pid": os.g
          "docker": docker.read_text() if docker.exists() else ""}}
 with (folder / "calls").open("a") as calls:
     calls.write(json.dumps(call) + "\\n")
-print("payload " * 100_000)
 answer = json.loads((folder / "answer").read_text())
+verified = {{"critical": {{"type": "cosign container image signature"}}, "optional": {{"x": "payload " * 100_000}}}}
+print(answer.get("verified") or json.dumps([verified]))
 sys.stderr.write(answer["output"] * answer.get("times", 1))
 sys.stderr.flush()
 time.sleep(answer.get("seconds", 0))
@@ -153,6 +154,13 @@ async def test_other_exit_codes_are_no_result(registry: Registry, host: str, cos
     with pytest.raises(errors.Unavailable, match=r"cosign ended with exit code 1 \(i/o timeout\) for") as caught:
         await run(entry(cosign, host, key=key), build_target(f"{host}/podinfo:v2"))
     assert "hunter2" not in str(caught.value)
+
+
+async def test_a_list_that_cannot_be_read_is_no_result(registry: Registry, host: str, cosign: Cosign, key: str) -> None:
+    registry.push("podinfo", "v2")
+    cosign.respond(0, verified="Verified OK")
+    with pytest.raises(errors.Unavailable, match="cosign: "):
+        await run(entry(cosign, host, key=key), build_target(f"{host}/podinfo:v2"))
 
 
 async def test_endless_output_is_truncated(registry: Registry, host: str, cosign: Cosign, key: str) -> None:
