@@ -72,3 +72,7 @@ class NotPersisted(PullbackError):
 
 class ConfigurationError(PullbackError):
     """The configuration is invalid. The message names the file, the field and the expected value."""
+
+
+class NotForwarded(OSError):
+    """No port-forward leads to a Service. An OSError, because only that passes from a resolver through aiohttp."""

@@ -9,6 +9,8 @@ import dataclasses
 import ipaddress
 import socket
 import ssl
+import string
+import urllib.parse
 import urllib.request
 from collections.abc import Collection, Mapping
 from typing import Any
@@ -127,7 +129,7 @@ class RestrictedHttpClient:
             if response.status not in _REDIRECT_STATUSES or not location:
                 return response
             try:
-                target = url.join(yarl.URL(location))
+                target = _resolve(url, location)
                 has_other_origin = target.origin() != url.origin()
             except ValueError as error:
                 raise errors.Rejected(f"{service}: redirects to an invalid URL") from error
@@ -199,3 +201,9 @@ def is_public_address(address: ipaddress.IPv4Address | ipaddress.IPv6Address) ->
         if embedded is not None:
             return is_public_address(embedded)
     return address.is_global and not address.is_multicast and not address.is_reserved
+
+
+def _resolve(url: yarl.URL, location: str) -> yarl.URL:
+    """Keeps the escapes of the path and the query, because a signature can cover them. Raises ValueError."""
+    written = url.join(yarl.URL(urllib.parse.quote(location, safe=string.punctuation), encoded=True))
+    return yarl.URL(f"{url.join(yarl.URL(location)).origin()}{written.raw_path_qs}", encoded=True)

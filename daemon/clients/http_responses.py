@@ -100,7 +100,8 @@ def describe(error: Exception) -> str:
     if isinstance(error, aiohttp.ClientSSLError | ssl.SSLError):
         return "the TLS handshake failed"
     if isinstance(error, aiohttp.ClientConnectorDNSError | socket.gaierror):
-        return "its name cannot be resolved"
+        cause = getattr(error, "os_error", None)
+        return str(cause.strerror) if isinstance(cause, errors.NotForwarded) else "its name cannot be resolved"
     if isinstance(error, aiohttp.ClientProxyConnectionError):
         return "the proxy cannot be reached"
     if isinstance(error, aiohttp.ClientHttpProxyError):

@@ -27,6 +27,8 @@ _LOOPBACK = "127.0.0.1"
 _POD_SUFFIX = ".pod.invalid"
 _PROXY_TIMEOUT = aiohttp.ClientTimeout(total=15, sock_read=5)
 _PROXY_FAILURES = frozenset({401, 403, 500, 502, 503, 504})
+_REFUSED = "HTTP 403; your role needs the verbs get and create on pods/portforward"
+"""kubectl needs only ``create``, because it falls back from a WebSocket to a POST."""
 _PLAIN_HEADERS = frozenset({"host", "accept", "accept-encoding", "user-agent", "content-type", "content-length"})
 
 
@@ -160,7 +162,10 @@ class _Resolver(AbstractResolver):
             await (await self._connect(target)).close()
         except aiohttp.ClientError as error:
             problem = getattr(error, "status", type(error).__name__)
-            raise OSError(0, f"cannot forward a port to pod {target.namespace}/{target.pod}: {problem}") from error
+            cause = _REFUSED if problem == 403 else problem
+            raise errors.NotForwarded(
+                0, f"cannot forward a port to pod {target.namespace}/{target.pod}: {cause}"
+            ) from error
 
         def accept(reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
             task = asyncio.create_task(self._forward(target, reader, writer))
