@@ -187,9 +187,9 @@ notices:
   manual_incidents: true            # whether a rollback that a person starts opens an incident too
 
 evidence:
-  timeout: 15s                      # for collecting logs, states and events of the canary's pods
+  timeout: 15s                      # for collecting states and events of the canary's pods
   max_pods: 5                       # pods that are not ready or were restarted have priority
-  log_lines: 200                    # last lines of each container, and of its previous run
+  log_lines: 0                      # of each container; whoever may read ConfigMaps can read the copies
   log_bytes: 32768                  # of each container
   redact: []                        # RE2 patterns of secrets, in addition to the built-in ones
 

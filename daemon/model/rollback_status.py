@@ -158,7 +158,7 @@ MAX_OBJECT_NAME_LENGTH = 253
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class EvidenceRecord:
-    """``status.evidence``: the ConfigMap with logs, events and manifests of canary pods.
+    """``status.evidence``: the ConfigMap with states, events and manifests of canary pods.
 
     ``config_map`` is its name in the rollback's namespace, and ``pods`` the number of pods in it. ``missing`` lists
     everything that could not be read in time.

@@ -242,7 +242,7 @@ STORIES = {
 
 @pytest.fixture(scope="module")
 def errors(target, report, selected):
-    values = {"config.notices.manual_incidents": False}
+    values = {"config.notices.manual_incidents": False, "config.evidence.log_lines": 200}
     return asyncio.run(run_stories(target, report, STORIES, selected("failure"), values))
 
 

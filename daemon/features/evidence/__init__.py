@@ -1,1 +1,1 @@
-"""Stores logs, events and manifests of the canary's pods. Start with ``task``."""
+"""Stores states, events and manifests of the canary's pods. Start with ``task``."""

@@ -21,7 +21,7 @@ export function Evidence({ rollback, session }: { rollback: Rollback; session: S
   return (
     <section aria-labelledby="evidence">
       <h2 id="evidence">Evidence</h2>
-      {evidence.configMap === null ? <p>Nothing was stored.</p> : <p>Logs, events and the changes of the pod template are in the ConfigMap <code>{evidence.configMap}</code>.</p>}
+      {evidence.configMap === null ? <p>Nothing was stored.</p> : <p>The states of the pods, their events and the changes of the pod template are in the ConfigMap <code>{evidence.configMap}</code>.</p>}
       {evidence.configMap !== null && session !== null && (session.user
         ? <EvidenceFiles namespace={rollback.namespace} name={evidence.configMap} />
         : <p class="quiet">To read it in this page, run <code>pullback dashboard</code> on your computer.</p>)}

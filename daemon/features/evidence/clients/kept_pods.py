@@ -48,7 +48,7 @@ class KeptPods:
         logs = await store.redact_logs(collected, self._redactor, self._limits, deadline)
         if collected.missing and not logs and start.container:
             raise errors.Unavailable(collected.missing[0])
-        state = remove_control_characters("\n".join(summary.describe_pod(pod, self._redactor)))
+        state = remove_control_characters("\n".join(summary.describe_pod(pod, self._redactor, self._limits)))
         data = store.fit_texts(
             {store.KEPT_POD: state}, logs, log_bytes=self._limits.log_bytes, total_bytes=self._limits.total_bytes
         )

@@ -231,7 +231,7 @@ class ConfigMapEvidenceStore:
         collected.kept_pod = kept.pop(KEPT_POD, "")
         pod_count = len(collected.pods) or int(bool(collected.kept_pod))
         if not pod_count and record.trigger is Trigger.CONTROLLER:
-            missing.append(f"pods and their logs: none was found after {canary.controller} had ended the release")
+            missing.append(f"pods: none was found after {canary.controller} had ended the release")
         deadline = asyncio.get_running_loop().time() + _REDACTION_TIME_FACTOR * timeout
         logs = await redact_logs(collected, self._redactor, self._limits, deadline)
         # Under their own keys: for a container that it has just removed, a kubelet answers with an error as the log.
@@ -242,15 +242,14 @@ class ConfigMapEvidenceStore:
             _pod_template(collected.canary_replica_set or collected.canary),
             self._redactor,
         )
-        now = self._clock.now()
+        now, limits = self._clock.now(), self._limits
         listed = limit_missing(sorted(map(self._redactor.redact, missing)))
         texts = {
-            "summary.txt": summary.write_summary(canary, record, collected, listed, now, self._redactor),
-            "events.txt": summary.write_events(collected.events, self._limits.events, self._redactor),
+            "summary.txt": summary.write_summary(canary, record, collected, listed, now, self._redactor, limits),
+            "events.txt": summary.write_events(collected.events, self._redactor, limits),
             "template.diff": diff,
         }
         texts = {key: remove_control_characters(text) for key, text in texts.items()}
-        limits = self._limits
         data = fit_texts(texts, logs, log_bytes=limits.log_bytes, total_bytes=limits.total_bytes)
         return EvidenceRecord(evidence_config_map_name(record.name), now, pod_count, listed), data
 

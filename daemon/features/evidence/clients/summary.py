@@ -6,6 +6,7 @@ import difflib
 import hashlib
 import hmac
 import json
+import re
 import secrets
 from collections.abc import Iterable, Iterator, Mapping
 from typing import Any
@@ -13,7 +14,7 @@ from typing import Any
 import yaml
 
 from daemon.features.evidence.clients import collector
-from daemon.features.evidence.clients.collector import CollectedEvidence
+from daemon.features.evidence.clients.collector import CollectedEvidence, EvidenceLimits
 from daemon.model.canary import Canary
 from daemon.model.rollback import Rollback
 from daemon.parsing import formats
@@ -27,6 +28,13 @@ Json = Mapping[str, Any]
 _MAX_MESSAGE_LENGTH = 4096
 """Characters. A container can leave a termination message of 4 KiB."""
 _UNKNOWN_TIME = datetime.datetime.min.replace(tzinfo=datetime.UTC)
+_NEVER_RAN_REASONS = frozenset({"StartError", "ContainerCannotRun"})
+"""After any other end, the message is the container's own. It can be the end of its log."""
+_BEFORE_OUTPUT = re.compile(
+    r"probe (?:failed|warning)(?=: (?!HTTP probe failed with statuscode: \d+$|Get \"|dial tcp |timeout: ))"
+    r"|lifecycle hook"
+)
+"""After these words, the kubelet quotes what a probe or a hook has printed or answered."""
 
 
 def write_summary(
@@ -36,6 +44,7 @@ def write_summary(
     missing: Iterable[str],
     now: datetime.datetime,
     redactor: Redactor,
+    limits: EvidenceLimits,
 ) -> str:
     lines = [
         f"canary      {canary.ref} ({canary.phase or 'no phase'})",
@@ -46,10 +55,11 @@ def write_summary(
         *_describe_workload("canary", canary.workload, collected.canary),
         *(_describe_workload("stable", canary.stable_workload, collected.stable) if canary.stable_workload else ()),
         f"pods        {collected.pod_count}, {len(collected.pods)} of them below",
+        *(() if limits.log_lines else _describe_search(canary, record, collected)),
         "",
     ]
     for pod in collected.pods:
-        lines += [*describe_pod(pod, redactor), ""]
+        lines += [*describe_pod(pod, redactor, limits), ""]
     if collected.kept_pod:
         lines += ["kept from before the rollback:", collected.kept_pod, ""]
     entries = list(missing)
@@ -57,13 +67,20 @@ def write_summary(
     return "\n".join(lines) + "\n"
 
 
-def write_events(events: Iterable[Json], max_events: int, redactor: Redactor) -> str:
-    """The newest ``max_events`` in the order of their time, each on one line."""
+def _describe_search(canary: Canary, record: Rollback, collected: CollectedEvidence) -> Iterator[str]:
+    yield f"logs        not copied (evidence.log_lines); search your log store in namespace {canary.workload_namespace}"
+    yield f"{'':<11} for the pods and containers below; the rollback began at {formats.format_time(record.started_at)}"
+    if others := collected.pod_names - set(map(collector.pod_name, collected.pods)):
+        yield f"other pods  {', '.join(sorted(others))}"
+
+
+def write_events(events: Iterable[Json], redactor: Redactor, limits: EvidenceLimits) -> str:
+    """The newest ``limits.events`` in the order of their time, each on one line."""
     unique = {str(at(event, "metadata", "uid") or id(event)): event for event in events}
     ordered = sorted(unique.values(), key=_last_seen)
-    newest = ordered[-max_events:] if max_events else []
+    newest = ordered[-limits.events :] if limits.events else []
     lines = [f"... cut: {len(ordered) - len(newest)} older events ..."] if len(newest) < len(ordered) else []
-    lines += [_describe_event(event, redactor) for event in newest]
+    lines += [_describe_event(event, redactor, limits) for event in newest]
     return "\n".join(lines or ["there are no events"]) + "\n"
 
 
@@ -77,7 +94,7 @@ def _describe_workload(role: str, name: str, workload: Json | None) -> Iterator[
         yield f"{'':<11} {one.get('name')}: {one.get('image')}"
 
 
-def describe_pod(pod: Json, redactor: Redactor) -> Iterator[str]:
+def describe_pod(pod: Json, redactor: Redactor, limits: EvidenceLimits) -> Iterator[str]:
     status = mapping(pod.get("status"))
     phase = status.get("phase") or "Unknown"
     ready = "ready" if collector.is_ready(pod) else "not ready"
@@ -95,11 +112,11 @@ def describe_pod(pod: Json, redactor: Redactor) -> Iterator[str]:
         kind = "init container" if field == "initContainerStatuses" else "container"
         ready = "ready" if one.get("ready") else "not ready"
         yield f"  {kind} {one.get('name')}: {ready}, restarts {int(one.get('restartCount') or 0)}, {one.get('image')}"
-        yield from _describe_state("now", mapping(one.get("state")), redactor)
-        yield from _describe_state("before", mapping(one.get("lastState")), redactor)
+        yield from _describe_state("now", mapping(one.get("state")), redactor, limits)
+        yield from _describe_state("before", mapping(one.get("lastState")), redactor, limits)
 
 
-def _describe_state(when: str, states: Json, redactor: Redactor) -> Iterator[str]:
+def _describe_state(when: str, states: Json, redactor: Redactor, limits: EvidenceLimits) -> Iterator[str]:
     for kind, state in states.items():
         parts = [f"    {when:<6} {kind}", text(at(state, "reason"))]
         if kind == "terminated":
@@ -109,10 +126,18 @@ def _describe_state(when: str, states: Json, redactor: Redactor) -> Iterator[str
         elif started_at := at(state, "startedAt"):
             parts.append(f"since {started_at}")
         yield " ".join(part for part in parts if part)
-        yield from (f"           | {line}" for line in _redact(at(state, "message"), redactor).splitlines())
+        if limits.log_lines or kind != "terminated" or text(at(state, "reason")) in _NEVER_RAN_REASONS:
+            message = _redact(_cut_output(at(state, "message"), limits), redactor)
+            yield from (f"           | {line}" for line in message.splitlines())
 
 
-def _describe_event(event: Json, redactor: Redactor) -> str:
+def _cut_output(message: object, limits: EvidenceLimits) -> str:
+    whole = text(message)
+    found = None if limits.log_lines else _BEFORE_OUTPUT.search(whole)
+    return f"{whole[: found.end()]} ... output not copied ..." if found else whole
+
+
+def _describe_event(event: Json, redactor: Redactor, limits: EvidenceLimits) -> str:
     involved = mapping(event.get("involvedObject"))
     last_seen = _last_seen(event)
     return "  ".join(
@@ -121,7 +146,7 @@ def _describe_event(event: Json, redactor: Redactor) -> str:
             str(event.get("type") or "-"),
             f"{involved.get('kind') or '-'}/{involved.get('name') or '-'}",
             str(event.get("reason") or "-"),
-            _redact_line(event.get("message"), redactor) or "-",
+            _redact_line(_cut_output(event.get("message"), limits), redactor) or "-",
             f"x{at(event, 'series', 'count') or event.get('count') or 1}",
         )
     )

@@ -223,6 +223,9 @@ class Options(CheckOptions):
     keep: LimitedSeconds = 86_400.0
     """How long a finished Job exists (``ttlSecondsAfterFinished``), unless the template has another value. At least a
     minute."""
+    quote_log: bool = False
+    """Add the end of the Job's log to the result. Records, Events and chats then show it. Otherwise, a failure has the
+    command that reads the log."""
 
 
 def build(name: str, options: Options, dependencies: CheckDependencies) -> "JobCheck":
@@ -298,17 +301,18 @@ class JobCheck:
 
     async def _build_result(self, job: Mapping[str, Any], completion: tuple[bool, str] | None) -> CheckResult:
         name, namespace = job["metadata"]["name"], job["metadata"]["namespace"]
-        log = await read_log_end(self._client, namespace, name, self._redactor)
+        log = await read_log_end(self._client, namespace, name, self._redactor) if self._options.quote_log else ""
         retry = f"run again: kubectl delete job {name} -n {namespace}"
         if cause := await self._find_other_cause(job, completion):
             return undecided(_join_detail(f"cannot decide: Job {name} {cause}", retry, log))
+        hint = log or f"kubectl logs job/{name} -n {namespace}"
         if completion is None:
             problem = f"expected Job {name} to complete within {self._options.timeout:g} s, and it still runs"
-            return failed(_join_detail(problem, retry, log))
+            return failed(_join_detail(problem, retry, hint))
         has_succeeded, reason = completion
         if has_succeeded:
             return passed(_join_detail(f"Job {name} completed", "", log))
-        return failed(_join_detail(f"expected Job {name} to complete, got {reason}", retry, log))
+        return failed(_join_detail(f"expected Job {name} to complete, got {reason}", retry, hint))
 
     async def _find_other_cause(self, job: Mapping[str, Any], completion: tuple[bool, str] | None) -> str:
         """Why a Job that has not succeeded could not test the canary. Empty if it could."""

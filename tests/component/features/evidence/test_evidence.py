@@ -33,6 +33,7 @@ from tests.support.builders.objects import Json
 from tests.support.cluster import argo_rollout_setup
 from tests.support.cluster.api import CRDS, Cluster
 from tests.support.cluster.canary_setup import CANARIES, DEPLOYMENTS, ROLLBACKS, CanarySetup
+from tests.support.cluster.daemon_runner import eventually, running
 
 PODS = "/api/v1/namespaces/{}/pods"
 EVENTS = "/api/v1/namespaces/{}/events"
@@ -74,7 +75,7 @@ class EvidenceSetup:
         return await evidence.save(await self.canary(), await self.record(), timeout=timeout)
 
     def store(self, limits: EvidenceLimits | None = None, patterns: tuple[Pattern, ...] = ()) -> ConfigMapEvidenceStore:
-        limits = limits or EvidenceLimits()
+        limits = limits or EvidenceLimits(log_lines=200)
         return ConfigMapEvidenceStore(self.client, limits=limits, secret_patterns=patterns, clock=SystemClock())
 
     async def canary(self) -> Canary:
@@ -532,7 +533,7 @@ class TestLimits:
             lines = "".join(f"{number} {'ä😀' * 500}\n" for number in range(1000))
             evidence_setup.write_log(pod, lines)
             evidence_setup.write_log(pod, lines, previous=True)
-        limits = EvidenceLimits(total_bytes=100_000)
+        limits = EvidenceLimits(log_lines=200, total_bytes=100_000)
         await evidence_setup.save(limits=limits)
         data = await evidence_setup.saved_data()
         logs = {key: text for key, text in data.items() if key.endswith(".log")}
@@ -580,6 +581,49 @@ class TestLimits:
 
 
 class TestSecrets:
+    async def test_by_default_no_output_of_a_container_is_copied(
+        self, cluster: Cluster, setup: CanarySetup, tmp_path: Path
+    ) -> None:
+        """Kubernetes guards logs with `pods/log`, and many programs may read all ConfigMaps."""
+        if cluster.emulator is None:
+            pytest.skip("logs need a kubelet")
+        pod, output = "podinfo-7c9bd-x2k4q", "payment failed for jane.doe@example.com, card 4111 1111 1111 1111"
+        await setup.add_canary()
+        async with await connect(cluster.kubeconfig) as client:
+            scene = EvidenceSetup(setup, client, cluster.emulator)
+            status = crashing()
+            status["containerStatuses"][0]["lastState"] = {"terminated": TERMINATED | {"message": output}}
+            await scene.add_pod(pod, status=status)
+            await scene.add_pod("podinfo-7c9bd-other")
+            for previous in (False, True):
+                scene.write_log(pod, output, previous=previous)
+            for message in (
+                f"Readiness probe failed: {output}",
+                f"Liveness probe warning: Probe terminated redirects, Response body: {output}",
+                f'Exec lifecycle hook ([/start]) for Container "app" failed - error: exited, message: "{output}"',
+                "Startup probe failed: HTTP probe failed with statuscode: 503",
+            ):
+                await scene.add_event("Pod", pod, message, "2026-11-24T07:00:00Z")
+
+        async def read_evidence() -> Json | None:
+            return ((await setup.record()).get("status") or {}).get("evidence")
+
+        async with running(cluster, tmp_path, evidence={"max_pods": 1}) as daemon:
+            await daemon.deliver(builders.alert(setup.namespace))
+            data = (await setup.get(CONFIG_MAPS, (await eventually(read_evidence))["configMap"]))["data"]
+
+        stored = json.dumps(await setup.get(*CONFIG_MAPS.rsplit("/", 1)))
+        assert ("jane.doe" in stored, "4111 1111" in stored) == (False, False)
+        assert "HTTP probe failed with statuscode: 503" in data["events.txt"]
+        for words in (
+            f"search your log store in namespace {setup.namespace}",
+            f"pod {pod}",
+            "container app",
+            "2026-11-24T07:00:00Z to 2026-11-24T07:00:09Z",
+            "other pods  podinfo-7c9bd-other",
+        ):
+            assert words in data["summary.txt"]
+
     async def test_secrets_are_removed_everywhere(self, evidence_setup: EvidenceSetup) -> None:
         pod = "podinfo-7c9bd-x2k4q"
         env = [

@@ -126,7 +126,8 @@ async def test_a_failed_job_stays_failed_until_it_is_deleted(cluster: Cluster, s
         name = job["metadata"]["name"]
         error = "got BackoffLimitExceeded: Job has reached the specified backoff limit"
         message = f"expected Job {name} to complete, {error}"[:150]
-        assert result.detail == f"{message}; run again: kubectl delete job {name} -n {setup.namespace}"
+        place = f"{name} -n {setup.namespace}"
+    assert result.detail == f"{message}; run again: kubectl delete job {place}; log: kubectl logs job/{place}"
         assert await check.run(target) == result
         assert [one["metadata"]["uid"] for one in await jobs(setup)] == [job["metadata"]["uid"]]
         await setup.delete(JOBS, f"{name}?propagationPolicy=Background")
@@ -304,7 +305,7 @@ class TestWithLogs:
             pytest.skip("logs need a kubelet")
         target = await create_release(setup)
         log = "x" * 20_000 + "\nGET /cart 500\ntoken=hunter2hunter2\n"
-        async with build_check(cluster) as check, asyncio.TaskGroup() as group:
+        async with build_check(cluster, quote_log=True) as check, asyncio.TaskGroup() as group:
             running = group.create_task(check.run(target))
             job = await wait_for_job(setup)
             self._write(cluster.emulator, setup.namespace, job, log)
@@ -320,7 +321,7 @@ class TestWithLogs:
         if cluster.emulator is None:
             pytest.skip("faults need the embedded API")
         target = await create_release(setup)
-        async with build_check(cluster) as check, asyncio.TaskGroup() as group:
+        async with build_check(cluster, quote_log=True) as check, asyncio.TaskGroup() as group:
             running = group.create_task(check.run(target))
             job = await wait_for_job(setup)
             cluster.emulator.faults.fail(403, "no", resource="pods", times=None)
@@ -328,6 +329,19 @@ class TestWithLogs:
         cluster.emulator.faults.clear()
         assert running.result().state is CheckState.PASSED
         assert "; log: not readable (" in running.result().detail
+
+    async def test_by_default_a_failure_only_says_where_the_log_is(self, cluster: Cluster, setup: CanarySetup) -> None:
+        if cluster.emulator is None:
+            pytest.skip("logs need a kubelet")
+        target = await create_release(setup)
+        async with build_check(cluster) as check, asyncio.TaskGroup() as group:
+            running = group.create_task(check.run(target))
+            job = await wait_for_job(setup)
+            self._write(cluster.emulator, setup.namespace, job, "no order of jane.doe@example.com\n")
+            await finish_job(setup, job, succeeded=False)
+        name, detail = f"{job['metadata']['name']} -n {setup.namespace}", running.result().detail
+        assert "jane.doe" not in detail
+        assert detail.endswith(f"; run again: kubectl delete job {name}; log: kubectl logs job/{name}")
 
     @staticmethod
     def _write(api: KubernetesApi, namespace: str, job: Json, text: str) -> None:

@@ -59,19 +59,20 @@ async def chat_gets(channels, words):
     await eventually(has_words)
 
 
-async def test_the_cause_and_the_log_outlive_the_pod_and_the_leader(cluster, api, setup, tmp_path, pullback):
+@pytest.mark.parametrize("asked", [{}, {"log_lines": 200}], ids=["by default", "with logs"])
+async def test_the_cause_and_the_log_outlive_the_pod_and_the_leader(cluster, api, setup, tmp_path, pullback, asked):
     await setup.add_canary(weight=0)
     await count_pods(setup, 0)
     await add_pod(setup, starting_pods.crashed(3))
     api.previous_logs[setup.namespace, "podinfo-a", "app"] = "panic: no database\npassword=hunter2\n"
     async with notice_servers(tmp_path) as channels:
-        async with running(cluster, tmp_path, notices=channels.notices):
+        async with running(cluster, tmp_path, notices=channels.notices, evidence=asked):
             await stored(setup, "configMap")
             await chat_gets(channels, "exit code 3")
             assert not channels.pager.events
         await setup.delete(PODS, "podinfo-a")
         await setup.set_status(phase="Failed", weight=0)
-        async with running(cluster, tmp_path, notices=channels.notices, evidence={"timeout": 10}):
+        async with running(cluster, tmp_path, notices=channels.notices, evidence={"timeout": 10} | asked):
             await chat_gets(channels, "Users never got this version")
 
             async def read_evidence():
@@ -82,7 +83,9 @@ async def test_the_cause_and_the_log_outlive_the_pod_and_the_leader(cluster, api
         assert (code, "exit code 3" in output) == (1, True)
         _, history, _ = await pullback("history", f"{setup.namespace}/podinfo")
         assert "exit code 3. Flagger ended the release at its progress deadline" in " ".join(history.split())
-        assert "no database" in evidence["data"]["podinfo-a.app.previous.kept.log"]
+        assert "pod podinfo-a" in evidence["data"]["summary.txt"]
+        assert ("no database" in evidence["data"].get("podinfo-a.app.previous.kept.log", "")) is bool(asked)
+        assert ("no database" in json.dumps(await setup.get(*CONFIG_MAPS.rsplit("/", 1)))) is bool(asked)
         assert "hunter2" not in json.dumps(evidence)
         assert "no database" not in json.dumps([channels.slack.cards, channels.pager.events])
 

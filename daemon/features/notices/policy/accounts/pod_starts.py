@@ -75,9 +75,10 @@ def advise_after_failure(record: CanaryRevision, start: PodStart) -> Advice:
     remedy = _REMEDIES.get(start.cause, "If the pods only start slowly, raise progressDeadlineSeconds.")
     if not start.config_map:
         return Advice(remedy)
-    kept = "its last log" if start.cause in _CAUSES_IN_LOG else "the last state of the pod"
+    if start.cause in _CAUSES_IN_LOG:
+        remedy += f" Search your logs for pod {start.pod}."
     command = shlex.join(["kubectl", "describe", "configmap", start.config_map, "-n", record.namespace])
-    return Advice(f"{remedy} This command shows {kept}.", command)
+    return Advice(f"{remedy} This command shows the last state of the pod.", command)
 
 
 def describe_object(canary: Canary) -> str:
