@@ -140,9 +140,9 @@ class RealRelease:
         assert status == 200, answer
         return answer["alerts"][0]["reason"]
 
-    async def command(self, name, *options):
+    async def command(self, name, *options, exit_code=0):
         code, out, err = await self._pullback(name, NAME, "-n", self.namespace, *options)
-        assert code == 0, out + err
+        assert code == exit_code, out + err
         return out
 
     # What has happened

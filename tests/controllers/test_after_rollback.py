@@ -1,11 +1,13 @@
 """What people do after a rollback or a promotion, with the real Deployment controller and real Flagger."""
 
 import datetime
+import re
 
 import pytest
 
 from tests.controllers.drivers import CANARY, ROUTE, Argo, Flagger, NoController, template, virtual_service
 from tests.controllers.real_release import NAME, now
+from tests.support.cluster.daemon_runner import eventually
 
 CANARY_OBJECT = f"Canary/{NAME}"
 CONFIG_MAPS = "/api/v1/namespaces/{}/configmaps"
@@ -118,6 +120,39 @@ async def test_after_a_git_revert_the_stable_version_is_not_called_failed(start)
     await release.until(lambda: release.condition("Completed"))
     assert "has the stable version again" in await release.command("status", "-o", "wide")
     assert "unchanged" in await release.command("wait", "--timeout", "2s")
+
+
+async def test_wait_does_not_take_the_last_promotion_for_that_of_a_config_map(start):
+    release = await start(FlaggerWithConfig())
+    await release.deploy("v2")
+    await release.promote("v2")
+    await release.patch(CANARY_OBJECT, spec={"suspend": True})
+    assert f"can still begin a release for secret/{NAME}" in await release.command("wait", "--timeout=1s", exit_code=3)
+
+    await release.setup.merge(CONFIG_MAPS, NAME, {"data": {"mode": "new"}})
+
+    output = await release.command("wait", "--timeout=1s", exit_code=3)
+    assert f"Flagger has not released the new data of configmap/{NAME} yet" in output
+    await release.patch(CANARY_OBJECT, spec={"suspend": False})
+    await release.until(lambda: release.driver.is_waiting(release))
+    await release.driver.promote(release)
+    assert "promoted" in await release.command("wait", "--timeout=2m")
+    assert (await release.setup.get(CONFIG_MAPS, f"{NAME}-primary"))["data"] == {"mode": "new"}
+
+
+async def test_a_wrong_password_shows_as_the_silence_of_its_canary(start):
+    release = await start(Flagger())
+    webhooks = release.objects[CANARY_OBJECT]["spec"]["analysis"]["webhooks"]
+    outdated = [one | {"url": re.sub(":[0-9a-f]{64}@", f":{'0' * 64}@", one["url"])} for one in webhooks]
+    await release.patch(CANARY_OBJECT, spec={"analysis": {"webhooks": outdated}})
+
+    await release.patch(release.driver.scaled, spec={"template": template("v2")})
+
+    async def is_blocked():
+        return "password in the webhooks is outdated" in " ".join((await release.command("status")).split())
+
+    await eventually(is_blocked, within=120, every=3)
+    assert release.percent("v2") == 0
 
 
 async def test_a_rotated_secret_gives_the_rolled_back_version_no_requests(start):
