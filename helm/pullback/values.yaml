@@ -33,7 +33,7 @@ rbac:
 # For config.follow_ups.helm, which sets the weight in Helm releases to 0 after a rollback. Helm stores releases in Secrets
 # with changing names, and Kubernetes cannot limit `list` and `create` to some names. So Pullback gets the permission to read
 # and write *all* Secrets in these namespaces. An attacker who controls its pod has this permission too. Pullback uses only the
-# Secrets of the configured releases. Without these values, Pullback cannot read Secrets.
+# Secrets of the configured releases. Without these values, its role has no verb on Secrets.
 helm:
   # Set this to true to accept this permission. Required with `namespaces`.
   allowSecrets: false
