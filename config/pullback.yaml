@@ -189,7 +189,7 @@ notices:
 evidence:
   timeout: 15s                      # for collecting states and events of the canary's pods
   max_pods: 5                       # pods that are not ready or were restarted have priority
-  log_lines: 0                      # of each container; whoever may read ConfigMaps can read the copies
+  log_lines: 0                      # of each container; everybody who may read ConfigMaps can read the copies
   log_bytes: 32768                  # of each container
   redact: []                        # RE2 patterns of secrets, in addition to the built-in ones
 

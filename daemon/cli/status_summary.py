@@ -95,7 +95,8 @@ def _describe_users(canary: _Json) -> str:
         return f"stable{stable}, and an unknown share for the canary{new}"
     if not weight:
         has_other_paths = any(path["fraction"] for route in canary["routes"] for path in route["paths"])
-        return f"100% stable{stable}" + (f", but some rules lead to the canary{new}" if has_other_paths else "")
+        share = f"the routes are at 0% for the canary{new}" if canary["isZeroUnproved"] else f"100% stable{stable}"
+        return share + (f", but some rules lead to the canary{new}" if has_other_paths else "")
     return f"{weight:g}% canary{new}, {FULL_PERCENT - weight:g}% stable{stable}"
 
 

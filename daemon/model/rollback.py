@@ -182,6 +182,11 @@ class Rollback:
         return self.phase in FINISHED
 
     @property
+    def is_proved(self) -> bool:
+        """No request reaches the canary. An escalation puts an earlier proof in doubt."""
+        return self.timeline.proved_at is not None and self.phase is not RollbackPhase.ESCALATED
+
+    @property
     def is_active(self) -> bool:
         """The rollback holds its canary at zero, or will do so."""
         return not (self.is_finished or self.dry_run)

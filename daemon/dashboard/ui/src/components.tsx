@@ -32,6 +32,7 @@ export function Since({ time }: { time: string }) {
 /** Which part of the requests goes to which version. */
 export function Traffic({ canary }: { canary: CanaryRow }) {
   const { weight, weightBefore, version, stable } = canary;
+  const isUnproved = weight === 0 && canary.isZeroUnproved;
   const wasReduced = canary.health.state === "rolled-back" && weightBefore !== null && weightBefore > weight;
   return (
     <div class="traffic">
@@ -40,7 +41,7 @@ export function Traffic({ canary }: { canary: CanaryRow }) {
         <span class="canary" style={{ width: `${weight}%` }} />
       </div>
       <div class="legend">
-        <span><i class="key stable" />Stable {stable && <bdi>{stable}</bdi>} <b>{percent(100 - weight)}</b></span>
+        <span><i class="key stable" />Stable {stable && <bdi>{stable}</bdi>} {!isUnproved && <b>{percent(100 - weight)}</b>}</span>
         <span><i class="key canary" />Canary {version && <bdi>{version}</bdi>} <b>{percent(weight)}</b>
           {wasReduced && <span class="quiet"> was {percent(weightBefore)}</span>}</span>
       </div>

@@ -33,6 +33,7 @@ export interface CanaryRow {
   version: string | null;
   stable: string | null;
   weight: number;
+  isZeroUnproved: boolean;
   weightBefore: number | null;
   stage: Stage | null;
   rollback: string | null;

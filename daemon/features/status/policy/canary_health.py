@@ -5,7 +5,8 @@ import datetime
 import enum
 
 from daemon.features.notices.policy.accounts import rollbacks
-from daemon.model.canary import Canary, CanaryPhase
+from daemon.model.canary import Canary, CanaryPhase, Workload
+from daemon.model.decision import has_no_pods
 from daemon.model.revision import CanaryRevision
 from daemon.model.rollback import Rollback, Trigger
 
@@ -92,6 +93,15 @@ def describe_weight(canary: Canary, weight: float, rollback: Rollback | None, re
     if canary.has_controller:
         return f"controlled by {canary.controller}"
     return f"controlled by {'the stage driver' if canary.stage_driven else 'people or a pipeline'}"
+
+
+def is_zero_unproved(canary: Canary, rollback: Rollback | None, workload: Workload | None) -> bool:
+    """Whether a canary that was stopped can get requests at 0%. ``rollback`` is the newest one of the revision."""
+    if canary.referenced_pods:
+        return True
+    if rollback is not None and rollback.is_in_force and (rollback.is_active or canary.phase in _ENDED):
+        return not rollback.is_proved
+    return (canary.is_held or canary.is_given_up) and not has_no_pods(workload)
 
 
 def began_at(rollback: Rollback) -> datetime.datetime:

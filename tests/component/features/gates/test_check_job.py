@@ -127,7 +127,7 @@ async def test_a_failed_job_stays_failed_until_it_is_deleted(cluster: Cluster, s
         error = "got BackoffLimitExceeded: Job has reached the specified backoff limit"
         message = f"expected Job {name} to complete, {error}"[:150]
         place = f"{name} -n {setup.namespace}"
-    assert result.detail == f"{message}; run again: kubectl delete job {place}; log: kubectl logs job/{place}"
+        assert result.detail == f"{message}; run again: kubectl delete job {place}; log: kubectl logs job/{place}"
         assert await check.run(target) == result
         assert [one["metadata"]["uid"] for one in await jobs(setup)] == [job["metadata"]["uid"]]
         await setup.delete(JOBS, f"{name}?propagationPolicy=Background")

@@ -41,7 +41,7 @@ def test_the_notice_warns_that_skip_analysis_promotes_the_revision(skips: bool) 
     ("conditions", "state", "title"),
     [
         ([], RollbackState.IN_PROGRESS, "is being rolled back"),
-        ([ConditionType.ZEROED], RollbackState.AT_ZERO, "is rolled back to 0%, and users get stable"),
+        ([ConditionType.ZEROED], RollbackState.AT_ZERO, "is rolled back to 0%"),
         (
             [ConditionType.ZEROED, ConditionType.PROVED],
             RollbackState.AT_ZERO,

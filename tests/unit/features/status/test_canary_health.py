@@ -125,7 +125,8 @@ def test_canaries_that_affect_users_are_first_and_the_newest_problem_within_a_st
 
 
 def test_an_active_rollback_says_where_the_requests_go_why_and_how_to_end_it() -> None:
-    health = read_health(samples.canary(), record(RollbackPhase.PROVED), 0, OPEN)
+    proved = record(RollbackPhase.PROVED, timeline=dataclasses.replace(ZEROED, proved_at=samples.after(73)))
+    health = read_health(samples.canary(), proved, 0, OPEN)
 
     assert health.why == "All requests go to stable. HighErrorRate: the alert fires."
     assert health.command == ""
@@ -265,7 +266,7 @@ def test_the_text_agrees_with_the_weight_before_the_record_has_it(weight):
     assert ("not at 0% yet" in health.why) == bool(weight)
 
 
-@pytest.mark.parametrize(("weight", "text"), [(0, "All requests go to stable."), (25, "The canary still has 25%")])
+@pytest.mark.parametrize(("weight", "text"), [(0, "The routes are at 0%."), (25, "The canary still has 25%")])
 def test_the_text_agrees_with_the_weight_while_the_controller_completes_an_abort(weight, text):
     aborted = record(RollbackPhase.ZEROED, timeline=Timeline(zeroed_at=samples.after(1)))
     assert read_health(samples.canary(), aborted, weight, OPEN).why.startswith(text)

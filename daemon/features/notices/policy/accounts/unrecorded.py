@@ -22,7 +22,7 @@ def describe(
         else:
             steps = (Advice("Bring the last good version back.", snapshot.promotion.revert_command), _REPAIR)
     elif snapshot.receives_no_traffic:
-        state, users, steps = "has its routes at 0%", "All requests go to stable.", (_REPAIR, advice.DEPLOY_FIX)
+        state, users, steps = "has its routes at 0%", rollbacks.AT_ZERO, (_REPAIR, advice.DEPLOY_FIX)
     else:
         state, users = "can still get traffic", "Users are affected: the canary is not at 0%."
         steps = (rollbacks.set_to_zero(canary), _REPAIR)
