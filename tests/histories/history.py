@@ -7,7 +7,7 @@ import datetime
 import aiohttp
 
 from tests.histories import faults
-from tests.histories.applications import ROUTES, WithArgoRollouts, WithFlaggerConfig, shares
+from tests.histories.applications import ROUTES, WithArgoRollouts, WithFlagger, WithFlaggerConfig, shares
 from tests.histories.observer import Observer
 from tests.support.builders import objects as builders
 from tests.support.cluster import daemon_runner
@@ -83,6 +83,8 @@ class History:
         await self._sleep(60, 70)  # a task that has failed often waits for up to a minute
         is_cut = STRUCK in causes and not isinstance(application, WithArgoRollouts)
         limit = 0 if is_cut else self._weight()
+        # From 0%, Flagger would run the pre-rollout webhooks again, so Pullback writes its first step.
+        owed_weights = {5} if is_cut and isinstance(application, WithFlagger) else {25, 60}
         application.allow_promotions()
         application.scale(7)
         await self._sleep(0, 10)
@@ -93,7 +95,7 @@ class History:
                 observer.report(18, f"the release has passed its limit of {limit}%")
             if application.read(*application.stable)["spec"]["replicas"] != 7:
                 observer.report(18, "stable does not scale")
-            observer.owed_weights = {25, 60} if cause == causes[-1] else set()
+            observer.owed_weights = owed_weights if cause == causes[-1] else set()
             await self._restrict(cause, is_active=False)
         await self._expect(19, lambda: self._weight() or application.stable_version() != "v1", "the release continues")
         observer.owed_weights.add(100)

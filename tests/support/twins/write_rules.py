@@ -9,6 +9,7 @@ import math
 from tests.support.traffic.canary_shares import shares_by_rule
 
 _STEP_PAUSE = "CanaryPauseStep"
+_PROMOTION_PHASES = {"Promoting", "Finalising"}
 
 
 def find_violations(before, after, owned):
@@ -26,8 +27,20 @@ def _check_route(_before, after, owned):
 def _check_canary(before, after, _owned):
     if after["status"]["failedChecks"] < before["status"]["failedChecks"]:
         yield "forgets a failed check of Flagger"
-    if after["spec"] != before["spec"]:
+    if _without_suspension(after["spec"]) != _without_suspension(before["spec"]):
         yield "changes the spec of the Canary"
+    if after["spec"] != before["spec"] and before["status"]["phase"] in _PROMOTION_PHASES and _is_suspended(after):
+        yield "suspends a promotion"
+
+
+def _without_suspension(spec):
+    analysis = {key: value for key, value in spec["analysis"].items() if key != "canaryReadyThreshold"}
+    return {key: value for key, value in spec.items() if key != "suspend"} | {"analysis": analysis}
+
+
+def _is_suspended(canary):
+    """Flagger waits for ever if more than all pods must be ready."""
+    return canary["spec"].get("suspend") or canary["spec"]["analysis"].get("canaryReadyThreshold", 100) > 100
 
 
 def _check_rollout(before, after, owned):

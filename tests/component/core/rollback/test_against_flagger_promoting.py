@@ -8,7 +8,8 @@ import pytest
 
 from tests.support.builders.analyses import STEEP
 from tests.support.cluster.api import Cluster
-from tests.support.cluster.canary_setup import CanarySetup
+from tests.support.cluster.canary_setup import CANARIES, CanarySetup
+from tests.support.cluster.daemon_runner import eventually
 from tests.support.cluster.daemon_with_flagger import (
     AT_5,
     ZERO,
@@ -54,25 +55,30 @@ async def test_a_rollback_in_waiting_promotion_uses_the_weight_of_the_routes_and
         assert [(one["before"], one["after"]) for one in record["status"]["weights"]] == [(50, 0)]
 
 
-async def test_in_waiting_promotion_the_daemon_corrects_each_increase_by_flagger(
+async def test_in_waiting_promotion_flagger_fails_the_release_without_the_rollback_webhook(
     cluster: Cluster, setup: CanarySetup, tmp_path: Path
 ) -> None:
     """The rollback webhook does not call the daemon.
 
     In this phase, Flagger does not call the other webhooks of the daemon.
     """
+
+    async def has_reached_threshold() -> bool:
+        canary = await setup.get(CANARIES, "podinfo")
+        return canary["status"]["failedChecks"] >= canary["spec"]["analysis"]["threshold"]
+
     settings = {"analysis": {"stepWeight": 25, "maxWeight": 50}, "hooks": {"confirm-promotion": 403}}
     webhooks = ["pre-rollout", "confirm-traffic-increase"]
     async with run_with_flagger(cluster, setup, tmp_path, until=AT_5, settings=settings, hooks=webhooks) as system:
         await system.tick_until("WaitingPromotion")
         await system.alert()
-        for _ in range(3):
-            lines = await system.tick()
-            await system.wait_for_zero()
+        await eventually(has_reached_threshold)
 
-            assert webhook_calls(lines) == ["rollback 403", "rollout 200"]
-            assert weight_increases(lines) == ["weights=75/25"]
-        assert (await system.daemon.get("/metrics"))[1].count("pullback_drift_corrections_total 3.0") == 1
+        lines = await system.tick()
+
+        assert webhook_calls(lines) == ["rollback 403", "post-rollout 200"]
+        assert weight_increases(lines) == []
+        assert await system.phase() == "Failed"
 
 
 @pytest.mark.parametrize("phase", ["Promoting", "Finalising"])

@@ -140,6 +140,7 @@ async def test_the_return_of_the_stable_version_ends_a_release_whose_check_has_f
         await release.system.simulator.deploy("3")
         await release.system.tick(2)
         await wait_for_refusal(release, "confirm-traffic-increase")
+        await release.record("Analysing")  # with real Flagger, the failed version lasts for at least an interval
 
         await release.system.simulator.deploy("1")
 
