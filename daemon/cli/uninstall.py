@@ -9,8 +9,7 @@ import contextlib
 import dataclasses
 from collections.abc import AsyncIterator
 
-from daemon import errors
-from daemon.app.dependencies import Dependencies
+from daemon import errors, protocols
 from daemon.cli import cluster, terminal
 from daemon.concurrency import conflicts
 from daemon.core.leader.clients import KubernetesLeaseClient
@@ -32,7 +31,7 @@ async def run(settings: Settings, daemon: str) -> int:
     namespace, name = daemon.split("/")
     async with cluster.connect(settings) as client:
         lease = KubernetesLeaseClient(client, namespace=settings.lease.namespace or namespace, name=settings.lease.name)
-        async with _as_leader(lease):
+        async with _as_leader(lease, client.clock):
             # A namespace that is deleted, or has taken the permissions away, must not stop the others.
             scopes = [cluster.with_namespaces(settings, [one]) for one in settings.kubernetes.namespaces] or [settings]
             problems = [problem for scope in scopes for problem in await _leave(scope, client, f"{name}.{namespace}")]
@@ -43,13 +42,12 @@ async def run(settings: Settings, daemon: str) -> int:
 
 
 @contextlib.asynccontextmanager
-async def _as_leader(lease: KubernetesLeaseClient) -> AsyncIterator[None]:
+async def _as_leader(lease: KubernetesLeaseClient, clock: protocols.Clock) -> AsyncIterator[None]:
     async def take() -> int:
         """Returns the duration of the previous holder's Lease."""
         present = await lease.read()
-        now = Dependencies().clock.now()
         await lease.replace(
-            dataclasses.replace(present, holder=_HOLDER, duration_seconds=_LEASE_SECONDS, renewed_at=now)
+            dataclasses.replace(present, holder=_HOLDER, duration_seconds=_LEASE_SECONDS, renewed_at=clock.now())
         )
         return 0 if present.holder in {"", _HOLDER} else present.duration_seconds
 
