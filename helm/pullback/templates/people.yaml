@@ -60,7 +60,7 @@ rules:
   - apiGroups: [apps]
     resources: [deployments, replicasets]
     verbs: [get, list, watch]
-  # `pullback status` shows the events about rejected webhooks.
+  # The status sends people to the events of a canary.
   - apiGroups: [""]
     resources: [events, services]
     verbs: [get, list, watch]
@@ -113,7 +113,7 @@ rules:
   - apiGroups: [apps]
     resources: [deployments, replicasets]
     verbs: [get, list, watch]
-  # Events about rejected webhooks, which `pullback status` shows.
+  # The status sends people to the events of a canary.
   - apiGroups: [""]
     resources: [events, services]
     verbs: [get, list, watch]
