@@ -52,6 +52,8 @@ class ControllerTraits:
     """Only its Events say why it has failed a revision."""
     fails_at_deadline: bool = False
     """It always ends a release whose pods are not ready at the progress deadline."""
+    restarts_at_zero: bool = False
+    """At 0%, it runs its first webhooks and writes its first weight again, so Pullback suspends it."""
 
 
 @dataclasses.dataclass(frozen=True, slots=True, kw_only=True)

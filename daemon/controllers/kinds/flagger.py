@@ -67,6 +67,7 @@ class Flagger:
         copies_to_stable=True,
         explains_in_events=True,
         fails_at_deadline=True,
+        restarts_at_zero=True,
     )
     texts = ControllerTexts(
         pause_effect="Flagger does not raise the weight",

@@ -7,6 +7,7 @@ import dataclasses
 import datetime
 
 from daemon import errors, protocols
+from daemon.controllers.kinds import controller_of
 from daemon.core.cluster.route_writer import RouteWriter
 from daemon.core.cluster.store import Store
 from daemon.core.leader.election import Leadership
@@ -17,7 +18,7 @@ from daemon.features.flagger import first_weight
 from daemon.features.flagger.policy import rest
 from daemon.features.flagger.policy.rest import RestFacts
 from daemon.features.gates.gate_service import GateService
-from daemon.model.canary import Canary, CanaryRef, Controller
+from daemon.model.canary import Canary, CanaryRef
 from daemon.model.cause import Cause
 from daemon.model.decision import GateAnswer
 from daemon.model.gate import FlaggerWebhook, WebhookType
@@ -69,7 +70,7 @@ class RestTask:
 
     def concerns(self, ref: CanaryRef) -> bool:
         canary = self.store.canary(ref)
-        if canary is None or canary.controller is not Controller.FLAGGER or canary.is_drill:
+        if canary is None or not controller_of(canary).traits.restarts_at_zero or canary.is_drill:
             return False
         present = canary.suspension
         if present is not None and (present.switch is not None or present.release != canary.release):
