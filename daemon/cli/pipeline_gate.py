@@ -10,13 +10,14 @@ from typing import NamedTuple
 from daemon.app.cluster_view import ClusterView
 from daemon.cli import cluster
 from daemon.core.cluster.policy.verdicts import read_verdict
-from daemon.features.enforcement.policy.holds import EVIDENCE_TIME, REQUESTED_BY
+from daemon.features.enforcement.policy.holds import EVIDENCE_TIME, REQUESTED_BY, RETURN_TIME
 from daemon.features.gates.gate_context import GateResults
 from daemon.features.stage_driver.policy import find_endpoint_wait
 from daemon.model.canary import Canary, Workload
 from daemon.model.decision import GateSnapshot
 from daemon.model.gate import WebhookType
-from daemon.model.weights import is_same_weight
+from daemon.model.verdict import Strike
+from daemon.model.weights import exceeds, is_same_weight
 from daemon.settings import Settings
 from daemon.settings.analysis import DetectionMode
 
@@ -82,10 +83,18 @@ def _describe_owed_step(snapshot: GateSnapshot, gate: WebhookType, *, is_judged:
     if advance is not None and advance.by == REQUESTED_BY and advance.revision == canary.revision:
         return f"Pullback has not set the weight {advance.weight:g}% yet"
     verdict = read_verdict(record)
+    if verdict.strikes and _is_in_second_chance(snapshot, verdict.strikes[-1]):
+        return f"after its strike, the canary must serve {snapshot.weight:g}% for a minute"
     awaits_evidence = verdict.awaits_evidence and is_judged and not (canary.is_hold_ended or canary.overrule)
     if awaits_evidence and gate is WebhookType.CONFIRM_PROMOTION and _is_weight_newer(snapshot, EVIDENCE_TIME):
         return verdict.evidence
     return ""
+
+
+def _is_in_second_chance(snapshot: GateSnapshot, strike: Strike) -> bool:
+    """The pipeline's own pause has passed during the strike. A time ends this wait, so a quiet service continues."""
+    has_passed = exceeds(snapshot.weight or 0.0, strike.weight)
+    return snapshot.canary.is_by_pipeline and not has_passed and _is_weight_newer(snapshot, RETURN_TIME)
 
 
 def _is_weight_newer(snapshot: GateSnapshot, age: datetime.timedelta) -> bool:
