@@ -7,7 +7,7 @@ are remembered. A Service that belongs to a canary with a controller is skipped.
 import dataclasses
 import itertools
 from collections import defaultdict
-from collections.abc import Hashable, Iterable, Iterator, Mapping
+from collections.abc import Callable, Hashable, Iterable, Iterator, Mapping
 from typing import Any
 
 from daemon import ownership
@@ -42,8 +42,9 @@ _MAX_ORIGINAL_VALUES = 200
 class CanaryDiscovery:
     """The store calls this for each change. It puts canaries into the store and removes them."""
 
-    def __init__(self, store: ClusterCache, updates: UpdateQueue) -> None:
+    def __init__(self, store: ClusterCache, updates: UpdateQueue, is_by_replicas: Callable[[Workload], bool]) -> None:
         self._store = store
+        self._is_by_replicas = is_by_replicas
         self._updates = updates
         self._outdated: set[RouteRef] = set()
         """Route objects whose canary waits for a rebuild."""
@@ -502,6 +503,8 @@ class CanaryDiscovery:
         reaching = self._store.routes_to(backends)
         at_zero = all(status.at_zero for status in self._store.statuses(backends) if status.has_consent)
         is_named = not at_zero or any(self._names_canary(one, backends) for one in reaching)
+        if not is_named and workload is not None and self._is_by_replicas(workload) and not self._find_held(claims):
+            return None  # its pods decide its share, so the route would falsely show it at 0%
         recorded = self._find_described_revision(route.ref)
         if at_zero and discovery.is_overtaken(workload, stable, self._store.revisions(_canary_ref(route.ref))):
             workload = None

@@ -5,7 +5,7 @@ from collections.abc import Callable, Collection, Iterator
 from daemon.concurrency.time_slices import UpdatePriority, UpdateQueue
 from daemon.core.cluster.cache import ClusterCache
 from daemon.core.cluster.policy import replica_canaries
-from daemon.model.canary import Canary, CanaryRef
+from daemon.model.canary import Canary, CanaryRef, Workload
 from daemon.model.route import CanaryBackends
 
 
@@ -40,6 +40,12 @@ class ReplicaDiscovery:
             with self._updates.change(namespace):
                 self._updates.add(self._rebuild, [namespace], UpdatePriority.REBUILD)
 
+    def is_canary(self, workload: Workload) -> bool:
+        """Whether annotations declare this Deployment, and its requests come through a Service of stable."""
+        workloads, declared = self._store.workloads(workload.namespace), self._declared.get(workload.namespace, {})
+        stable = workloads.get(dict(declared.values()).get(workload.name, ""))
+        return stable is not None and bool(self._find_shared_service(workload, stable))
+
     def _rebuild(self, namespace: str) -> Iterator[None]:
         """If several objects declare one canary, only one of them counts."""
         by_canary = {pair[0]: (source, pair) for source, pair in sorted(self._declared.get(namespace, {}).items())}
@@ -63,7 +69,11 @@ class ReplicaDiscovery:
         is_used = any(one != ref for one in self._find_users(ref.namespace, ref.name))
         if workload is None or stable is None or is_taken or is_used:
             return None
-        services = [one for one in self._store.services(ref.namespace).values() if one.selects(workload.labels)]
-        backends = CanaryBackends(ref.namespace, shared=frozenset((ref.namespace, one.name) for one in services))
-        shared = replica_canaries.find_shared_service(services, stable, self._store.routes_to(backends))
+        shared = self._find_shared_service(workload, stable)
         return replica_canaries.build_canary(workload, stable, shared, known) if shared else None
+
+    def _find_shared_service(self, workload: Workload, stable: Workload) -> str:
+        namespace = workload.namespace
+        services = [one for one in self._store.services(namespace).values() if one.selects(workload.labels)]
+        backends = CanaryBackends(namespace, shared=frozenset((namespace, one.name) for one in services))
+        return replica_canaries.find_shared_service(services, stable, self._store.routes_to(backends))
