@@ -154,10 +154,10 @@ def run_plan(options: argparse.Namespace) -> int:
     ref = arguments.read_canary_ref(options, settings)
     view, is_complete = asyncio.run(_read_permitted(settings, ref.namespace))
     canary = cluster._require_canary(view, ref)
-    snapshot, controller = view.snapshots.observe(ref), controller_of(canary)
+    snapshot, controller = view.snapshots.observe(canary.ref), controller_of(canary)
     if refusal := preconditions.check_stable_ready(snapshot):
         raise errors.PullbackError(f"{ref}: {refusal.detail}")
-    routes, name = snapshot.routes, f"{canary.object_kind.kind} {ref}"
+    routes, name = snapshot.routes, f"{canary.object_kind.kind} {canary.object_ref}"
     document: list[dict[str, Any]] = [
         {"route": name, "changes": [], "patch": [], "command": command} for command in controller.commands(canary).stop
     ]

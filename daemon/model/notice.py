@@ -188,6 +188,8 @@ class NoticeSummary:
     dry_run: bool = False
     is_drill: bool = False
     canary_kind: ObjectKind = FLAGGER_CANARY
+    canary_object: str = dataclasses.field(default="", kw_only=True)
+    """``Canary.own_object_name``."""
     account: Account | None = None
     """The parts of ``description``, for channels that show a command apart from its sentence."""
     revert_target: str = ""

@@ -180,6 +180,8 @@ def evaluate(canary: Canary, now: datetime.datetime, *, is_running: bool = True)
         return report(problem)
     if not is_running:
         return dataclasses.replace(report(Link(False, NO_REPLICA, "check its pods")), has_replica=False)
+    if canary.is_between_routes:
+        return report(Link(None, "no route names a canary now", "check it again in the next release"))
     if canary.is_by_replicas:
         return report(Link(None, "Pullback checks only canaries with a weight", "add a route with weights"))
     if evidence is None:

@@ -297,6 +297,10 @@ class CanaryRevision:
     """Only in the phase ``Configuration``."""
     version_suffix: str = dataclasses.field(default="", kw_only=True)
     """See ``RecordedVersion.suffix``."""
+    stored_name: str = dataclasses.field(default="", kw_only=True)
+    """See ``Rollback.stored_name``."""
+    has_owner: bool = dataclasses.field(default=False, kw_only=True)
+    """Kubernetes deletes it together with the canary's object."""
 
     def __post_init__(self) -> None:
         if self.milestones == _NO_MILESTONES and (earlier := stored.read_milestones(self.timeline, self.attempt)):
@@ -369,6 +373,7 @@ class NewRevision:
     name: str
     canary: CanaryRef
     canary_uid: str
+    """See ``Canary.owner_uid``."""
     template_hash: str
     images: tuple[str, ...]
     canary_kind: ObjectKind = FLAGGER_CANARY

@@ -3,7 +3,7 @@
 import dataclasses
 import datetime
 import enum
-from collections.abc import Iterable, Mapping
+from collections.abc import Callable, Iterable, Mapping
 from typing import Any
 
 from daemon.model.canary import CanaryRef
@@ -161,6 +161,8 @@ class Rollback:
     """Only with the trigger ``Controller``. Its quote is part of ``reason``."""
     judged: JudgedVersion | None = dataclasses.field(default=None, hash=False, kw_only=True)
     """The version that was rolled back. A record before schema version 11 gets it when a person overrules it."""
+    stored_name: str = dataclasses.field(default="", kw_only=True)
+    """The name in ``spec.canaryRef``, if the cache has replaced it in ``canary`` with that of the service."""
 
     @property
     def is_manual(self) -> bool:
@@ -299,15 +301,15 @@ class RollbackFilter:
     """Received at this time or later."""
     limit: int | None = None
 
-    def select(self, records: Iterable[Rollback]) -> list[Rollback]:
-        """The matching rollbacks, newest first."""
-        found = sorted(filter(self._matches, records), key=lambda one: (one.created_at, one.name), reverse=True)
-        return found[: self.limit]
+    def select(self, records: Iterable[Rollback], find_ref: Callable[[CanaryRef], CanaryRef]) -> list[Rollback]:
+        """The matching rollbacks, newest first. ``find_ref`` returns the service that a name means."""
+        found = (record for record in records if self._matches(record, find_ref))
+        return sorted(found, key=lambda one: (one.created_at, one.name), reverse=True)[: self.limit]
 
-    def _matches(self, record: Rollback) -> bool:
+    def _matches(self, record: Rollback, find_ref: Callable[[CanaryRef], CanaryRef]) -> bool:
         return (
             self.namespace in {None, record.namespace}
-            and self.canary in {None, record.canary.name}
+            and (self.canary is None or find_ref(CanaryRef(record.namespace, self.canary)) == record.canary)
             and self.phase in {None, record.phase}
             and self.trigger in {None, record.trigger}
             and self.finished in {None, record.is_finished}

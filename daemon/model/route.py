@@ -186,6 +186,8 @@ class Route:
     before_own_write: "Route | None" = dataclasses.field(default=None, compare=False, repr=False)
     """With ``has_own_fields``: the last version without them, if this process has seen one. The cache adds it."""
     uid: str = ""
+    created: str = dataclasses.field(default="", kw_only=True)
+    """``creationTimestamp``. Its text sorts by time."""
     labels: Mapping[str, str] = dataclasses.field(default_factory=dict)
     annotations: Mapping[str, str] = dataclasses.field(default_factory=dict)
     status: Mapping[str, Any] = dataclasses.field(default_factory=dict)

@@ -16,7 +16,7 @@ from daemon.routing.kinds import ROUTE_KINDS
 def list_prepared(store: Store) -> Iterator[CanaryRef]:
     """The route objects whose names for their backends show that a canary will come."""
     canaries = list(store.canaries())
-    yield from (canary.ref for canary in canaries if not _is_established(canary))
+    yield from (name for canary in canaries if not _is_established(canary) for name in canary.names)
     taken = {backend.key for canary in filter(_is_established, canaries) for backend in canary.backends.stable}
     for route in store.all_routes():
         backends = set(used_backends(route.rules))
@@ -25,14 +25,15 @@ def list_prepared(store: Store) -> Iterator[CanaryRef]:
 
 
 async def expect_canaries(store: Store, refs: Iterable[CanaryRef]) -> None:
-    new = {ref for ref in refs if (known := store.canary(ref)) is None or not _is_established(known)}
+    """``refs`` are the names of route objects."""
+    new = {ref for ref in refs if (known := store.canary(store.find_ref(ref))) is None or not _is_established(known)}
     for ref in sorted(new):
         for route in filter(None, (store.route(RouteRef(kind, ref.namespace, ref.name)) for kind in ROUTE_KINDS)):
             marked = {**route.annotations, annotations.DETECTION: annotations.DETECTION_ACTS}
             store.put_route(dataclasses.replace(route, annotations=marked, resource_version=""))
         await store.wait_for_updates(ref)
     # The cluster does not have the annotation yet, so the command must still plan it.
-    for expected in filter(None, map(store.canary, new)):
+    for expected in filter(None, map(store.canary, map(store.find_ref, new))):
         store.put_canary(dataclasses.replace(expected, detection_acts=False, is_service_protected=False))
 
 
@@ -48,7 +49,7 @@ async def lacks_stable_pods(installation: Installation, store: Store, canary: Ca
 
 
 def _is_established(canary: Canary) -> bool:
-    return bool(canary.has_controller or canary.workload or canary.detection_acts)
+    return not canary.is_between_routes and bool(canary.has_controller or canary.workload or canary.detection_acts)
 
 
 def _is_stable(backend: Backend) -> bool:

@@ -1,7 +1,6 @@
 """The annotation that keeps the protection of a canary without a controller on its stable Service (invariant 28).
 
-A pipeline can delete or replace every other object of a canary. The canary then has another name between releases, or
-none, so a command must treat all names of one service alike.
+A pipeline can delete or replace every other object of a canary. Its value is the name of the service.
 """
 
 from collections.abc import Awaitable, Callable, Iterable, Iterator, Mapping
@@ -36,41 +35,30 @@ def list_marked(store: Store) -> set[CanaryRef]:
     return {CanaryRef(spec.namespace, spec.protected_canary) for spec in _find_marked(store)}
 
 
-def add_other_names(store: Store, is_selected: Callable[[CanaryRef], bool]) -> set[CanaryRef]:
-    """All names of each protected service of which one name is selected."""
-    groups = (_list_names(store, spec) for spec in _find_marked(store))
-    return set[CanaryRef]().union(*(names for names in groups if any(map(is_selected, names))))
+def add_other_names(store: Store, refs: Iterable[CanaryRef]) -> set[CanaryRef]:
+    """Alert rules and settings can have each name of a service."""
+    return {name for ref in refs for name in (ref, *store.list_names(store.find_ref(ref)))}
 
 
 def plan_removal(client: KubernetesClient, store: Store, is_selected: Callable[[CanaryRef], bool]) -> Iterator[Change]:
-    """Also cleans the main Ingresses, which are no canaries during a release."""
-    for spec in _find_marked(store):
-        if is_selected(CanaryRef(spec.namespace, spec.protected_canary)):
-            yield _plan_erasure(client, SERVICES, CanaryRef(spec.namespace, spec.name), [annotations.PROTECTED_CANARY])
+    """Also cleans the main Ingresses, which are not the objects of their canaries during a release."""
     canaries = [canary for canary in store.canaries() if is_selected(canary.ref) and not canary.has_controller]
-    mains = {
-        main.ref: main
-        for canary in canaries
-        for backend in canary.backends.stable
-        for main in store.main_ingresses(backend.key)
-    }
-    for main in mains.values():
-        ref = CanaryRef(main.ref.namespace, main.ref.name)
+    stable = {backend.key for canary in canaries for backend in canary.backends.stable}
+    for spec in _find_marked(store):
+        service = spec.namespace, spec.name
+        if service in stable or is_selected(CanaryRef(spec.namespace, spec.protected_canary)):
+            stable.add(service)
+            yield _plan_erasure(client, SERVICES, CanaryRef(*service), [annotations.PROTECTED_CANARY])
+    objects = {canary.own_route for canary in store.canaries()}
+    mains = {main.ref: main for service in sorted(stable) for main in store.main_ingresses(service)}
+    for ref, main in mains.items():
         added = sorted(main.annotations.keys() & {annotations.DETECTION, annotations.PROTECTION})
-        if added and store.canary(ref) is None:
-            yield _plan_erasure(client, INGRESSES, ref, added)
+        if added and ref not in objects:
+            yield _plan_erasure(client, INGRESSES, CanaryRef(ref.namespace, ref.name), added)
 
 
 def _find_marked(store: Store) -> list[ServiceSpec]:
     return [spec for spec in store.all_services() if spec.protected_canary]
-
-
-def _list_names(store: Store, spec: ServiceSpec) -> set[CanaryRef]:
-    service = spec.namespace, spec.name
-    mains = (main.ref.name for main in store.main_ingresses(service) if annotations.PROTECTION in main.annotations)
-    return {
-        CanaryRef(spec.namespace, name) for name in (spec.protected_canary, *mains)
-    } | store.discovery.find_canaries(service)
 
 
 def _plan_erasure(client: KubernetesClient, resource: Resource, ref: CanaryRef, names: Iterable[str]) -> Change:

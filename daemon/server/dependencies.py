@@ -112,6 +112,8 @@ class Queries:
     dashboard: Dashboard
     charts: Charts
     clock: protocols.Clock
+    find_ref: Callable[[CanaryRef], CanaryRef]
+    """The service that a name in a request means."""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)

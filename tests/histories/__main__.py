@@ -8,6 +8,7 @@ import sys
 import time
 
 from tests.histories.run import HISTORIES, PIPELINES, run_seed
+from tests.histories.services import SERVICES
 
 
 def parse_seeds(text):
@@ -36,7 +37,7 @@ def main():
             ended = concurrent.futures.wait(running, return_when=concurrent.futures.FIRST_COMPLETED).done.pop()
             runs, failed = runs + 1, failed + len(ended.result())
             report(running.pop(ended), ended.result(), with_trace=options.trace)
-    histories = runs * (HISTORIES + PIPELINES)
+    histories = runs * (HISTORIES + PIPELINES + len(SERVICES))
     print(f"{histories} histories in {runs} runs and {time.monotonic() - started_at:.0f} s: {failed} failed")
     return 1 if failed else 0
 

@@ -34,6 +34,7 @@ from tests.histories.clocks import WrongClock
 from tests.histories.history import History
 from tests.histories.pipelines import PipelineHistory
 from tests.histories.replicas import Replicas
+from tests.histories.services import SERVICES, ServiceHistory
 from tests.support.cluster import route_shapes
 from tests.support.cluster.api import CRDS
 from tests.support.cluster.scripted_verdicts import ScriptedVerdicts
@@ -55,7 +56,8 @@ def run_seed(seed):
     gc.set_threshold(50_000, 20, 20)
     with tempfile.TemporaryDirectory(prefix="pullback-histories-") as folder:
         try:
-            return simulate(seed, Path(folder)) + simulate(seed, Path(folder), PIPELINES, PipelineRun)
+            runs = (HISTORIES, Run), (PIPELINES, PipelineRun), (len(SERVICES), ServiceRun)
+            return [failure for run in runs for failure in simulate(seed, Path(folder), *run)]
         except Exception as error:  # noqa: BLE001 - reported with its seed; the other seeds still run
             return [Failure("the run", [repr(error)], traceback.format_exc().splitlines())]
 
@@ -220,6 +222,16 @@ class PipelineRun(Run):
 
     def create_history(self, number, namespace):
         return PipelineHistory(self, namespace, route_shapes.KINDS[number % len(route_shapes.KINDS)])
+
+
+class ServiceRun(Run):
+    """Pipelines that delete and rename the objects of their canaries."""
+
+    WATCHED = (ROLLBACKS, DEPLOYMENTS)
+
+    def create_history(self, number, namespace):
+        layout, is_protected = SERVICES[number]
+        return ServiceHistory(self, namespace, layout, is_protected=is_protected)
 
 
 def _trace(writes):

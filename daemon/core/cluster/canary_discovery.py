@@ -16,6 +16,7 @@ from daemon.core.cluster.cache import ClusterCache
 from daemon.core.cluster.indexes import discard
 from daemon.core.cluster.policy import discovery, revisions
 from daemon.core.cluster.policy.discovery import RouteClaim
+from daemon.core.cluster.service_names import ServiceNames
 from daemon.model import annotations
 from daemon.model.canary import Canary, CanaryPhase, CanaryRef, Workload
 from daemon.model.resources import FLAGGER_CANARY
@@ -31,6 +32,7 @@ from daemon.model.route import (
 )
 from daemon.model.service import ServiceSpec
 from daemon.routing import routes
+from daemon.routing.backends import base_name
 from daemon.routing.kinds.nginx_ingress import find_main_backends
 
 _MAX_QUICK_BACKENDS = 200
@@ -42,9 +44,16 @@ _MAX_ORIGINAL_VALUES = 200
 class CanaryDiscovery:
     """The store calls this for each change. It puts canaries into the store and removes them."""
 
-    def __init__(self, store: ClusterCache, updates: UpdateQueue, is_by_replicas: Callable[[Workload], bool]) -> None:
+    def __init__(
+        self,
+        store: ClusterCache,
+        updates: UpdateQueue,
+        names: ServiceNames,
+        has_replica_canary: Callable[[Workload, Workload | None], bool],
+    ) -> None:
         self._store = store
-        self._is_by_replicas = is_by_replicas
+        self._names = names
+        self._has_replica_canary = has_replica_canary
         self._updates = updates
         self._outdated: set[RouteRef] = set()
         """Route objects whose canary waits for a rebuild."""
@@ -124,14 +133,21 @@ class CanaryDiscovery:
     def controller_changed(self, canary: CanaryRef, services: Iterable[Service]) -> None:
         """A controller's canary takes or frees its name and its Services."""
         self.routes_changed(ref for service in services for ref in self._by_service.get(service, ()))
-        self._request_rebuild(self._by_name.get(canary, ()))
+        self._request_rebuild({*self._by_name.get(canary, ()), *self._routes_of.get(canary, ())})
 
     def record_changed(self, canary: CanaryRef) -> None:
         """A rollback has become active, or has ended. It decides between objects, and keeps a stable backend."""
-        refs = self._by_name.get(canary, set())
+        refs = self._by_name.get(canary, set()) | self._routes_of.get(canary, set())
+        refs &= self._claims.keys()
         is_alone = len(refs) == 1 and refs == self._routes_of.get(canary)
         if not (is_alone and all(self._claims[one].backends.has_stable for one in refs)):
             self._request_rebuild(refs)
+
+    def release_changed(self, record: CanaryRevision) -> None:
+        """It is new, or has another phase. It can describe a canary that its route object no longer names."""
+        canary = self._store.canary(record.canary)
+        named = RouteRef(record.canary_kind.kind, record.namespace, record.stored_name or record.canary.name)
+        self.routes_changed({named, canary.own_route if canary is not None else named})
 
     def rebuild_first(self, canary: CanaryRef) -> None:
         """Moves a pending rebuild of this canary before those of other canaries."""
@@ -183,6 +199,7 @@ class CanaryDiscovery:
         claim = self._build_claim(route) if route is not None else None
         for changed in filter(None, (self._claims.get(ref), claim)):
             self._update_stand_ins(() if changed.is_stand_in else _list_services(changed.backends))
+            self.services_changed(backend.key for backend in changed.backends.stable)  # another can get the name
         self._forget(ref)
         if claim is not None:
             self._remember(claim)
@@ -204,13 +221,13 @@ class CanaryDiscovery:
         if declared is None and not route.controller_owner:
             # A rollback can have replaced the backends that declared the canary.
             declared = self._declared_before_rollback(route)
-            if declared is None and (revision := self._find_described_revision(route.ref)) is not None:
+            if declared is None:
+                is_stand_in = route.ref.kind == "Ingress"
+                expected = self._expect_for_ingress(route) if is_stand_in else self._expect_for_route(route)
                 # One deployment can remove the canary and make its version the stable one.
-                route = dataclasses.replace(route, annotations={**route.annotations, **revision.route_annotations})
-                declared = discovery.declared_backends(route)
-            is_stand_in = declared is None and route.ref.kind == "Ingress"
-            declared = self._expect_for_ingress(route) if is_stand_in else declared or self._expect_for_route(route)
-        recorded = discovery.find_recorded_stable(route, declared, self._store.revisions(_canary_ref(route.ref)))
+                route = discovery.add_recorded_annotations(route, self._find_described_revision(route, expected))
+                declared = discovery.declared_backends(route) or expected
+        recorded = discovery.find_recorded_stable(route, declared, self._list_revisions(route.ref))
         declared = recorded or declared
         backends, refusal = discovery.filter_backends(route, declared, self._store.grants)
         if refusal:
@@ -233,7 +250,7 @@ class CanaryDiscovery:
 
     def _expect_for_route(self, route: Route) -> CanaryBackends | None:
         """A rollback can remove the canary from its route before any record says what the route has named."""
-        is_pending = discovery.has_pending_revision(self._store.revisions(_canary_ref(route.ref)), route.ref.kind)
+        is_pending = discovery.has_pending_revision(self._list_revisions(route.ref), route.ref.kind)
         return discovery.expected_backends(route, route.services if is_pending else ())
 
     def _expect_for_ingress(self, route: Route) -> CanaryBackends | None:
@@ -248,8 +265,17 @@ class CanaryDiscovery:
     def _find_specs(self, services: Iterable[Service]) -> list[ServiceSpec]:
         return list(filter(None, (self._store.services(namespace).get(name) for namespace, name in services)))
 
-    def _find_described_revision(self, route: RouteRef) -> CanaryRevision | None:
-        return discovery.find_described_revision(self._store.revisions(_canary_ref(route)), route.kind)
+    def _list_revisions(self, route: RouteRef) -> tuple[CanaryRevision, ...]:
+        """Those of the service that the name of this object finds."""
+        return self._store.revisions(self._store.find_ref(_canary_ref(route)))
+
+    def _find_described_revision(self, route: Route, expected: CanaryBackends | None) -> CanaryRevision | None:
+        """The last release of this object. For an Ingress, that of the service for which it stands in."""
+        if route.ref.kind == "Ingress":
+            last = self._names.find_last_release(min(expected.stable).key) if expected is not None else None
+            return last if last is not None and last.canary_kind.kind == "Ingress" else None
+        records = self._list_revisions(route.ref)
+        return discovery.find_described_revision(one for one in records if one.canary_kind.kind == route.ref.kind)
 
     def _declared_before_rollback(self, route: Route) -> CanaryBackends | None:
         originals = self._store.original_values(route.ref)
@@ -407,7 +433,7 @@ class CanaryDiscovery:
     def _drop_canary(self, ref: CanaryRef) -> None:
         """Removes a discovered canary that has no route objects left."""
         known = self._store.canary(ref)
-        if known is not None and not known.has_controller and ref not in self._routes_of:
+        if known is not None and not (known.has_controller or known.is_by_replicas) and ref not in self._routes_of:
             self._store.drop_canary(ref)
 
     def _find_primary(self, claims: list[RouteClaim]) -> RouteClaim | None:
@@ -418,13 +444,40 @@ class CanaryDiscovery:
         return discovery.find_primary(free, held) if free else None
 
     def _find_held(self, claims: Iterable[RouteClaim]) -> frozenset[RouteRef]:
-        """Route objects with an active rollback. A record that a person created may not name the kind."""
+        """Route objects that an active rollback names. A record that a person created may not name the kind."""
         return frozenset(
             ref
             for ref in (one.route.ref for one in claims)
-            for record in self._store.records(_canary_ref(ref))
+            for record in self._store.records(self._store.find_ref(_canary_ref(ref)))
             if record.is_active and record.canary_kind.kind in {ref.kind, FLAGGER_CANARY.kind}
+            if (record.stored_name or record.canary.name) == ref.name
         )
+
+    def _list_names(self, claims: list[RouteClaim], primary: RouteClaim) -> list[str]:
+        """The names of the service that no other canary has, in the order of ``service_names``."""
+        route, group = primary.route, {one.route.ref for one in claims}
+        stable = {backend.key for backend in self._add_stable(discovery.merge_backends(claims), None).stable}
+        others = (self._claims[ref] for service in stable for ref in self._by_service.get(service, set()) - group)
+        rivals = (one for one in others if not one.is_stand_in and stable & {it.key for it in one.backends.stable})
+        names = [route.ref.name]
+        if discovery.has_precedence(claims, rivals):
+            usual = []
+            if route.ref.kind == "Ingress":
+                mains = discovery.list_main_names(main for one in stable for main in self._store.main_ingresses(one))
+                usual = mains or sorted(base_name(name) for _, name in stable)
+            names = [*self._names.list_names(route.ref.namespace, stable, route.ref.name), *usual, *names]
+        return [name for name in names if self._is_free(CanaryRef(route.ref.namespace, name), group, route, stable)]
+
+    def _is_free(self, ref: CanaryRef, group: set[RouteRef], primary: Route, stable: set[Service]) -> bool:
+        """A route object keeps its own name. ``_find_primary`` has decided between those that have the same."""
+        known = self._store.canary(ref)
+        if known is not None and known.has_controller:
+            return False
+        if ref.name == primary.ref.name:
+            return True
+        has_other_stable = known is not None and stable.isdisjoint(one.key for one in known.backends.stable)
+        rivals = self._by_name.get(ref, set()) | (self._routes_of.get(ref, set()) if has_other_stable else set())
+        return all(self._claims[one].is_stand_in for one in (rivals - group) & self._claims.keys())
 
     def _is_name_taken(self, claim: RouteClaim, group: set[RouteRef]) -> bool:
         for ref in self._by_name[_canary_ref(claim.route.ref)] - group:
@@ -484,15 +537,17 @@ class CanaryDiscovery:
 
     def _build_canary(self, claims: list[RouteClaim]) -> Canary | None:
         primary = self._find_primary(claims)
-        if primary is None:
+        if primary is None or not (names := self._list_names(claims, primary)):
             return None
         route = primary.route
-        known = self._store.canary(_canary_ref(route.ref))
-        held = known if known is not None and known.uid == route.uid and self._find_held(claims) else None
+        ref = CanaryRef(route.ref.namespace, names[0])
+        known, records = self._store.canary(ref), self._store.revisions(ref)
+        active = [record for record in self._store.records(ref) if record.is_active]
+        held = known if known is not None and known.uid == route.uid and active else None
         backends = self._add_stable(discovery.merge_backends(claims), held)
-        taken = known is not None and known.has_controller
-        if taken or not backends.has_stable or any(map(self._store.is_managed, backends.services)):
+        if not backends.has_stable or any(map(self._store.is_managed, backends.services)):
             return None
+        recorded = discovery.find_described_revision(records)
         canary_named, stable_named = discovery.named_workloads(route, primary.owner, self._store.grants)
         workload = self._find_workload(backends, canary_named, stable=False)
         stable = self._find_workload(backends, stable_named, stable=True)
@@ -503,26 +558,27 @@ class CanaryDiscovery:
         reaching = self._store.routes_to(backends)
         at_zero = all(status.at_zero for status in self._store.statuses(backends) if status.has_consent)
         is_named = not at_zero or any(self._names_canary(one, backends) for one in reaching)
-        if not is_named and workload is not None and self._is_by_replicas(workload) and not self._find_held(claims):
+        is_by_replicas = not is_named and stable is not None and self._has_replica_canary(stable, workload)
+        if is_by_replicas and not any(record.weights for record in active):
             return None  # its pods decide its share, so the route would falsely show it at 0%
-        recorded = self._find_described_revision(route.ref)
-        if at_zero and discovery.is_overtaken(workload, stable, self._store.revisions(_canary_ref(route.ref))):
+        if at_zero and discovery.is_overtaken(workload, stable, records):
             workload = None
         if workload is None and discovery.was_promoted(recorded, stable) and not self._has_weight(backends):
             # Rules for opt-in and internal users are often not part of the chart, so they outlive the canary.
             at_zero, is_named = True, False
         staged = is_named and discovery.uses_stage_driver(route)
-        has_stages = staged and not self._is_finished(_canary_ref(route.ref), workload)
+        has_stages = staged and not self._is_finished(ref, workload)
         phase = discovery.find_phase(at_zero=at_zero, staged=has_stages, workload=workload, stable=stable)
-        canary = discovery.build_canary(route, backends, workload, stable, phase)
+        canary = discovery.build_canary(ref, route, backends, workload, stable, phase)
         labels = self._find_labels(backends.canary)
+        own_routes = (one.route.ref.name for one in claims if one.route.ref.namespace == one.owner)
         canary = dataclasses.replace(
             canary,
             stage_driven=staged,
             is_removed=workload is None and not is_named,
             version_labels=frozenset(labels.values()),
             subset_label_names=frozenset(labels) | frozenset(self._find_labels(backends.stable)),
-            route_names=frozenset(one.route.ref.name for one in claims if one.route.ref.namespace == one.owner),
+            other_names=frozenset({*names, *own_routes, canary.canary_service}) - {ref.name, ""},
             **annotations.read(route.annotations),
         )
         stable_services = {backend.key for backend in backends.stable}
@@ -532,7 +588,7 @@ class CanaryDiscovery:
             canary = dataclasses.replace(canary, phase=CanaryPhase.PROGRESSING)  # a hold at 0% does not end a release
         if canary.detection_acts and at_zero and workload is None:
             canary = dataclasses.replace(canary, workload=primary.workload)  # alert rules need its future name
-        if known is not None and discovery.is_behind_records(canary, known, self._store.revisions(canary.ref)):
+        if known is not None and discovery.is_behind_records(canary, known, records):
             known = None
         return discovery.keep_known_revision(canary, known, recorded)
 
@@ -558,5 +614,5 @@ def _list_services(backends: CanaryBackends) -> set[Service]:
 
 
 def _canary_ref(ref: RouteRef) -> CanaryRef:
-    """The name of the canary whose primary route this object is."""
+    """The name of this object, as that of a canary."""
     return CanaryRef(ref.namespace, ref.name)

@@ -12,7 +12,7 @@ from daemon.concurrency.ranks import Rank, ranked
 from daemon.core.cluster.store import Store
 from daemon.model import annotations
 from daemon.model.canary import Canary
-from daemon.model.route import CanaryBackends, PatchOperation, RoutePatch, RouteRef
+from daemon.model.route import CanaryBackends, PatchOperation, RoutePatch
 
 
 @dataclasses.dataclass(frozen=True)
@@ -22,7 +22,7 @@ class RouteWriter:
 
     async def set_weight(self, canary: Canary, patches: Iterable[RoutePatch], weight: float, rank: Rank) -> None:
         """The canary's own object is first, because it names the stage that permits the weight."""
-        for patch in sorted(patches, key=lambda one: one.route != _own_route(canary)):
+        for patch in sorted(patches, key=lambda one: one.route != canary.own_route):
             await self._write(add_staged_weight(patch, canary, weight), canary.backends, rank)
 
     async def close(self, patches: Iterable[RoutePatch], backends: CanaryBackends) -> None:
@@ -41,11 +41,7 @@ class RouteWriter:
 
 def add_staged_weight(patch: RoutePatch, canary: Canary, weight: float) -> RoutePatch:
     """Names the revision in the same write as its weight, so that every later leader can tell whose weight it is."""
-    if not canary.stage_driven or patch.route != _own_route(canary):
+    if not canary.stage_driven or patch.route != canary.own_route:
         return patch
     mark = PatchOperation("add", annotations.json_pointer(annotations.STAGED_WEIGHT), f"{canary.revision} {weight:g}")
     return dataclasses.replace(patch, operations=(*patch.operations, mark))
-
-
-def _own_route(canary: Canary) -> RouteRef:
-    return RouteRef(canary.object_kind.kind, canary.ref.namespace, canary.ref.name)

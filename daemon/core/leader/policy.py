@@ -3,7 +3,7 @@
 import dataclasses
 import datetime
 from collections import defaultdict
-from collections.abc import Iterable
+from collections.abc import Iterable, Sequence
 
 from daemon.model.canary import CanaryRef
 from daemon.model.revision import CanaryRevision, RevisionPhase
@@ -54,6 +54,14 @@ def _can_delete(record: Rollback, retention: Retention) -> bool:
 
 def _is_old(newer_records: int, age: datetime.timedelta, retention: Retention) -> bool:
     return newer_records >= retention.max_records or age > retention.max_age
+
+
+def find_abandoned_revisions(
+    records: Sequence[CanaryRevision], retention: Retention, now: datetime.datetime
+) -> Sequence[CanaryRevision]:
+    """``records`` are those of a service that no longer exists. Kubernetes deletes those that have an owner."""
+    is_old = all(now - record.began_at > retention.max_age for record in records)
+    return [record for record in records if is_old and not record.has_owner]
 
 
 def find_expired_revisions(

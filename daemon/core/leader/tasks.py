@@ -15,6 +15,7 @@ from daemon.core.cluster.store import Store
 from daemon.core.leader import policy as retention
 from daemon.core.leader.election import Leadership, NotLeadingError
 from daemon.model.canary import CanaryRef
+from daemon.model.revision import CanaryRevision
 
 # -- deletion of old records
 
@@ -47,11 +48,14 @@ class RetentionTask:
         self._observer = observer
         self._retention = retention
         self._interval = interval
+        self._absent: set[CanaryRef] = set()
+        """The services that had records, but no canary, in the last round."""
 
     async def run(self, leadership: Leadership) -> None:
         """Runs until cancelled."""
         while True:
             try:
+                await self._remove_owners(leadership)
                 await self._delete_old_records(leadership)
             except NotLeadingError:
                 raise
@@ -65,9 +69,28 @@ class RetentionTask:
         for record in rollbacks[:_MAX_DELETIONS]:
             if not await self._delete(record.canary, record.name, self._rollback_client.delete(record), leadership):
                 return
-        revisions = retention.find_expired_revisions(self._store.all_revisions(), self._retention, now)
+        revisions = [*retention.find_expired_revisions(self._store.all_revisions(), self._retention, now)]
+        # A deployment can replace all objects of a service, so one round without it says nothing.
+        was_absent = self._absent
+        self._absent = {ref for ref in self._store.list_recorded() if self._store.canary(ref) is None}
+        for ref in sorted(was_absent & self._absent):
+            revisions += retention.find_abandoned_revisions(self._list_records(ref), self._retention, now)
         for revision in revisions[:_MAX_DELETIONS]:
             if not await self._delete(revision.canary, revision.name, self._revisions.delete(revision), leadership):
+                return
+
+    def _list_records(self, ref: CanaryRef) -> tuple[CanaryRevision, ...]:
+        return *self._store.revisions(ref), *self._store.configuration_records(ref)
+
+    async def _remove_owners(self, leadership: Leadership) -> None:
+        """Records of format 13 and before can belong to a route object. A pipeline would delete them with it."""
+        refs = (canary.ref for canary in self._store.canaries() if not canary.owner_uid)
+        for record in [record for ref in refs for record in self._list_records(ref) if record.has_owner]:
+            leadership.check()
+            try:
+                await self._revisions.remove_owner(record)
+            except errors.ExternalError as error:
+                self._observer.task_failed(record.canary, "retention", error)
                 return
 
     async def _delete(

@@ -124,7 +124,7 @@ class LiveReader:
 
     def _route_reads(self, canary: Canary) -> list[Awaitable[None]]:
         """The canary's own object is first, then those of its controller, then others with a weight."""
-        own = RouteRef(canary.object_kind.kind, canary.ref.namespace, canary.ref.name)
+        own = canary.own_route
         weighted = {one.ref for one in self.store.statuses(canary.backends) if any(path.weighted for path in one.paths)}
 
         def order(route: Route) -> tuple[bool, ...]:

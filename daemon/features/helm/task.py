@@ -77,14 +77,17 @@ class HelmTask:
         self._timeout = timeout
         self._give_up_after = give_up_after
 
+    def _find_value(self, ref: CanaryRef) -> HelmWeightValue | None:
+        return next(filter(None, map(self._tracked.get, self._store.list_names(ref))), None)
+
     def concerns(self, ref: CanaryRef) -> bool:
-        value = self._tracked.get(ref)
+        value = self._find_value(ref)
         if value is None:
             return False
         return any(self._next_turn(record, value) is not HelmAction.NONE for record in self._store.records(ref))
 
     async def work(self, ref: CanaryRef, leadership: Leadership) -> float | None:
-        value = self._tracked.get(ref)
+        value = self._find_value(ref)
         if value is None:
             return None
         for name in [record.name for record in reversed(self._store.records(ref))]:

@@ -138,7 +138,7 @@ class PodStartTask:
         if workload.replicas:
             finding = await self._read_cause(pods)
         else:
-            events = await self._reader.list_events(canary.object_kind.kind, ref.namespace, ref.name)
+            events = await self._reader.list_events(canary.object_kind.kind, ref.namespace, canary.object_ref.name)
             finding = policy.find_missing_object(events, workload.template_changed_at)
         if finding is None or finding.cause is not StartCause.CONFIGURATION:
             return None  # Flagger begins at its next interval

@@ -14,6 +14,7 @@ from msgspec.structs import replace
 
 from daemon import errors, protocols
 from daemon.controllers.kinds import controller_of
+from daemon.core.cluster.policy.earlier_versions import find_latest
 from daemon.core.cluster.store import Store
 from daemon.core.leader.election import Leadership
 from daemon.features.stable_log.policy import obstacles
@@ -145,10 +146,11 @@ class ConfigurationTask:
         canary, needed = update.observed.canary, update.history.digests
         copies = {digest: name for digest, name in update.history.copies.items() if digest in needed}
         missing = sorted((needed - copies.keys()) & update.contents.keys())
-        record = max(self.store.configuration_records(canary.ref), key=lambda old: old.generation, default=None)
+        records = self.store.configuration_records(canary.ref)
+        record = find_latest(records)
         if record is None or (missing and _owns_copy(record, canary.configuration.copies)):
             leadership.check()
-            record = await self.store.put_answer(self.revisions.create(_plan_record(canary, record)))
+            record = await self.store.put_answer(self.revisions.create(_plan_record(canary, records)))
         record = await self._write(record, update, copies, leadership)
 
         for digest in missing:
@@ -210,10 +212,10 @@ def _choose_interval(update: HistoryUpdate) -> datetime.timedelta:
     return _READ_INTERVAL if update.history.leftover is None else _LEFTOVER_INTERVAL
 
 
-def _plan_record(canary: Canary, last: CanaryRevision | None) -> NewRevision:
-    label = f"{CONFIGURATION_PREFIX}{last.generation + 1 if last is not None else 1}"
+def _plan_record(canary: Canary, earlier: Iterable[CanaryRevision]) -> NewRevision:
+    label = f"{CONFIGURATION_PREFIX}{max((old.generation for old in earlier), default=0) + 1}"
     name = shorten_name(canary.ref.name, f"-{label}")
-    return NewRevision(canary.ref.namespace, name, canary.ref, canary.uid, label, (), canary.object_kind)
+    return NewRevision(canary.ref.namespace, name, canary.ref, canary.owner_uid, label, (), canary.object_kind)
 
 
 def _name_copy(owner: CanaryRevision, digest: str) -> str:

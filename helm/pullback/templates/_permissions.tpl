@@ -52,7 +52,7 @@ There are no wildcards. A new kind of route, check or cleanup that sends a new r
   resources: [rollbacks, canaryrevisions]
   verbs: [get, list, watch, create, delete]
 - apiGroups: [pullback.dev]
-  resources: [rollbacks/status, canaryrevisions/status]
+  resources: [rollbacks/status, canaryrevisions, canaryrevisions/status]
   verbs: [patch]
 # Autoscalers, which would scale the canary up again.
 - apiGroups: [autoscaling]

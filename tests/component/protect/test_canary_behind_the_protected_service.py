@@ -6,11 +6,12 @@ import json
 import pytest
 import yaml
 
-from tests.component.protect.test_service_protection import INGRESSES, READY, SERVICES, pullback
 from tests.support.builders import objects as builders
 from tests.support.cluster import route_shapes
 from tests.support.cluster.canary_setup import DEPLOYMENTS
+from tests.support.cluster.cli_runner import pullback
 from tests.support.cluster.daemon_runner import eventually, running
+from tests.support.cluster.ingress_pipeline import INGRESSES, READY, SERVICES
 from tests.support.servers.request_pods import RequestPod, add_pod, served
 
 __all__ = ["pullback"]
@@ -70,10 +71,12 @@ async def test_an_alert_scales_the_canary_to_zero(release, setup, is_protected, 
         await eventually(is_rolled_back, within=20)
 
 
-async def test_no_gate_opens_for_the_failing_canary(release):
+async def test_no_gate_opens_for_the_failing_canary(release, setup):
     async with release() as (_, run):
         code, out, err = await run("wait", "cart", "--for=promotion", "--timeout=30s")
     assert code == 1, out + err
+    assert "cart failed" in out
+    assert await setup.replicas("cart-canary") == 0
 
 
 async def test_the_service_is_still_protected_after_that_release(release, setup):

@@ -22,7 +22,7 @@ DAEMON: Permissions = {
     "replicasets/scale.apps": {"patch"},
     "rollbacks.pullback.dev": READ | {"create", "delete"},  # rollback_client.py
     "rollbacks/status.pullback.dev": {"patch"},
-    "canaryrevisions.pullback.dev": READ | {"create", "delete"},  # revision_client.py
+    "canaryrevisions.pullback.dev": READ | {"create", "patch", "delete"},  # revision_client.py
     "canaryrevisions/status.pullback.dev": {"patch"},
     "horizontalpodautoscalers.autoscaling": {"list", "patch"},  # workload_client.py
     "scaledobjects.keda.sh": {"list", "patch"},

@@ -12,6 +12,7 @@ import contextvars
 import datetime
 import functools
 import itertools
+import math
 import random
 import socket
 from collections import deque
@@ -315,7 +316,8 @@ class SimulatedTransport(asyncio.Transport):
 
     def _send(self, message: Message) -> None:
         delay = self._loop.random.uniform(0, MAX_DELAY)
-        self._arrives_at = max(self._arrives_at, self._loop.time() + delay)
+        # The event loop runs the timers of one instant in any order, and TCP keeps the order.
+        self._arrives_at = max(math.nextafter(self._arrives_at, math.inf), self._loop.time() + delay)
         self._loop.call_at(self._arrives_at, self.peer.receive, message)
 
     def acknowledge(self, size: int) -> None:

@@ -49,7 +49,7 @@ OBJECTS = [
 def describe(cluster: ObservedCluster) -> set[object]:
     """A canary keeps the revision of a deleted Deployment, so the revision depends on the order of the changes."""
     canaries = cluster.view.store.canaries()
-    return {(one.ref, one.object_kind, one.backends, one.phase, one.route_names) for one in canaries}
+    return {(one.ref, one.object_kind, one.backends, one.phase, one.other_names) for one in canaries}
 
 
 @settings(max_examples=300, deadline=None)

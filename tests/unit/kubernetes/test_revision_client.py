@@ -37,7 +37,7 @@ from tests.support.messages import configurations
 NEW = NewRevision("shop", "podinfo-t2", samples.REF, "c-1", "t2", ("registry.example:5000/podinfo:v2",))
 EMPTY = revision_samples.record(
     revision="", phase=RevisionPhase.PENDING, attempt=0, started_at=None, workload_revision="", weights=(),
-    resource_version="7", created_at=samples.after(62),
+    resource_version="7", created_at=samples.after(62), has_owner=True,
 )  # fmt: skip
 FULL = dataclasses.replace(
     EMPTY,
@@ -130,7 +130,7 @@ def test_the_canary_owns_a_new_object() -> None:
 def test_the_full_record_has_a_value_for_each_field() -> None:
     immutable = {
         "namespace", "name", "uid", "resource_version", "created_at", "canary", "template_hash", "images", "version",
-        "canary_kind", "first_config_hash",
+        "canary_kind", "first_config_hash", "stored_name", "has_owner",
     }  # fmt: skip
     assert {*WRITABLE, *immutable} == {field.name for field in dataclasses.fields(CanaryRevision)}
 

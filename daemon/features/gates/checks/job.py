@@ -182,7 +182,7 @@ def _owner_references(target: CheckTarget) -> dict[str, Any]:
     owner = {
         "apiVersion": canary.object_kind.api_version,
         "kind": canary.object_kind.kind,
-        "name": canary.ref.name,
+        "name": canary.object_ref.name,
         "uid": canary.uid,
     }
     return {"ownerReferences": [owner]}

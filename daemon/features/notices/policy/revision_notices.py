@@ -424,6 +424,7 @@ def summarize(
         revision=record.revision,
         record=record.name,
         canary_uid=canary.uid,
+        canary_object=canary.own_object_name,
         record_uid="",
         state=state,
         severity=severity,

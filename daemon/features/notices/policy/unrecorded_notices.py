@@ -63,6 +63,7 @@ def build_notice(
         revision=request.revision,
         record=request.record_name,
         canary_uid=canary.uid,
+        canary_object=canary.own_object_name,
         record_uid="",
         state=RollbackState.ACTION_REQUIRED,
         severity=request.severity or severity,

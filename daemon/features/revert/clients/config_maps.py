@@ -87,7 +87,7 @@ async def list_users(
         return documents
 
     own = {f"Deployment {canary.workload}", f"Deployment {canary.stable_workload}"}
-    own.add(f"{canary.object_kind.kind} {canary.ref.name}")
+    own.add(f"{canary.object_kind.kind} {canary.object_ref.name}")
     users = {name: Users(set(), set()) for name in config_maps}
     for resource, documents in zip(_POD_SPECS, await asyncio.gather(*map(list_objects, _POD_SPECS)), strict=True):
         if documents is None:

@@ -92,13 +92,13 @@ def test_a_filter_combines_its_conditions() -> None:
     second = ended("b", 200, phase=RollbackPhase.FAILED, trigger=Trigger.MANUAL)
     other = ended("c", 300, namespace="pay", canary=CanaryRef("pay", "till"))
     records = [first, second, other]
-    assert names(RollbackFilter().select(records)) == ["c", "b", "a"]
-    assert names(RollbackFilter(limit=2).select(records)) == ["c", "b"]
-    assert names(RollbackFilter(namespace="shop").select(records)) == ["b", "a"]
-    assert names(RollbackFilter(canary="till").select(records)) == ["c"]
-    assert names(RollbackFilter(phase=RollbackPhase.FAILED).select(records)) == ["b"]
-    assert names(RollbackFilter(trigger=Trigger.MANUAL, namespace="pay").select(records)) == []
-    assert names(RollbackFilter(since=samples.after(190)).select(records)) == ["c", "b"]
+    assert names(RollbackFilter().select(records, lambda ref: ref)) == ["c", "b", "a"]
+    assert names(RollbackFilter(limit=2).select(records, lambda ref: ref)) == ["c", "b"]
+    assert names(RollbackFilter(namespace="shop").select(records, lambda ref: ref)) == ["b", "a"]
+    assert names(RollbackFilter(canary="till").select(records, lambda ref: ref)) == ["c"]
+    assert names(RollbackFilter(phase=RollbackPhase.FAILED).select(records, lambda ref: ref)) == ["b"]
+    assert names(RollbackFilter(trigger=Trigger.MANUAL, namespace="pay").select(records, lambda ref: ref)) == []
+    assert names(RollbackFilter(since=samples.after(190)).select(records, lambda ref: ref)) == ["c", "b"]
 
 
 # -- records of revisions

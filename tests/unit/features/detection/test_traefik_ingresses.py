@@ -100,7 +100,7 @@ def test_an_alert_means_the_version_whose_series_it_names(case, main, name):
 @each_setup
 def test_the_canary_ingress_of_another_service_does_not_count(case, main, name):
     # The main Ingress of a Rollout leads to a Service that has only stable, so the other Ingress is a canary itself.
-    expected = "unmatched" if case == FLAGGER else CanaryRef(SHOP, "second")
+    expected = "unmatched" if case == FLAGGER else CanaryRef(SHOP, main[0])
     assert correlate(observe(case, main, canary_service="preview"), f"{name}-canary") == expected
 
 

@@ -84,7 +84,7 @@ def advise_after_failure(record: CanaryRevision, start: PodStart) -> Advice:
 def describe_object(canary: Canary) -> str:
     """The command that shows the status and the Events of its ``Canary`` or ``Rollout``."""
     kind = canary.object_kind.kind.lower()
-    return shlex.join(["kubectl", "describe", kind, canary.ref.name, "-n", canary.ref.namespace])
+    return shlex.join(["kubectl", "describe", kind, canary.object_ref.name, "-n", canary.ref.namespace])
 
 
 def name_pods(pods: NewPods) -> str:
