@@ -55,18 +55,12 @@ def plan_suspension(facts: RestFacts) -> Suspension | None:
 
 
 def plan_after_refusal(facts: RestFacts) -> Suspension | None:
-    """Flagger has asked for a higher weight, and the gate was closed. At 0%, it has just run the team's webhooks.
-
-    The wait can be long, so Flagger keeps running for a team that rolls back with a webhook of its own.
-    """
+    """Flagger has asked for a higher weight, and the gate was closed. At 0%, it has just run the team's webhooks."""
     canary, present = facts.canary, facts.canary.current_suspension
-    is_needed = canary.has_team_webhook(WebhookType.PRE_ROLLOUT) and not canary.has_team_webhook(WebhookType.ROLLBACK)
     is_possible = is_running(canary) and facts.is_at_zero and _may_suspend(facts)
-    if not (is_needed and is_possible) or (present is not None and present.switch is not None):
+    if not (_rests_at_gate(canary) and is_possible) or (present is not None and present.switch is not None):
         return None
-    # A gate of the team, or a step with a mirror, can still come before the first weight.
-    is_next = not (canary.has_team_webhook(WebhookType.CONFIRM_TRAFFIC_INCREASE) or canary.has_mirror)
-    return _suspend(facts, has_passed_start=is_next)
+    return _suspend(facts, has_passed_start=not _takes_first_step_itself(canary))
 
 
 def awaits_gate(facts: RestFacts) -> bool:
@@ -101,10 +95,23 @@ def _keeps_at_zero(facts: RestFacts) -> bool:
         return False
     if facts.is_rolled_back:
         return repeats_webhook or not can_hold(canary)
+    is_before_own_step = _takes_first_step_itself(canary) and not _has_passed_start(canary)
+    if is_before_own_step and _rests_at_gate(canary) and facts.limit.obstacles:
+        return True  # Flagger calls the team's webhooks with that step, so it must not try it in vain
     if hold is None or facts.limit.weight != 0 or not (hold.is_active and hold.takes_traffic):
         return False
     # Flagger waits for ready pods by itself, but would begin again as soon as it has them.
     return not hold.has_no_ready_pod or (repeats_webhook and _has_passed_start(canary))
+
+
+def _rests_at_gate(canary: Canary) -> bool:
+    """The wait can be long, so Flagger keeps running for a team that rolls back with a webhook of its own."""
+    return canary.has_team_webhook(WebhookType.PRE_ROLLOUT) and not canary.has_team_webhook(WebhookType.ROLLBACK)
+
+
+def _takes_first_step_itself(canary: Canary) -> bool:
+    """A gate of the team, or a step with a mirror, comes before the first weight."""
+    return canary.has_team_webhook(WebhookType.CONFIRM_TRAFFIC_INCREASE) or canary.has_mirror
 
 
 def _has_passed_start(canary: Canary) -> bool:
