@@ -14,7 +14,7 @@ from daemon.kubernetes import status_fields
 from daemon.kubernetes.client import KubernetesClient
 from daemon.model.resources import CANARY_REVISIONS, ROLLBACKS
 
-SCHEMA_VERSION = 13
+SCHEMA_VERSION = 14
 """The description of both definitions ends with this number. Raise it in a release that adds a field or a value."""
 UPDATE_COMMAND = "kubectl apply -f helm/pullback/crds/"
 

@@ -278,7 +278,9 @@ class CanaryRevision:
     opt_in_rules: tuple[OriginalValue, ...] = ()
     """What a rollback would replace. The replica that replaces it can stop before it has written the ``Rollback``."""
     opt_in_version: str = ""
-    """The highest resource version of the routes when ``opt_in_rules`` were read."""
+    """The highest resource version of the routes when ``opt_in_rules`` or ``kept_rules`` were read."""
+    kept_rules: tuple[str, ...] = dataclasses.field(default=(), kw_only=True)
+    """By ``name_rule``, those that their owner has kept at 0%. Once all rules are at 0%, nothing else shows that."""
     closed_rules: tuple[OriginalValue, ...] = ()
     """The opt-in rules that lead to the stable version until the checks before the first weight pass."""
     config_digests: str = ""

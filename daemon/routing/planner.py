@@ -6,7 +6,7 @@ none. So a weight is enough where a stable backend is in the same rule, and the 
 """
 
 import dataclasses
-from collections.abc import Iterable, Iterator, Mapping, Sequence
+from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 
 from daemon.model.resources import CANARIES, ROLLOUTS
 from daemon.model.route import (
@@ -20,6 +20,7 @@ from daemon.model.route import (
     Rule,
     WeightChange,
     WeightedBackend,
+    name_rule,
 )
 from daemon.model.weights import AllZero
 from daemon.parsing.lenient import mapping
@@ -79,15 +80,21 @@ def plan_weight(route: Route, backends: CanaryBackends, percent: float) -> Route
     return plan_splits(route, [(split, split_weights(split.weights, split.roles, percent)) for split in splits])
 
 
-def plan_next_weight(route: Route, backends: CanaryBackends, percent: float) -> RoutePlan:
+def plan_next_weight(route: Route, backends: CanaryBackends, percent: float, kept: Collection[str]) -> RoutePlan:
     """Like ``plan_weight``, but a rule that its owner keeps below another one of the object stays (invariant 20).
 
+    If all rules are at 0%, ``kept`` names those that were lower before.
     0% and 100% apply to every rule. At 100%, stable is about to take over the version for all requests.
     """
     splits = list(find_splits(route, backends))
     if 0 < percent < FULL_WEIGHT:
         highest = max((split.shared_percent for split in splits), default=0.0)
-        splits = [split for split in splits if not _is_kept_below(split.shared_percent, highest)]
+        skipped = () if highest else kept
+        splits = [
+            split for split in splits
+            if not _is_kept_below(split.shared_percent, highest)
+            and name_rule(route.ref, route.rules[split.index].path) not in skipped
+        ]  # fmt: skip
     return plan_splits(route, [(split, _split_exactly(route.rules[split.index], split, percent)) for split in splits])
 
 

@@ -2,7 +2,7 @@
 
 import copy
 import dataclasses
-from collections.abc import Iterable, Iterator, Mapping, Sequence
+from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from typing import Any
 
 from daemon.model.route import (
@@ -49,9 +49,11 @@ def plan_weight(route: Route, backends: CanaryBackends, percent: float) -> Route
     return _build_patch(route, plan)
 
 
-def plan_next_weight(route: Route, backends: CanaryBackends, percent: float) -> RoutePatch | None:
+def plan_next_weight(
+    route: Route, backends: CanaryBackends, percent: float, kept: Collection[str]
+) -> RoutePatch | None:
     """The patch of a stage or a request. Unlike ``plan_weight``, it skips rules that their owner keeps below others."""
-    plan = planner.plan_next_weight(route, backends, percent)
+    plan = planner.plan_next_weight(route, backends, percent, kept)
     return _build_patch(route, plan)
 
 

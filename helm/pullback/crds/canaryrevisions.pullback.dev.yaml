@@ -49,7 +49,7 @@ spec:
           description: Time since the start of the analysis.
       schema:
         openAPIV3Schema:
-          description: The history of one revision of a canary. Only Pullback writes it. Schema version 13.
+          description: The history of one revision of a canary. Only Pullback writes it. Schema version 14.
           type: object
           required: [spec]
           properties:
@@ -914,8 +914,12 @@ spec:
                     type: object
                     x-kubernetes-preserve-unknown-fields: true
                 optInVersion:
-                  description: The highest resource version of the routes when optInRules were read.
+                  description: The highest resource version of the routes when optInRules or keptRules were read.
                   type: string
+                keptRules:
+                  description: The rules that their owner has kept at 0% while others of the same route object had a weight.
+                  type: array
+                  items: {description: The route object and the path of one rule., type: string}
                 configuration:
                   description: The last versions of the service as JSON, with the digests and the changed keys of their ConfigMaps. Only in the phase Configuration.
                   type: string

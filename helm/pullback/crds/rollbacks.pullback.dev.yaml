@@ -54,7 +54,7 @@ spec:
           description: Seconds from the request until the canary was at 0%.
       schema:
         openAPIV3Schema:
-          description: A rollback of one revision of one canary. Creating one starts a rollback. Schema version 13.
+          description: A rollback of one revision of one canary. Creating one starts a rollback. Schema version 14.
           type: object
           required: [spec]
           properties:

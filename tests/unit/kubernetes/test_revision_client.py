@@ -82,6 +82,7 @@ FULL = dataclasses.replace(
     ),
     opt_in_rules=(OriginalValue(samples.ROUTE, "http", 1, "", "backend", 0, {"c": 1}, {"d": 2}),),
     opt_in_version="17",
+    kept_rules=("VirtualService shop/podinfo http[1]",),
     comparison="{}",
     configuration=configurations.stopped()[0].configuration,
     version_suffix="3fa1c2",

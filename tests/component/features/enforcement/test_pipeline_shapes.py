@@ -167,3 +167,33 @@ def test_a_step_that_names_only_the_canary_does_not_pass_a_pause(tmp_path):
         assert team.shares == {TESTERS: 100, API: 100, REST: 100}
 
     team_pipeline.run(scenario, tmp_path, Shape("VirtualService"))
+
+
+@pytest.mark.parametrize("kind", ["VirtualService", "HTTPRoute", "IngressRoute"])
+def test_a_path_that_was_kept_on_stable_stays_there_after_a_released_rollback(tmp_path, kind):
+    async def scenario(team):
+        await team.apply(25, api=0)
+        await team.roll_back()
+        await team.release()
+        team.annotate(advance_to="5", advance_by="ann")
+        await asyncio.sleep(15)
+        assert (team.shares[API], team.shares[REST]) == (0, 5)
+
+    team_pipeline.run(scenario, tmp_path, Shape(kind, omits_zero=False))
+
+
+def test_the_stage_driver_leaves_such_a_path_on_stable_after_a_strike(tmp_path, verdicts):
+    async def scenario(team):
+        await team.apply(0, testers=0)
+        team.annotate(stage_driver="true")
+        await team.incident.wait_for(lambda: team.shares[REST])
+        await team.apply(5, api=0)
+        verdicts.set(NAMESPACE, STRUCK)
+        await asyncio.sleep(15)
+        assert not team.shares[REST]
+        verdicts.set(NAMESPACE, HEALTHY)
+        await team.incident.wait_for(lambda: team.shares[REST])
+        assert team.shares[API] == 0
+
+    policy = {"stages": [{"weight": 5, "soak": "1h"}]}
+    team_pipeline.run(scenario, tmp_path, Shape("VirtualService", omits_zero=False), has_route=False, policy=policy)
