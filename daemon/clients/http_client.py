@@ -5,6 +5,7 @@ may not have access to the service itself.
 """
 
 import asyncio
+import contextlib
 import dataclasses
 import ipaddress
 import socket
@@ -12,7 +13,7 @@ import ssl
 import string
 import urllib.parse
 import urllib.request
-from collections.abc import Collection, Mapping
+from collections.abc import AsyncIterator, Collection, Mapping
 from typing import Any
 
 import aiohttp
@@ -55,20 +56,35 @@ async def send(
     data: Mapping[str, str] | None = None,
     max_bytes: int,
     tls: ssl.SSLContext | bool = True,
-    keep: http_responses.ChunkFilter = aiter,
 ) -> HttpResponse:
     """Sends a request without following redirects. The caller sets a time limit.
 
     ``service`` is the name of the service in error messages. Raises Unavailable if there is no usable response.
     """
+    async with open_response(session, method, url, service=service, headers=headers, data=data, tls=tls) as response:
+        headers_at = asyncio.get_running_loop().time()
+        body, is_truncated = await http_responses.read_body(response, max_bytes)
+        return HttpResponse(url, response.status, response.headers, body, not is_truncated, headers_at)
+
+
+@contextlib.asynccontextmanager
+async def open_response(
+    session: aiohttp.ClientSession,
+    method: str,
+    url: yarl.URL,
+    *,
+    service: str,
+    headers: Mapping[str, str] | None = None,
+    data: Mapping[str, str] | None = None,
+    tls: ssl.SSLContext | bool = True,
+) -> AsyncIterator[aiohttp.ClientResponse]:
+    """Like ``send``, but the caller reads the body, and limits its size."""
     try:
         async with session.request(
             method, url, headers=headers, data=data, ssl=tls, timeout=aiohttp.ClientTimeout(total=None),
             allow_redirects=False,
         ) as response:  # fmt: skip
-            headers_at = asyncio.get_running_loop().time()
-            body, is_truncated = await http_responses.read_body(response, max_bytes, keep)
-            return HttpResponse(url, response.status, response.headers, body, not is_truncated, headers_at)
+            yield response
     except (aiohttp.ClientError, OSError) as error:
         raise errors.Unavailable(f"{service}: {http_responses.describe(error)}") from error
 

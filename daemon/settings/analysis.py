@@ -389,7 +389,7 @@ class DetectionSettings(Group):
     """The part of a CPU core that measurements can use. If many releases need more,
     Pullback measures less often, and their gates wait."""
     timeout: Annotated[Seconds, pydantic.Field(gt=0, le=10)] = 1.0
-    """How long Pullback waits for the metrics of a pod."""
+    """How long Pullback waits for the metrics of a pod. A large page gets more time."""
     port: Annotated[int, pydantic.Field(ge=0, le=65535)] = 0
     """The port of the metrics in every pod. Default: that of an Istio or Linkerd sidecar, the annotation
     ``prometheus.io/port``, or a port of its containers."""

@@ -1,4 +1,4 @@
-"""Cuts single metrics out of a page of megabytes. Pure.
+"""Cuts single metrics out of a block of a gateway's page. Pure.
 
 A step of Python for each line takes a tenth of a second for the page of a shared gateway. These functions search for
 the part that has the metric, take one step for each set of labels, and leave the numbers as text until they are needed.
