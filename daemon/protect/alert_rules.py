@@ -153,7 +153,9 @@ class RulePlanner:
             can_scrape = known.place == SCRAPED_POD and not is_rollout(canary)
         for url in urls if can_scrape else ():
             with contextlib.suppress(errors.ExternalError):
-                text = await self.prometheus.of_pod(pods[0].namespace, pods[0].name, url).read_text()
+                text = await self.prometheus.of_pod(pods[0].namespace, pods[0].name, url).read_text(
+                    discovery.list_names(custom)
+                )
                 found = discovery.describe_pod_metrics(
                     canary, text, scrape_seconds=_SCRAPE_SECONDS, probe_paths=paths, custom=custom
                 )

@@ -10,7 +10,8 @@ from daemon.protect.monitoring import Endpoint
 from daemon.request_metrics import discovery, families
 
 _ROUNDS, _READS = 4, 4
-_SECONDS = 15.0
+_SECONDS, _SECONDS_PER_LINE = 15.0, 0.003
+"""For all reads. The selected lines stand for a page that can be 20 times as long."""
 _UNFINISHED = "a pod answers too slowly to show whether its workers share their counters; run this command again"
 
 
@@ -30,10 +31,12 @@ async def has_falling_counter(endpoints: Sequence[Endpoint], counter: str) -> bo
     Raises MissingError if the reads do not finish.
     """
     try:
-        async with asyncio.timeout(_SECONDS):
+        async with asyncio.timeout(_SECONDS) as limit:
             for endpoint in endpoints:
                 with contextlib.suppress(errors.ExternalError):
-                    if counter in await endpoint.read_text():
+                    if counter in (text := await endpoint.read_text([counter])):
+                        extra = text.count("\n") * _SECONDS_PER_LINE
+                        limit.reschedule(asyncio.get_running_loop().time() + _SECONDS + extra)
                         return await _falls(endpoint, counter)
     except TimeoutError:
         raise MissingError(_UNFINISHED) from None
@@ -44,7 +47,7 @@ async def _falls(pod: Endpoint, counter: str) -> bool:
     """One idle worker can accept every connection, so each round has simultaneous reads."""
     highest = 0.0
     for _ in range(_ROUNDS):
-        answers = await asyncio.gather(*(pod.read_text() for _ in range(_READS)), return_exceptions=True)
+        answers = await asyncio.gather(*(pod.read_text([counter]) for _ in range(_READS)), return_exceptions=True)
         totals = [discovery.add_up(one, counter) for one in answers if isinstance(one, str)]
         if any(one < highest for one in totals):
             return True

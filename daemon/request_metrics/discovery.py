@@ -148,7 +148,7 @@ def describe_pod_metrics(
 
     Raises Rejected, as ``describe_series`` does.
     """
-    series = list(_parse(text, _metric_names((*custom, *families.FAMILIES))))
+    series = list(_parse(text, list_names(custom)))
     of_sidecar = [one for one in series if one[0].get("reporter") == "destination"]
     place = SIDECAR if of_sidecar else SCRAPED_POD
     own = [({**labels, "pod": "scraped"}, value) for labels, value in of_sidecar or series]
@@ -158,6 +158,11 @@ def describe_pod_metrics(
             "the pod has no known metric of requests; if it has its own, name it in detection.metrics"
         )
     return found
+
+
+def list_names(custom: Sequence[Family]) -> set[str]:
+    """The metrics that ``describe_pod_metrics`` looks at."""
+    return _metric_names((*custom, *families.FAMILIES))
 
 
 def _metric_names(known: Iterable[Family]) -> set[str]:

@@ -66,7 +66,7 @@ async def tells_versions_apart(prometheus: Endpoint, gateway: Gateway, stable: V
     entry, name = gateway.entry, at(gateway.pod.document, "metadata", "name")
     url = yarl.URL(f"http://{name}:{entry.port}{entry.path}")
     try:
-        metrics = await prometheus.of_pod(entry.namespace, name, url).read_text()
+        metrics = await prometheus.of_pod(entry.namespace, name, url).read_text(["envoy_cluster_"])
     except errors.ExternalError:
         return True
     forms = gateway_series.ENVOY_GATEWAY.select(stable)

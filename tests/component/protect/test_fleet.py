@@ -37,7 +37,7 @@ async def fleet(http, pullback, monkeypatch):
         series = [{"metric": {"cluster": one}, "value": [0, "1"]} for one in found.clusters if "by (cluster" in query]
         return web.json_response({"data": {"result": series}})
 
-    async def read_pod(pod):
+    async def read_pod(pod, _names):
         assert pod.access.read_headers("pod") == {}
         return 'http_requests_total{code="200"} 5\n'
 
