@@ -116,7 +116,12 @@ class Flagger:
         """Without ``spec.provider``, a flag of Flagger selects the provider. Only a route of Flagger shows which."""
         local = (one for one in routes if one.ref.namespace == canary.ref.namespace)
         created = CANARIES.kind, canary.service
-        own = (one for one in local if leads_to_canary(one, canary) or (one.controller_owner, one.ref.name) == created)
+        # An object that is read only in part can lead to the canary in its other part.
+        own = (
+            one
+            for one in local
+            if leads_to_canary(one, canary) or ((one.controller_owner, one.ref.name) == created and not one.problem)
+        )
         if canary.provider:
             is_found = any(canary.provider in ROUTE_KINDS[one.ref.kind].flagger_providers for one in own)
         else:
