@@ -69,7 +69,7 @@ def _explain_alert(
         return _describe_decision(alert.fingerprint, alert.name, no_rule)
     match = view.snapshots.correlate_alert(alert)
     if match.ref is None:
-        unmatched = Decision(Verdict.IGNORE, match.reason or Reason.UNMATCHED, match.detail)
+        unmatched = evaluation.evaluate_without_canary(alert, rule, match.reason or Reason.UNMATCHED, match.detail)
         return _describe_decision(alert.fingerprint, alert.name, unmatched, rule=rule)
     snapshot = view.snapshots.build(match.ref, view.states.get_or_create(match.ref))
     evidence = match.as_evidence()

@@ -110,7 +110,8 @@ class Logs(Observer):
     def alert_evaluated(self, source: AlertSource, decision: Decision, canary: CanaryRef | None, alert: Alert) -> None:
         # A firing alert is polled again and again, always with the same decision.
         is_repeated = source is AlertSource.POLL and (
-            decision.verdict is Verdict.IGNORE or decision.reason is Reason.ALREADY_ROLLING_BACK
+            decision.verdict is Verdict.IGNORE
+            or decision.reason in {Reason.ALREADY_ROLLING_BACK, Reason.ROUTE_UNREADABLE}
         )
         is_expected = decision.verdict is Verdict.IGNORE and decision.reason in _EXPECTED_REASONS
         log = self.log.debug if is_repeated or is_expected else self.log.info

@@ -16,13 +16,13 @@ from daemon.core.cluster.store import Store
 from daemon.core.rollback.policy.active_rollback import ActiveRollback
 from daemon.core.rollback.reconcile_state import ReconcileStates
 from daemon.core.rollback.snapshot import SnapshotBuilder
+from daemon.features.notices import alerts_without_canary
 from daemon.features.notices.policy import unrecorded_notices
-from daemon.features.notices.replica_canaries import ReplicaCanaryNotices
 from daemon.features.notices.selection import is_selected
 from daemon.model.alert import Alert, AlertSource, PolicyRule
 from daemon.model.canary import CanaryRef
 from daemon.model.channel_selector import EVERYTHING, ChannelSelector
-from daemon.model.decision import Decision, Reason, RollbackRequest
+from daemon.model.decision import Decision, Reason, RollbackRequest, Verdict
 from daemon.model.notice import Notice, NoticeAction, Severity
 from daemon.model.steps import CreateRollback, StepResult, UpdateRollback
 from daemon.protocols import Observer
@@ -90,7 +90,7 @@ class UnrecordedRollbacks(Observer):
         self._sent: dict[tuple[CanaryRef, str, str], _Sent] = {}
         """By canary, channel and the ``dedup_key`` of the notice."""
         self._has_failures = asyncio.Event()
-        self._without_route = ReplicaCanaryNotices(channels, observer, severity, self._selects, rules)
+        self._without_canary = alerts_without_canary.AlertNotices(channels, observer, severity, self._selects, rules)
 
     def _selects(self, channel: str, ref: CanaryRef, severity: Severity) -> bool:
         return is_selected(self._selectors.get(channel, EVERYTHING), self._store, ref, severity)
@@ -102,9 +102,13 @@ class UnrecordedRollbacks(Observer):
         canary: CanaryRef | None,
         alert: Alert,
     ) -> None:
-        is_ignored = canary is None and alert.firing and decision.reason is Reason.UNMATCHED
-        if is_ignored and (found := self._store.alerts.find_replica_canary(alert)):
-            self._without_route.add(found, alert)
+        if canary is not None or not alert.firing or decision.reason not in {Reason.UNMATCHED, Reason.ROUTE_UNREADABLE}:
+            return
+        if found := self._store.alerts.find_replica_canary(alert):
+            self._without_canary.add(alerts_without_canary.about_replicas(found, alert), alert)
+        elif decision.verdict is Verdict.ESCALATE and (match := self._snapshots.correlate_alert(alert)).unread_route:
+            subject = alerts_without_canary.about_unread_route(match.unread_route, match.namespace, match.detail, alert)
+            self._without_canary.add(subject, alert)
 
     def step_done(self, canary: CanaryRef, result: StepResult) -> None:
         if not isinstance(result.step, CreateRollback | UpdateRollback) or isinstance(result.error, errors.Conflict):
@@ -123,7 +127,7 @@ class UnrecordedRollbacks(Observer):
     async def run(self) -> None:
         """Runs until cancelled."""
         async with asyncio.TaskGroup() as deliveries:
-            deliveries.create_task(self._without_route.run())
+            deliveries.create_task(self._without_canary.run())
             while True:
                 await self._has_failures.wait()
                 await asyncio.sleep(_CHECK_SECONDS)

@@ -7,7 +7,7 @@ from unittest import mock
 import pytest
 
 from daemon.core.cluster.policy.replica_canaries import ReplicaCanary
-from daemon.features.notices.replica_canaries import ReplicaCanaryNotices
+from daemon.features.notices.alerts_without_canary import AlertNotices, about_replicas
 from daemon.model.notice import ChannelStyle, Severity
 from daemon.settings import Settings
 from tests.support.builders import samples
@@ -19,10 +19,10 @@ from tests.support.builders import samples
 )
 async def test_only_an_alert_that_would_roll_back_pages_and_only_once(severity, suppression, pages):
     chat, pager = mock.AsyncMock(style=ChannelStyle.CHAT), mock.AsyncMock(style=ChannelStyle.INCIDENT)
-    notices = ReplicaCanaryNotices({"chat": chat, "pager": pager}, mock.Mock(), Severity.P1, rules=Settings().rules)
+    notices = AlertNotices({"chat": chat, "pager": pager}, mock.Mock(), Severity.P1, rules=Settings().rules)
     alert = dataclasses.replace(samples.alert(severity=severity), suppression=suppression)
     for _ in range(2):
-        notices.add(ReplicaCanary("shop", "cart-canary", "cart", ""), alert)
+        notices.add(about_replicas(ReplicaCanary("shop", "cart-canary", "cart", ""), alert), alert)
 
     task = asyncio.create_task(notices.run())
     await asyncio.sleep(0)  # no channel waits, so the task empties its queue in one turn

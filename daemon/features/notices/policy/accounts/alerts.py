@@ -5,9 +5,10 @@ from collections.abc import Sequence
 from daemon.core.cluster.policy.replica_canaries import ReplicaCanary
 from daemon.features.notices.policy.accounts import advice, releases, words
 from daemon.model.account import Account, Advice
-from daemon.model.canary import AlertPause, Canary
+from daemon.model.canary import AlertPause, Canary, CanaryRef
 from daemon.model.decision import Reason
 from daemon.model.revision import CanaryRevision, MissedAlert
+from daemon.model.route import RouteRef
 
 
 def describe_older(alerts: Sequence[AlertPause], record: CanaryRevision) -> Account:
@@ -82,4 +83,17 @@ def describe_without_route(alertname: str, canary: ReplicaCanary) -> Account:
         "Users can be affected: the canary keeps its requests.",
         f"{alertname} fires. {canary.problem}.",
         (Advice(step, canary.command),),
+    )
+
+
+def describe_unread_route(alertname: str, where: CanaryRef, route: RouteRef, detail: str) -> Account:
+    command = f"kubectl edit {route.kind.lower()} {route.name} -n {route.namespace}"
+    return Account(
+        f"{where}: {alertname} fires, but no canary was rolled back",
+        "Users can be affected.",
+        f"{alertname} matches no active canary, so Pullback has changed no traffic. {words.sentence(detail)}",
+        (
+            Advice("If this object sends requests to a canary, set its weight to 0.", command),
+            Advice("Then split or correct the object, so that Pullback can protect its releases."),
+        ),
     )

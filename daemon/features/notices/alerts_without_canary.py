@@ -1,35 +1,69 @@
-"""Tells people of an alert about a canary Deployment that has no route, and so no record that stores a delivery."""
+"""Tells people of an alert that has no canary, and so no record that stores a delivery.
+
+It is about a canary Deployment that has no route, or can be about a route object that Pullback cannot read.
+"""
 
 import asyncio
 import dataclasses
 from collections.abc import Callable, Mapping
+from typing import NamedTuple
 
 from daemon import errors, protocols
 from daemon.core.cluster.policy.replica_canaries import ReplicaCanary
+from daemon.core.rollback.policy.evaluation import would_roll_back
 from daemon.features.notices.policy.accounts import alerts
 from daemon.features.notices.policy.revision_notices import build_page
-from daemon.model.alert import Alert, AlertAction, PolicyRule, find_rule
+from daemon.model.account import Account
+from daemon.model.alert import Alert, PolicyRule, find_rule
 from daemon.model.canary import CanaryRef
 from daemon.model.notice import ChannelStyle, Notice, NoticeSummary, RollbackState, Severity
 from daemon.model.resources import DEPLOYMENTS, ObjectKind
+from daemon.model.route import RouteRef
 from daemon.parsing.text import truncate_line
+from daemon.routing.kinds import ROUTE_KINDS
 
-_KEY = "canary-without-route"
 _MAX_WAITING, _MAX_REMEMBERED = 100, 1_000
 
 
+class Subject(NamedTuple):
+    """What an alert is about. ``key`` is that of its notice, and ``ref`` selects the channels."""
+
+    key: str
+    ref: CanaryRef
+    kind: ObjectKind
+    account: Account
+    uid: str = ""
+
+
+def about_replicas(canary: ReplicaCanary, alert: Alert) -> Subject:
+    ref, kind = CanaryRef(canary.namespace, canary.name), ObjectKind(DEPLOYMENTS.api_version, DEPLOYMENTS.kind)
+    return Subject("canary-without-route", ref, kind, alerts.describe_without_route(_name(alert), canary), canary.uid)
+
+
+def about_unread_route(route: RouteRef, namespace: str, detail: str, alert: Alert) -> Subject:
+    """The team of the alert's ``namespace`` is told, also if the route object is in that of a gateway."""
+    ref, kind = (
+        CanaryRef(namespace, route.name),
+        ObjectKind(ROUTE_KINDS[route.kind].resources[0].api_version, route.kind),
+    )
+    return Subject("route-unreadable", ref, kind, alerts.describe_unread_route(_name(alert), ref, route, detail))
+
+
+def _name(alert: Alert) -> str:
+    return truncate_line(alert.name or "An alert", 100)
+
+
 def build_notice(
-    canary: ReplicaCanary, alert: Alert, style: ChannelStyle, severity: Severity, *, is_page: bool = True
+    subject: Subject, alert: Alert, style: ChannelStyle, severity: Severity, *, is_page: bool = True
 ) -> Notice:
-    name = f"{canary.namespace}/{canary.name}"
-    account = alerts.describe_without_route(truncate_line(alert.name or "An alert", 100), canary)
+    key, ref, account = subject.key, subject.ref, subject.account
     summary = NoticeSummary(
-        dedup_key=f"pullback/{name}/{_KEY}/{alert.starts_at:%Y%m%dT%H%M%S}" + ("" if is_page else "/warning"),
-        namespace=canary.namespace,
-        canary=canary.name,
+        dedup_key=f"pullback/{ref}/{key}/{alert.starts_at:%Y%m%dT%H%M%S}" + ("" if is_page else "/warning"),
+        namespace=ref.namespace,
+        canary=ref.name,
         revision="",
         record="",
-        canary_uid=canary.uid,
+        canary_uid=subject.uid,
         record_uid="",
         state=RollbackState.ACTION_REQUIRED,
         severity=severity,
@@ -38,15 +72,15 @@ def build_notice(
         account=account,
         facts=(),
         links=(),
-        commands=(canary.command,),
+        commands=account.commands,
         received_at=alert.starts_at,
-        canary_kind=ObjectKind(DEPLOYMENTS.api_version, DEPLOYMENTS.kind),
+        canary_kind=subject.kind,
     )
-    notice = build_page(_KEY, summary, style, alert.starts_at)
+    notice = build_page(key, summary, style, alert.starts_at)
     return dataclasses.replace(notice, text=summary.description, is_page=is_page)
 
 
-class ReplicaCanaryNotices:
+class AlertNotices:
     """Sends one notice for each alert. If a delivery fails, the next repetition of the alert sends it again."""
 
     def __init__(
@@ -63,24 +97,22 @@ class ReplicaCanaryNotices:
         self._channels = channels
         self._observer = observer
         self._severity = severity
-        self._waiting = asyncio.Queue[tuple[ReplicaCanary, Alert]](_MAX_WAITING)
+        self._waiting = asyncio.Queue[tuple[Subject, Alert]](_MAX_WAITING)
         self._sent: dict[tuple[str, str], None] = {}
         """Channel and ``dedup_key``, oldest first."""
 
-    def add(self, canary: ReplicaCanary, alert: Alert) -> None:
+    def add(self, subject: Subject, alert: Alert) -> None:
         if not self._waiting.full():
-            self._waiting.put_nowait((canary, alert))
+            self._waiting.put_nowait((subject, alert))
 
     async def run(self) -> None:
         """Runs until cancelled. A person closes the incident, because no record could."""
         while True:
-            canary, alert = await self._waiting.get()
-            rule = find_rule(self._rules, alert.labels)
-            is_page = rule is not None and rule.action is AlertAction.ROLLBACK
-            is_page = is_page and not (alert.suppression or alert.is_drill)
+            subject, alert = await self._waiting.get()
+            is_page = would_roll_back(alert, find_rule(self._rules, alert.labels))
             for name, channel in self._channels.items():
                 if is_page or channel.style is not ChannelStyle.INCIDENT:
-                    notice = build_notice(canary, alert, channel.style, self._severity, is_page=is_page)
+                    notice = build_notice(subject, alert, channel.style, self._severity, is_page=is_page)
                     await self._deliver(name, notice)
 
     async def _deliver(self, channel: str, notice: Notice) -> None:
