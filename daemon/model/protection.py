@@ -151,7 +151,7 @@ class ProtectionState:
 
 def is_expected(canary: Canary) -> bool:
     """Whether a person has asked for its protection, or it had some."""
-    return bool(canary.protection) or canary.detection_acts or canary.was_service_checked
+    return bool(canary.protection or canary.service_protection) or canary.detection_acts
 
 
 def protect_command(canary: Canary) -> str:
@@ -169,7 +169,8 @@ def describe_removal(canary: Canary) -> str:
 
 def evaluate(canary: Canary, now: datetime.datetime, *, is_running: bool = True) -> ProtectionState:
     """``is_running``: a replica of the daemon is active."""
-    evidence = read_evidence(canary.protection)
+    # A new canary Ingress has no evidence of its own until the first check.
+    evidence = read_evidence(canary.protection or (canary.service_protection if canary.detection_acts else ""))
     was_protected = evidence is not None and evidence.was_protected
 
     def report(missing: Link) -> ProtectionState:
