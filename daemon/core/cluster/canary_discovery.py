@@ -562,7 +562,7 @@ class CanaryDiscovery:
         if is_by_replicas and not any(record.weights for record in active):
             return None  # its pods decide its share, so the route would falsely show it at 0%
         if at_zero and discovery.is_overtaken(workload, stable, records):
-            workload = None
+            workload = known = None  # the record has the revision
         if workload is None and discovery.was_promoted(recorded, stable) and not self._has_weight(backends):
             # Rules for opt-in and internal users are often not part of the chart, so they outlive the canary.
             at_zero, is_named = True, False

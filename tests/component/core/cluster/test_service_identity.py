@@ -174,3 +174,20 @@ def test_of_two_canaries_of_one_service_the_older_has_its_name(tmp_path):
             assert (objects.read_share(older[-1]), objects.read_share(newer[-1])) == (20, 0)
 
     run(scenario, tmp_path, "ingress")
+
+
+def test_a_chart_that_resets_its_idle_canary_keeps_the_bake(tmp_path):
+    """Without `--reuse-values`, the upgrade that ends a release gives the canary the default image and no replicas."""
+
+    async def scenario(team):
+        team.deploy("v2", STABLE)
+        await asyncio.sleep(15)
+        team.deploy("latest")
+        team.incident.api.patch(DEPLOYMENTS, CANARY, NAMESPACE, {"spec": {"replicas": 0}})
+        await team.apply(0, testers=0)
+        return await team.incident.read(f"canaries/{NAMESPACE}/cart")
+
+    canary = team_pipeline.run(scenario, tmp_path, Shape("VirtualService", omits_zero=False))
+
+    assert canary["version"] == "v2"
+    assert "pullback revert cart" in canary["next"]
