@@ -43,6 +43,7 @@ collect_ignore_glob = {
     "envoy-gateway-merged": ["istio", *NEED_TRAEFIK],
 }.get(named_router(), ["istio"])
 collect_ignore = [] if named_router() == "traefik-nginx" else ["test_nginx_successor.py"]
+collect_ignore += [] if named_router().startswith("traefik") else ["test_service_identity.py"]
 ATTEMPTS = 3
 STALL_SECONDS = 1
 

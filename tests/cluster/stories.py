@@ -108,8 +108,9 @@ class HelmRelease:
             pods[version] = manifests.pod_template("", "", Scenario(behavior, "none"), image, version)["spec"]
         documents = f"--set-json=pods={json.dumps(pods)}", f"--set-json=annotations={json.dumps(annotations)}"
         await self.upgrade(f"router={self.api.target.router}", *values, options=("--install", *documents))
-        for body in self.api.router.entries(self.name):
-            await self.api.create(body)
+        if self.api.target.router != "traefik-nginx":  # the chart has the main Ingress
+            for body in self.api.router.entries(self.name):
+                await self.api.create(body)
 
     async def add_staff_route(self):
         await self.api.create(self.api.router.direct_route(self.staff, f"{self.name}-canary"))
