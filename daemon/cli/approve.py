@@ -45,7 +45,7 @@ def run_approve(options: argparse.Namespace) -> int:
         terminal.print_error("not approved")
         return 1
     # The person has read about this revision. Another one may be under analysis by now.
-    request = dataclasses.replace(request, revision=analysis["revision"])
+    request = dataclasses.replace(request, revision=analysis["release"])
     result = asyncio.run(_write_approval(settings, ref, request, options.by))
     terminal.print_document({"analysis": analysis, **result}, options.output, table=_format_result(result))
     return 0
@@ -121,6 +121,7 @@ def describe_analysis(status: CanaryStatus, canary: dict[str, Any], now: datetim
         "namespace": canary["namespace"],
         "name": canary["name"],
         "revision": canary["revision"],
+        "release": canary["release"],
         "phase": canary["phase"],
         "weight": canary["weight"],
         "record": canary["record"],

@@ -65,7 +65,7 @@ def find_progress(
 
 
 def is_newest(status: CanaryStatus, revision: str) -> bool:
-    return status.canary.revision == revision and not status.succeeded
+    return status.canary.is_named(revision) and not status.succeeded
 
 
 def is_restart(named: CanaryRevision, workload: Workload, history: Sequence[PodTemplate]) -> bool:

@@ -165,7 +165,7 @@ async def test_only_the_printed_revision_is_approved(
 
     monkeypatch.setattr(cli_terminal, "confirm", confirm)
     code, _, err = await team.run("approve", "--reason", "x")
-    assert (code, "is active" in err or "the current revision is next" in err) == (1, True), err
+    assert (code, "is active" in err or "(revision next) now" in err) == (1, True), err
     assert await team.annotations() == {}
 
 

@@ -196,5 +196,5 @@ async def test_a_new_revision_during_the_command_is_not_promoted(team: Team, cha
 
     change_during_command(change)
     code, _, err = await team.run("promote", "--weight", "25")
-    assert (code, f"revision {REVISION} is not under analysis; the current revision is next" in err) == (1, True), err
+    assert (code, f"revision {REVISION} is not the current one" in err, "(revision next) now" in err) == (1, True, True)
     assert await team.annotations() == {}

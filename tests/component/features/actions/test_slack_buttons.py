@@ -445,7 +445,7 @@ async def test_a_person_reverts_a_promotion(
 
 
 @pytest.mark.usefixtures("patient")
-@pytest.mark.parametrize("click", ["at once", "after a fix", "of an earlier release"])
+@pytest.mark.parametrize("click", ["at once", "after a fix", "before a fix", "of an earlier release"])
 async def test_the_button_has_the_target_of_the_printed_command(cluster, setup, slack, tmp_path, pullback, click):
     role = {"kind": "Role", "name": "editor", "apiGroup": "rbac.authorization.k8s.io"}
     subject = {"kind": "User", "name": USERS[ADA], "apiGroup": "rbac.authorization.k8s.io"}
@@ -476,6 +476,12 @@ async def test_the_button_has_the_target_of_the_printed_command(cluster, setup, 
         await slack.click(message, "Revert", ADA)
         await eventually(lambda: asyncio.sleep(0, slack.views or slack.ephemeral))
         assert slack.ephemeral == []
+        if click == "before a fix":
+            await release.promote(5, BAD)
+            await slack.confirm(slack.views.pop(), ADA)
+            assert "has changed since the dialog was opened" in await workspace.refusal()
+            await slack.click(message, "Revert", ADA)
+            await eventually(lambda: asyncio.sleep(0, slack.views))
         async with ticking(release.system):
             await slack.confirm(slack.views[-1], ADA)
             await workspace.reply(message, "is reverted and serves podinfo:3")

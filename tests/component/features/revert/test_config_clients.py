@@ -188,7 +188,7 @@ async def test_only_a_person_reads_the_config_maps_of_another_namespace(setup, c
 
 async def test_a_stable_deployment_that_has_changed_meanwhile_is_not_overwritten(client, canary):
     with pytest.raises(errors.Conflict, match="has changed"):
-        await KubernetesRevertClient(client, lambda _: USER).promote_to_stable(canary, "an earlier template")
+        await KubernetesRevertClient(client, lambda _: USER).promote_to_stable(canary, "an earlier template", "")
 
 
 async def test_a_primary_without_a_history_is_refused_unless_it_has_the_version(setup, client, canary):
