@@ -5,21 +5,69 @@ import contextlib
 
 from daemon import errors
 from daemon.core.leader.clients import KubernetesLeaseClient
+from daemon.features.status.policy.trust import Doubt, DoubtKind, describe_stopped
 from daemon.kubernetes.client import KubernetesClient
+from daemon.model.resources import LeaderElectionRecord
 from daemon.settings import Settings
 
+_CHART_NAMESPACE = "pullback"
 _MISSED_RENEWALS = 2
 """After so many durations of the ``Lease`` without a renewal, no replica is active."""
+_MISSED_ATTEMPTS = 3
+"""A leader that stops gives the ``Lease`` up. Another replica would take it with its next attempt."""
 
 
 async def read_downtime(settings: Settings, client: KubernetesClient) -> float:
     """The seconds since a replica was last active. 0 if one is, or if that is unknown."""
+    doubt = await read_doubt(settings, client)
+    return (client.clock.now() - doubt.since).total_seconds() if doubt is not None and doubt.since else 0.0
+
+
+async def read_doubt(settings: Settings, client: KubernetesClient) -> Doubt | None:
+    """None if a replica is active."""
     try:
-        renewed_at = (await _open_lease(settings, client).read()).renewed_at
-    except errors.ExternalError:
-        return 0.0  # not installed, or the user may not read it
-    age = (client.clock.now() - renewed_at).total_seconds() if renewed_at is not None else 0.0
-    return age if age > _MISSED_RENEWALS * settings.lease.duration else 0.0
+        namespace, lease = await _find_lease(settings, client)
+    except errors.NotFound:
+        name = f"{settings.lease.namespace or _CHART_NAMESPACE}/{settings.lease.name}"
+        remedy = "if Pullback is installed elsewhere, use --installation, or set lease.namespace"
+        return Doubt(DoubtKind.DAEMON_UNKNOWN, f"there is no Lease {name}; {remedy}")
+    except errors.ExternalError as error:
+        return Doubt(DoubtKind.DAEMON_UNKNOWN, f"cannot read its Lease: {error}")
+    if lease.renewed_at is None:
+        return Doubt(DoubtKind.DAEMON_UNKNOWN, "its Lease has no time")
+    is_given_up = not lease.holder and lease.duration_seconds == 1
+    terms, now = settings.lease, client.clock.now()
+    patience = _MISSED_ATTEMPTS * terms.retry_period if is_given_up else _MISSED_RENEWALS * terms.duration
+    is_active = (now - lease.renewed_at).total_seconds() <= patience
+    return None if is_active else describe_stopped(namespace, lease.renewed_at, now)
+
+
+async def _find_lease(settings: Settings, client: KubernetesClient) -> tuple[str, LeaderElectionRecord]:
+    """Without ``lease.namespace``, a daemon uses the namespace of its pod, and outside of a pod ``default``."""
+    try:
+        return settings.lease.namespace or _CHART_NAMESPACE, await _open_lease(settings, client).read()
+    except errors.NotFound:
+        if settings.lease.namespace:
+            raise
+    return "default", await KubernetesLeaseClient(client, namespace="default", name=settings.lease.name).read()
+
+
+class LeaseFollower:
+    """For commands that keep running. The roles of people allow no watch of the ``Lease``, so it is read repeatedly."""
+
+    def __init__(self, settings: Settings, client: KubernetesClient, first: Doubt | None) -> None:
+        self._settings = settings
+        self._client = client
+        self._doubt = first
+
+    def read(self) -> Doubt | None:
+        return self._doubt
+
+    async def run(self) -> None:
+        """Runs until it is cancelled."""
+        while True:
+            await asyncio.sleep(self._settings.lease.retry_period)
+            self._doubt = await read_doubt(self._settings, self._client)
 
 
 async def sees_renewal(settings: Settings, client: KubernetesClient) -> bool:
@@ -41,4 +89,6 @@ async def sees_renewal(settings: Settings, client: KubernetesClient) -> bool:
 
 
 def _open_lease(settings: Settings, client: KubernetesClient) -> KubernetesLeaseClient:
-    return KubernetesLeaseClient(client, namespace=settings.lease.namespace or "pullback", name=settings.lease.name)
+    return KubernetesLeaseClient(
+        client, namespace=settings.lease.namespace or _CHART_NAMESPACE, name=settings.lease.name
+    )

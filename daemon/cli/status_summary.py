@@ -26,8 +26,11 @@ _QUOTING_ROWS = frozenset({"why", "changed", "verdict"})
 """They have texts of alerts and applications, which must not look like a command to run."""
 
 
-def format_summaries(document: _Json, width: int) -> str:
-    return "\n\n".join(_format_canary(one, document["rollbacks"], width) for one in document["canaries"])
+def format_summaries(document: _Json, width: int, taken: int = 0) -> str:
+    """``taken`` are the lines that a headline has above them."""
+    return "\n\n".join(
+        _format_canary(one, document["rollbacks"], width, _HEIGHT - taken) for one in document["canaries"]
+    )
 
 
 def format_all(document: _Json, width: int) -> str:
@@ -65,7 +68,7 @@ def _own(rollbacks: Sequence[_Json], canary: _Json) -> list[_Json]:
     return [one for one in rollbacks if (one["namespace"], one["canary"]) == (canary["namespace"], canary["name"])]
 
 
-def _format_canary(canary: _Json, rollbacks: Sequence[_Json], width: int) -> str:
+def _format_canary(canary: _Json, rollbacks: Sequence[_Json], width: int, height: int) -> str:
     health, own = canary["health"], _own(rollbacks, canary)
     version = f" {_name_version(canary)}" if canary["version"] and not _is_idle(canary) else ""
     title = terminal.wrap_words(f"{_ref(canary)}{version}: {status_report._describe_state(health)}", width)
@@ -78,9 +81,9 @@ def _format_canary(canary: _Json, rollbacks: Sequence[_Json], width: int) -> str
         *_describe_release(canary, own),
         *_describe_setup(canary),
     ]
-    lines = [*title, *_fit(rows, width, _HEIGHT - len(title) - 1)]
+    lines = [*title, *_fit(rows, width, height - len(title) - 1)]
     if not _is_in_trouble(canary):
-        lines += _fit_limits(canary["protection"].get("limits", ()), width, _HEIGHT - len(lines) - 1)
+        lines += _fit_limits(canary["protection"].get("limits", ()), width, height - len(lines) - 1)
     return "\n".join([*lines, "For all details, add -o wide."])
 
 

@@ -20,6 +20,7 @@ from daemon.concurrency.time_slices import iterate_in_slices
 from daemon.kubernetes.client import PAGE_SIZE, KubernetesClient
 from daemon.kubernetes.list_turns import ListTurns
 from daemon.kubernetes.transport.responses import Page, ReceivedObject, WatchEvent
+from daemon.model.data_gap import DataGap
 from daemon.model.resources import ROLLBACKS, Resource
 
 _PROBE_SECONDS = 2.0
@@ -344,6 +345,16 @@ class Informers:
             if informer.age() > self._stale_after:
                 return f"{name}: no data for {informer.age():.0f} s{reason}"
         return ""
+
+    def find_gap(self) -> DataGap | None:
+        """For people, who learn of a broken watch at once. Gates and probes allow it ``stale_after`` to recover."""
+        watched = [one for one in self._informers if one.namespace not in self._denied]
+        failing = [one for one in watched if one.health in {InformerHealth.FAILING, InformerHealth.DENIED}]
+        problem = f"cannot read {failing[0].kind} objects: {failing[0].problem}" if failing else self.describe_problem()
+        if not problem:
+            return None
+        age = max(one.age() for one in failing or watched) if self.has_synced else None
+        return DataGap(problem, age, has_failed=bool(failing))
 
     def is_kind_current(self, kind: str, namespace: str) -> bool:
         """Whether the local copy of a kind is up to date.

@@ -67,6 +67,8 @@ ADVANCE_RULES = "pullback.dev/advance-rules"
 """Written by Pullback beside ``advance-to``: the weight of each rule, if a rollback has undone a deployment."""
 ACTION_REASON = "pullback.dev/action-reason"
 """Why a person has last resumed or advanced the canary."""
+ACTION_BY = "pullback.dev/action-by"
+"""Who has ended the last pause. The next pause removes it."""
 FINISH = "pullback.dev/finish"
 """The revision that the stable version has taken over."""
 
@@ -102,6 +104,7 @@ class AnnotationFields(TypedDict):
     advance_request: AdvanceRequest | None
     finish_revision: str
     action_reason: str
+    action_by: str
     resolved_alerts: tuple[ResolvedAlert, ...]
     staged_weight: tuple[str, float] | None
 
@@ -127,6 +130,7 @@ def read(annotations: Mapping[str, str]) -> AnnotationFields:
         "approval": _read_approval(annotations),
         "advance_request": _read_advance_request(annotations),
         "action_reason": _read_text(annotations, ACTION_REASON),
+        "action_by": _read_text(annotations, ACTION_BY),
         "finish_revision": field_text(annotations, FINISH),
     }
 

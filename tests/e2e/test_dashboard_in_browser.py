@@ -5,7 +5,6 @@ from __future__ import annotations
 import asyncio
 import re
 import time
-from collections.abc import AsyncIterator
 from pathlib import Path
 
 import pytest
@@ -13,42 +12,18 @@ from playwright.async_api import Browser, Page, expect
 
 from daemon.model.comparison import Answers, Counts, Period, Row, StoredComparison
 from tests.support.builders import objects as builders
-from tests.support.cluster import daemon_runner, dashboard_setup
+from tests.support.cluster import daemon_runner
 from tests.support.cluster.canary_setup import CANARIES, CanarySetup
-from tests.support.cluster.daemon_runner import TOKEN, Daemon, eventually
+from tests.support.cluster.daemon_runner import Daemon, eventually
 from tests.support.cluster.dashboard_setup import ANN, EVE, NAMESPACE, Release
 from tests.support.cluster.revert_setup import image, promoted, ticking
 from tests.support.servers import browser
+from tests.support.servers.dashboard_pages import BEYOND_THE_EDGE, CREDENTIALS, PHONE, act, address
 
 pytestmark = pytest.mark.e2e
 
-SECONDS = 60_000
-"""Only ends a test that hangs."""
 EVIL = "<script>alert(1)</script><b onload=x>&amp;\u202e\x1b[31m\"'"
 EVIL_SHOWN = "<script>alert(1)</script><b onload=x>&amp;[31m\"'"
-BEYOND_THE_EDGE = """() => [...document.querySelectorAll("body *")]
-    .filter((one) => one.getBoundingClientRect().right > innerWidth && !one.closest("pre, svg, .uplot"))
-    .map((one) => `${one.tagName}.${one.className}: ${one.textContent.slice(0, 40)}`)"""
-"""What makes the page scroll sideways. Long texts in ``pre`` scroll on their own."""
-CREDENTIALS = {"extra_http_headers": {"Authorization": f"Bearer {TOKEN}"}}
-PHONE = {"viewport": {"width": 360, "height": 740}, "color_scheme": "dark"}
-
-
-@pytest.fixture
-async def chromium() -> AsyncIterator[Browser]:
-    expect.set_options(timeout=SECONDS)
-    async with browser.started() as found:
-        yield found
-
-
-@pytest.fixture
-async def release(tmp_path: Path) -> AsyncIterator[Release]:
-    async with dashboard_setup.release(tmp_path) as found:
-        yield found
-
-
-def address(daemon: Daemon) -> str:
-    return str(daemon.http._base_url)
 
 
 async def add_hostile_rollback(setup: CanarySetup, daemon: Daemon) -> str:
@@ -99,7 +74,7 @@ async def test_a_change_is_visible_without_a_reload(chromium: Browser, release: 
         await expect(page.locator("li.row")).to_contain_text("Rolled back")
         # Screen readers hear it too.
         await expect(page.get_by_role("alert")).to_contain_text("shop/podinfo: Rolled back")
-    # On an idle machine, a change takes 0.5 s. The limit only excludes that the page has polled, which takes 5 s.
+    # A page asks for changes every second. The limit only excludes its regular reading, which takes 30 s.
     assert min(delays) < 4, delays
 
 
@@ -115,16 +90,6 @@ async def test_the_page_survives_a_restart_of_the_daemon(chromium: Browser, rele
         async with daemon_runner.running(release.cluster, tmp_path, web={"port": port}):
             await expect(page.get_by_text("Live")).to_be_visible()
             await expect(page.locator("li.row")).to_contain_text("Canary v2 30%")
-
-
-async def act(page: Page, button: str, reason: str = "", *, succeeds: bool = True) -> None:
-    await page.locator(".actions").get_by_role("button", name=button, exact=True).click()
-    dialog = page.get_by_role("dialog")
-    if reason:
-        await dialog.get_by_label("Reason").fill(reason)
-    await dialog.get_by_role("button", name=button, exact=True).click()
-    if succeeds:
-        await expect(dialog).to_have_count(0)
 
 
 async def test_a_user_carries_out_every_action_of_a_release(

@@ -10,7 +10,7 @@ from typing import Any, TypeVar
 from daemon import errors, protocols
 from daemon.concurrency.time_slices import iterate_in_slices
 from daemon.core.cluster.store import Store
-from daemon.features.status.policy import canary_health, comparison_views, last_requests
+from daemon.features.status.policy import canary_health, comparison_views, last_requests, release_time
 from daemon.features.status.policy.comparison_views import _round
 from daemon.model import measurements
 from daemon.model.canary import PRIMARY_CHANGING, Canary, CanaryRef
@@ -156,13 +156,15 @@ class ChartService:
     async def count_last_requests(self, record: Rollback) -> dict[str, Any] | None:
         """The requests of both versions, from the canary's first failure in its last minute to its last request.
 
-        None if they are unknown, or if the canary has another revision now."""
+        None if they are unknown, or if the canary has another release now."""
         pair, metrics, zeroed_at = await self._select_rolled_back(record), self._metrics, record.timeline.zeroed_at
         if metrics is None or pair is None or zeroed_at is None:
             return None
         zero = zeroed_at.timestamp()
         until = min(zero + _AROUND_ZERO, self._clock.now().timestamp())
-        span = measurements.align_range(zero - _AROUND_ZERO, until, points=_POINTS, finest=1)
+        span = measurements.align_range(
+            self._limit_to_release(zero - _AROUND_ZERO, record), until, points=_POINTS, finest=1
+        )
         try:
             new = await self._share((pair.canary, span), lambda: metrics.read_counters(pair.canary, span))
             old = await self._share((pair.stable, span), lambda: metrics.read_counters(pair.stable, span))
@@ -190,7 +192,10 @@ class ChartService:
         onset = canary_health.began_at(record).timestamp()
         reached = (record.timeline.proved_at or self._clock.now()).timestamp()
         span = measurements.align_range(
-            onset - _BEFORE_ALERT, min(reached, onset + _BEFORE_ALERT) + 5, points=1200, finest=1
+            self._limit_to_release(onset - _BEFORE_ALERT, record),
+            min(reached, onset + _BEFORE_ALERT) + 5,
+            points=1200,
+            finest=1,
         )
         try:
             every, failed = await self._metrics.read_counters(pair.canary, span)
@@ -216,9 +221,16 @@ class ChartService:
         return min(_OVERVIEW_SECONDS, max(2, math.ceil(age / 60)) * 60)
 
     async def _select_rolled_back(self, record: Rollback) -> ComparedVersions | None:
-        """None if the canary has another revision now."""
+        """None if the canary has another release now."""
         canary = self._store.canary(record.canary)
-        return await self._select(canary) if canary is not None and canary.revision == record.revision else None
+        is_present = release_time.is_of_present_release(record, canary, self._store.revisions(record.canary))
+        return await self._select(canary) if is_present else None
+
+    def _limit_to_release(self, since: float, record: Rollback) -> float:
+        start = release_time.find_start(
+            record, self._store.revisions(record.canary), self._store.records(record.canary)
+        )
+        return since if start is None else max(since, math.ceil(start.timestamp()))
 
     async def _select(self, canary: Canary | None) -> ComparedVersions | None:
         if canary is None:

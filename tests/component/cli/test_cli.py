@@ -16,7 +16,7 @@ import yaml
 from tests.support.builders import objects as builders
 from tests.support.cluster.api import Cluster
 from tests.support.cluster.canary_setup import ROUTES, CanarySetup
-from tests.support.cluster.cli_runner import Pullback, read
+from tests.support.cluster.cli_runner import Pullback, read, without_daemon
 from tests.support.cluster.daemon_runner import TOKEN, WEBHOOK_SECRET, running
 
 
@@ -34,7 +34,7 @@ async def test_status_prints_a_table_of_all_canaries(setup: CanarySetup, pullbac
     await setup.add_canary(weight=10)
     code, out, err = await pullback("status", "--all", "-o", "wide")
     lines = [line.split() for line in out.splitlines()]
-    assert (code, err) == (0, "")
+    assert (code, without_daemon(err)) == (0, "")
     assert lines[0] == ["NAMESPACE", "CANARY", "CONTROLLER", "PHASE", "REVISION", "WEIGHT", "STAGE", "SOAK-LEFT",
                         "TRAFFIC-INCREASE", "ROLLBACK"]  # fmt: skip
     # Without a daemon, the start of the stage is not recorded.
@@ -49,7 +49,7 @@ async def test_status_as_json_and_yaml(output: str, setup: CanarySetup, pullback
     code, out, _ = await pullback("status", "-o", output)
     shown = read(output, out)
     own_canaries = [one for one in shown["canaries"] if one["namespace"] == setup.namespace]
-    assert (code, own_canaries[0]["weight"], sorted(shown)) == (0, 10, ["canaries", "rollbacks"])
+    assert (code, own_canaries[0]["weight"], sorted(shown)) == (0, 10, ["canaries", "doubt", "rollbacks"])
 
 
 async def test_status_of_an_empty_cluster(setup: CanarySetup, cluster: Cluster, pullback: Pullback) -> None:

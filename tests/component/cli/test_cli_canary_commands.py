@@ -49,7 +49,7 @@ async def test_a_pause_stores_user_and_reason_until_it_ends(team: Team) -> None:
 
     code, out, _ = await team.run("resume", user="bob")
     assert (code, out) == (0, f"{shop}/podinfo resumed\n")
-    assert await team.annotations() == {}
+    assert await team.annotations() == {"action-by": "bob"}
     code, out, _ = await team.run("resume")
     assert (code, out) == (0, f"{shop}/podinfo was not paused\n")
 

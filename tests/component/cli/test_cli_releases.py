@@ -11,7 +11,7 @@ import pytest
 from tests.support.builders import objects as builders
 from tests.support.builders.objects import ago
 from tests.support.cluster.canary_setup import CANARIES, DEPLOYMENTS, ROLLBACKS
-from tests.support.cluster.cli_runner import read
+from tests.support.cluster.cli_runner import read, without_daemon
 from tests.support.cluster.daemon_runner import eventually, running
 from tests.support.cluster.operators import (
     REVISION,
@@ -133,7 +133,7 @@ async def test_status_of_a_canary_under_analysis(team: Team) -> None:
     shop = team.setup.namespace
     code, out, err = await team.pullback("status", "--all", "-o", "wide", "--config", str(team.config))
     lines = [line.split() for line in out.splitlines()]
-    assert (code, err) == (0, "")
+    assert (code, without_daemon(err)) == (0, "")
     assert lines[:2] == [
         ["NAMESPACE", "CANARY", "CONTROLLER", "PHASE", "REVISION", "WEIGHT", "STAGE", "SOAK-LEFT", "TRAFFIC-INCREASE",
          "ROLLBACK"],

@@ -20,10 +20,11 @@ import pytest
 import yaml
 
 from daemon.cli import wait
+from daemon.model import protection
 from daemon.protect import webhooks
 from tests.support.cluster.api import ROOT, Cluster
 from tests.support.cluster.canary_setup import CANARIES, CanarySetup
-from tests.support.cluster.cli_runner import Pullback
+from tests.support.cluster.cli_runner import Pullback, without_daemon
 from tests.support.cluster.daemon_runner import eventually
 from tests.support.cluster.operators import Team, cluster, roll_back_canary, team
 from tests.support.servers.tcp_proxy import Mode, Proxy
@@ -101,7 +102,7 @@ async def test_the_overview_names_cause_and_next_step(setup: CanarySetup, pullba
     await setup.merge(CANARIES, "podinfo", PAUSED)
     code, out, err = await pullback("status", "-n", setup.namespace)
     lines = out.splitlines()
-    assert (code, err, lines[0]) == (0, "", "2 canaries: paused 1, no analysis 1")
+    assert (code, without_daemon(err), lines[0]) == (0, "", "2 canaries: paused 1, no analysis 1")
     assert lines[3].split() == [f"{setup.namespace}/podinfo", "10%", "paused", "-", "Paused", "by", "alice."]
     assert lines[4].endswith(f"pullback resume podinfo -n {setup.namespace}")
 
@@ -169,10 +170,10 @@ async def test_watch_survives_a_lost_connection(cluster: Cluster, setup: CanaryS
         async with started(kubeconfig, "status", "--watch") as command:
             await command.wait_for("10%  in analysis")
             proxy.set_mode(Mode.REFUSE)
-            await command.wait_for("warning: the data is not up to date, trying again: ")
+            await command.wait_for("warning: The data is not up to date since ")
             await setup.set_weight(25)
             proxy.set_mode(Mode.PASS)
-            await command.wait_for("warning: the data is up to date again")
+            await command.wait_for("warning: It is unknown whether a daemon runs: there is no Lease")
             await command.wait_for("25%  in analysis")
             assert await command.interrupt() == 0
 
@@ -245,6 +246,34 @@ async def test_status_warns_if_no_replica_is_active(
     config.write_text(yaml.safe_dump({"lease": {"namespace": setup.namespace}}))
     code, _, errors = await pullback("status", "--config", str(config))
     assert (code, "no replica of Pullback has been active for 10 min" in errors) == (0, warns), errors
+
+
+@pytest.mark.parametrize(
+    ("lease", "kind", "state"),
+    [
+        ({"holderIdentity": "a", "leaseDurationSeconds": 15}, None, "protected"),
+        ({"holderIdentity": "", "leaseDurationSeconds": 1}, "no-daemon", "not protected"),
+        (None, "daemon-unknown", "unknown"),
+    ],
+    ids=["held", "given up", "missing"],
+)
+async def test_status_calls_a_canary_protected_only_with_a_daemon(setup, pullback, tmp_path, lease, kind, state):
+    await setup.add_canary()
+    now, works = datetime.datetime.now(datetime.UTC), protection.Link(True, "it works")
+    hooks = webhooks.add([], "pullback.pullback", "http://pullback.pullback", setup.namespace, "x", gates=False)
+    metadata = {"annotations": {"pullback.dev/protection": protection.Evidence(now, works, works, works).dump()}}
+    await setup.merge(CANARIES, "podinfo", {"metadata": metadata, "spec": {"analysis": {"webhooks": hooks}}})
+    if lease is not None:
+        renewed = (now - datetime.timedelta(seconds=10)).strftime("%Y-%m-%dT%H:%M:%S.%fZ")
+        document = {"metadata": {"name": "pullback"}, "spec": lease | {"renewTime": renewed}}
+        await setup.create("/apis/coordination.k8s.io/v1/namespaces/{}/leases", document)
+    config = tmp_path / "pullback.yaml"
+    config.write_text(yaml.safe_dump({"lease": {"namespace": setup.namespace, "duration": 600}}))
+    _, out, errors = await pullback("status", f"{setup.namespace}/podinfo", "--config", str(config), "-o", "json")
+    shown = yaml.safe_load(out)
+    doubt = shown["doubt"] or {"kind": None}
+    assert (doubt["kind"], shown["canaries"][0]["protection"]["state"]) == (kind, state)
+    assert errors == (f"warning: {doubt['headline']}: {doubt['detail']}\n" if kind else "")
 
 
 async def test_wait_says_that_pullback_has_stopped_during_the_release(setup, pullback, monkeypatch):

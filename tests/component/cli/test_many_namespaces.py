@@ -67,7 +67,7 @@ async def test_rollback_and_pause_read_no_other_namespace_under_a_controller(api
         "rollouts",
     ]
     (record,), (status, _) = await setup.records(), await run("status", name, "-o", "json", namespaces=2)
-    assert record["spec"]["revision"] == json.loads(status)["canaries"][0]["revision"]
+    assert record["spec"]["revision"] == json.loads(status.partition("\nwarning: ")[0])["canaries"][0]["revision"]
 
 
 @pytest.mark.parametrize("may_list_cluster", [True, False])

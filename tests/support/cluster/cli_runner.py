@@ -48,3 +48,10 @@ def pullback(cluster: Cluster, capfd: pytest.CaptureFixture[str], monkeypatch: p
 def read(output: str, text: str) -> Any:
     """Parses the output of a command. ``output`` is json or yaml."""
     return json.loads(text) if output == "json" else yaml.safe_load(text)
+
+
+def without_daemon(errors: str) -> str:
+    """Standard error of ``status`` after its headline, in a cluster in which no daemon has ever run."""
+    headline, _, rest = errors.partition("\n")
+    assert headline.startswith("warning: It is unknown whether a daemon runs: there is no Lease"), errors
+    return rest

@@ -31,9 +31,10 @@ class Release:
     folder: Path
 
     @contextlib.asynccontextmanager
-    async def serve_dashboard(self, user: str) -> AsyncIterator[str]:
-        """``pullback dashboard`` of this user. Yields its address."""
+    async def serve_dashboard(self, user: str, server: str = "") -> AsyncIterator[str]:
+        """``pullback dashboard`` of this user. Yields its address. ``server`` is a proxy of the API server."""
         kubeconfig = self.api.kubeconfig(self.folder / f"kubeconfig-{user}", user=user)
+        kubeconfig.write_text(kubeconfig.read_text().replace(self.api.url, server or self.api.url))
         given = settings.Settings()
         kubernetes = given.kubernetes.model_copy(update={"kubeconfig": kubeconfig})
         configured = given.model_copy(update={"kubernetes": kubernetes})

@@ -16,6 +16,10 @@ const isAnalysed = (canary: Canary) => ANALYSED.includes(canary.phase);
 const activeRollback = (canary: Canary) =>
   canary.rollbacks.find((one) => !["Completed", "Failed", "DryRun"].includes(one.phase));
 
+// The commands give up earlier: they wait 30 s for the daemon, and 5 min for the pods of a revert.
+const ACTION_SECONDS = 60, REVERT_SECONDS = 420;
+const RETRY_MS = 3_000, RESULT_MS = 60_000;
+
 const ACTIONS: Action[] = [
   { name: "rollback", label: "Roll back", needsReason: true,
     isOffered: (canary) => (isAnalysed(canary) || canary.weight > 0) && !activeRollback(canary) },
@@ -34,7 +38,12 @@ const ACTIONS: Action[] = [
 
 export function Actions({ canary, session, done }: { canary: Canary; session: Session; done: () => void }) {
   const [chosen, setChosen] = useState<Action | null>(null);
-  const [message, setMessage] = useState("");
+  const [message, setMessage] = useState<Result | null>(null);
+  // The result of an action ends with its release. A retry has the same name, so it also ends with the time.
+  useEffect(() => {
+    const timer = setTimeout(() => setMessage(null), RESULT_MS);
+    return () => clearTimeout(timer);
+  }, [message]);
   const offered = ACTIONS.filter((one) => session.actions.includes(one.name) && one.isOffered(canary));
   if (session.actions.length === 0) return null;
   // The next step comes first. The alternative comes last, with the condition for it.
@@ -49,7 +58,7 @@ export function Actions({ canary, session, done }: { canary: Canary; session: Se
     <div class="actions">
       {offered.filter((one) => one.name !== other).map(button)}
       {offered.filter((one) => one.name === other).map((one) => <p key={one.name} class="quiet">{alternative!.condition} {button(one)}</p>)}
-      <p role="status">{message}</p>
+      <p role="status">{message?.release === canary.release && message.message}</p>
       {chosen && <Dialog action={chosen} canary={canary} close={(result) => {
         setChosen(null);
         setMessage(result);
@@ -57,6 +66,12 @@ export function Actions({ canary, session, done }: { canary: Canary; session: Se
       }} />}
     </div>
   );
+}
+
+interface Result {
+  succeeded: boolean;
+  message: string;
+  release: string | null;
 }
 
 interface Preview {
@@ -67,59 +82,70 @@ interface Preview {
 }
 
 /** Shows what the action writes, and asks for a reason. */
-function Dialog({ action, canary, close }: { action: Action; canary: Canary; close: (message: string) => void }) {
+function Dialog({ action, canary, close }: { action: Action; canary: Canary; close: (result: Result | null) => void }) {
   const dialog = useRef<HTMLDialogElement>(null);
   const [reason, setReason] = useState("");
   const [weight, setWeight] = useState(100);
   const [preview, setPreview] = useState<Preview | null>(null);
-  const [refusal, setRefusal] = useState(""); // why the action would not work
+  const [refusal, setRefusal] = useState<{ text: string; isFinal: boolean } | null>(null); // why the action would not work
+  const [attempt, setAttempt] = useState(0);
   const [problem, setProblem] = useState(""); // why it did not work
   const [running, setRunning] = useState(false);
-  // The revision that the person saw when the dialog opened: another one is not approved by accident.
-  const [revision] = useState(canary.revision);
+  // The version that the person saw when the dialog opened. The server refuses the action for any other.
+  const [{ release: revision, versionName }] = useState(canary);
   // The same holds for the version that the printed command brings back.
   const [target] = useState(/^pullback revert .* --to (\S+)$/m.exec(`${canary.health.command}\n${canary.next}`)?.[1]);
   const asked = {
     namespace: canary.namespace, name: canary.name, reason: reason.trim(),
     ...(action.name === "promote" && { weight }),
-    ...(["promote", "approve"].includes(action.name) && { revision }),
+    ...(revision && { revision }),
     ...(action.name === "revert" && { target }),
   };
-  useEffect(() => dialog.current!.showModal(), []);
   useEffect(() => {
-    let ended = false;
+    const opener = document.activeElement as HTMLElement | null;
+    dialog.current!.showModal();
+    return () => opener?.focus();
+  }, []);
+  useEffect(() => {
+    let ended = false, retry = 0;
     const timer = setTimeout(async () => {
       try {
         const found = await request<Preview>(`/api/v1/actions/${action.name}/preview`, asked);
-        if (!ended) [setPreview(found), setRefusal("")];
+        if (!ended) [setPreview(found), setRefusal(null)];
       } catch (error) {
-        if (!ended) [setPreview(null), setRefusal((error as RequestError).message)];
+        const { status, message } = error as RequestError;
+        // Only the cluster's state or the input refuses an action. A person can still send one whose preview has failed.
+        if (!ended) [setPreview(null), setRefusal({ text: message, isFinal: [400, 409].includes(status) })];
+        retry = window.setTimeout(() => !ended && setAttempt(attempt + 1), RETRY_MS);
       }
     }, preview ? 300 : 0);
     return () => {
       ended = true;
       clearTimeout(timer);
+      clearTimeout(retry);
     };
-  }, [reason, weight]);
+  }, [reason, weight, attempt, canary.release]);
 
   const run = async (event: Event) => {
     event.preventDefault();
     setRunning(true);
     setProblem("");
     try {
-      const { succeeded, message } = await request<{ succeeded: boolean; message: string }>(`/api/v1/actions/${action.name}`, asked);
-      if (succeeded) return close(message);
-      setProblem(message);
+      const result = await request<Result>(
+        `/api/v1/actions/${action.name}`, asked, action.name === "revert" ? REVERT_SECONDS : ACTION_SECONDS);
+      if (result.succeeded) return close(result);
+      setProblem(result.message);
     } catch (error) {
-      setProblem((error as RequestError).message);
+      const { status, message } = error as RequestError;
+      setProblem(status === 0 ? `${message} The action may not have reached the cluster. Check it with pullback status.` : message);
     }
     setRunning(false);
   };
   return (
-    <dialog ref={dialog} aria-labelledby="action" onClose={() => close("")}
+    <dialog ref={dialog} aria-labelledby="action" onClose={() => close(null)}
       onCancel={(event) => running && event.preventDefault()}>
       <form onSubmit={run}>
-        <h2 id="action">{action.label}: {canary.namespace}/{canary.name}</h2>
+        <h2 id="action">{action.label}: {canary.namespace}/{canary.name} <bdi>{versionName}</bdi></h2>
         {preview && <p>{preview.effect}</p>}
         {preview && preview.weights.length > 0 && <ul>{preview.weights.map((one) => <li key={one}>{one}</li>)}</ul>}
         {action.name === "promote" && <label>Up to this weight in percent
@@ -136,11 +162,11 @@ function Dialog({ action, canary, close }: { action: Action; canary: Canary; clo
           </figure>)}
         </details>}
         {preview && <div class="quiet">The same in a terminal: <Command text={preview.command} /></div>}
-        {(problem || refusal) && <p class="notice bad lines" role="alert">{problem || refusal}</p>}
+        {(problem || refusal) && <p class="notice bad lines" role="alert">{problem || refusal?.text}</p>}
         <div class="buttons">
-          <button type="button" disabled={running} onClick={() => close("")}>Cancel</button>
+          <button type="button" disabled={running} onClick={() => close(null)}>Cancel</button>
           <button type="submit" class={action.name === "rollback" ? "danger" : "primary"}
-            disabled={running || (action.needsReason && !reason.trim()) || refusal !== ""}>
+            disabled={running || (action.needsReason && !reason.trim()) || refusal?.isFinal}>
             {running ? "In progress…" : action.label}
           </button>
         </div>

@@ -1,10 +1,14 @@
 // Reads the JSON API, and reads it again when the server reports a change.
+//
+// Every request has a time limit. No tab keeps a connection open: a browser has only six for all tabs of one server.
 import { useEffect, useRef, useState } from "preact/hooks";
-import type { Session } from "./types";
+import { serverTime, setServerTime } from "./format";
+import type { Changes, Doubt } from "./types";
 
-const POLL_MS = 5_000;
-const SILENT_MS = 25_000; // The server sends a heartbeat every 10 s.
-const REOPEN_MS = 2_000;
+const POLL_MS = 1_000;
+const HIDDEN_POLL_MS = 10_000; // A hidden tab shows only its title.
+const CHANGES_SECONDS = 5;
+const READ_SECONDS = 15;
 const MIN_RELOAD_MS = 400;
 
 // Control characters, and characters that change the direction of the text after them: a name must not look like another.
@@ -16,21 +20,25 @@ export class RequestError extends Error {
   }
 }
 
-export async function request<T>(path: string, body?: unknown): Promise<T> {
+/** Status 0 of an error means that no answer has arrived. */
+export async function request<T>(path: string, body?: unknown, seconds = READ_SECONDS): Promise<T> {
   // The page's own URL can have a password in it, which fetch() refuses; `origin` has none.
   const url = new URL(path, location.origin);
-  const options: RequestInit = body === undefined ? {} : {
+  const options: RequestInit = body === undefined ? { priority: "low" } : {
     method: "POST",
     headers: { "Content-Type": "application/json" },
     body: JSON.stringify(body),
+    priority: "high", // an action goes before the reads that wait for a connection
   };
-  let response: Response;
+  const signal = AbortSignal.timeout(seconds * 1000);
+  let response: Response, text: string;
   try {
-    response = await fetch(url, { credentials: "same-origin", ...options });
+    // With the cache, a browser sends equal requests of several tabs one after the other.
+    response = await fetch(url, { credentials: "same-origin", cache: "no-store", signal, ...options });
+    text = await response.text();
   } catch {
-    throw new RequestError(0, "Pullback does not answer.");
+    throw new RequestError(0, signal.aborted ? `Pullback has not answered within ${seconds} s.` : "Pullback does not answer.");
   }
-  const text = await response.text();
   let document;
   try {
     document = JSON.parse(text, (_, value) => (typeof value === "string" ? value.replace(INVISIBLE, "") : value));
@@ -41,44 +49,28 @@ export async function request<T>(path: string, body?: unknown): Promise<T> {
   return document;
 }
 
-export type Connection = "connecting" | "live" | "lost";
 type Changed = string[] | null; // names of canaries; null: everything may have changed
 type Listener = (changed: Changed) => void;
 
-/** The event stream of the server. While there is none, listeners are called every few seconds. */
+/** What the page knows about its own data. The server decides each doubt, except the one about its own silence. */
+export interface Trust {
+  isKnown: boolean;
+  doubt: Doubt | null;
+  warning: string | null;
+}
+
+/** Asks the server every second what has changed. */
 class Live {
-  connection: Connection = "connecting";
+  trust: Trust = { isKnown: false, doubt: null, warning: null };
   private listeners = new Set<Listener>();
   private watchers = new Set<() => void>();
-  private source: EventSource | null = null;
-  private silence = 0;
-  private build = "";
-
-  open = (): void => {
-    this.source?.close();
-    const source = new EventSource(new URL("/api/v1/events", location.origin), { withCredentials: true });
-    this.source = source;
-    source.addEventListener("connected", () => {
-      this.resetTimeout("live");
-      this.notify(null);
-      void this.checkBuild();
-    });
-    source.addEventListener("heartbeat", () => this.resetTimeout("live"));
-    source.addEventListener("change", (event) => {
-      this.resetTimeout("live");
-      this.notify(JSON.parse(event.data).canaries);
-    });
-    source.addEventListener("error", () => {
-      this.set("lost");
-      // The browser reconnects by itself, except after an HTTP error.
-      if (source.readyState === EventSource.CLOSED) setTimeout(this.open, REOPEN_MS);
-    });
-    this.resetTimeout(this.connection);
-  };
+  private last: Changes | null = null;
+  private timer = 0;
+  private isAsking = false;
 
   start(): void {
-    this.open();
-    setInterval(() => this.connection !== "live" && this.notify(null), POLL_MS);
+    document.addEventListener("visibilitychange", this.ask);
+    void this.ask();
   }
 
   listen(listener: Listener): () => void {
@@ -91,44 +83,61 @@ class Live {
     return () => this.watchers.delete(watcher);
   }
 
-  private resetTimeout(connection: Connection): void {
-    this.set(connection);
-    clearTimeout(this.silence);
-    this.silence = window.setTimeout(() => {
-      this.set("lost");
-      this.open();
-    }, SILENT_MS);
+  private ask = async (): Promise<void> => {
+    if (this.isAsking) return;
+    this.isAsking = true;
+    clearTimeout(this.timer);
+    // A browser stops the timers of a tab in the background, and a computer sleeps.
+    if (this.last && !document.hidden && serverTime() - Date.parse(this.last.now) > 2 * HIDDEN_POLL_MS) this.lose("This page was not active.");
+    try {
+      this.receive(await request<Changes>(`/api/v1/changes?after=${this.last?.position ?? 0}`, undefined, CHANGES_SECONDS));
+    } catch (error) {
+      this.lose((error as RequestError).message);
+    }
+    this.isAsking = false;
+    this.timer = window.setTimeout(this.ask, document.hidden ? HIDDEN_POLL_MS : POLL_MS);
+  };
+
+  private receive(changes: Changes): void {
+    if (this.last && changes.build !== this.last.build) location.reload(); // the server was updated
+    // A doubt changes what the server says about every canary.
+    const changed = changes.doubt?.kind === this.trust.doubt?.kind ? changes.canaries : null;
+    this.last = changes;
+    setServerTime(changes.now);
+    this.set({ isKnown: true, doubt: changes.doubt, warning: changes.warning });
+    if (changed === null || changed.length > 0) this.listeners.forEach((listener) => listener(changed));
   }
 
-  private set(connection: Connection): void {
-    if (connection === this.connection) return;
-    this.connection = connection;
+  private lose(problem: string): void {
+    if (this.trust.doubt?.kind === "no-answer") return;
+    const since = this.last?.doubt?.kind === "outdated" ? this.last.doubt.since : this.last?.now ?? null;
+    const doubt: Doubt = { kind: "no-answer", headline: "This page has no current data", detail: `${problem} The page keeps trying`, since };
+    this.set({ isKnown: true, doubt, warning: null });
+  }
+
+  private set(trust: Trust): void {
+    if (JSON.stringify(trust) === JSON.stringify(this.trust)) return;
+    this.trust = trust;
     this.watchers.forEach((watcher) => watcher());
-  }
-
-  private notify(changed: Changed): void {
-    this.listeners.forEach((listener) => listener(changed));
-  }
-
-  private async checkBuild(): Promise<void> {
-    const session = await request<Session>("/api/v1/session").catch(() => null);
-    if (session === null) return;
-    if (this.build && session.build !== this.build) location.reload(); // the server was updated
-    this.build = session.build;
   }
 }
 
 export const live = new Live();
 
-export function useConnection(): Connection {
+export function useTrust(): Trust {
   const [, update] = useState(0);
-  useEffect(() => live.watch(() => update((count) => count + 1)), []);
-  return live.connection;
+  useEffect(() => {
+    const render = () => update((count) => count + 1);
+    render(); // the first answer can arrive before this effect
+    return live.watch(render);
+  }, []);
+  return live.trust;
 }
 
 export interface Loaded<T> {
   data: T | null;
   error: RequestError | null;
+  isOld: boolean; // the data is from an earlier answer, and cannot be renewed
   reload: () => void;
 }
 
@@ -155,6 +164,8 @@ export function useAnswer<T>(path: string | null, { canary, everySeconds = 30 }:
         if (!ended) setState({ data, error: null });
       } catch (error) {
         if (!ended) setState((before) => ({ data: before.data, error: error as RequestError }));
+        if ((error as RequestError).status === 0) again = true;
+        await new Promise((resolve) => setTimeout(resolve, POLL_MS));
       }
       running = false;
       if (again && !ended) {
@@ -179,5 +190,6 @@ export function useAnswer<T>(path: string | null, { canary, everySeconds = 30 }:
       clearInterval(regular);
     };
   }, [path, canary, everySeconds]);
-  return { ...state, reload: () => reload.current() };
+  const isOld = useTrust().doubt?.kind === "no-answer" || state.error !== null;
+  return { ...state, isOld, reload: () => reload.current() };
 }

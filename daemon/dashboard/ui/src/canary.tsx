@@ -2,14 +2,18 @@ import { useEffect, useMemo, useRef, useState } from "preact/hooks";
 import { Actions } from "./actions";
 import { useAnswer } from "./api";
 import { AXIS_WIDTH, CHART_RIGHT, Chart, type Line, type Mark, beforeRollback } from "./charts";
-import { Comparison, MeasuredSeries } from "./comparison";
+import { Comparison, CountedUntil, MeasuredSeries } from "./comparison";
 import { Evidence } from "./evidence";
 import { Pods, Stages } from "./release";
 import { Ago, Badge, Clock, Loading, NextStep, Problem, Summary, Table, Traffic } from "./components";
-import { STATES, clock, duration, milliseconds, percent, rate, rollbackLink, serverTime, setServerTime, splitFirstSentence, timeZone, toneOf, withoutCode, withoutStatistics } from "./format";
+import { STATES, clock, duration, milliseconds, percent, rate, rollbackLink, serverTime, splitFirstSentence, timeZone, toneOf, withoutCode, withoutStatistics } from "./format";
+import { oldCanary } from "./trust";
 import type { Canary, CanaryCharts, Criterion, Entry, Marker, Pair, Points, Revision, Session } from "./types";
 
 const MINUTE = 60_000;
+const FINEST_STEP_SECONDS = 15;
+const NO_CHARTS: CanaryCharts = { start: 0, step: 1, problem: null, series: {}, measured: null, criteria: [] };
+const NO_PAIR: Pair = { canary: null, stable: null };
 const SPANS = { problem: "Around the problem", revision: "This revision", hour: "Last hour", day: "Last 24 hours" };
 const KINDS: Record<string, { sign: string; tone: string; name: string }> = {
   alert: { sign: "▲", tone: "bad", name: "Alert" },
@@ -27,10 +31,10 @@ const KINDS: Record<string, { sign: string; tone: string; name: string }> = {
 
 export function CanaryPage({ namespace, name, session }: { namespace: string; name: string; session: Session | null }) {
   const path = `/api/v1/canaries/${encodeURIComponent(namespace)}/${encodeURIComponent(name)}`;
-  const { data, error, reload } = useAnswer<Canary>(path, { canary: `${namespace}/${name}` });
-  if (data === null) return <main>{error ? <Problem error={error} what="canary" /> : <Loading />}</main>;
-  setServerTime(data.now);
-  const rollback = data.rollbacks.find((one) => one.revision === data.revision);
+  const { data: answer, error, isOld, reload } = useAnswer<Canary>(path, { canary: `${namespace}/${name}` });
+  if (answer === null) return <main>{error ? <Problem error={error} what="canary" /> : <Loading />}</main>;
+  const data = isOld ? oldCanary(answer) : answer;
+  const rollback = data.rollbacks.find((one) => one.current);
   const [headline, why] = splitFirstSentence(data.health.why);
   return (
     <main>
@@ -50,7 +54,7 @@ export function CanaryPage({ namespace, name, session }: { namespace: string; na
       </Summary>
       {data.configChanges.length > 0 && <p>The release has changed {data.configChanges.join(", ")}.</p>}
       <Stages canary={data} />
-      <Comparison rows={data.comparison} />
+      <Comparison rows={data.comparison} until={data.countedUntil} />
       <Charts canary={data} path={path} />
       <Pods canary={data} path={path} />
       <Checks canary={data} />
@@ -85,15 +89,20 @@ function Charts({ canary, path }: { canary: Canary; path: string }) {
   if (until !== null) query.set("until", new Date(until).toISOString());
   const { data, error } = useAnswer<CanaryCharts>(`${path}/charts?${query}`,
     { canary: `${canary.namespace}/${canary.name}`, everySeconds: 5 });
+  // A point of a long range is minutes old, so the legend has its own answer. Whole minutes keep its path the same.
+  const lately = new Date((Math.floor(Date.parse(canary.now) / MINUTE) - 2) * MINUTE).toISOString();
+  const isCoarse = until === null && data !== null && data.step > FINEST_STEP_SECONDS;
+  const recent = useAnswer<CanaryCharts>(isCoarse ? `${path}/charts?since=${lately}` : null, { canary: "", everySeconds: 5 });
+  const present = isCoarse ? (!recent.isOld && recent.data) || NO_CHARTS : null;
   const times = useMemo(() => {
     if (!data) return [];
     const end = until ?? serverTime();
     return Array.from({ length: Math.floor((end / 1000 - data.start) / data.step) + 1 }, (_, index) => data.start + index * data.step);
   }, [data]);
   const weights = useMemo<Line[]>(() => {
-    // The range of one revision begins a little before it, when the previous one can have had all requests.
+    // The range of one revision can begin one step before it, when the previous one can have had all requests.
     const revisions = span === "revision" || span === "problem" ? canary.revisions.slice(0, 1) : canary.revisions;
-    return [{ side: "canary", points: weightsAt(revisions, times), stepped: true }];
+    return [{ side: "canary", points: weightsAt(revisions, times), present: until === null ? [canary.weight] : undefined, stepped: true }];
   }, [canary, times, span]);
   const markers = useMemo<Mark[]>(() => canary.markers.filter((one) => one.tone !== "quiet")
     .map((one) => ({ time: Date.parse(one.at) / 1000, tone: one.tone })), [canary]);
@@ -106,25 +115,30 @@ function Charts({ canary, path }: { canary: Canary; path: string }) {
         </select></label>
       </header>
       {data === null ? error ? <Problem error={error} what="chart" /> : <Loading /> : times.length > 1 && <>
+        {error && <Problem error={error} what="chart" hasData />}
         <Events markers={canary.markers} first={times[0]! * 1000} last={times.at(-1)! * 1000} />
         {weights[0]!.points?.some((one) => one !== null) && <Chart title="Weight" times={times} markers={markers} lines={weights} format={percent} height={90} />}
         {data.measured && (data.problem || span === "problem" || span === "revision")
-          ? <MeasuredSeries measured={data.measured} times={times} markers={markers} />
-          : data.problem ? <p class="notice">{data.problem}</p> : <Series data={data} times={times} markers={markers} isPast={canary.health.state === "rolled-back"} />}
-        {data.criteria?.map((one) => <CriterionChart key={one.name} criterion={one} times={times} markers={markers} />)}
+          ? <><MeasuredSeries measured={data.measured} times={times} markers={markers} /><CountedUntil time={canary.countedUntil} /></>
+          : data.problem ? <p class="notice">{data.problem}</p> : <Series data={data} present={present} times={times} markers={markers} isPast={canary.health.state === "rolled-back"} />}
+        {data.criteria?.map((one) => <CriterionChart key={one.name} criterion={one} times={times} markers={markers}
+          present={present && (present.criteria.find((other) => other.name === one.name) ?? NO_PAIR)} />)}
       </>}
     </section>
   );
 }
 
-function Series({ data, times, markers, isPast }: { data: CanaryCharts; times: number[]; markers: Mark[]; isPast: boolean }) {
-  const { requests, errors, latency } = useMemo(() => ({
-    requests: pairLines(data.series.requests),
-    errors: pairLines(data.series.errors),
-    latency: [
-      ...pairLines(data.series.p50, "P50", "dotted"), ...pairLines(data.series.p95, "P95"), ...pairLines(data.series.p99, "P99", "dashed"),
-    ],
-  }), [data]);
+function Series({ data, present, times, markers, isPast }:
+    { data: CanaryCharts; present: CanaryCharts | null; times: number[]; markers: Mark[]; isPast: boolean }) {
+  const { requests, errors, latency } = useMemo(() => {
+    const lines = (metric: keyof CanaryCharts["series"], name?: string, style?: Line["style"]) =>
+      pairLines(data.series[metric], present && (present.series[metric] ?? NO_PAIR), name, style);
+    return {
+      requests: lines("requests"),
+      errors: lines("errors"),
+      latency: [...lines("p50", "P50", "dotted"), ...lines("p95", "P95"), ...lines("p99", "P99", "dashed")],
+    };
+  }, [data, present]);
   const common = { times, markers };
   return <>
     <Chart {...common} title="Errors" lines={errors} isPast={isPast} least={0.01} format={(value) => percent(value * 100)} />
@@ -133,24 +147,24 @@ function Series({ data, times, markers, isPast }: { data: CanaryCharts; times: n
   </>;
 }
 
-function CriterionChart({ criterion, times, markers }: { criterion: Criterion; times: number[]; markers: Mark[] }) {
+function CriterionChart({ criterion, present, times, markers }: { criterion: Criterion; present: Pair | null; times: number[]; markers: Mark[] }) {
   const lines = useMemo<Line[]>(() => {
     const limit = (value: number | null, name: string): Line[] =>
       value === null ? [] : [{ side: "limit", name, points: times.map(() => value), style: "dashed" }];
     return [
-      ...pairLines({ canary: criterion.canary, stable: criterion.stable }),
+      ...pairLines({ canary: criterion.canary, stable: criterion.stable }, present),
       ...limit(criterion.min, "at least"), ...limit(criterion.max, "at most"),
     ];
-  }, [criterion, times]);
+  }, [criterion, present, times]);
   if (criterion.problem) return <p class="notice">Check {criterion.name}: {criterion.problem}</p>;
   return <Chart title={`Check ${criterion.name}`} times={times} markers={markers} lines={lines}
     format={(value) => `${Number(value.toPrecision(3))}`} />;
 }
 
-function pairLines(pair: Pair | undefined, name?: string, style?: Line["style"]): Line[] {
+function pairLines(pair: Pair | undefined, present: Pair | null, name?: string, style?: Line["style"]): Line[] {
   return [
-    { side: "canary", name, points: pair?.canary ?? null, before: beforeRollback(pair, "canary"), style },
-    ...(pair && pair.stable === null ? [] : [{ side: "stable" as const, name, points: pair?.stable ?? null, before: beforeRollback(pair, "stable"), style }]),
+    { side: "canary", name, points: pair?.canary ?? null, present: present?.canary, before: beforeRollback(pair, "canary"), style },
+    ...(pair && pair.stable === null ? [] : [{ side: "stable" as const, name, points: pair?.stable ?? null, present: present?.stable, before: beforeRollback(pair, "stable"), style }]),
   ];
 }
 
@@ -167,15 +181,17 @@ function chartSpan(canary: Canary, span: keyof typeof SPANS, problem: number | n
   if (!newest || span === "hour" || span === "day") return [now - (span === "day" ? 24 * 60 : 60) * MINUTE, null];
   const times = newest.timeline.map((one) => Date.parse(one.last ?? one.at));
   const began = Date.parse(newest.started ?? newest.timeline[0]?.at ?? canary.now);
+  // The time before it has the requests of another version. A range is never empty.
+  const first = Math.min(began, now - MINUTE / 20);
   const ended = Math.max(began, ...times);
   const isOver = canary.health.state === "idle" || canary.health.state === "rolled-back";
   if (span === "problem" && problem !== null) {
     // Errors begin some time before an alert about them.
     const around = Math.max(MINUTE, ((isOver ? ended : now) - problem) / 2);
-    return [Math.max(began - MINUTE / 6, problem - around), isOver && now > ended + around ? ended + around : null];
+    return [Math.max(first, problem - around), isOver && now > ended + around ? ended + around : null];
   }
   const margin = Math.max(MINUTE / 6, (ended - began) / 8);
-  return [Math.max(began - margin, now - 30 * 24 * 60 * MINUTE), isOver && now > ended + margin ? ended + margin : null];
+  return [Math.max(first, now - 30 * 24 * 60 * MINUTE), isOver && now > ended + margin ? ended + margin : null];
 }
 
 function weightsAt(revisions: Revision[], times: number[]): Points {
@@ -246,10 +262,16 @@ const GATES: Record<string, string> = {
 
 const RESULT_TAGS: Record<string, string> = { passed: "good", healthy: "good", suspect: "warn", failed: "bad", failing: "bad" };
 
+/** Before its analysis, a revision has no name. Otherwise a newer record is that of a pending version. */
+function ownRevision({ revisions, record, phase }: Canary): Revision | undefined {
+  const newest = revisions[0]?.phase === "Pending" ? revisions[0] : undefined;
+  return (phase === "Waiting" && newest) || revisions.find((one) => one.name === record) || newest;
+}
+
 function Checks({ canary }: { canary: Canary }) {
   const { verdict } = canary;
   const isOutdated = verdict?.isCurrent === false;
-  const checks = (canary.revisions[0]?.checks ?? []).filter((one) => !(one.gate === "detection" && isOutdated)).map((one) =>
+  const checks = (ownRevision(canary)?.checks ?? []).filter((one) => !(one.gate === "detection" && isOutdated)).map((one) =>
     (one.gate === "detection" && verdict?.at === one.at ? { ...one, state: verdict.state, detail: verdict.evidence } : one));
   const answers = Object.entries(GATES).flatMap(([key, label]) => (canary.gates[key] ? [{ key, label, gate: canary.gates[key] }] : []));
   return (
@@ -346,7 +368,7 @@ function Rollbacks({ canary }: { canary: Canary }) {
       <Table head={["Received", "Version", "Reason", "Phase", "0% after"]} rows={canary.rollbacks.map((one) => ({
         key: one.name,
         cells: [<a href={rollbackLink(one.namespace, one.name)}><Clock time={one.received} /></a>, one.versionName ?? one.revision,
-          withoutStatistics(withoutCode(one.reason)), one.dryRun ? "Dry run" : one.isPage ? "Page after the promotion" : one.phase,
+          withoutStatistics(withoutCode(one.reason, one.trigger)), one.dryRun ? "Dry run" : one.isPage ? "Page after the promotion" : one.phase,
           one.secondsToZero === null ? "–" : duration(one.secondsToZero)],
       }))} />
     </section>

@@ -73,6 +73,7 @@ export interface Line {
   style?: keyof typeof DASHES;
   stepped?: boolean;
   before?: number | null; // the value before the rollback
+  present?: Points; // finer points of the last minutes, if one step of the chart is too long for a present value
 }
 
 const DASHES = { solid: undefined, dashed: [6, 3], dotted: [2, 3] };
@@ -139,9 +140,9 @@ export function Chart({ title, times, lines, markers, format, height = 130, leas
     plot.current?.setData([times, ...lines.map((one) => one.points ?? times.map(() => null))] as uPlot.AlignedData);
   }, [times, lines]);
 
-  const value = ({ points, before }: Line) => {
+  const value = ({ points, before, present = points }: Line) => {
     if (hidesNewest && index === null) return "";
-    const found = index !== null ? points?.[index] ?? null : isPast ? before ?? null : newest(points);
+    const found = index !== null ? points?.[index] ?? null : isPast ? before ?? null : newest(present);
     return found === null ? "–" : format(found);
   };
   return (

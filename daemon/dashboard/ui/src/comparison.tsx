@@ -1,6 +1,6 @@
 import { useMemo } from "preact/hooks";
 import { Chart, type Line, type Mark, lastValue } from "./charts";
-import { Table } from "./components";
+import { Ago, Clock, Table } from "./components";
 import { milliseconds, percent, rate } from "./format";
 import type { Answers, ComparisonRow, Measured, Pair } from "./types";
 
@@ -19,17 +19,23 @@ function lines(pair: Pair): Line[] {
   return [{ side: "canary", points: pair.canary }, { side: "stable", points: pair.stable }];
 }
 
-export function Comparison({ rows }: { rows: ComparisonRow[] }) {
+export function Comparison({ rows, until }: { rows: ComparisonRow[]; until: string | null }) {
   if (!rows.length) return null;
   return (
     <section aria-labelledby="comparison">
       <h2 id="comparison">Requests of the whole release</h2>
+      <CountedUntil time={until} />
       <Table head={["Endpoint", "Canary", "Stable"]} rows={rows.map(({ endpoint, canary, stable }) => ({
         key: endpoint ?? "",
         cells: [endpoint === null ? "All requests" : <code>{endpoint}</code>, <Counted answers={canary} />, <Counted answers={stable} />],
       }))} />
     </section>
   );
+}
+
+/** Pullback stores its counts only every few seconds. */
+export function CountedUntil({ time }: { time: string | null }) {
+  return time === null ? null : <p class="quiet">Counted until <Clock time={time} />, <Ago time={time} />.</p>;
 }
 
 function Counted({ answers: { requests, statuses, meanMilliseconds } }: { answers: Answers }) {

@@ -1,6 +1,6 @@
 import type { ComponentChildren } from "preact";
 import { useState } from "preact/hooks";
-import type { RequestError } from "./api";
+import { type RequestError, useTrust } from "./api";
 import { STATES, clock, duration, percent, serverTime, timeZone, toneOf, useTicks } from "./format";
 import type { CanaryRow, Health } from "./types";
 
@@ -74,10 +74,10 @@ export function Summary({ tone, headline, why, since, traffic, next, children }:
 }) {
   return (
     <section class={`summary ${tone}`} aria-label="Summary">
-      <dl>
+      <dl class={since ? "" : "timeless"}>
         {headline && <div class="wide headline"><dt>What happened</dt><dd>{headline}</dd></div>}
         {why && <div class="wide"><dt>Why</dt><dd>{why}</dd></div>}
-        <div><dt>Since</dt><dd>{since ? <Since time={since} /> : "unknown"}</dd></div>
+        {since && <div><dt>Since</dt><dd><Since time={since} /></dd></div>}
         <div><dt>Traffic</dt><dd>{traffic}</dd></div>
         <div><dt>What to do next</dt><dd>{next}</dd></div>
       </dl>
@@ -125,6 +125,8 @@ export function Table({ head, rows }: { head: string[]; rows: TableRow[] }) {
 }
 
 export function Problem({ error, what, hasData = false }: { error: RequestError; what: string; hasData?: boolean }) {
+  const { doubt } = useTrust();
+  if (error.status === 0 && doubt?.kind === "no-answer") return null; // the headline says it
   if (error.status === 404) return <p class="notice">There is no such {what}. <a href="#/">Show all canaries</a></p>;
   return <p class="notice bad" role="alert">{error.message}{hasData && " What you see can be out of date."}</p>;
 }

@@ -41,9 +41,9 @@ export function rate(value: number): string {
   return `${Number(value.toPrecision(3))}/s`;
 }
 
-/** Texts of records can begin with the value of a reason, such as `alert-fires: `. */
-export function withoutCode(text: string): string {
-  return text.replace(/^[a-z]+(-[a-z]+)+: /, "");
+/** Texts of records can begin with the value of a reason, such as `alert-fires: `. A person's own words have none. */
+export function withoutCode(text: string, trigger = ""): string {
+  return trigger === "Manual" ? text : text.replace(/^[a-z]+(-[a-z]+)+: /, "");
 }
 
 /** A finding without the probability of a false alarm, which only the table of checks shows. */

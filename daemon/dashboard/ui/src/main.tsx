@@ -1,11 +1,12 @@
 import { render } from "preact";
 import { useEffect, useRef, useState } from "preact/hooks";
 import "./app.css";
-import { live, useAnswer, useConnection } from "./api";
+import { live, useAnswer, useTrust } from "./api";
 import { CanaryPage } from "./canary";
 import { STATES } from "./format";
 import { OverviewPage } from "./overview";
 import { RollbackPage } from "./rollback";
+import { ConnectionStatus, Headline } from "./trust";
 import type { Overview, Session, State } from "./types";
 
 function useHash(): string {
@@ -20,13 +21,14 @@ function useHash(): string {
 
 function App() {
   const [path = "", query = ""] = useHash().slice(1).split("?");
-  const [kind, namespace, name] = path.split("/").slice(1).map(decodeURIComponent);
+  const [kind, namespace, name] = path.split("/").slice(1).map(decode);
   const session = useAnswer<Session>("/api/v1/session", { canary: "", everySeconds: 3600 }).data;
+  const { doubt } = useTrust();
   const subject = namespace && name ? `${namespace}/${name}` : "";
   useEffect(() => {
-    document.title = subject ? `${subject} – Pullback` : "Pullback";
-    scrollTo(0, 0);
-  }, [subject]);
+    if (subject) document.title = `${doubt ? `${doubt.headline} – ` : ""}${subject} – Pullback`;
+  }, [subject, doubt?.headline]);
+  useEffect(() => scrollTo(0, 0), [subject]);
   return <>
     <header class="top">
       <a class="brand" href="#/"><img src="icon.svg" alt="" width="24" height="24" /> Pullback</a>
@@ -34,6 +36,7 @@ function App() {
       <ConnectionStatus />
       {session?.user && <span class="quiet">{session.user}</span>}
     </header>
+    <div class="headlines"><Headline /></div>
     <Announcements />
     {kind === "canaries" && namespace && name ? <CanaryPage key={subject} namespace={namespace} name={name} session={session} />
       : kind === "rollbacks" && namespace && name ? <RollbackPage key={subject} namespace={namespace} name={name} session={session} />
@@ -41,10 +44,13 @@ function App() {
   </>;
 }
 
-function ConnectionStatus() {
-  const connection = useConnection();
-  const text = { connecting: "Connecting…", live: "Live", lost: "No connection. Trying again…" }[connection];
-  return <span class={`connection ${connection}`} role="status">{text}</span>;
+/** A person can type any address. */
+function decode(part: string): string {
+  try {
+    return decodeURIComponent(part);
+  } catch {
+    return part;
+  }
 }
 
 /** Tells screen readers about canaries that have come into a state that needs attention. */

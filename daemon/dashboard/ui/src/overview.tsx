@@ -1,8 +1,9 @@
 import { useEffect, useRef, useState } from "preact/hooks";
-import { useAnswer } from "./api";
+import { useAnswer, useTrust } from "./api";
 import { Sparkline } from "./charts";
 import { Badge, Clock, Loading, NextStep, Problem, Since, Traffic } from "./components";
-import { STATES, canaryLink, milliseconds, percent, setServerTime, toneOf } from "./format";
+import { STATES, canaryLink, milliseconds, percent, toneOf } from "./format";
+import { oldHealth } from "./trust";
 import type { CanaryRow, Overview, OverviewCharts, State } from "./types";
 
 const PAGE = 50;
@@ -15,12 +16,12 @@ export function OverviewPage({ query }: { query: URLSearchParams }) {
   if (namespace) asked.set("namespace", namespace);
   if (search) asked.set("search", search);
   if (attention) asked.set("attention", "true");
-  const { data, error } = useAnswer<Overview>(`/api/v1/overview?${asked}`);
-  if (data) setServerTime(data.now);
+  const { data, error, isOld } = useAnswer<Overview>(`/api/v1/overview?${asked}`);
   const analysed = data?.canaries.filter((one) => one.health.state !== "idle") ?? [];
   const names = analysed.map((one) => `${one.namespace}/${one.name}`);
   const charted = names.length ? `/api/v1/charts?${names.map((name) => `canary=${encodeURIComponent(name)}`).join("&")}` : null;
-  const charts = useAnswer<OverviewCharts>(charted, { canary: "", everySeconds: 15 }).data;
+  const measurements = useAnswer<OverviewCharts>(charted, { canary: "", everySeconds: 5 });
+  const charts = measurements.isOld ? null : measurements.data;
   const problem = charts && !Object.values(charts.measured).some(Boolean) && charts.problem;
 
   const show = (change: Record<string, string>) => {
@@ -29,12 +30,15 @@ export function OverviewPage({ query }: { query: URLSearchParams }) {
     for (const [key, value] of Object.entries(change)) value ? next.set(key, value) : next.delete(key);
     location.replace(`#/?${next}`);
   };
+  // A list can shrink while a later page of it is open.
+  const isBeyondEnd = data !== null && data.offset === offset && offset > 0 && data.canaries.length === 0;
+  useEffect(() => {
+    if (isBeyondEnd) show({ offset: data.total > PAGE ? `${Math.floor((data.total - 1) / PAGE) * PAGE}` : "" });
+  }, [isBeyondEnd]);
   return (
     <main>
-      <Headline data={data} />
+      <Counts data={data} isOld={isOld} />
       {error && <Problem error={error} what="page" hasData={data !== null} />}
-      {data?.problem && <p class="notice bad" role="alert">Pullback is not ready, so this page can be incomplete: {data.problem}</p>}
-      {data?.warning && <p class="notice warn">{data.warning}</p>}
       <form class="filter" role="search" onSubmit={(event) => event.preventDefault()}>
         <Search value={search} change={(value) => show({ search: value })} />
         <label>Namespace
@@ -52,7 +56,7 @@ export function OverviewPage({ query }: { query: URLSearchParams }) {
         {analysed.length > 0 && <div class={problem ? "canaries" : "canaries charted"}>
           <div class="row head" aria-hidden="true"><span>State</span><span>Canary</span><span>Traffic</span><span>Errors</span><span>{charts?.problem ? "Mean time" : "P95 latency"}</span></div>
           <ol aria-label="Canaries, the most urgent first">
-            {analysed.map((one) => <Row key={`${one.namespace}/${one.name}`} canary={one} charts={charts} />)}
+            {analysed.map((one) => <Row key={`${one.namespace}/${one.name}`} canary={isOld ? { ...one, health: oldHealth(one.health) } : one} charts={charts} />)}
           </ol>
         </div>}
         <Idle canaries={data.canaries.filter((one) => one.health.state === "idle")} />
@@ -64,15 +68,17 @@ export function OverviewPage({ query }: { query: URLSearchParams }) {
   );
 }
 
-function Headline({ data }: { data: Overview | null }) {
+function Counts({ data, isOld }: { data: Overview | null; isOld: boolean }) {
+  const { isKnown, doubt } = useTrust();
   const states = data ? (Object.keys(STATES) as State[]).filter((state) => data.states[state] > 0) : [];
   const urgent = data ? URGENT.reduce((sum, state) => sum + data.states[state], 0) : 0;
   useEffect(() => {
-    document.title = urgent ? `(${urgent}) Pullback` : "Pullback";
-  }, [urgent]);
+    document.title = `${doubt ? `${doubt.headline} – ` : urgent ? `(${urgent}) ` : ""}Pullback`;
+  }, [urgent, doubt?.headline]);
+  const isTrusted = isKnown && doubt === null && !isOld && states.length > 0;
   return (
     <div class="headline">
-      <h1>{data && states.length ? describeProblems(data, urgent) : "Canaries"}</h1>
+      <h1>{(data && describeProblems(data, urgent)) || (isTrusted ? "No canary has a problem" : "Canaries")}</h1>
       <p class="counts">{states.map((state) => <span key={state} class={STATES[state].tone}>
         <b>{data!.states[state]}</b> {STATES[state].label.toLowerCase()}</span>)}</p>
     </div>
@@ -87,7 +93,7 @@ function describeProblems(data: Overview, urgent: number): string {
   const first = affecting ? `${canaries(affecting)} ${affecting === 1 ? "affects" : "affect"} users now`
     : others ? `${canaries(others)} ${others === 1 ? "has" : "have"} a problem` : "";
   const second = rolledBack ? `${first ? rolledBack : canaries(rolledBack)} ${rolledBack === 1 ? "is" : "are"} rolled back` : "";
-  return [first, second].filter(Boolean).join(", ") || "No canary has a problem";
+  return [first, second].filter(Boolean).join(", ");
 }
 
 /** Waits until the person stops typing. */

@@ -2,7 +2,7 @@ import { useAnswer } from "./api";
 import { Comparison } from "./comparison";
 import { Evidence } from "./evidence";
 import { Clock, Command, Loading, NextStep, Problem, Summary, Table } from "./components";
-import { canaryLink, clock, duration, percent, setServerTime, withoutCode } from "./format";
+import { canaryLink, clock, duration, percent, withoutCode } from "./format";
 import type { RollbackDetails, Session } from "./types";
 
 const TONES = { "in-progress": "bad", "at-zero": "warn", "action-required": "bad", "completed": "warn" };
@@ -11,7 +11,6 @@ export function RollbackPage({ namespace, name, session }: { namespace: string; 
   const path = `/api/v1/rollbacks/${encodeURIComponent(namespace)}/${encodeURIComponent(name)}`;
   const { data, error } = useAnswer<RollbackDetails>(path);
   if (data === null) return <main>{error ? <Problem error={error} what="rollback" /> : <Loading />}</main>;
-  setServerTime(data.now);
   return (
     <main>
       <header class="title">
@@ -23,9 +22,9 @@ export function RollbackPage({ namespace, name, session }: { namespace: string; 
       <Summary tone={TONES[data.state]} why={data.cause} since={(data.current && data.health?.since) || data.zeroed || data.received}
         traffic={<Change rollback={data} />} next={data.health && data.current
           ? <NextStep health={data.health} />
-          : "Nothing. The canary has another revision now."} />
+          : "Nothing. Another release has followed."} />
       {!data.isPage && <Stopwatch rollback={data} />}
-      <Comparison rows={data.comparison} />
+      <Comparison rows={data.comparison} until={data.countedUntil} />
       {!data.isPage && <Routes rollback={data} />}
       <Evidence rollback={data} session={session} />
       <FollowUps rollback={data} />
@@ -33,7 +32,8 @@ export function RollbackPage({ namespace, name, session }: { namespace: string; 
         <h2 id="more">More information</h2>
         {data.links.length > 0 && <p class="links">
           {data.links.map((one) => <a key={one.name} href={one.url} rel="noreferrer noopener" target="_blank">{one.name}</a>)}</p>}
-        {data.commands.filter((one) => one !== data.health?.command).map((one) => <Command key={one} text={one} />)}
+        {/* The other commands act on the present release. */}
+        {data.commands.filter((one) => one !== data.health?.command && (data.current || /^kubectl (describe|get) /.test(one))).map((one) => <Command key={one} text={one} />)}
       </section>
       {data.alert && <section aria-labelledby="alert">
         <h2 id="alert">Alert</h2>

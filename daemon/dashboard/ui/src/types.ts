@@ -7,6 +7,8 @@ export type State =
 export interface Health {
   state: State;
   why: string;
+  causes: { name: string; text: string }[];
+  course: string;
   since: string | null;
   bakeEndsAt: string | null;
   isPromoting: boolean;
@@ -48,8 +50,23 @@ export interface Overview {
   affectingUsers: number;
   namespaces: string[];
   canaries: CanaryRow[];
-  problem: string | null;
+}
+
+/** Why people cannot rely on the page. The server never sends the kind `no-answer`. */
+export interface Doubt {
+  kind: "loading" | "outdated" | "no-daemon" | "no-leader" | "daemon-unknown" | "no-answer";
+  headline: string;
+  detail: string;
+  since: string | null;
+}
+
+export interface Changes {
+  now: string;
+  position: string;
+  canaries: string[] | null;
+  doubt: Doubt | null;
   warning: string | null;
+  build: string;
 }
 
 export interface GateAnswer {
@@ -95,6 +112,8 @@ export interface Marker {
 export interface Canary extends CanaryRow {
   now: string;
   kind: string;
+  release: string;
+  record: string | null;
   versionName: string | null;
   stableName: string | null;
   configChanges: string[];
@@ -112,6 +131,7 @@ export interface Canary extends CanaryRow {
   rollbacks: Rollback[];
   markers: Marker[];
   comparison: ComparisonRow[];
+  countedUntil: string | null;
 }
 
 export interface Rollback {
@@ -121,6 +141,7 @@ export interface Rollback {
   revision: string;
   version: string | null;
   versionName: string | null;
+  current: boolean; // it belongs to the canary's present release
   isPage: boolean; // a page after the promotion, which has moved no traffic
   phase: string;
   trigger: string;
@@ -160,8 +181,8 @@ export interface RollbackDetails extends Rollback {
   alert: { name: string; labels: Record<string, string>; annotations: Record<string, string>; startsAt: string } | null;
   links: { name: string; url: string }[];
   commands: string[];
-  current: boolean;
   comparison: ComparisonRow[];
+  countedUntil: string | null;
   health: Health | null;
 }
 

@@ -43,7 +43,9 @@ def _describe_changes(before: AnnotationRecord, after: AnnotationRecord, canary:
     if after.paused != before.paused:
         reason = f": {canary.paused_reason}" if canary.paused_reason else ""
         paused = f"paused by {canary.paused_by or 'a person'}{reason}"
-        yield ("paused", paused) if after.paused else ("resumed", f"resumed by a person{because}")
+        yield (
+            ("paused", paused) if after.paused else ("resumed", f"resumed by {canary.action_by or 'a person'}{because}")
+        )
     advance, approval = canary.advance_request, canary.approval or _NO_APPROVAL
     is_new = after.advance not in {before.advance, after.stale_advance}
     if advance is not None and advance.revision in {"", canary.revision} and is_new:

@@ -1,5 +1,6 @@
 """The stored comparison as a table and as the series of charts. Pure."""
 
+import datetime
 from collections.abc import Callable, Iterable
 from typing import Any
 
@@ -7,6 +8,8 @@ from daemon.model.comparison import Answers, Counts, Period, read_comparison
 from daemon.model.measurements import ChartRange
 from daemon.model.revision import CanaryRevision
 
+_LAST_TIME = 10**11
+"""A stored number can be too large for a date."""
 _SERIES: dict[str, Callable[[Counts, int], float | None]] = {
     "requests": lambda counts, seconds: counts.requests / seconds,
     "errors": lambda counts, _: counts.harmed_share,
@@ -21,6 +24,12 @@ def list_rows(record: CanaryRevision | None) -> list[dict[str, Any]]:
         {"endpoint": one.endpoint or None, "canary": _describe(one.canary), "stable": _describe(one.stable)}
         for one in (found.rows if found is not None else ())
     ]
+
+
+def find_end(record: CanaryRevision | None) -> datetime.datetime | None:
+    """Until when the requests are counted. The leader stores them only every few seconds."""
+    end = max((period.end for period in _list_periods([record] if record else [])), default=None)
+    return None if end is None or end > _LAST_TIME else datetime.datetime.fromtimestamp(end, datetime.UTC)
 
 
 def _describe(answers: Answers) -> dict[str, Any]:

@@ -41,6 +41,11 @@ class Store:
     def canary(self, _: Any) -> Canary:
         return self._canary
 
+    def revisions(self, _: Any) -> tuple[()]:
+        return ()
+
+    records = revisions
+
 
 class Clock:
     def __init__(self, now: datetime.datetime) -> None:

@@ -68,3 +68,14 @@ async def test_a_closed_feed_wakes_and_refuses_subscribers() -> None:
         await one.wait()
     with feed.subscribe() as late:
         assert late is None
+
+
+def test_a_position_names_the_later_changes_unless_they_are_unknown():
+    feed, first, second = ChangeFeed(), CanaryRef("shop", "a"), CanaryRef("shop", "b")
+    start = feed.position
+    feed.handle_change(first)
+    feed.handle_change(second)
+    assert [feed.list_since(start + seen) for seen in range(4)] == [{first, second}, {second}, set(), None]
+    for _ in range(MAX_CHANGES):
+        feed.handle_change(second)
+    assert (feed.list_since(start), feed.list_since(start + 2), feed.list_since(0)) == (None, {second}, None)

@@ -1,0 +1,48 @@
+"""Keeps the ``Doubt`` of a process up to date while it follows the cluster."""
+
+import asyncio
+import contextlib
+import math
+from collections.abc import AsyncIterator, Callable
+
+from daemon import protocols
+from daemon.app import downtime
+from daemon.features.status.policy import trust
+from daemon.features.status.policy.trust import Doubt
+from daemon.kubernetes.client import KubernetesClient
+from daemon.kubernetes.informer import Informers
+from daemon.settings import Settings
+
+_REUSE_SECONDS = 0.25
+"""Each canary of a list asks, and one answer looks at the watches of all namespaces."""
+
+
+class DoubtReader:
+    """Reads memory only. ``about_daemon`` returns None while a daemon guards the releases."""
+
+    def __init__(self, informers: Informers, about_daemon: Callable[[], Doubt | None], clock: protocols.Clock) -> None:
+        self._informers = informers
+        self._about_daemon = about_daemon
+        self._clock = clock
+        self._doubt: Doubt | None = None
+        self._read_at = -math.inf
+
+    def read(self) -> Doubt | None:
+        now = asyncio.get_running_loop().time()
+        if now - self._read_at > _REUSE_SECONDS:
+            self._read_at = now
+            self._doubt = trust.find_doubt(self._informers.find_gap(), self._about_daemon(), self._clock.now())
+        return self._doubt
+
+
+@contextlib.asynccontextmanager
+async def following(settings: Settings, client: KubernetesClient, informers: Informers) -> AsyncIterator[DoubtReader]:
+    """For a command: runs the ``informers``, and reads the ``Lease`` of the daemon beside them."""
+    lease = downtime.LeaseFollower(settings, client, await downtime.read_doubt(settings, client))
+    tasks = asyncio.create_task(informers.run()), asyncio.create_task(lease.run())
+    try:
+        yield DoubtReader(informers, lease.read, client.clock)
+    finally:
+        for task in tasks:
+            task.cancel()
+        await asyncio.gather(*tasks, return_exceptions=True)
