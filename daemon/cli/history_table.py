@@ -67,7 +67,7 @@ def _to_row(rollback: dict[str, Any]) -> dict[str, Any]:
     return rollback | {
         "canary": f"{rollback['namespace']}/{rollback['canary']}",
         "received": rollback["received"][:19].replace("T", " "),
-        "version": terminal.fit_to_width(rollback["version"] or "", _MAX_VERSION_WIDTH),
+        "version": terminal.fit_to_width(rollback.get("versionName") or rollback["version"] or "", _MAX_VERSION_WIDTH),
         "cleanup": at(rollback, "cleanup", "state"),
         "evidence": at(rollback, "evidence", "configMap"),
         "secondsToZero": terminal.format_seconds(rollback["secondsToZero"]),

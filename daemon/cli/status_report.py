@@ -253,7 +253,7 @@ def _format_canaries(canaries: list[dict[str, Any]]) -> str:
 def _format_canary(canary: dict[str, Any]) -> str:
     """Its state and weight, why, what it waits for, and what to do next."""
     name, revision = f"{canary['namespace']}/{canary['name']}", canary["revision"]
-    version = versions.describe_revision(canary["version"] or "", revision) if revision else "no revision"
+    version = versions.describe_revision(canary["versionName"] or "", revision) if revision else "no revision"
     rows = [
         *_describe_health(canary),
         *(("no pods", text.to_single_line(one)) for one in canary.get("emptyRoutes", ())),

@@ -38,6 +38,7 @@ def format_all(document: _Json, width: int) -> str:
     canaries, rollbacks = document["canaries"], document["rollbacks"]
     rows = [one | {"canary": _ref(one), "weight": f"{one['weight']:g}%", "state": _state(one)} for one in canaries]
     columns = {name.upper(): name for name in ("canary", "controller", "version", "weight", "state")}
+    columns["VERSION"] = "versionName"
     active = [one for one in canaries if not _is_idle(one) or any(_list_problems(one, _own(rollbacks, one)))]
     sections = (
         terminal.format_table(rows, columns, empty="no canaries", width=width),
@@ -82,8 +83,6 @@ def _format_canary(canary: _Json, rollbacks: Sequence[_Json], width: int, height
         *_describe_setup(canary),
     ]
     lines = [*title, *_fit(rows, width, height - len(title) - 1)]
-    if not _is_in_trouble(canary):
-        lines += _fit_limits(canary["protection"].get("limits", ()), width, height - len(lines) - 1)
     return "\n".join([*lines, "For all details, add -o wide."])
 
 
@@ -131,7 +130,7 @@ def _list_problems(canary: _Json, rollbacks: Sequence[_Json]) -> Iterator[str]:
 def _describe_release(canary: _Json, rollbacks: Sequence[_Json]) -> Iterator[_Row]:
     health, verdict = canary["health"], canary["verdict"]
     if canary["revision"] and not _is_idle(canary):
-        version = versions.describe_revision(canary["version"] or "", canary["revision"])
+        version = versions.describe_revision(_name_version(canary), canary["revision"])
         weight = f" at {canary['weight']:g}%" if canary["isWeightKnown"] else ""
         yield "canary", f"{version}{weight}, {canary['weightReason']}"
     if rollbacks and rollbacks[0]["revision"] == canary["revision"]:
@@ -163,7 +162,8 @@ def _describe_rollback(rollback: _Json) -> str:
 def _describe_setup(canary: _Json) -> Iterator[_Row]:
     protection = canary["protection"]
     detail = f": {protection['detail']}" if protection["fix"] or not protection["signals"] else ""
-    yield "protection", f"{status_report._label_protection(protection)}{detail}"
+    exceptions = f", but {', and '.join(protection['exceptions'])}" if protection["exceptions"] else ""
+    yield "protection", f"{status_report._label_protection(protection)}{exceptions}{detail}"
     if protection["fix"] and protection["fix"] != canary["health"]["command"]:
         yield "protection", f"To fix it: {protection['fix']}"
     if not _is_in_trouble(canary):
@@ -196,15 +196,6 @@ def _fit(rows: Sequence[_Row], width: int, height: int) -> list[str]:
         if len(lines) <= height:
             break
     return lines[:height]
-
-
-def _fit_limits(limits: Sequence[str], width: int, height: int) -> list[str]:
-    """As many as fit whole. They never take the space of what has happened and what to do."""
-    for count in range(len(limits), 0, -1):
-        lines = _fit([("limits", limit) for limit in limits[:count]], width, _MAX_ROW_LINES * count)
-        if len(lines) <= height:
-            return lines
-    return []
 
 
 def _wrap(label: str, content: str, width: int, most: int) -> list[str]:

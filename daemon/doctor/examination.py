@@ -2,7 +2,7 @@
 
 import dataclasses
 import enum
-from collections.abc import Callable, Iterable, Mapping
+from collections.abc import Callable, Collection, Iterable, Mapping
 from typing import Any
 
 from daemon import errors
@@ -132,6 +132,10 @@ class Finding:
     @property
     def is_problem(self) -> bool:
         return self.severity in {FindingSeverity.FAIL, FindingSeverity.WARN}
+
+    def is_in(self, namespaces: Collection[str]) -> bool:
+        """Whether ``where`` names an object of one of these namespaces."""
+        return any(word.partition("/")[0] in namespaces for word in self.where.split() if "/" in word)
 
     def as_json(self) -> dict[str, Any]:
         return {**dataclasses.asdict(self), "severity": self.severity.value}

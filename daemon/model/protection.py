@@ -126,13 +126,17 @@ class ProtectionState:
         return self.blind_spots.isdisjoint(WITHOUT_ROLLBACK)
 
     @property
+    def exceptions(self) -> list[str]:
+        """The limits that contradict what people expect of the word "protected"."""
+        found = [] if self.can_roll_back else ["cannot roll back"]
+        return found + (["the detection only reports for this version"] if self.is_overruled else [])
+
+    @property
     def headline(self) -> str:
         if not self.signals:
             return self.state.value
         missed = self.coverage.describe_missed() if self.coverage is not None else ""
-        caveats = [] if self.can_roll_back else ["cannot roll back"]
-        caveats += ["the detection only reports for this version"] if self.is_overruled else []
-        caveats += [f"can miss {missed}"] if missed else []
+        caveats = self.exceptions + ([f"can miss {missed}"] if missed else [])
         return f"{self.state} by {' and '.join(self.signals)}" + (f", but {', and '.join(caveats)}" if caveats else "")
 
     def __str__(self) -> str:
@@ -146,6 +150,7 @@ class ProtectionState:
             "fix": self.fix or None,
             "coverage": self.coverage and self.coverage.as_json() | {"text": self.coverage.describe()},
             "limits": self.limits,
+            "exceptions": self.exceptions,
         }
 
 

@@ -5,7 +5,7 @@
 {{- fail "rbac: expected either namespaces or clusterWide: true, got both" -}}
 {{- end -}}
 {{- if not (or $rbac.clusterWide $rbac.namespaces) -}}
-{{- fail "rbac: expected rbac.namespaces (where the canaries are: --set 'rbac.namespaces={shop,checkout}') or rbac.clusterWide=true, got neither" -}}
+{{- fail "rbac: expected rbac.namespaces (existing namespaces where the canaries are: --set 'rbac.namespaces={shop,checkout}') or rbac.clusterWide=true, got neither" -}}
 {{- end -}}
 {{- $config := include "pullback.config" . | fromYaml -}}
 {{- if and $rbac.namespaces (not $config.kubernetes.namespaces) -}}

@@ -74,7 +74,7 @@ async def test_resume_prints_alerts_that_still_pause_the_revision(team: Team) ->
     assert out.splitlines()[2].endswith(f": pullback resume podinfo -n {team.setup.namespace} --alerts")
     code, out, _ = await team.run("resume", "--alerts")
     assert (code, out) == (0, f"{team.setup.namespace}/podinfo resumed\n")
-    assert list(await team.annotations()) == ["resolved.pullback.dev/a790beef2dcf050a"]
+    assert list(await team.annotations()) == ["action-by", "resolved.pullback.dev/a790beef2dcf050a"]
 
 
 async def test_a_long_reason_is_truncated(team: Team) -> None:

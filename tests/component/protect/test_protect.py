@@ -17,6 +17,7 @@ from daemon.protect import monitoring, webhooks
 from daemon.protect.changes import MissingError
 from daemon.settings import Settings, parse
 from tests.support.builders import objects as builders
+from tests.support.cluster import discovered_canary
 from tests.support.cluster.canary_setup import CANARIES
 from tests.support.cluster.cli_runner import pullback
 from tests.support.servers.certificates import certificate
@@ -122,6 +123,15 @@ async def test_unprotect_works_after_the_uninstallation(setup, pullback):
     assert len(webhooks.read(await setup.get(CANARIES, "podinfo"))) == 1 + len(GATES)
     assert (await pullback("unprotect", name, "--yes"))[0] == 0
     assert webhooks.read(await setup.get(CANARIES, "podinfo")) == [FOREIGN]
+
+
+async def test_unprotect_does_not_advise_to_wait_for_the_rollback_of_a_pipeline(setup, pullback):
+    await discovered_canary.create_release(setup, detection="act")
+    name = f"{setup.namespace}/{discovered_canary.NAME}"
+    await setup.create(CONFIG_MAPS, {"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": "own"}})
+    await pullback("rollback", name, "--reason", "errors", "--wait", "0")
+    _, out, _ = await pullback("unprotect", name, "--yes", "--installation", f"{setup.namespace}/own")
+    assert "a rollback is active; deploy the next version, or run" in out
 
 
 async def test_unprotect_keeps_the_webhook_of_an_active_rollback(setup, pullback):

@@ -34,3 +34,17 @@ def test_an_invalid_wait_is_rejected(text: str, capsys: pytest.CaptureFixture[st
         build_parser().parse_args(["release", "podinfo", f"--wait={text}"])
 
     assert "expected a duration" in capsys.readouterr().err
+
+
+@pytest.mark.parametrize("command", ["rollback --reason x", "release", "pause", "resume", "promote --full"])
+def test_a_command_that_never_asks_accepts_yes(command: str) -> None:
+    assert build_parser().parse_args([*command.split(), "podinfo", "--yes"]).name == "podinfo"
+
+
+def test_an_unknown_argument_shows_the_usage_of_its_command(capsys: pytest.CaptureFixture[str]) -> None:
+    with pytest.raises(SystemExit):
+        main(["plan", "podinfo", "--force"])
+
+    errors = capsys.readouterr().err
+    assert errors.startswith("usage: pullback plan ")
+    assert "unrecognized arguments: --force" in errors

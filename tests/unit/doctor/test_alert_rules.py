@@ -114,3 +114,9 @@ def test_different_thresholds_of_alert_and_canary(limits: dict[str, float], foun
               "spec": {"analysis": {"metrics": [metric]}}}  # fmt: skip
     observed = [one for one in problem_ids(examine(rule(), yaml.safe_dump(canary))) if one.startswith("thresholds/")]
     assert observed == found
+
+
+def test_a_slow_rule_about_pods_gets_no_advice_about_requests() -> None:
+    crash_loop = rule('kube_pod_container_status_waiting_reason{reason="CrashLoopBackOff"} > 0', **{"for": "5m"})
+    found = find_one(examine(crash_loop), "rules/over-budget")
+    assert (found.severity, "request" in found.observed + found.fix) == ("warn", False)

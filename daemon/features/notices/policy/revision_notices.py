@@ -167,7 +167,7 @@ def build_difference_notice(
     kind, account = _describe_difference(check.verdict, record, canary, limit(canary))
     key, intended = f"{kind}-{record.attempt}", ", ".join(canary.intended_changes)
     facts = (
-        Fact("Release", versions.describe_revision(record.version, record.revision)),
+        Fact("Release", versions.describe_revision(record.add_suffix(record.version), record.revision)),
         *([Fact("Intended changes", intended)] if intended else []),
     )
     summary = summarize(record, canary, key, severity, account, check.at, state=RollbackState.IN_PROGRESS, facts=facts)

@@ -31,5 +31,5 @@ def find_start(
     """The start of its analysis, or the last requests of the release before it. None if neither is known."""
     analysis = find_analysis(record, revisions)
     ends = (other.timeline.proved_at or other.timeline.zeroed_at for other in rollbacks if other.name != record.name)
-    times = filter(None, (analysis and analysis.started_at, *ends))
+    times = filter(None, (analysis.started_at if analysis is not None else None, *ends))
     return max((time for time in times if time < record.started_at), default=None)

@@ -116,8 +116,9 @@ def test_during_trouble_only_the_wide_status_has_the_general_limits(in_trouble):
         "coverage": {"text": "It sees errors", "remedy": ""},
         "limits": ["No queues."],
     }
+    short = status_summary.format_summaries(document, 120)
+    assert ("It sees errors" in short, "No queues." in short) == (not in_trouble, False)
     for line in ("It sees errors", "No queues."):
-        assert (line in status_summary.format_summaries(document, 120)) is not in_trouble
         assert line in status_report.format_document(document, with_table=False)
 
 
