@@ -40,6 +40,7 @@ def test_the_uid_of_the_dashboard_does_not_change() -> None:
         ("Duration of rollbacks", "bargauge"),
         ("Time to 0%", "heatmap"),
         ("Rollbacks", "table"),
+        ("Failed releases", "table"),
         ("Gate answers", "timeseries"),
         ("Drift corrections", "stat"),
         ("Notifications", "timeseries"),
