@@ -179,8 +179,9 @@ def _format_step(row: CanaryRow, width: int) -> list[str]:
 
 
 def _list_problems(overview: Overview) -> list[str]:
-    """Routes without pods, follow-ups for a person, and notices that were not accepted."""
-    problems = [f"{one.ref}  {text.to_single_line(route)}" for one in overview.canaries for route in one.empty_routes]
+    """Freezes, routes without pods, follow-ups for a person, and notices that were not accepted."""
+    problems = [f"{text.to_single_line(one.text)}; to end that: {one.command}" for one in overview.freezes]
+    problems += [f"{one.ref}  {text.to_single_line(route)}" for one in overview.canaries for route in one.empty_routes]
     for rollback in overview.rollbacks:
         problems += _describe_problems(rollback, overview.now)
     problems += [f"{one.namespace}/{one.name}  {one}" for one in overview.without_route]

@@ -23,6 +23,7 @@ _STATE_ANNOTATIONS = (
     "kubectl.kubernetes.io/",
     "paused-by.pullback.dev/",
     "resolved.pullback.dev/",
+    "pullback.dev/freeze",
     PROTECTION,
     HOLD,
     HELD_AT,

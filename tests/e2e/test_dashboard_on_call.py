@@ -16,8 +16,9 @@ from daemon.model.release_memory import ReleaseMemory, Sums
 from daemon.model.verdict import CanaryVerdict, VerdictState
 from tests.support.builders import objects as builders
 from tests.support.builders.analyses import STEEP
-from tests.support.cluster import daemon_runner
+from tests.support.cluster import daemon_runner, limit_setup
 from tests.support.cluster.canary_setup import CANARIES, DEPLOYMENTS
+from tests.support.cluster.cli_runner import exit_code
 from tests.support.cluster.daemon_runner import eventually
 from tests.support.cluster.daemon_with_flagger import AT_5, run_with_flagger
 from tests.support.cluster.dashboard_setup import ANN, NAMESPACE
@@ -333,3 +334,17 @@ async def test_no_address_gives_an_empty_page(chromium, release, tmp_path):
             await page.goto("about:blank")
             await page.goto(address(daemon) + path)
             await expect(page.locator("main")).to_contain_text(expected)
+
+
+async def test_a_freeze_is_shown_with_its_person_and_reason_and_lets_a_fix_through(chromium, release, tmp_path):
+    await limit_setup.protect(release.setup)
+    async with running(release.cluster, tmp_path), release.serve_dashboard(ANN) as url, browser.page(chromium) as page:
+        words = "pause", "--all", "--reason", "database incident", "--kubeconfig", str(release.cluster.kubeconfig)
+        assert await asyncio.to_thread(exit_code, *words) == 0
+        await page.goto(url)
+        await expect(page.get_by_role("region", name="Freeze")).to_contain_text(f"frozen by {ANN}: database incident")
+        await page.get_by_role("link", name="shop/podinfo").click()
+        await expect(page.locator(".title")).to_contain_text("Paused")
+        await act(page, "Resume")
+        await expect(page.locator(".summary")).to_contain_text("One release may pass")
+        await expect(page.locator(".title")).to_contain_text("In analysis")

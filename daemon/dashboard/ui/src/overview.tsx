@@ -1,7 +1,7 @@
 import { useEffect, useRef, useState } from "preact/hooks";
 import { useAnswer, useTrust } from "./api";
 import { Sparkline } from "./charts";
-import { Badge, Clock, Loading, NextStep, Problem, Since, Traffic } from "./components";
+import { Badge, Clock, Command, Loading, NextStep, Problem, Since, Traffic } from "./components";
 import { STATES, canaryLink, milliseconds, percent, toneOf } from "./format";
 import { oldHealth } from "./trust";
 import type { CanaryRow, Overview, OverviewCharts, State } from "./types";
@@ -39,6 +39,11 @@ export function OverviewPage({ query }: { query: URLSearchParams }) {
     <main>
       <Counts data={data} isOld={isOld} />
       {error && <Problem error={error} what="page" hasData={data !== null} />}
+      {data?.freezes.map(({ text, command }) => <section key={text} class="notice warn" aria-label="Freeze">
+        <b>{text}</b>
+        <p>Their releases do not advance. Rollbacks and reverts still work. To end the freeze:</p>
+        <Command text={command} />
+      </section>)}
       <form class="filter" role="search" onSubmit={(event) => event.preventDefault()}>
         <Search value={search} change={(value) => show({ search: value })} />
         <label>Namespace

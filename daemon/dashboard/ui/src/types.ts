@@ -49,6 +49,7 @@ export interface Overview {
   states: Record<State, number>;
   affectingUsers: number;
   namespaces: string[];
+  freezes: { text: string; command: string }[];
   canaries: CanaryRow[];
 }
 
@@ -125,6 +126,7 @@ export interface Canary extends CanaryRow {
   stages: { weight: number; soak: number; state: "passed" | "current" | "failed" | "ahead" }[];
   gates: Record<string, GateAnswer & { answered: GateAnswer | null }>;
   paused: boolean;
+  freeze: { by: string; reason: string; holds: boolean } | null;
   verdict: { state: "healthy" | "unknown" | "suspect" | "failing"; evidence: string; at: string; isCurrent: boolean } | null;
   hold: { since: string; evidence: string; noReadyPod: boolean } | null;
   revisions: Revision[];

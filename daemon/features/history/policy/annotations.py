@@ -22,7 +22,7 @@ def record_annotations(record: CanaryRevision, canary: Canary, now: datetime.dat
     is_outdated = bool(approval.find_earlier_approvers(before.stale_approval))
     advance = advance_value(canary.advance_request)
     after = AnnotationRecord(
-        paused="true" if canary.paused else "",
+        paused="true" if canary.is_paused else "",
         advance=advance,
         approval=approval.key,
         approval_at=approved_at if approval.key else None,
@@ -42,7 +42,7 @@ def _describe_changes(before: AnnotationRecord, after: AnnotationRecord, canary:
     because = f": {canary.action_reason}" if canary.action_reason else ""
     if after.paused != before.paused:
         reason = f": {canary.paused_reason}" if canary.paused_reason else ""
-        paused = f"paused by {canary.paused_by or 'a person'}{reason}"
+        paused = f"paused by {canary.paused_by or 'a person'}{reason}" if canary.paused else str(canary.freeze)
         yield (
             ("paused", paused) if after.paused else ("resumed", f"resumed by {canary.action_by or 'a person'}{because}")
         )

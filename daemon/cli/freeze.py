@@ -1,0 +1,184 @@
+"""``pullback pause --all`` and ``resume --all``: begin and end a freeze, with the permissions of the user.
+
+One canary that fails does not stop the others. Whatever the command could not change or could not read is named, and
+makes it exit with 1: in an incident, a person must not take a partial freeze for a whole one.
+"""
+
+import argparse
+import asyncio
+import dataclasses
+from collections.abc import Callable, Mapping
+from typing import Any
+
+from daemon import errors
+from daemon.app.cluster_view import ClusterView
+from daemon.app.downtime import read_doubt
+from daemon.app.gitops import build_owners
+from daemon.cli import canary_commands, cluster, terminal
+from daemon.controllers.kinds import controller_of
+from daemon.core.rollback.policy.messages import pullback_command
+from daemon.features.actions import owners, user_actions
+from daemon.kubernetes.canary_client import KubernetesCanaryClient
+from daemon.kubernetes.client import KubernetesClient
+from daemon.model import annotations, protection
+from daemon.model.blind_spots import BlindSpot
+from daemon.model.canary import Canary, CanaryRef
+from daemon.model.freeze import Freeze
+from daemon.model.gate import WebhookType
+from daemon.model.resources import CONTROLLER_KINDS, Resource
+from daemon.parsing import text
+from daemon.routing.kinds import ROUTE_KINDS
+from daemon.settings import Settings
+
+_PARALLEL_WRITES = 16
+_CANARY_KINDS = frozenset({*CONTROLLER_KINDS, *ROUTE_KINDS})
+"""Objects of these kinds can be canaries."""
+
+_Changes = Mapping[str, str | None]
+
+
+@dataclasses.dataclass(slots=True)
+class _Result:
+    done: list[CanaryRef] = dataclasses.field(default_factory=list)
+    failed: list[tuple[str, str]] = dataclasses.field(default_factory=list)
+    """A canary, or a group that cannot be read, and why."""
+
+    def as_json(self, verb: str) -> dict[str, Any]:
+        failed = [{"canary": name, "problem": problem} for name, problem in sorted(self.failed)]
+        return {verb: [str(ref) for ref in sorted(self.done)], "failed": failed}
+
+    def describe(self, verb: str) -> list[str]:
+        count = f"{len(self.done)} {'canary' if len(self.done) == 1 else 'canaries'} {verb}"
+        return [count, *(f"  not {verb}: {name}: {text.to_single_line(why)}" for name, why in sorted(self.failed))]
+
+
+def run_freeze(options: argparse.Namespace) -> int:
+    result = asyncio.run(_freeze(_load_settings(options), options.namespace, options.reason))
+    if not (result.done or result.failed):
+        raise errors.PullbackError(
+            f"there is no canary in {options.namespace or 'any namespace'}, so nothing is frozen"
+        )
+    scope = f"-n {options.namespace}" if options.namespace else "-A"
+    lines = [
+        *result.describe("frozen"),
+        "  rollbacks and `pullback revert` still work; to let one release through: pullback resume NAME -n NAMESPACE",
+        f"  to end the freeze: pullback resume --all {scope}",
+    ]
+    terminal.print_document(result.as_json("frozen"), options.output, table="\n".join(lines))
+    return 1 if result.failed else 0
+
+
+def run_thaw(options: argparse.Namespace) -> int:
+    if options.alerts:
+        raise errors.ConfigurationError("--all ends only the freeze, so it cannot be used with --alerts")
+    result = asyncio.run(_thaw(_load_settings(options), options.namespace, options.reason))
+    lines = [*result.describe("unfrozen"), "  holds, and pauses of single canaries, stay; to see them: pullback status"]
+    terminal.print_document(result.as_json("unfrozen"), options.output, table="\n".join(lines))
+    return 1 if result.failed else 0
+
+
+def _load_settings(options: argparse.Namespace) -> Settings:
+    if options.revision is not None:
+        raise errors.ConfigurationError("--revision is for one canary, so it cannot be used with --all")
+    return cluster.load_daemon_settings(options, checks_access=False)
+
+
+async def _freeze(settings: Settings, namespace: str | None, reason: str) -> _Result:
+    result = _Result()
+    async with cluster.connect(settings) as client:
+        freeze = Freeze(await cluster.read_user_or_login(client), annotations.limit_text(reason))
+        begun = {annotations.FREEZE: freeze.dump(), annotations.FREEZE_PASSED: None, annotations.ACTION_BY: None}
+        view, canaries = await _read_canaries(settings, client, namespace, result)
+        gates, git = cluster.build_gate_service(view, settings).context, build_owners(settings, client)
+        for canary in canaries:
+            is_asked = gates.is_asked(canary, WebhookType.CONFIRM_TRAFFIC_INCREASE)
+            if obstacle := _find_obstacle(canary, is_asked=is_asked):
+                result.failed.append((str(canary.ref), obstacle))
+        hopeless = {name for name, _ in result.failed}
+        chosen = [canary for canary in canaries if str(canary.ref) not in hopeless]
+        await _annotate_all(client, view, chosen, lambda canary: {} if canary.is_frozen else begun, result)
+        # Only now, so that these reads delay no write.
+        for canary in (canary for canary in chosen if canary.progress is not None and canary.ref in result.done):
+            if leak := await _find_leak(git, canary):
+                result.done.remove(canary.ref)
+                result.failed.append((str(canary.ref), leak))
+        if doubt := await read_doubt(settings, client):
+            terminal.print_warning(
+                f"{doubt}. Only a daemon holds a pipeline's weights, and the next release of a Rollout"
+            )
+    return result
+
+
+def _find_obstacle(canary: Canary, *, is_asked: bool) -> str:
+    """Why an annotation would not hold it. Empty if it would."""
+    if canary.skips_analysis and canary.analysis_skipped is None:
+        return "skipAnalysis is true, so Flagger promotes each revision at once"
+    if controller_of(canary).traits.polls_gates and not is_asked:
+        return f"Flagger does not ask Pullback before a step; to change that: {pullback_command('protect', canary.ref)}"
+    return ""
+
+
+async def _find_leak(git: owners.Owners, rollout: Canary) -> str:
+    """Why a Rollout that has the annotation can still advance. Empty if it cannot."""
+    if BlindSpot.NO_PAUSE in protection._examine_strategy(rollout):
+        return "it has no pause step, so a release can end before Pullback stops it"
+    undoing = (commit.owner for commit in await owners.find_pause_commits(git, rollout) if commit.owner.undoes)
+    return next((owner.describe("the pause") for owner in undoing), "")
+
+
+async def _thaw(settings: Settings, namespace: str | None, reason: str) -> _Result:
+    result = _Result()
+    async with cluster.connect(settings) as client:
+        ended = dict.fromkeys((annotations.FREEZE, annotations.FREEZE_PASSED)) | {
+            annotations.ACTION_BY: annotations.limit_text(await cluster.read_user_or_login(client)),
+            annotations.ACTION_REASON: annotations.limit_text(reason) or None,
+        }
+        view, canaries = await _read_canaries(settings, client, namespace, result)
+        frozen = [canary for canary in canaries if canary.freeze is not None]
+        await _annotate_all(client, view, frozen, lambda canary: ended if canary.freeze is not None else {}, result)
+    return result
+
+
+async def _read_canaries(
+    settings: Settings, client: KubernetesClient, namespace: str | None, result: _Result
+) -> tuple[ClusterView, list[Canary]]:
+    """Those with a release come first. What cannot be read is added to the ``result``."""
+    permitted = await cluster.limit_to_permitted(settings, client, namespace)
+    if namespace is None and set(permitted.kubernetes.scopes) != set(settings.kubernetes.scopes):
+        result.failed.append(("the canaries of other namespaces", "you may not read them"))
+    refused: list[Resource] = []
+    view = await cluster.read_cluster(permitted, client, warn=lambda _: None, on_refusal=refused.append)
+    unknown = [resource for resource in refused if resource.kind in _CANARY_KINDS]
+    result.failed += [(f"the {resource.kind} objects", "you may not list them") for resource in unknown]
+    unreadable = (
+        one for one in view.unreadable.all() if namespace in {None, one.namespace} and one.kind in _CANARY_KINDS
+    )
+    result.failed += [(f"{one.kind} {one.namespace}/{one.name}", one.problem) for one in unreadable]
+    selected = (one for one in view.store.canaries() if namespace in {None, one.ref.namespace})
+    canaries = [canary for canary in selected if not (canary.is_drill or canary.deleting)]
+    return view, sorted(canaries, key=lambda canary: not canary.is_under_analysis)
+
+
+async def _annotate_all(
+    client: KubernetesClient,
+    view: ClusterView,
+    canaries: list[Canary],
+    plan: Callable[[Canary], _Changes],
+    result: _Result,
+) -> None:
+    writer, turns = KubernetesCanaryClient(client, view.store.canary), asyncio.Semaphore(_PARALLEL_WRITES)
+
+    async def annotate(ref: CanaryRef) -> None:
+        async def attempt() -> Canary:
+            latest = await writer.read(ref)
+            return await writer.annotate(latest, changes) if (changes := plan(latest)) else latest
+
+        try:
+            async with turns:
+                await canary_commands._apply_to_rollout(client, await user_actions.retry_conflicts(attempt, "canary"))
+        except errors.PullbackError as error:
+            result.failed.append((str(ref), str(error)))
+        else:
+            result.done.append(ref)
+
+    await asyncio.gather(*(annotate(canary.ref) for canary in canaries))
