@@ -18,6 +18,7 @@ from daemon.cli import canary_commands, cluster, terminal
 from daemon.controllers.kinds import controller_of
 from daemon.core.rollback.policy.messages import pullback_command
 from daemon.features.actions import owners, user_actions
+from daemon.features.status.policy.freezes import end_command
 from daemon.kubernetes.canary_client import KubernetesCanaryClient
 from daemon.kubernetes.client import KubernetesClient
 from daemon.model import annotations, protection
@@ -58,11 +59,10 @@ def run_freeze(options: argparse.Namespace) -> int:
         raise errors.PullbackError(
             f"there is no canary in {options.namespace or 'any namespace'}, so nothing is frozen"
         )
-    scope = f"-n {options.namespace}" if options.namespace else "-A"
     lines = [
         *result.describe("frozen"),
         "  rollbacks and `pullback revert` still work; to let one release through: pullback resume NAME -n NAMESPACE",
-        f"  to end the freeze: pullback resume --all {scope}",
+        f"  to end the freeze: {end_command(options.namespace)}",
     ]
     terminal.print_document(result.as_json("frozen"), options.output, table="\n".join(lines))
     return 1 if result.failed else 0

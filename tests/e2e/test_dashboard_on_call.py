@@ -16,7 +16,7 @@ from daemon.model.release_memory import ReleaseMemory, Sums
 from daemon.model.verdict import CanaryVerdict, VerdictState
 from tests.support.builders import objects as builders
 from tests.support.builders.analyses import STEEP
-from tests.support.cluster import daemon_runner, limit_setup
+from tests.support.cluster import daemon_runner, discovered_canary, limit_setup
 from tests.support.cluster.canary_setup import CANARIES, DEPLOYMENTS
 from tests.support.cluster.cli_runner import exit_code
 from tests.support.cluster.daemon_runner import eventually
@@ -111,6 +111,7 @@ async def test_without_a_daemon_nothing_is_protected_and_a_rollback_says_so(chro
         await act(page, "Roll back", "it fails", succeeds=False)
         await expect(page.get_by_role("dialog").get_by_role("alert")).to_contain_text("pullback plan podinfo -n shop")
         await expect(page.get_by_role("dialog").get_by_role("button", name="Cancel")).to_be_enabled()
+        await expect(page.locator(".summary dl")).to_contain_text("pullback plan podinfo -n shop")
 
 
 @pytest.mark.parametrize("mode", [Mode.REFUSE, Mode.BLACK_HOLE])
@@ -348,3 +349,12 @@ async def test_a_freeze_is_shown_with_its_person_and_reason_and_lets_a_fix_throu
         await act(page, "Resume")
         await expect(page.locator(".summary")).to_contain_text("One release may pass")
         await expect(page.locator(".title")).to_contain_text("In analysis")
+
+
+async def test_a_pipeline_is_offered_no_stages_and_no_approval(chromium, release):
+    await discovered_canary.create_release(release.setup)
+    async with release.serve_dashboard(ANN) as url, browser.page(chromium) as page:
+        await page.goto(f"{url}#/canaries/{NAMESPACE}/{discovered_canary.NAME}")
+        await expect(page.locator(".actions")).to_contain_text("Roll back")
+        assert "Approve" not in await page.locator(".actions").inner_text()
+        assert await page.locator(".stages").count() == 0

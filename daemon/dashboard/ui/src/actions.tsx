@@ -24,7 +24,7 @@ const ACTIONS: Action[] = [
   { name: "rollback", label: "Roll back", needsReason: true,
     isOffered: (canary) => (isAnalysed(canary) || canary.weight > 0) && !activeRollback(canary) },
   { name: "approve", label: "Approve promotion", needsReason: true, // an approval ends no hold
-    isOffered: (canary) => isAnalysed(canary) && !activeRollback(canary) && !canary.hold && canary.controller !== "Argo Rollouts" },
+    isOffered: (canary) => isAnalysed(canary) && !activeRollback(canary) && !canary.hold && !["Argo Rollouts", "none"].includes(canary.controller) },
   { name: "pause", label: "Pause", needsReason: false,
     isOffered: (canary) => !canary.paused && isAnalysed(canary) && !activeRollback(canary) },
   { name: "resume", label: "Resume", needsReason: false, isOffered: (canary) => canary.paused || canary.hold?.noReadyPod === false },

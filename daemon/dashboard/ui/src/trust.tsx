@@ -1,6 +1,7 @@
 // What is not current says so. A doubt is the headline of every page, and nothing is called healthy or protected in it.
 import { useTrust } from "./api";
-import { Since } from "./components";
+import { Ago, Clock } from "./components";
+import { timeZone } from "./format";
 import type { Canary, Health } from "./types";
 
 export function Headline() {
@@ -8,8 +9,8 @@ export function Headline() {
   return <>
     {doubt && <section class={`doubt ${doubt.kind === "loading" ? "warn" : "bad"}`} role="alert" aria-label="Warning about this page">
       <h1>{doubt.headline}</h1>
-      {doubt.since && <p>Since <Since time={doubt.since} /></p>}
-      <p>{doubt.detail.replace(/^./, (first) => first.toUpperCase())}.</p>
+      {doubt.since && <p>Since <Clock time={doubt.since} /> {timeZone(doubt.since)}, <b><Ago time={doubt.since} /></b></p>}
+      <p>{doubt.detail.replace(/^./, (first) => first.toUpperCase()).split("`").map((part, index) => (index % 2 ? <code>{part}</code> : part))}.</p>
     </section>}
     {warning && <p class="notice warn">{warning}</p>}
   </>;

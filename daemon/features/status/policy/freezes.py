@@ -14,6 +14,10 @@ class FreezeSummary(NamedTuple):
     """Ends it."""
 
 
+def end_command(namespace: str | None) -> str:
+    return f"pullback resume --all -n {namespace}" if namespace else "pullback resume --all -A"
+
+
 def summarize(canaries: Iterable[Canary]) -> list[FreezeSummary]:
     frozen: defaultdict[Freeze, list[Canary]] = defaultdict(list)
     for canary in canaries:
@@ -25,6 +29,6 @@ def summarize(canaries: Iterable[Canary]) -> list[FreezeSummary]:
 def _describe(freeze: Freeze, canaries: list[Canary]) -> FreezeSummary:
     first, *others = sorted({canary.ref.namespace for canary in canaries})
     subject = "1 canary" if len(canaries) == 1 else f"{len(canaries)} canaries"
-    place, option = (f"{1 + len(others)} namespaces", "-A") if others else (first, f"-n {first}")
+    place = f"{1 + len(others)} namespaces" if others else first
     verb = "is" if len(canaries) == 1 else "are"
-    return FreezeSummary(f"{subject} in {place} {verb} {freeze}", f"pullback resume --all {option}")
+    return FreezeSummary(f"{subject} in {place} {verb} {freeze}", end_command(None if others else first))

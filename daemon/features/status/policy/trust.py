@@ -9,7 +9,8 @@ import datetime
 import enum
 from typing import Any
 
-from daemon.features.status.policy.canary_health import NEEDS_ATTENTION, NO_PROBLEM, CanaryHealth
+from daemon.features.notices.policy.accounts.rollbacks import set_to_zero
+from daemon.features.status.policy.canary_health import NEEDS_ATTENTION, NO_PROBLEM, CanaryHealth, HealthState
 from daemon.model import protection
 from daemon.model.canary import Canary
 from daemon.model.data_gap import DataGap
@@ -81,8 +82,12 @@ def evaluate_protection(canary: Canary, now: datetime.datetime, doubt: Doubt | N
     return protection.ProtectionState(protection.State.UNKNOWN, doubt.headline[0].lower() + doubt.headline[1:])
 
 
-def withhold_assurance(health: CanaryHealth, doubt: Doubt | None) -> CanaryHealth:
+def withhold_assurance(canary: Canary, health: CanaryHealth, doubt: Doubt | None) -> CanaryHealth:
     """Trouble is told as always. But nobody can promise that there is none, or that a release goes on by itself."""
+    is_abandoned = health.state is HealthState.ROLLING_BACK and "rollback" in dict(health.causes)
+    if is_abandoned and doubt is not None and doubt.kind is DoubtKind.NO_DAEMON:
+        step = set_to_zero(canary)
+        return dataclasses.replace(health, next_step=step.text, command=step.command)
     if doubt is None or health.state in NEEDS_ATTENTION or health.command:
         return health
     unknown = "Problems can go unnoticed."

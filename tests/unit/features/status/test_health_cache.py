@@ -71,7 +71,7 @@ async def test_a_closed_feed_wakes_and_refuses_subscribers() -> None:
 
 
 def test_a_position_names_the_later_changes_unless_they_are_unknown():
-    feed, first, second = ChangeFeed(), CanaryRef("shop", "a"), CanaryRef("shop", "b")
+    feed, first, second = ChangeFeed(position=7000), CanaryRef("shop", "a"), CanaryRef("shop", "b")
     start = feed.position
     feed.handle_change(first)
     feed.handle_change(second)
