@@ -31,7 +31,7 @@ async def read_doubt(settings: Settings, client: KubernetesClient) -> Doubt | No
         name = f"{settings.lease.namespace or _CHART_NAMESPACE}/{settings.lease.name}"
         remedy = "if Pullback is installed elsewhere, use --installation, or set lease.namespace"
         return Doubt(DoubtKind.DAEMON_UNKNOWN, f"there is no Lease {name}; {remedy}")
-    except errors.ExternalError as error:
+    except errors.PullbackError as error:
         return Doubt(DoubtKind.DAEMON_UNKNOWN, f"cannot read its Lease: {error}")
     if lease.renewed_at is None:
         return Doubt(DoubtKind.DAEMON_UNKNOWN, "its Lease has no time")

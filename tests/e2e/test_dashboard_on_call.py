@@ -9,6 +9,7 @@ import time
 import pytest
 from playwright.async_api import expect
 
+from daemon.features.coverage.checker import ProtectionChecker
 from daemon.kubernetes import verdict_fields
 from daemon.model.comparison import Answers, Counts, Period, Row, StoredComparison
 from daemon.model.protection import Evidence, Link
@@ -31,6 +32,7 @@ from tests.support.servers.timed_prometheus import TimedPrometheus
 
 pytestmark = pytest.mark.e2e
 
+WORKS = Link(True, "it works")
 PAGE = f"#/canaries/{NAMESPACE}/podinfo"
 ASSURANCE = re.compile(
     r"(?<!not )protected by|healthy|No canary has a problem|No problem is known|\bLive\b", re.IGNORECASE
@@ -40,6 +42,16 @@ ASSURANCE = re.compile(
 def running(cluster, folder, **groups):
     """No pod serves requests, so the detection would replace the verdicts of the tests."""
     return daemon_runner.running(cluster, folder, detection={"mode": "off"}, **groups)
+
+
+@pytest.fixture(autouse=True)
+def with_lasting_evidence(monkeypatch):
+    """For the same reason, the leader would find after a few seconds that a canary is not protected."""
+
+    async def collect(*_):
+        return Evidence(now(), WORKS, WORKS, WORKS)
+
+    monkeypatch.setattr(ProtectionChecker, "_collect", collect)
 
 
 def headline(page):
@@ -69,11 +81,10 @@ async def store_verdict(setup, verdict):
 
 
 async def add_protected_canary(setup):
-    """With the evidence and the verdict that a daemon has stored."""
+    """With the evidence that a daemon has stored."""
     await setup.add_canary(weight=10)
     hook = {"name": "rollback", "type": "rollback", "url": "http://pullback.pullback/webhooks/flagger/rollback"}
-    works = Link(True, "it works")
-    annotations = {"pullback.dev/protection": Evidence(now(), works, works, works).dump()}
+    annotations = {"pullback.dev/protection": Evidence(now(), WORKS, WORKS, WORKS).dump()}
     await setup.merge(
         CANARIES, "podinfo", {"metadata": {"annotations": annotations}, "spec": {"analysis": {"webhooks": [hook]}}}
     )

@@ -106,3 +106,26 @@ def test_the_panels_show_both_versions(alerting_binaries, tmp_path):
     markers = {f"count({query['annotation Alerts']})": 3}
     cases = [build_case(name, shape, ["canary"], expected | markers) for name, shape in SHAPES.items()]
     evaluate(alerting_binaries, tmp_path, [*cases, build_case("only versions", ONLY_VERSIONS, ["canary"], expected)])
+
+
+def test_the_share_of_failed_releases_counts_two_replicas_once(alerting_binaries, tmp_path):
+    counts = {"web": {"promoted": 6, "rolled-back": 1, "reverted": 1}, "idle": {"promoted": 0, "rolled-back": 0}}
+    series = [
+        {
+            "series": f'pullback_releases{{pod="{pod}",namespace="shop",canary="{name}",ending="{ending}"}}',
+            "values": f"{count}x10",
+        }
+        for pod in "ab"
+        for name, endings in counts.items()
+        for ending, count in endings.items()
+    ]
+    query, labels = dict(questions()), '{namespace="shop",canary="web"}'
+    checks = [
+        {
+            "expr": query[f"Failed releases {target}"],
+            "eval_time": "2m",
+            "exp_samples": [{"labels": labels, "value": value}],
+        }
+        for target, value in (("A", 25), ("B", 8))
+    ]
+    evaluate(alerting_binaries, tmp_path, [{"interval": "15s", "input_series": series, "promql_expr_test": checks}])
