@@ -179,8 +179,9 @@ def _format_step(row: CanaryRow, width: int) -> list[str]:
 
 
 def _list_problems(overview: Overview) -> list[str]:
-    """Routes without pods, follow-ups for a person, and notices that were not accepted."""
-    problems = [f"{one.ref}  {text.to_single_line(route)}" for one in overview.canaries for route in one.empty_routes]
+    """Freezes, routes without pods, follow-ups for a person, and notices that were not accepted."""
+    problems = [f"{text.to_single_line(one.text)}; to end that: {one.command}" for one in overview.freezes]
+    problems += [f"{one.ref}  {text.to_single_line(route)}" for one in overview.canaries for route in one.empty_routes]
     for rollback in overview.rollbacks:
         problems += _describe_problems(rollback, overview.now)
     problems += [f"{one.namespace}/{one.name}  {one}" for one in overview.without_route]
@@ -253,7 +254,7 @@ def _format_canaries(canaries: list[dict[str, Any]]) -> str:
 def _format_canary(canary: dict[str, Any]) -> str:
     """Its state and weight, why, what it waits for, and what to do next."""
     name, revision = f"{canary['namespace']}/{canary['name']}", canary["revision"]
-    version = versions.describe_revision(canary["version"] or "", revision) if revision else "no revision"
+    version = versions.describe_revision(canary["versionName"] or "", revision) if revision else "no revision"
     rows = [
         *_describe_health(canary),
         *(("no pods", text.to_single_line(one)) for one in canary.get("emptyRoutes", ())),

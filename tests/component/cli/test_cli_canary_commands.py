@@ -49,7 +49,7 @@ async def test_a_pause_stores_user_and_reason_until_it_ends(team: Team) -> None:
 
     code, out, _ = await team.run("resume", user="bob")
     assert (code, out) == (0, f"{shop}/podinfo resumed\n")
-    assert await team.annotations() == {}
+    assert await team.annotations() == {"action-by": "bob"}
     code, out, _ = await team.run("resume")
     assert (code, out) == (0, f"{shop}/podinfo was not paused\n")
 
@@ -74,7 +74,7 @@ async def test_resume_prints_alerts_that_still_pause_the_revision(team: Team) ->
     assert out.splitlines()[2].endswith(f": pullback resume podinfo -n {team.setup.namespace} --alerts")
     code, out, _ = await team.run("resume", "--alerts")
     assert (code, out) == (0, f"{team.setup.namespace}/podinfo resumed\n")
-    assert list(await team.annotations()) == ["resolved.pullback.dev/a790beef2dcf050a"]
+    assert list(await team.annotations()) == ["action-by", "resolved.pullback.dev/a790beef2dcf050a"]
 
 
 async def test_a_long_reason_is_truncated(team: Team) -> None:
@@ -196,5 +196,5 @@ async def test_a_new_revision_during_the_command_is_not_promoted(team: Team, cha
 
     change_during_command(change)
     code, _, err = await team.run("promote", "--weight", "25")
-    assert (code, f"revision {REVISION} is not under analysis; the current revision is next" in err) == (1, True), err
+    assert (code, f"revision {REVISION} is not the current one" in err, "(revision next) now" in err) == (1, True, True)
     assert await team.annotations() == {}

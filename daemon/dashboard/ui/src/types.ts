@@ -7,6 +7,8 @@ export type State =
 export interface Health {
   state: State;
   why: string;
+  causes: { name: string; text: string }[];
+  course: string;
   since: string | null;
   bakeEndsAt: string | null;
   isPromoting: boolean;
@@ -47,9 +49,25 @@ export interface Overview {
   states: Record<State, number>;
   affectingUsers: number;
   namespaces: string[];
+  freezes: { text: string; command: string }[];
   canaries: CanaryRow[];
-  problem: string | null;
+}
+
+/** Why people cannot rely on the page. The server never sends the kind `no-answer`. */
+export interface Doubt {
+  kind: "loading" | "outdated" | "no-daemon" | "no-leader" | "daemon-unknown" | "no-answer";
+  headline: string;
+  detail: string;
+  since: string | null;
+}
+
+export interface Changes {
+  now: string;
+  position: string;
+  canaries: string[] | null;
+  doubt: Doubt | null;
   warning: string | null;
+  build: string;
 }
 
 export interface GateAnswer {
@@ -95,6 +113,8 @@ export interface Marker {
 export interface Canary extends CanaryRow {
   now: string;
   kind: string;
+  release: string;
+  record: string | null;
   versionName: string | null;
   stableName: string | null;
   configChanges: string[];
@@ -106,12 +126,14 @@ export interface Canary extends CanaryRow {
   stages: { weight: number; soak: number; state: "passed" | "current" | "failed" | "ahead" }[];
   gates: Record<string, GateAnswer & { answered: GateAnswer | null }>;
   paused: boolean;
+  freeze: { by: string; reason: string; holds: boolean } | null;
   verdict: { state: "healthy" | "unknown" | "suspect" | "failing"; evidence: string; at: string; isCurrent: boolean } | null;
   hold: { since: string; evidence: string; noReadyPod: boolean } | null;
   revisions: Revision[];
   rollbacks: Rollback[];
   markers: Marker[];
   comparison: ComparisonRow[];
+  countedUntil: string | null;
 }
 
 export interface Rollback {
@@ -121,6 +143,7 @@ export interface Rollback {
   revision: string;
   version: string | null;
   versionName: string | null;
+  current: boolean; // it belongs to the canary's present release
   isPage: boolean; // a page after the promotion, which has moved no traffic
   phase: string;
   trigger: string;
@@ -160,8 +183,8 @@ export interface RollbackDetails extends Rollback {
   alert: { name: string; labels: Record<string, string>; annotations: Record<string, string>; startsAt: string } | null;
   links: { name: string; url: string }[];
   commands: string[];
-  current: boolean;
   comparison: ComparisonRow[];
+  countedUntil: string | null;
   health: Health | null;
 }
 
