@@ -26,14 +26,15 @@ from daemon.model.blind_spots import BlindSpot
 from daemon.model.canary import Canary, CanaryRef
 from daemon.model.freeze import Freeze
 from daemon.model.gate import WebhookType
-from daemon.model.resources import CONTROLLER_KINDS, Resource
+from daemon.model.resources import CONTROLLER_KINDS, SERVICES, Resource
+from daemon.ownership import USER
 from daemon.parsing import text
 from daemon.routing.kinds import ROUTE_KINDS
 from daemon.settings import Settings
 
 _PARALLEL_WRITES = 16
-_CANARY_KINDS = frozenset({*CONTROLLER_KINDS, *ROUTE_KINDS})
-"""Objects of these kinds can be canaries."""
+_CANARY_KINDS = frozenset({*CONTROLLER_KINDS, *ROUTE_KINDS, SERVICES.kind})
+"""Objects of these kinds can be canaries, or have their freeze."""
 
 _Changes = Mapping[str, str | None]
 
@@ -136,7 +137,19 @@ async def _thaw(settings: Settings, namespace: str | None, reason: str) -> _Resu
         view, canaries = await _read_canaries(settings, client, namespace, result)
         frozen = [canary for canary in canaries if canary.freeze is not None]
         await _annotate_all(client, view, frozen, lambda canary: ended if canary.freeze is not None else {}, result)
+        await _thaw_services(client, view, namespace, result)
     return result
+
+
+async def _thaw_services(client: KubernetesClient, view: ClusterView, namespace: str | None, result: _Result) -> None:
+    """A stable Service can have lost its canary since the freeze began. It would hold the next one."""
+    frozen = (spec for spec in view.store.all_services() if spec.freeze and namespace in {None, spec.namespace})
+    ended = {"metadata": {"annotations": dict.fromkeys((annotations.FREEZE, annotations.FREEZE_PASSED))}}
+    for spec in frozen:
+        try:
+            await client.merge(USER, SERVICES, spec.namespace, spec.name, ended)
+        except errors.PullbackError as error:
+            result.failed.append((f"Service {spec.namespace}/{spec.name}", str(error)))
 
 
 async def _read_canaries(

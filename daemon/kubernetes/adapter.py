@@ -133,7 +133,7 @@ def update_known(document: Json, current: Canary | None, **fields: Any) -> Canar
         return current
     annotations = model_annotations.read(mapping(metadata.get("annotations")))
     annotations["detection_acts"] |= current.is_service_protected
-    return dataclasses.replace(current, resource_version=version, **annotations, **fields)
+    return dataclasses.replace(current, resource_version=version, **{**annotations, **fields})
 
 
 async def release_own_fields(

@@ -6,7 +6,8 @@ from typing import Any
 from daemon.compat import stored
 from daemon.kubernetes.fallback_client import ORIGINAL_SELECTOR
 from daemon.kubernetes.object_parser import object_parser
-from daemon.model.annotations import PROTECTED_CANARY, read_declared_workloads
+from daemon.model.annotations import FREEZE, FREEZE_PASSED, PROTECTED_CANARY, read_declared_workloads
+from daemon.model.freeze import read_freeze
 from daemon.model.service import ServicePort, ServiceSpec
 from daemon.parsing.lenient import mapping, sequence, string_map, text
 
@@ -30,6 +31,8 @@ def read_service(document: Mapping[str, Any]) -> ServiceSpec:
         declared_workloads=read_declared_workloads(annotations),
         is_redirected=bool(stored.read_annotation(annotations, ORIGINAL_SELECTOR)),
         protected_canary=annotations.get(PROTECTED_CANARY, "").strip(),
+        freeze=read_freeze(annotations.get(FREEZE)),
+        freeze_passed=annotations.get(FREEZE_PASSED, "").strip(),
     )
 
 

@@ -2,6 +2,8 @@
 
 It restricts as every pause does. It has an annotation of its own, so that its end leaves a single pause alone, and so
 that a rollback, which ends the single pause of a Rollout, does not let the next release through.
+
+Without a controller, the annotation is on the stable Service, because a pipeline can delete every other object.
 """
 
 import dataclasses
@@ -12,7 +14,7 @@ from daemon.parsing.lenient import field_text, mapping
 from daemon.parsing.text import truncate_line
 
 NEXT_RELEASE = "next"
-"""In place of the release that may pass, until the leader has seen its analysis."""
+"""In place of the release that may pass, until the leader has seen its analysis. Only under a controller."""
 _MAX_TEXT_LENGTH = 1000
 
 

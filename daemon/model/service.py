@@ -3,6 +3,8 @@
 import dataclasses
 from collections.abc import Mapping
 
+from daemon.model.freeze import Freeze
+
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class ServicePort:
@@ -25,6 +27,8 @@ class ServiceSpec:
     """Whether the fallback of a rollback has replaced its selector."""
     protected_canary: str = ""
     """The annotation ``pullback.dev/protected-canary``."""
+    freeze: Freeze | None = None
+    freeze_passed: str = ""
 
     def selects(self, labels: Mapping[str, str]) -> bool:
         return bool(self.selector) and self.selector.items() <= labels.items()

@@ -8,10 +8,12 @@ from daemon.kubernetes.adapter import History, Json, SubsetLookup, update_known
 from daemon.kubernetes.client import KubernetesClient
 from daemon.kubernetes.deployments import _read_max_unavailable
 from daemon.kubernetes.pod_templates import list_templates
+from daemon.model.annotations import FREEZE, FREEZE_PASSED
 from daemon.model.canary import Canary
-from daemon.model.resources import DEPLOYMENTS, Resource
+from daemon.model.resources import DEPLOYMENTS, SERVICES, Resource
 from daemon.model.revision import RevertState
 from daemon.model.rollout_steps import Enforcement
+from daemon.model.route import Service
 from daemon.ownership import Actor
 from daemon.routing.kinds import ROUTE_KINDS
 
@@ -34,13 +36,23 @@ class NoControllerAdapter:
         return next((one for one in versions if one.api_version == canary.object_kind.api_version), versions[0])
 
     def read_response(self, document: Json, current: Canary | None) -> Canary:
-        return current if current is not None and current.is_by_replicas else update_known(document, current)
+        if current is None or current.is_by_replicas:
+            return current or update_known(document, current)
+        return update_known(document, current, freeze=current.freeze, freeze_passed=current.freeze_passed)
 
     async def annotate(self, canary: Canary, metadata: Json) -> Json:
-        if canary.is_by_replicas:
+        """The annotations of a freeze go to the stable Services, and all others to the route object."""
+        own = dict(metadata["annotations"])
+        freeze = {name: own.pop(name) for name in (FREEZE, FREEZE_PASSED) if name in own}
+        written: Json = {}
+        if not canary.is_by_replicas:
+            resource, ref, body = self.find_resource(canary), canary.object_ref, {**metadata, "annotations": own}
+            written = await self._client.merge(self._actor, resource, ref.namespace, ref.name, {"metadata": body})
+        elif not freeze:
             raise errors.Rejected(f"{canary.ref} has no route with a weight, so Pullback can only roll it back")
-        resource, ref = self.find_resource(canary), canary.object_ref
-        return await self._client.merge(self._actor, resource, ref.namespace, ref.name, {"metadata": metadata})
+        for namespace, name in _list_stable_services(canary) if freeze else ():
+            await self._client.merge(self._actor, SERVICES, namespace, name, {"metadata": {"annotations": freeze}})
+        return written
 
     async def restrain(self, canary: Canary, _enforcement: Enforcement) -> Json:
         raise errors.Rejected(f"{canary.ref} has no controller that could pause")
@@ -72,3 +84,8 @@ class NoControllerAdapter:
 
     async def restore_analysis(self, canary: Canary) -> Canary:
         return canary
+
+
+def _list_stable_services(canary: Canary) -> list[Service]:
+    """A canary without a weight shares its Service with stable."""
+    return sorted({backend.key for backend in canary.backends.stable}) or [(canary.ref.namespace, canary.service)]

@@ -97,6 +97,10 @@ rules:
     verbs: [get, list, watch, patch]
   # For canaries without a controller, the annotations are on the route.
   {{- include "pullback.routeRules" (dict "files" .Files "verbs" "get, list, watch, patch") | nindent 2 }}
+  # Their freeze is on the stable Service.
+  - apiGroups: [""]
+    resources: [services]
+    verbs: [patch]
   # `pullback finish` and `revert` change a subset that selects the stable pods by their version.
   - apiGroups: [networking.istio.io]
     resources: [destinationrules]

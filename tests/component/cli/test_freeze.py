@@ -17,7 +17,7 @@ from tests.support.cluster.daemon_with_flagger import AT_5, run_with_flagger
 from tests.support.cluster.incident_setup import NAMESPACE
 from tests.support.cluster.limit_setup import verdicts
 from tests.support.cluster.revert_setup import image, promoted, ticking
-from tests.support.cluster.route_shapes import Shape
+from tests.support.cluster.route_shapes import Shape, service
 from tests.support.cluster.scripted_verdicts import SUSPECT
 
 __all__ = ["verdicts"]
@@ -153,6 +153,8 @@ def test_the_gate_of_a_pipeline_stays_closed_for_a_later_release(tmp_path):
 @pytest.mark.parametrize(("weight", "step"), [(5, "promote --weight 50"), (100, "finish --yes --wait 0")])
 async def test_the_step_of_a_pipeline_does_not_end_the_freeze(setup, run, weight, step):
     await discovered_canary.create_release(setup, weight=weight)
+    shared = service(setup.namespace, discovered_canary.NAME)
+    await setup.create("/api/v1/namespaces/{}/services", shared)
     await run("pause", "--all")
     before = await setup.get(ROUTES, discovered_canary.NAME)
     assert "to let this release through: pullback resume" in await run(*step.split(), discovered_canary.NAME, code=1)

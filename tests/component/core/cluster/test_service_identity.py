@@ -6,6 +6,9 @@ import datetime
 
 import pytest
 
+from daemon.cli import freeze, pipeline_gate, wait
+from daemon.cli.canary_commands import _resume
+from daemon.model.canary import CanaryRef
 from tests.support.cluster import team_pipeline
 from tests.support.cluster.incident_setup import NAMESPACE, CountingPod
 from tests.support.cluster.passing_objects import DEPLOYMENTS, LAYOUTS, SERVICES, PassingObjects
@@ -191,3 +194,33 @@ def test_a_chart_that_resets_its_idle_canary_keeps_the_bake(tmp_path):
 
     assert canary["version"] == "v2"
     assert "pullback revert cart" in canary["next"]
+
+
+@pytest.mark.parametrize("layout", LAYOUTS)
+def test_a_freeze_outlasts_the_objects_of_a_release(tmp_path, layout):
+    async def scenario(team, objects):
+        settings, ref = team.incident.settings, CanaryRef(NAMESPACE, "cart")
+
+        async def is_held():
+            await asyncio.sleep(5)
+            _, detail, _ = await wait._wait(settings, ref, 20, pipeline_gate.GATES["next-step"])
+            return "rozen by" in detail
+
+        objects.protect()
+        async with release(objects, "v2"):
+            team.deploy("v2", STABLE)
+            await asyncio.sleep(15)
+        result = await freeze._freeze(settings, NAMESPACE, "incident")
+        assert (result.done, result.failed) == ([ref], [])
+        async with release(objects, "v3"):
+            assert await is_held()
+            await _resume(settings, ref, end_alert_pauses=False, reason="", revision=None)
+            assert not await is_held()
+            team.deploy("v3", STABLE)
+            await asyncio.sleep(15)
+        async with release(objects, "v4"):
+            assert await is_held()
+            assert not (await freeze._thaw(settings, None, "")).failed
+            assert not await is_held()
+
+    run(scenario, tmp_path, layout, lease={"duration": 15, "renew_deadline": 10, "retry_period": 2})
