@@ -78,7 +78,7 @@ class RestTask:
         if not rest.is_running(canary):
             return present is not None
         is_rolled_back = self.snapshots.active_rollback(canary, self.states.get(ref)) is not None
-        is_paused = canary.paused or bool(canary.active_alert_pauses)
+        is_paused = canary.is_paused or bool(canary.active_alert_pauses)
         return is_rolled_back or is_paused or canary.is_held or canary.is_told_to_fail
 
     async def work(self, ref: CanaryRef, leadership: Leadership) -> float | None:

@@ -106,7 +106,9 @@ def _keeps_at_zero(facts: RestFacts) -> bool:
 
 def _rests_at_gate(canary: Canary) -> bool:
     """The wait can be long, so Flagger keeps running for a team that rolls back with a webhook of its own."""
-    return canary.has_team_webhook(WebhookType.PRE_ROLLOUT) and not canary.has_team_webhook(WebhookType.ROLLBACK)
+    has_gate = WebhookType.CONFIRM_TRAFFIC_INCREASE in canary.webhook_types | canary.hold_webhook_types
+    repeats_webhook = has_gate and canary.has_team_webhook(WebhookType.PRE_ROLLOUT)
+    return repeats_webhook and not canary.has_team_webhook(WebhookType.ROLLBACK)
 
 
 def _takes_first_step_itself(canary: Canary) -> bool:
