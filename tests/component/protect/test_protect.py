@@ -147,7 +147,8 @@ async def test_without_gates_a_pause_is_refused_and_nothing_soaks(setup, pullbac
     name = await set_webhooks(setup, GATES[:1])
     code, _, err = await pullback("pause", name)
     assert (code, "--gates" in err) == (1, True)
-    assert "No problem is known" in (await pullback("status", name))[1]
+    printed = (await pullback("status", name))[1]
+    assert ("in analysis" in printed, "soak" in printed) == (True, False)
 
 
 async def test_polling_uses_the_authority_and_the_headers(certificate, tmp_path):

@@ -5,6 +5,7 @@ import contextlib
 from daemon.kubernetes import flagger, revision_client
 from tests.support.cluster.canary_setup import CANARIES, DEPLOYMENTS
 from tests.support.cluster.daemon_runner import eventually
+from tests.support.cluster.finish_setup import phases
 from tests.support.cluster.revert_setup import promoted, ticking
 from tests.support.cluster.rollback_steps import CONFIG_MAPS
 
@@ -65,9 +66,14 @@ class SettingsRelease:
 @contextlib.asynccontextmanager
 async def with_good_setting(cluster, setup, folder, pullback, on_alert="page", **groups):
     """podinfo:3 is stable, with the good setting."""
+
+    async def has_recorded_promotion():
+        return "Promoted" in await phases(setup)
+
     groups |= {"policy": {"promotion": {"bake": "3650d", "approval": "none", "on_alert": on_alert}}}
     async with promoted(cluster, setup, folder, groups=groups, hooks=("rollback",)) as system:
         await setup.merge(CANARIES, "podinfo", {"metadata": {"annotations": {"pullback.dev/detection": "act"}}})
         release = SettingsRelease(system, pullback)
+        await eventually(has_recorded_promotion)
         await release.promote(3, GOOD)
         yield release

@@ -162,7 +162,8 @@ def test_only_changed_fields_are_written() -> None:
 def test_lists_contain_no_null_because_the_schema_does_not_allow_it() -> None:
     status = revision_client.as_status(changes(EMPTY, FULL))
     lists = [one for value in status.values() if isinstance(value, list) for one in value]
-    assert all(value is not None for one in lists for value in one.values())
+    assert None not in lists
+    assert all(value is not None for one in lists if isinstance(one, dict) for value in one.values())
 
 
 def test_the_newest_weight_has_a_field_for_kubectl() -> None:

@@ -42,7 +42,8 @@ def test_proxies_get_time_to_find_the_pods_before_the_first_weight(tmp_path, is_
             return release.api.read("deployments.apps", release.deployment, NAMESPACE)["status"].get("readyReplicas")
 
         annotate(release, {STAGE_DRIVER: "true" if is_staged else None, annotations.PAUSED: "true"})
-        set_rules(release, 0, 0 if is_staged else 5)  # without a weight, a release has no record
+        weight = 0 if is_staged else 5  # without a weight, a release has no record
+        set_rules(release, weight, weight)
         async with release.daemon():
             await asyncio.sleep(10)
             set_rules(release, 0, 0)
