@@ -85,6 +85,8 @@ class LargeObjects:
         sizes, key = self._sizes[namespace], (kind, name)
         before = sizes.pop(key, 0)
         if size < self._smallest:
+            if not sizes:
+                del self._sizes[namespace]
             return ""
         is_too_much = sum(sizes.values()) + size > _MAX_LARGE_OBJECTS_BYTES
         if before or not is_too_much:

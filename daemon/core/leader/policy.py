@@ -46,10 +46,22 @@ def find_expired_rollbacks(
 def _can_delete(record: Rollback, retention: Retention) -> bool:
     """Whether the rollback is finished, and no value, GitOps object, route or notice depends on its record."""
     has_saved_values = record.cleanup is not None and record.cleanup.needs_restore
+    return _is_done(record, retention) and not (has_saved_values or record.needs_route_restore)
+
+
+def _is_done(record: Rollback, retention: Retention) -> bool:
     has_suspension = any(one.state is FollowUpState.SUSPENDED for one in record.follow_ups)
     channels = retention.channels
     has_notices = any(notice.pending for notice in record.notices if channels is None or notice.channel in channels)
-    return record.is_finished and not (has_saved_values or has_suspension or has_notices or record.needs_route_restore)
+    return record.is_finished and not (has_suspension or has_notices)
+
+
+def find_abandoned_rollbacks(
+    records: Iterable[Rollback], retention: Retention, now: datetime.datetime
+) -> list[Rollback]:
+    """``records`` are those of a service that no longer exists, so no release will get its routes and pods back."""
+    old = (one for one in records if now - (one.timeline.completed_at or one.created_at) > retention.max_age)
+    return [record for record in old if _is_done(record, retention)]
 
 
 def _is_old(newer_records: int, age: datetime.timedelta, retention: Retention) -> bool:

@@ -65,16 +65,18 @@ class RetentionTask:
 
     async def _delete_old_records(self, leadership: Leadership) -> None:
         now = self._clock.now()
-        rollbacks = retention.find_expired_rollbacks(self._store.all_records(), self._retention, now)
-        for record in rollbacks[:_MAX_DELETIONS]:
-            if not await self._delete(record.canary, record.name, self._rollback_client.delete(record), leadership):
-                return
+        rollbacks = [*retention.find_expired_rollbacks(self._store.all_records(), self._retention, now)]
         revisions = [*retention.find_expired_revisions(self._store.all_revisions(), self._retention, now)]
         # A deployment can replace all objects of a service, so one round without it says nothing.
         was_absent = self._absent
         self._absent = {ref for ref in self._store.list_recorded() if self._store.canary(ref) is None}
         for ref in sorted(was_absent & self._absent):
+            abandoned = retention.find_abandoned_rollbacks(self._store.records(ref), self._retention, now)
+            rollbacks += [record for record in abandoned if record not in rollbacks]
             revisions += retention.find_abandoned_revisions(self._list_records(ref), self._retention, now)
+        for record in rollbacks[:_MAX_DELETIONS]:
+            if not await self._delete(record.canary, record.name, self._rollback_client.delete(record), leadership):
+                return
         for revision in revisions[:_MAX_DELETIONS]:
             if not await self._delete(revision.canary, revision.name, self._revisions.delete(revision), leadership):
                 return

@@ -8,10 +8,11 @@ import contextlib
 import dataclasses
 import datetime
 import itertools
-from collections import OrderedDict, defaultdict
+from collections import OrderedDict
 from collections.abc import AsyncIterator, Mapping, Sequence
 
 from daemon import errors, protocols
+from daemon.concurrency.turns import Turns
 from daemon.model.canary import CanaryRef
 from daemon.model.gate import CheckResult, CheckState, CheckStatus, CheckTarget, WebhookType
 from daemon.parsing.formats import describe_duration
@@ -88,7 +89,7 @@ class CheckRunner:
         self._timing = timing
         self._entries: OrderedDict[Key, _Entry] = OrderedDict()
         self._slots = asyncio.Semaphore(_CONCURRENCY)
-        self._slots_by_namespace = defaultdict[str, asyncio.Semaphore](lambda: asyncio.Semaphore(_MAX_OF_NAMESPACE))
+        self._slots_by_namespace = Turns(_MAX_OF_NAMESPACE)
 
     async def run(
         self,

@@ -6,12 +6,13 @@ reason, it ends these notices itself.
 
 import asyncio
 import dataclasses
-from collections import Counter, defaultdict
+from collections import Counter
 from collections.abc import Mapping
 
 from daemon import errors, protocols
 from daemon.concurrency import backoff
 from daemon.concurrency.time_slices import iterate_in_slices
+from daemon.concurrency.turns import Turns
 from daemon.core.cluster.store import Store
 from daemon.core.rollback.policy.active_rollback import ActiveRollback
 from daemon.core.rollback.reconcile_state import ReconcileStates
@@ -84,7 +85,7 @@ class UnrecordedRollbacks(Observer):
         self._clock = clock
         self._severity = severity
         self._slots = {name: asyncio.Semaphore(_CONCURRENCY) for name in channels}
-        self._turns = defaultdict[tuple[str, str], asyncio.Lock](asyncio.Lock)
+        self._turns = Turns()
         """By channel and namespace. Each namespace waits for a slot with one notice, so it delays no other one."""
         self._failures: dict[CanaryRef, _Failure] = {}
         self._sent: dict[tuple[CanaryRef, str, str], _Sent] = {}
