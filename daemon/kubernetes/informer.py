@@ -21,10 +21,12 @@ from daemon.kubernetes.client import PAGE_SIZE, KubernetesClient
 from daemon.kubernetes.list_turns import ListTurns
 from daemon.kubernetes.transport.responses import Page, ReceivedObject, WatchEvent
 from daemon.model.data_gap import DataGap
-from daemon.model.resources import ROLLBACKS, Resource
+from daemon.model.resources import CANARY_REVISIONS, ROLLBACKS, Resource
 
 _PROBE_SECONDS = 2.0
 """Duration of the first watch after a failure."""
+_RECORDS_PER_PAGE = 100
+"""A record of a release is large, and the process keeps the memory of its largest page."""
 _LIST_PATIENCE = 5.0
 """A page of 500 objects can take so many times as long as a request for one."""
 
@@ -175,7 +177,8 @@ class Informer:
         """The pages of the first version that the API server has."""
         not_found: errors.NotFound | None = None
         # After a failure the page can have been too large for the time limit.
-        size = max(1, PAGE_SIZE >> 2 * min(self._failures, 5))
+        usual = _RECORDS_PER_PAGE if self.resource == CANARY_REVISIONS else PAGE_SIZE
+        size = max(1, usual >> 2 * min(self._failures, 5))
         for resource in self._versions:
             try:
                 async for page in self._client.pages(resource, self.namespace, size=size, patience=_LIST_PATIENCE):

@@ -7,7 +7,8 @@ cluster belongs to others, the namespaces are listed in parallel.
 import asyncio
 import contextlib
 import dataclasses
-from collections.abc import Awaitable, Iterable, Sequence
+import functools
+from collections.abc import Awaitable, Callable, Iterable, Sequence
 from typing import NamedTuple, TypeVar
 
 from daemon import errors
@@ -17,6 +18,7 @@ from daemon.model.resources import Resource
 from daemon.parsing.lenient import at, sequence
 
 _Result = TypeVar("_Result")
+Receive = Callable[[ReceivedObject], None]
 
 _CONNECTIONS = 32
 """Each costs a TLS handshake."""
@@ -40,28 +42,33 @@ class Lister:
         self._namespaces = namespaces
         self._connections = asyncio.Semaphore(_CONNECTIONS)
 
-    async def list_kind(self, versions: Sequence[Resource]) -> Listing:
-        """Uses the first of the ``versions`` that the API server has. Raises ExternalError."""
+    async def list_kind(self, versions: Sequence[Resource], receive: Receive | None = None) -> Listing:
+        """Uses the first of the ``versions`` that the API server has. Raises ExternalError.
+
+        With ``receive``, the result has no objects: it gets each of them at once, possibly twice.
+        """
         for resource in versions:
+            objects: dict[tuple[str, str], ReceivedObject] = {}
+            keep = receive or functools.partial(_add, objects)
             try:
                 # For an optional kind, the client reports a refusal as its absence, which would hide other namespaces.
-                listing = await self._list_version(dataclasses.replace(resource, is_optional=False))
+                refusal = await self._list_version(dataclasses.replace(resource, is_optional=False), keep)
             except errors.NotFound:
                 continue
-            return Listing(resource, listing.objects, None if resource.is_optional else listing.refusal)
+            in_order = sorted(objects.values(), key=lambda received: received.namespace)  # answers come in any order
+            return Listing(resource, in_order, None if resource.is_optional else refusal)
         return Listing(None)
 
-    async def _list_version(self, resource: Resource) -> Listing:
+    async def _list_version(self, resource: Resource, receive: Receive) -> errors.Rejected | None:
         if len(self._namespaces) > _FEW_NAMESPACES:
             try:
-                if (objects := await self._filter_cluster(resource)) is not None:
-                    return Listing(resource, objects)
+                if await self._filter_cluster(resource, receive):
+                    return None
             except errors.Rejected:
                 await self._require_kind(resource)
         scopes: Sequence[str | None] = self._namespaces or (None,)
-        parts = await gather(self._list_scope(resource, scope) for scope in scopes)
-        refusal = next((part.refusal for part in parts if part.refusal is not None), None)
-        return Listing(resource, [received for part in parts for received in part.objects], refusal)
+        refusals = await gather(self._list_scope(resource, scope, receive) for scope in scopes)
+        return next(filter(None, refusals), None)
 
     async def _require_kind(self, resource: Resource) -> None:
         """Raises NotFound. A refusal does not show whether a kind exists, but every user may ask that."""
@@ -72,27 +79,34 @@ class Lister:
             if all(at(entry, "name") != resource.plural for entry in sequence(served.get("resources"))):
                 raise errors.NotFound(f"{resource} is not installed")
 
-    async def _filter_cluster(self, resource: Resource) -> list[ReceivedObject] | None:
-        """None if the list is long, and most of it belongs to other namespaces."""
-        wanted, objects, listed = frozenset(self._namespaces), [], 0
+    async def _filter_cluster(self, resource: Resource, receive: Receive) -> bool:
+        """Gives up if the list is long, and most of it belongs to other namespaces."""
+        wanted, used, listed = frozenset(self._namespaces), 0, 0
         async with self._connections:
             async for page in self._client.pages(resource, None):
-                objects += [received async for received in page.objects() if received.namespace in wanted]
+                async for received in page.objects():
+                    if received.namespace in wanted:
+                        receive(received)
+                        used += 1
                 listed += len(page.raw_objects)
-                is_wasteful = listed - len(objects) >= max(PAGE_SIZE, len(objects))
+                is_wasteful = listed - used >= max(PAGE_SIZE, used)
                 if page.next and is_wasteful:
-                    return None
-        return objects
+                    return False
+        return True
 
-    async def _list_scope(self, resource: Resource, namespace: str | None) -> Listing:
-        objects: list[ReceivedObject] = []
+    async def _list_scope(self, resource: Resource, namespace: str | None, receive: Receive) -> errors.Rejected | None:
         async with self._connections:
             try:
                 async for page in self._client.pages(resource, namespace):
-                    objects += [received async for received in page.objects()]
+                    async for received in page.objects():
+                        receive(received)
             except errors.Rejected as refusal:
-                return Listing(resource, refusal=refusal)
-        return Listing(resource, objects)
+                return refusal
+        return None
+
+
+def _add(objects: dict[tuple[str, str], ReceivedObject], received: ReceivedObject) -> None:
+    objects[received.key] = received
 
 
 async def gather(reads: Iterable[Awaitable[_Result]]) -> list[_Result]:

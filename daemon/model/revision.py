@@ -303,6 +303,8 @@ class CanaryRevision:
     """See ``Rollback.stored_name``."""
     has_owner: bool = dataclasses.field(default=False, kw_only=True)
     """Kubernetes deletes it together with the canary's object."""
+    is_summary: bool = dataclasses.field(default=False, kw_only=True)
+    """It lacks the course of its release. See ``core.cluster.policy.summaries``."""
 
     def __post_init__(self) -> None:
         if self.milestones == _NO_MILESTONES and (earlier := stored.read_milestones(self.timeline, self.attempt)):
@@ -399,6 +401,11 @@ def changes(before: CanaryRevision, after: CanaryRevision) -> Changes:
 def newest(records: Iterable[CanaryRevision]) -> CanaryRevision | None:
     """The revision that started last."""
     return max(records, key=lambda one: (one.began_at, one.created_at, one.name), default=None)
+
+
+def list_recent(records: Iterable[CanaryRevision]) -> list[CanaryRevision]:
+    """Those about which something can still happen. The others are summaries."""
+    return [record for record in records if not record.is_summary]
 
 
 # -- reverts to the pod template of an earlier revision

@@ -10,6 +10,7 @@ from typing import Any, TypeVar
 from daemon import errors, protocols
 from daemon.concurrency.time_slices import iterate_in_slices
 from daemon.core.cluster.store import Store
+from daemon.core.cluster.whole_records import ReadWhole
 from daemon.features.status.policy import canary_health, comparison_views, last_requests, release_time
 from daemon.features.status.policy.comparison_views import _round
 from daemon.model import measurements
@@ -60,8 +61,10 @@ class ChartService:
         metrics: protocols.CanaryMetrics | None,
         criteria: Callable[[Canary, float], Sequence[CriterionQuery]],
         clock: protocols.Clock,
+        read_whole: ReadWhole,
         describe: Callable[[Canary], Awaitable[RequestDescription | None]] | None = None,
     ) -> None:
+        self._read_whole = read_whole
         self._describe = describe
         self._criteria = criteria
         self._store = store
@@ -102,7 +105,7 @@ class ChartService:
         document: dict[str, Any] = {
             "start": span.start, "step": span.step, "problem": None, "series": {}, "criteria": [],
         }  # fmt: skip
-        document["measured"] = comparison_views.build_series(self._store.revisions(ref), span)
+        document["measured"] = comparison_views.build_series(await self._read_revisions(ref, since, until), span)
         canary = self._store.canary(ref)
         if self._metrics is None:
             return document | {"problem": NOT_CONFIGURED}
@@ -121,6 +124,14 @@ class ChartService:
         if (last := newest(self._store.revisions(ref))) is not None and last.promoted_at is not None:
             document["measured"] = None  # it ends at the promotion, and would hide a later failure
         return document | {"series": await self._series(ref, pair, found, span)}
+
+    async def _read_revisions(
+        self, ref: CanaryRef, since: datetime.datetime, until: datetime.datetime
+    ) -> list[CanaryRevision]:
+        """Those that can have counted requests in this time."""
+        records = sorted(self._store.revisions(ref), key=lambda one: one.began_at)
+        first = max(0, sum(one.began_at < since for one in records) - 1)
+        return await self._read_whole(one for one in records[first:] if one.began_at < until)
 
     async def _read_measured(self, refs: Collection[CanaryRef], span: ChartRange) -> dict[str, Any]:
         return {

@@ -32,6 +32,7 @@ def read_arguments():
         ("proxy", "traefik", "or istio, with sidecars; or envoy, for Envoy Gateway"),
         ("services", 300, "protected services"),
         ("namespaces", 20, "among which they are divided"),
+        ("history", 50, "earlier releases of each service, as many as the default retention keeps"),
         ("neighbors", 0, "further services that exist only as series of the gateway"),
         ("rbac", "clusterWide", "or namespaces, as in the chart"),
         ("lists", "cached", "or direct: without the relay cached_lists.py"),

@@ -22,6 +22,7 @@ _KINDS = {
     "Service": ("v1", "services/specs"),
     "Deployment": ("apps/v1", "deployments"),
     "ReplicaSet": ("apps/v1", "replicasets"),
+    "CanaryRevision": ("pullback.dev/v1alpha1", "pullback.dev/canaryrevisions"),
     "EndpointSlice": ("discovery.k8s.io/v1", "endpointslices"),
 }
 _EPOCH = time.time() - time.monotonic()

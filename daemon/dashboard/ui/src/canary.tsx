@@ -31,7 +31,7 @@ const KINDS: Record<string, { sign: string; tone: string; name: string }> = {
 
 export function CanaryPage({ namespace, name, session }: { namespace: string; name: string; session: Session | null }) {
   const path = `/api/v1/canaries/${encodeURIComponent(namespace)}/${encodeURIComponent(name)}`;
-  const { data: answer, error, isOld, reload } = useAnswer<Canary>(path, { canary: `${namespace}/${name}` });
+  const { data: answer, error, isOld, reload } = useAnswer<Canary>(`${path}?details=recent`, { canary: `${namespace}/${name}` });
   if (answer === null) return <main>{error ? <Problem error={error} what="canary" /> : <Loading />}</main>;
   const data = isOld ? oldCanary(answer) : answer;
   const rollback = data.rollbacks.find((one) => one.current);
@@ -59,7 +59,7 @@ export function CanaryPage({ namespace, name, session }: { namespace: string; na
       <Pods canary={data} path={path} />
       <Checks canary={data} />
       <Protection canary={data} />
-      <Timeline canary={data} />
+      <Timeline path={path} canary={data} />
       {rollback && <Evidence rollback={rollback} session={session} />}
       <Versions canary={data} />
       <Rollbacks canary={data} />
@@ -303,15 +303,19 @@ function phaseOf(revision: Revision, { revision: present, health }: Canary): str
   return revision.revision === present && revision.phase === "Analysing" ? STATES[health.state].label : revision.phase;
 }
 
-function Timeline({ canary }: { canary: Canary }) {
+function Timeline({ canary, path }: { canary: Canary; path: string }) {
   const { revisions } = canary;
   const [name, setName] = useState("");
   const [all, setAll] = useState(false);
   const shown = revisions.find((one) => one.name === name) ?? revisions[0];
+  // The daemon keeps only a summary of an earlier release, and reads its timeline when asked.
+  const earlier = useAnswer<Canary>(shown?.isSummary ? `${path}?details=${encodeURIComponent(shown.name)}` : null);
   if (!shown) return null;
-  const important = shown.timeline.filter((one) => all || !ROUTINE.has(one.kind));
+  const answered = earlier.data?.revisions.find((one) => one.name === shown.name && !one.isSummary);
+  const timeline = (shown.isSummary ? answered?.timeline : shown.timeline) ?? [];
+  const important = timeline.filter((one) => all || !ROUTINE.has(one.kind));
   const entries = [...important].reverse();
-  const hidden = shown.timeline.length - Math.min(entries.length, all ? Infinity : SHOWN_ENTRIES);
+  const hidden = timeline.length - Math.min(entries.length, all ? Infinity : SHOWN_ENTRIES);
   return (
     <section aria-labelledby="timeline">
       <header>
@@ -320,6 +324,7 @@ function Timeline({ canary }: { canary: Canary }) {
           {revisions.map((one) => <option key={one.name} value={one.name}>{one.versionName ?? one.revision ?? one.name}: {phaseOf(one, canary)}</option>)}
         </select></label>}
       </header>
+      {shown.isSummary && !answered && <p class="quiet">This timeline has not been read from the cluster yet.</p>}
       <ol class="timeline">
         {(all ? entries : entries.slice(0, SHOWN_ENTRIES)).map((one) => <TimelineEntry key={`${one.at} ${one.text}`} entry={one} />)}
       </ol>

@@ -92,6 +92,7 @@ export interface Revision {
   version: string | null;
   versionName: string | null;
   phase: string;
+  isSummary: boolean;
   started: string | null;
   promoted: string | null;
   images: { image: string; digest: string | null }[];

@@ -22,7 +22,7 @@ from daemon.model.notice import (
     RollbackState,
     Severity,
 )
-from daemon.model.revision import CanaryRevision
+from daemon.model.revision import CanaryRevision, list_recent
 from daemon.model.rollback import Rollback
 
 MAX_AGE = datetime.timedelta(hours=1)
@@ -43,6 +43,11 @@ class ReleaseFacts(NamedTuple):
     revisions_of: Callable[[CanaryRef], Sequence[CanaryRevision]]
     limit: Callable[[Canary], TrafficLimit] = find_stored_limit
     canaries: Callable[[], Iterable[Canary]] = tuple
+
+    @property
+    def recent(self) -> list[CanaryRevision]:
+        """No notice is about any other revision."""
+        return list_recent(self.revisions)
 
 
 class DueNotice(NamedTuple):

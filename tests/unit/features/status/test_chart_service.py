@@ -7,6 +7,7 @@ from typing import Any
 
 import pytest
 
+from daemon.core.cluster.whole_records import WholeRecords
 from daemon.features.status.chart_service import ChartService
 from daemon.model.canary import Canary
 from daemon.model.measurements import ChartMetric, ChartRange, ChartSource, Points, Readings
@@ -58,7 +59,8 @@ class Clock:
 def service(prometheus: Prometheus, now: datetime.datetime) -> ChartService:
     store: Any = Store(samples.canary())
     clock: Any = Clock(now)
-    return ChartService(store=store, metrics=prometheus, criteria=lambda *_: (), clock=clock)
+    read_whole = WholeRecords(revisions=None).read  # the store has no summary
+    return ChartService(store=store, metrics=prometheus, criteria=lambda *_: (), clock=clock, read_whole=read_whole)
 
 
 @pytest.mark.parametrize(("age", "seconds"), [(20, 120), (290, 300), (7200, 900)])

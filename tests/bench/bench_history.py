@@ -1,0 +1,152 @@
+"""An old installation beside a new one: memory, the work for a change, each command, and each route of the API.
+
+The API server is the embedded one. Commands and the daemon are processes, and their CPU time is measured.
+"""
+
+import asyncio
+import contextlib
+import json
+import os
+import pathlib
+import re
+import resource
+import subprocess
+import sys
+
+import aiohttp
+
+from daemon.sandbox.kubernetes_api import KubernetesApi
+from daemon.sandbox.programs.processes import free_port
+from tests.bench.results import Figure
+from tests.support.cluster import old_records
+from tests.support.cluster.api import CRDS, ROOT
+from tests.support.servers.notice_setup import notice_servers
+
+_NAMESPACES = [f"team{number}" for number in range(10)]
+_CANARY = "team0/app0x"
+_SIZES = {10: (50, 500), 300: (50,)}
+"""By the number of services, the releases of each. The default retention keeps 50."""
+_COMMANDS = (
+    f"status {_CANARY}", f"wait {_CANARY} --timeout 0", f"revert {_CANARY} --wait 0", f"plan {_CANARY}",
+    f"pause {_CANARY}", f"resume {_CANARY}", f"timeline {_CANARY}", "status", "history", "doctor",
+)  # fmt: skip
+_ROUTES = (
+    "metrics", "api/v1/overview", "api/v1/canaries", f"api/v1/canaries/{_CANARY}?details=recent",
+    f"api/v1/canaries/{_CANARY}", f"api/v1/canaries/{_CANARY}/charts", "api/v1/rollbacks",
+)  # fmt: skip
+_LIMITS = {"daemon, memory": 1.5, "one change": 1.3} | dict.fromkeys(_COMMANDS[:3], 1.3)
+"""With 50 releases."""
+_REPEATS = 100
+
+
+def _read_cpu(process):
+    nanoseconds, *_ = pathlib.Path(f"/proc/{process.pid}/schedstat").read_text().split()
+    return int(nanoseconds) / 1e6
+
+
+def _read_peak(process):
+    """0 after the process has ended."""
+    with contextlib.suppress(OSError, TypeError):
+        return int(re.search(r"VmHWM:\s*(\d+)", pathlib.Path(f"/proc/{process.pid}/status").read_text())[1]) / 1024
+    return 0
+
+
+def _start(folder, *words):
+    environment = {"HOME": str(folder), "KUBECONFIG": str(folder / "kubeconfig"), "PATH": os.environ["PATH"]}
+    with (folder / f"{words[0]}.log").open("w") as log:
+        return subprocess.Popen(
+            [sys.executable, "-m", "daemon", *words], env=environment, cwd=ROOT, stdout=log, stderr=log
+        )
+
+
+async def _run_command(folder, command):
+    before, peak = sum(resource.getrusage(resource.RUSAGE_CHILDREN)[:2]), 0
+    process = _start(folder, *command.split())
+    for _ in range(6000):
+        peak = max(peak, _read_peak(process))
+        if process.poll() is not None:
+            break
+        await asyncio.sleep(0.02)
+    process.kill()
+    output = (folder / f"{command.split()[0]}.log").read_text()
+    assert process.wait() in {0, 1, 3}, output
+    assert "Traceback" not in output, output
+    return 1000 * (sum(resource.getrusage(resource.RUSAGE_CHILDREN)[:2]) - before), peak
+
+
+@contextlib.asynccontextmanager
+async def _run_daemon(folder):
+    """Yields the process and a client, when the daemon is ready and has recorded the running releases."""
+    port, token = free_port(), folder / "token"
+    token.write_text("0123456789abcdef" * 4)
+    callers = {"alertmanager": {"bearer_token_files": [token]}, "flagger": {"allow_anonymous": True}}
+    headers = {"Authorization": f"Bearer {token.read_text()}"}
+    async with (
+        notice_servers(folder) as servers,
+        aiohttp.ClientSession(f"http://127.0.0.1:{port}", headers=headers) as http,
+    ):
+        config = {"web": {"host": "127.0.0.1", "port": port, **callers}, "notices": servers.notices}
+        (folder / "pullback.yaml").write_text(json.dumps(config | {"detection": {"mode": "off"}}, default=str))
+        daemon = _start(folder, "serve", "--config", folder / "pullback.yaml")
+        try:
+            await _wait_until_idle(daemon)
+            async with http.get("/readyz") as answer:
+                assert answer.ok, (folder / "serve.log").read_text()[-2000:]
+            yield daemon, http
+        finally:
+            daemon.kill()
+            daemon.wait()
+
+
+async def _wait_until_idle(daemon):
+    for _ in range(100):
+        before = _read_cpu(daemon)
+        await asyncio.sleep(3)
+        if _read_cpu(daemon) - before < 150:
+            return
+
+
+async def _measure_daemon(api, folder):
+    async with _run_daemon(folder) as (daemon, http):
+        found = {"daemon, memory": _read_peak(daemon)}
+        before = _read_cpu(daemon)
+        for number in range(_REPEATS):
+            api.patch(
+                "canaries", "app0x", "team0", {"status": {"canaryWeight": 11 + number % 50}}, subresource="status"
+            )
+            await asyncio.sleep(0.05)
+        found["one change"] = (_read_cpu(daemon) - before) / _REPEATS
+        for route in _ROUTES:
+            before = _read_cpu(daemon)
+            for _ in range(10):
+                async with http.get(f"/{route}") as answer:
+                    assert answer.ok, await answer.text()
+                    await answer.read()
+            found[f"GET /{route}"] = (_read_cpu(daemon) - before) / 10
+        return found
+
+
+async def _measure_installation(folder, services, releases):
+    """The commands come second, so that the daemon has recorded the present release in each installation."""
+    await asyncio.to_thread(folder.mkdir, parents=True)
+    async with KubernetesApi(CRDS, [*_NAMESPACES, "default"], history=1000) as api:
+        for number in range(services):
+            old_records.add_canary(api, _NAMESPACES[number % len(_NAMESPACES)], f"app{number}x", releases)
+        api.kubeconfig(folder / "kubeconfig")
+        found = await _measure_daemon(api, folder)
+        for command in _COMMANDS:
+            found[command], peak = min([await _run_command(folder, command) for _ in range(2)])
+        return found | {"doctor, memory": peak}
+
+
+async def measure(folder):
+    figures = []
+    for services, histories in _SIZES.items():
+        new = await _measure_installation(folder / f"{services}-new", services, 0)
+        for releases in histories:
+            old = await _measure_installation(folder / f"{services}-{releases}", services, releases)
+            for name, value in old.items():
+                unit, limit = "MiB" if "memory" in name else "ms", _LIMITS.get(name) if releases == 50 else None
+                label = f"{services} services, {releases} releases: {name}"
+                figures.append(Figure("history", label, value, unit, new[name], "no releases", limit))
+    return figures
