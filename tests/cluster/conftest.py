@@ -21,6 +21,7 @@ NEED_TRAEFIK = [
         "causes",
         "coverage",
         "flagger_chart",
+        "freeze",
         "lost_sight",
         "neighbors",
         "on_call",
