@@ -213,7 +213,7 @@ class CanaryDiscovery:
         self.routes_changed(ref for ref in mains if ref not in self._claims or self._claims[ref].is_stand_in)
 
     def _build_claim(self, route: Route) -> RouteClaim | None:
-        declared, is_stand_in = discovery.declared_backends(route), False
+        declared, is_stand_in, is_annotated = discovery.declared_backends(route), False, discovery.is_annotated(route)
         if declared is not None and route.is_alternative and not declared.has_stable:
             mains = find_main_backends(route, declared.canary, self._store.routes_with_same_hosts(route))
             # A Service that can lead to the canary of a controller is no stable version.
@@ -225,7 +225,10 @@ class CanaryDiscovery:
                 is_stand_in = route.ref.kind == "Ingress"
                 expected = self._expect_for_ingress(route) if is_stand_in else self._expect_for_route(route)
                 # One deployment can remove the canary and make its version the stable one.
-                route = discovery.add_recorded_annotations(route, self._find_described_revision(route, expected))
+                described = self._find_described_revision(route, expected)
+                route = discovery.add_recorded_annotations(route, described)
+                # Each route object of the service finds that record. A closed opt-in route must not become the primary.
+                is_annotated |= described is not None and discovery.is_named_by(described, route)
                 declared = discovery.declared_backends(route) or expected
         recorded = discovery.find_recorded_stable(route, declared, self._list_revisions(route.ref))
         declared = recorded or declared
@@ -239,7 +242,7 @@ class CanaryDiscovery:
         claim = RouteClaim(
             route,
             backends,
-            discovery.is_annotated(route),
+            is_annotated,
             weighted,
             named=named,
             is_stand_in=is_stand_in,
