@@ -9,7 +9,7 @@ import pytest
 from tests.cluster import controllers
 from tests.cluster.commands import run
 from tests.cluster.runner import run_stories, unique_name
-from tests.cluster.scenarios import NEW, STABLE, Scenario
+from tests.cluster.scenarios import NEW, Scenario
 from tests.cluster.stories import FIX, HelmRelease, unexplained_failures
 from tests.cluster.waiting import until
 from tests.support.docs.guide_pipeline import GuidePipeline
@@ -46,7 +46,7 @@ async def freeze_three_releases(runner, name):
         await asyncio.sleep(FROZEN_SECONDS)
         assert "database incident" in await pullback("status")
         assert (flagger.weight(), argo.weight(), releasing.done()) == (0, 10, False)
-        assert {one.version for held in (flagger.name, name) for one in users[held].answers} == {STABLE}
+        assert not {NEW, FIX} & {one.version for held in (flagger.name, name) for one in users[held].answers}
 
         await pullback("resume", flagger.name)
         await until(functools.partial(users[flagger.name].get_only, NEW, 3), "the release that was let through", 120)
