@@ -57,7 +57,8 @@ async def freeze_three_releases(runner, name):
         assert code == 0, output
         for one, version in ((argo.name, NEW), (name, FIX)):
             await until(functools.partial(users[one].get_only, version, 3), f"the promotion of {one}", 120)
-    assert not any(map(unexplained_failures, users.values()))
+    failures = {one: unexplained_failures(users[one]) for one in names}
+    assert not any(failures.values()), str(failures)
 
 
 def test_a_freeze_holds_each_kind_of_release(target, report):

@@ -66,6 +66,7 @@ SAMPLES = {
     ),
     "kubectl delete pod VALUE -n VALUE --ignore-not-found": "kubectl delete pod podinfo-a -n shop --ignore-not-found",
     "kubectl rollout restart VALUE -n VALUE": "kubectl rollout restart deployment/podinfo-primary -n shop",
+    "kubectl edit VALUE VALUE -n VALUE": "KUBE_EDITOR=true kubectl edit virtualservice podinfo -n shop",
     "kubectl -n VALUE get pods": "kubectl -n pullback get pods",
     "kubectl scale deployment NAME -n NAMESPACE --replicas=0": "kubectl scale deployment podinfo -n shop --replicas=0",
     "kubectl get pods -l VALUE -n VALUE": "kubectl get pods -l app=podinfo -n shop",

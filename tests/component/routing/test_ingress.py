@@ -203,7 +203,7 @@ async def test_one_annotation_declares_a_canary_without_flagger(
 
         assert await ingresses.reached("shop", "shop-canary") == {"shop"}
         assert record["spec"]["canaryRef"] == {
-            "apiVersion": "networking.k8s.io/v1", "kind": "Ingress", "name": "shop-canary",
+            "apiVersion": "networking.k8s.io/v1", "kind": "Ingress", "name": "shop",
         }  # fmt: skip
         await ingresses.annotate("shop-canary", canary_weight="25", manager="kubectl-edit")
         await ingresses.wait_for_reached(("shop", "shop-canary"), {"shop"})

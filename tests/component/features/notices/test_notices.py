@@ -469,11 +469,12 @@ async def test_old_records_are_deleted_except_active_and_newest_ones(
 ) -> None:
     completed = {"phase": "Completed", "startedAt": "2026-01-01T00:00:00Z", "completedAt": "2026-01-01T00:01:00Z"}
     escalated = {"phase": "Escalated", "startedAt": "2026-01-01T00:00:00Z", "escalatedAt": "2026-01-01T00:02:00Z"}
+    await setup.add_canary()
     for name, status in {"a": completed, "b": escalated, "c": completed, "d": completed}.items():
         await setup.create(ROLLBACKS, {
             "apiVersion": "pullback.dev/v1alpha1", "kind": "Rollback",
             "metadata": {"name": name, "namespace": setup.namespace},
-            "spec": {"canaryRef": {"name": "gone"}, "revision": "r1", "reason": "old", "trigger": "Alert"},
+            "spec": {"canaryRef": {"name": "podinfo"}, "revision": "r1", "reason": "old", "trigger": "Alert"},
         })  # fmt: skip
         await setup.merge(ROLLBACKS, f"{name}/status", {"status": status})
 
