@@ -152,7 +152,7 @@ def _format_explanation(group: AlertGroup, results: list[dict[str, Any]]) -> str
 def run_plan(options: argparse.Namespace) -> int:
     settings = cluster.load_daemon_settings(options, checks_access=False)
     ref = arguments.read_canary_ref(options, settings)
-    view, is_complete = asyncio.run(_read_permitted(settings, ref.namespace))
+    view, is_complete = asyncio.run(_read_permitted(settings, ref))
     canary = cluster._require_canary(view, ref)
     snapshot, controller = view.snapshots.observe(canary.ref), controller_of(canary)
     if refusal := preconditions.check_stable_ready(snapshot):
@@ -185,18 +185,13 @@ def run_plan(options: argparse.Namespace) -> int:
     return 0
 
 
-async def _read_permitted(settings: Settings, namespace: str) -> tuple[ClusterView, bool]:
+async def _read_permitted(settings: Settings, ref: CanaryRef) -> tuple[ClusterView, bool]:
     """Also returns whether the user may read all routes that the daemon watches."""
     refused: list[Resource] = []
     async with cluster.connect(settings) as client:
-        permitted = await cluster.limit_to_permitted(settings, client, namespace)
-        view = await cluster.read_cluster(permitted, client, on_refusal=refused.append)
+        permitted = await cluster.limit_to_permitted(settings, client, ref.namespace)
+        view = await cluster.read_cluster(permitted, client, about=ref, on_refusal=refused.append)
     return view, permitted is settings and not any(resource.kind in ROUTE_KINDS for resource in refused)
-
-
-async def _read_cluster(settings: Settings) -> ClusterView:
-    async with cluster.connect(settings) as client:
-        return await cluster.read_cluster(settings, client)
 
 
 def _format_patch(patch: dict[str, Any]) -> str:
@@ -227,5 +222,7 @@ def run_history(options: argparse.Namespace) -> int:
 
 
 async def _read_rollbacks(settings: Settings, selection: RollbackFilter) -> list[dict[str, Any]]:
-    view = await _read_cluster(settings)
+    about = CanaryRef(selection.namespace or "", selection.canary) if selection.canary else None
+    async with cluster.connect(settings) as client:
+        view = await cluster.read_cluster(settings, client, about=about)
     return [one async for one in cluster.build_query_service(view, settings).rollbacks(selection)]

@@ -15,6 +15,9 @@ from daemon.model.canary import CanaryRef
 from daemon.model.resources import CANARY_REVISIONS, CONTROLLER_KINDS
 from daemon.parsing.lenient import at
 
+NO_CANARY = CanaryRef("", "")
+"""For ``about``: only the records without which the discovery could miss a service without a controller."""
+
 
 async def stream(
     lister: listing.Lister, about: CanaryRef | None, receive: Callable[[ReceivedObject], None]

@@ -79,7 +79,8 @@ async def _run_daemon(folder):
     """Yields the process and a client, when the daemon is ready and has recorded the running releases."""
     port, token = free_port(), folder / "token"
     token.write_text("0123456789abcdef" * 4)
-    callers = {"alertmanager": {"bearer_token_files": [token]}, "flagger": {"allow_anonymous": True}}
+    callers = {caller: {"bearer_token_files": [token]} for caller in ("alertmanager", "dashboard")}
+    callers["flagger"] = {"allow_anonymous": True}
     headers = {"Authorization": f"Bearer {token.read_text()}"}
     async with (
         notice_servers(folder) as servers,
