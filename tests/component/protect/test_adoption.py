@@ -151,7 +151,7 @@ async def test_protect_roll_back_upgrade_and_remove(control_plane, http, shell, 
         await cancel(pod)
         await run("unprotect", "--all", "--yes")
         assert list((await own.get(CORE, "configmaps/pullback"))["data"]) == ["pullback.yaml"]
-        await shell("helm uninstall pullback -n pullback")
+        await shell("helm uninstall pullback -n pullback --no-hooks")  # no node can run its Job
         assert (await app.get(CANARIES, "podinfo"))["spec"] == original
         assert (await watchers.get(OPERATOR, "prometheusrules"))["items"] == []
         assert (await app.record())["metadata"]["uid"] == record["metadata"]["uid"]
@@ -227,7 +227,7 @@ async def test_helm_upgrades_definitions_and_keeps_records(http, shell, pullback
     await eventually(is_current)
     await shell(f"helm upgrade pullback {CHART} -n pullback --reuse-values")
     await shell("helm rollback pullback 1 -n pullback")
-    await shell("helm uninstall pullback -n pullback")
+    await shell("helm uninstall pullback -n pullback --no-hooks")  # no node can run its Job
     after = await held.record()
     assert (after["spec"], after["status"]) == (before["spec"], before["status"])
     assert await is_current()
