@@ -144,8 +144,9 @@ image:
   # Names of Secrets: [{name: registry}]
   pullSecrets: []
 
-# There is no CPU limit, because throttling would delay rollbacks. The memory depends on the number of canaries, Deployments
-# and routes. The requests suit a few releases at once. For more, see "Many services" in docs/explanation/performance.md.
+# There is no CPU limit, because throttling would delay rollbacks. The memory depends on the number of canaries, Deployments,
+# routes and stored releases. The requests suit a few releases at once. For more, see "Many services" in
+# docs/explanation/performance.md.
 resources:
   requests: {cpu: 300m, memory: 256Mi}
   limits: {memory: 512Mi}
