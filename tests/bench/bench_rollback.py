@@ -103,7 +103,7 @@ class Bench:
         assert weights(await self._get(f"{self._api}{ROUTES.format(NAMESPACE)}/{name}")) == [100, 0]
         async with self._http.delete(record) as response:
             assert response.status == 200, await response.text()
-        await asyncio.sleep(0.005)
+        await asyncio.sleep(0.03)  # the daemon takes back what it has told Flagger, with about ten requests
         return received
 
     async def applied(self) -> dict[str, float]:
