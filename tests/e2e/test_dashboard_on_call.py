@@ -17,7 +17,7 @@ from daemon.model.release_memory import ReleaseMemory, Sums
 from daemon.model.verdict import CanaryVerdict, VerdictState
 from tests.support.builders import objects as builders
 from tests.support.builders.analyses import STEEP
-from tests.support.cluster import daemon_runner, discovered_canary, limit_setup
+from tests.support.cluster import daemon_runner, discovered_canary, limit_setup, old_records
 from tests.support.cluster.canary_setup import CANARIES, DEPLOYMENTS
 from tests.support.cluster.cli_runner import exit_code
 from tests.support.cluster.daemon_runner import eventually
@@ -369,3 +369,11 @@ async def test_a_pipeline_is_offered_no_stages_and_no_approval(chromium, release
         await expect(page.locator(".actions")).to_contain_text("Roll back")
         assert "Approve" not in await page.locator(".actions").inner_text()
         assert await page.locator(".stages").count() == 0
+
+
+async def test_the_timeline_of_an_earlier_release_is_read_when_a_person_selects_it(chromium, release):
+    old_records.add_canary(release.cluster.emulator, NAMESPACE, "cart", 10)
+    async with release.serve_dashboard(ANN) as url, browser.page(chromium) as page:
+        await page.goto(f"{url}#/canaries/{NAMESPACE}/cart")
+        await page.get_by_role("combobox", name="Revision").select_option("cart-old-7")
+        await expect(page.locator("ol.timeline")).to_contain_text("analysis of revision 0000000007 started")

@@ -131,7 +131,7 @@ def test_the_canary_owns_a_new_object() -> None:
 def test_the_full_record_has_a_value_for_each_field() -> None:
     immutable = {
         "namespace", "name", "uid", "resource_version", "created_at", "canary", "template_hash", "images", "version",
-        "canary_kind", "first_config_hash", "stored_name", "has_owner",
+        "canary_kind", "first_config_hash", "stored_name", "has_owner", "is_summary",
     }  # fmt: skip
     assert {*WRITABLE, *immutable} == {field.name for field in dataclasses.fields(CanaryRevision)}
 
