@@ -65,7 +65,7 @@ async def test_a_command_repairs_the_subset_or_changes_nothing(
     assert (await image(setup, STABLE)).endswith("v5") is bool(missing)
 
 
-async def test_a_user_of_one_namespace_sees_the_current_settings_without_a_warning(cluster, setup, tmp_path, pullback):
+async def test_a_user_of_one_namespace_sees_the_current_settings(cluster, setup, tmp_path, pullback):
     await bind(setup, the(render(MINIMAL), "ClusterRole", "pullback-operator")["rules"])
     await setup.add_canary()
     options = f"{setup.namespace}/podinfo", "-o", "json", "--kubeconfig", str(tmp_path / "ada")
@@ -78,4 +78,6 @@ async def test_a_user_of_one_namespace_sees_the_current_settings_without_a_warni
         async with running(cluster, tmp_path, kubernetes={"share_settings": True}, notices=notices):
             await eventually(is_shared)
         code, out, err = await pullback("status", *options, with_kubeconfig=False)
-        assert (code, err, json.loads(out)["canaries"][0]["notifies"]) == (0, "", [channel])
+        assert (code, json.loads(out)["canaries"][0]["notifies"]) == (0, [channel])
+        (warning,) = err.splitlines()  # this role does not reach the Lease in Pullback's namespace
+        assert warning.startswith("warning: It is unknown whether a daemon runs")
