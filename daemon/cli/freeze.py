@@ -11,16 +11,18 @@ from collections.abc import Callable, Mapping
 from typing import Any
 
 from daemon import errors
-from daemon.app.cluster_view import ClusterView
+from daemon.app.cluster_view import ClusterView, load_releases
 from daemon.app.downtime import read_doubt
 from daemon.app.gitops import build_owners
 from daemon.cli import canary_commands, cluster, terminal
 from daemon.controllers.kinds import controller_of
 from daemon.core.rollback.policy.messages import pullback_command
 from daemon.features.actions import owners, user_actions
+from daemon.features.gates.gate_context import GateContext
 from daemon.features.status.policy.freezes import end_command
 from daemon.kubernetes.canary_client import KubernetesCanaryClient
 from daemon.kubernetes.client import KubernetesClient
+from daemon.kubernetes.revision_lists import NO_CANARY
 from daemon.model import annotations, protection
 from daemon.model.blind_spots import BlindSpot
 from daemon.model.canary import Canary, CanaryRef
@@ -91,15 +93,23 @@ async def _freeze(settings: Settings, namespace: str | None, reason: str) -> _Re
         begun = {annotations.FREEZE: freeze.dump(), annotations.FREEZE_PASSED: None, annotations.ACTION_BY: None}
         view, canaries = await _read_canaries(settings, client, namespace, result)
         gates, git = cluster.build_gate_service(view, settings).context, build_owners(settings, client)
-        for canary in canaries:
-            is_asked = gates.is_asked(canary, WebhookType.CONFIRM_TRAFFIC_INCREASE)
-            if obstacle := _find_obstacle(canary, is_asked=is_asked):
-                result.failed.append((str(canary.ref), obstacle))
-        hopeless = {name for name, _ in result.failed}
-        chosen = [canary for canary in canaries if str(canary.ref) not in hopeless]
-        await _annotate_all(client, view, chosen, lambda canary: {} if canary.is_frozen else begun, result)
+
+        async def freeze_each(group: list[Canary]) -> None:
+            chosen = []
+            for canary in group:
+                if obstacle := _find_obstacle(gates, canary):
+                    result.failed.append((str(canary.ref), obstacle))
+                else:
+                    chosen.append(canary)
+            await _annotate_all(client, view, chosen, lambda canary: {} if canary.is_frozen else begun, result)
+
+        # Flagger can ask Pullback by an address that only the record of a release reveals. The others do not wait.
+        doubtful = {canary.ref: canary for canary in canaries if _is_unasked(gates, canary)}
+        await freeze_each([canary for canary in canaries if canary.ref not in doubtful])
+        await load_releases(view, client, doubtful)
+        await freeze_each(list(doubtful.values()))
         # Only now, so that these reads delay no write.
-        for canary in (canary for canary in chosen if canary.progress is not None and canary.ref in result.done):
+        for canary in (canary for canary in canaries if canary.progress is not None and canary.ref in result.done):
             if leak := await _find_leak(git, canary):
                 result.done.remove(canary.ref)
                 result.failed.append((str(canary.ref), leak))
@@ -110,11 +120,15 @@ async def _freeze(settings: Settings, namespace: str | None, reason: str) -> _Re
     return result
 
 
-def _find_obstacle(canary: Canary, *, is_asked: bool) -> str:
+def _is_unasked(gates: GateContext, canary: Canary) -> bool:
+    return controller_of(canary).traits.polls_gates and not gates.is_asked(canary, WebhookType.CONFIRM_TRAFFIC_INCREASE)
+
+
+def _find_obstacle(gates: GateContext, canary: Canary) -> str:
     """Why an annotation would not hold it. Empty if it would."""
     if canary.skips_analysis and canary.analysis_skipped is None:
         return "skipAnalysis is true, so Flagger promotes each revision at once"
-    if controller_of(canary).traits.polls_gates and not is_asked:
+    if _is_unasked(gates, canary):
         return f"Flagger does not ask Pullback before a step; to change that: {pullback_command('protect', canary.ref)}"
     return ""
 
@@ -160,7 +174,9 @@ async def _read_canaries(
     if namespace is None and set(permitted.kubernetes.scopes) != set(settings.kubernetes.scopes):
         result.failed.append(("the canaries of other namespaces", "you may not read them"))
     refused: list[Resource] = []
-    view = await cluster.read_cluster(permitted, client, warn=lambda _: None, on_refusal=refused.append)
+    view = await cluster.read_cluster(
+        permitted, client, about=NO_CANARY, warn=lambda _: None, on_refusal=refused.append
+    )
     unknown = [resource for resource in refused if resource.kind in _CANARY_KINDS]
     result.failed += [(f"the {resource.kind} objects", "you may not list them") for resource in unknown]
     unreadable = (

@@ -6,7 +6,7 @@ listed for the whole namespace.
 """
 
 import dataclasses
-from collections.abc import Callable
+from collections.abc import Callable, Collection
 
 from daemon.kubernetes import listing
 from daemon.kubernetes.revision_client import CANARY_LABEL, build_canary_label
@@ -16,22 +16,25 @@ from daemon.model.resources import CANARY_REVISIONS, CONTROLLER_KINDS
 from daemon.parsing.lenient import at
 
 NO_CANARY = CanaryRef("", "")
-"""For ``about``: only the records without which the discovery could miss a service without a controller."""
+"""For a command that needs only the records without which the discovery could miss a service without a controller."""
+_MAX_SELECTED = 60
+"""Names in one label selector. More could exceed the 4 KB that some proxies allow for a URL."""
 
 
 async def stream(
-    lister: listing.Lister, about: CanaryRef | None, receive: Callable[[ReceivedObject], None]
+    lister: listing.Lister, names: Collection[str] | None, receive: Callable[[ReceivedObject], None]
 ) -> listing.Listing:
-    """With ``about``, ``receive`` gets no record of another controller's canary. The result has no objects."""
-    if about is None:
+    """With ``names``, ``receive`` needs no record of another controller's canary. The result has no objects."""
+    if names is None or len(names) > _MAX_SELECTED:
         return await lister.list_kind([CANARY_REVISIONS], receive)
 
     def receive_own(received: ReceivedObject) -> None:
         kind, name = (at(received.document, "spec", "canaryRef", field) for field in ("kind", "name"))
-        if name == about.name or str(kind) not in CONTROLLER_KINDS:
+        if str(name) in names or str(kind) not in CONTROLLER_KINDS:
             receive(received)
 
-    selectors = f"{CANARY_LABEL}={build_canary_label(about.name)}", f"!{CANARY_LABEL}"
+    labels = ",".join(sorted(map(build_canary_label, names)))
+    selectors = f"{CANARY_LABEL} in ({labels})", f"!{CANARY_LABEL}"
     selected = (dataclasses.replace(CANARY_REVISIONS, labels=selector) for selector in selectors)
     own, _ = await listing.gather(lister.list_kind([resource], receive_own) for resource in selected)
     return own._replace(resource=own.resource and CANARY_REVISIONS)

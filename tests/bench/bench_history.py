@@ -28,7 +28,8 @@ _SIZES = {10: (50, 500), 300: (50,)}
 """By the number of services, the releases of each. The default retention keeps 50."""
 _COMMANDS = (
     f"status {_CANARY}", f"wait {_CANARY} --timeout 0", f"revert {_CANARY} --wait 0", f"plan {_CANARY}",
-    f"pause {_CANARY}", f"resume {_CANARY}", f"timeline {_CANARY}", "status", "history", "doctor",
+    f"pause {_CANARY}", f"resume {_CANARY}", f"timeline {_CANARY}", "status", "history", "pause --all",
+    "doctor",
 )  # fmt: skip
 _ROUTES = (
     "metrics", "api/v1/overview", "api/v1/canaries", f"api/v1/canaries/{_CANARY}?details=recent",

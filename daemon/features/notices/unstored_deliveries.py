@@ -4,6 +4,8 @@ import dataclasses
 from collections.abc import Awaitable, Callable
 
 from daemon import errors
+from daemon.core.cluster.store import Store
+from daemon.model.canary import CanaryRef
 from daemon.model.notice import DeliveryState
 
 _MAX_RECORDS = 10_000
@@ -17,6 +19,8 @@ class UnstoredDeliveries:
 
     def __init__(self) -> None:
         self._states: dict[str, DeliveryState] = {}
+        self._services: dict[str, CanaryRef] = {}
+        """For each key of ``_states``."""
 
     def add_to(self, stored: DeliveryState) -> DeliveryState:
         """The state with the deliveries that it lacks."""
@@ -29,14 +33,14 @@ class UnstoredDeliveries:
             rejected=tuple(dict.fromkeys((*stored.rejected, *known.rejected))),
         )
 
-    def include_in(self, update: _Update) -> _Update:
+    def include_in(self, ref: CanaryRef, update: _Update) -> _Update:
         """An update that also writes the deliveries that are not stored yet."""
 
         async def update_with_known(change: _Change) -> DeliveryState:
-            stored = await update(lambda one: self._remember(change(self.add_to(one))))
+            stored = await update(lambda one: self._remember(ref, change(self.add_to(one))))
             known = self.add_to(stored)
             if known is stored:
-                self._states.pop(stored.dedup_key, None)
+                self._drop(stored.dedup_key)
             return known
 
         return update_with_known
@@ -46,8 +50,32 @@ class UnstoredDeliveries:
         if state.dedup_key in self._states:
             raise errors.Unavailable(f"the API server does not store which notices {state.channel} has received")
 
-    def _remember(self, state: DeliveryState) -> DeliveryState:
+    def forget(self, ref: CanaryRef) -> None:
+        for key in [key for key, service in self._services.items() if service == ref]:
+            self._drop(key)
+
+    def _remember(self, ref: CanaryRef, state: DeliveryState) -> DeliveryState:
         self._states[state.dedup_key] = state
+        self._services[state.dedup_key] = ref
         if len(self._states) > _MAX_RECORDS:
-            del self._states[next(iter(self._states))]
+            self._drop(next(iter(self._states)))
         return state
+
+    def _drop(self, key: str) -> None:
+        self._states.pop(key, None)
+        self._services.pop(key, None)
+
+
+@dataclasses.dataclass(frozen=True, slots=True)
+class DeletedServices:
+    """A listener of the store. A 404 does not show a deletion, because an API server that starts answers so too."""
+
+    store: Store
+    deliveries: UnstoredDeliveries
+
+    def handle_change(self, ref: CanaryRef) -> None:
+        if self.store.canary(ref) is None and not self.store.records(ref) and not self.store.revisions(ref):
+            self.deliveries.forget(ref)
+
+    def handle_deleted_record(self, ref: CanaryRef, name: str) -> None:
+        """``handle_change`` follows."""

@@ -19,8 +19,6 @@ def count_keys(text):
             for name, value in getattr(owner, "__dict__", {}).items():
                 if isinstance(value, dict):
                     found[f"{type(owner).__name__}.{name}"] += sum(text in repr(key) for key in value)
-    # It has a fixed size, and must remember a sent notice after a 404, which a starting API server answers too.
-    del found["UnstoredDeliveries._states"]
     return dict(+found)
 
 

@@ -59,6 +59,24 @@ async def test_a_command_reads_only_the_records_of_its_canary(api, setup, pullba
     assert read == {f"cart-old-{number}" for number in range(5)}
 
 
+@pytest.mark.parametrize("has_label", [True, False], ids=["format 14", "earlier formats"])
+async def test_the_history_reads_only_the_records_of_what_it_shows(api, setup, pullback, monkeypatch, has_label):
+    for name in ("cart", "pay"):
+        old_records.add_canary(api, setup.namespace, name, 5, has_label=has_label)
+    metadata, spec = (
+        {"namespace": setup.namespace, "name": "by-hand"},
+        {"canaryRef": {"name": "cart"}, "reason": "errors"},
+    )
+    api.create({"apiVersion": "pullback.dev/v1alpha1", "kind": "Rollback", "metadata": metadata, "spec": spec})
+    read, parse = set(), revision_client.read_revision
+    monkeypatch.setattr(revision_client, "read_revision", lambda one: read.add(one["metadata"]["name"]) or parse(one))
+
+    _, printed, _ = await pullback("history", "-n", setup.namespace)
+
+    assert f"{setup.namespace}/cart" in printed
+    assert read == {f"cart-old-{number}" for number in range(5)}
+
+
 async def test_the_timeline_has_the_course_of_each_release(api, setup, pullback):
     old_records.add_canary(api, setup.namespace, "cart", 20)
     _, printed, _ = await pullback("timeline", f"{setup.namespace}/cart")
