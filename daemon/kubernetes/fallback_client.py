@@ -5,9 +5,9 @@ from collections.abc import Mapping
 from typing import Any
 
 from daemon import errors
-from daemon.compat import stored
 from daemon.kubernetes import deployments
 from daemon.kubernetes.client import KubernetesClient
+from daemon.migrations import stored
 from daemon.model.canary import CanaryRef, Workload
 from daemon.model.resources import SERVICES
 from daemon.ownership import Actor

@@ -7,9 +7,9 @@ import json
 from collections.abc import Mapping
 from typing import Any
 
-from daemon.compat import stored
 from daemon.kubernetes import controller_clock, managed_fields
 from daemon.kubernetes.object_parser import object_parser
+from daemon.migrations import stored
 from daemon.model import annotations as model_annotations
 from daemon.model import suspension, webhook_copy
 from daemon.model.analysis import ControllerAnalysis, TeamWebhook, describe_failures

@@ -6,9 +6,9 @@ from collections.abc import Mapping
 from typing import Any
 
 from daemon import errors
-from daemon.compat import names, stored
 from daemon.kubernetes import helm_values, ignore_rules
 from daemon.kubernetes.client import KubernetesClient
+from daemon.migrations import names, stored
 from daemon.model import field_owner
 from daemon.model.field_owner import FieldOwner, Undo
 from daemon.model.gitops import GitOpsOwner, GitOpsState, Suspension

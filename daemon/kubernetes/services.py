@@ -3,9 +3,9 @@
 from collections.abc import Mapping
 from typing import Any
 
-from daemon.compat import stored
 from daemon.kubernetes.fallback_client import ORIGINAL_SELECTOR
 from daemon.kubernetes.object_parser import object_parser
+from daemon.migrations import stored
 from daemon.model.annotations import FREEZE, FREEZE_PASSED, PROTECTED_CANARY, read_declared_workloads
 from daemon.model.freeze import read_freeze
 from daemon.model.service import ServicePort, ServiceSpec

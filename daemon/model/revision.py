@@ -10,7 +10,7 @@ import re
 from collections.abc import Iterable, Mapping
 from typing import Any
 
-from daemon.compat import stored
+from daemon.migrations import stored
 from daemon.model.canary import Canary, CanaryRef, Workload, read_spec_hash
 from daemon.model.configuration import ConfigHistory, RecordedVersion, add_suffix
 from daemon.model.gate import CheckState, ImageDigest

@@ -17,7 +17,6 @@ from typing import Annotated, Any
 import pydantic
 
 from daemon import errors
-from daemon.compat import stored
 from daemon.features.gates.checks import (
     TIMEOUT_MARGIN_SECONDS,
     CheckDependencies,
@@ -30,6 +29,7 @@ from daemon.features.gates.checks import (
 )
 from daemon.features.gates.checks.templates import fill_known, read_variables
 from daemon.kubernetes.client import KubernetesClient
+from daemon.migrations import stored
 from daemon.model.gate import CheckResult, CheckTarget
 from daemon.model.resources import CONFIG_MAPS, JOBS, PODS
 from daemon.ownership import Actor

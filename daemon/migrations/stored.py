@@ -4,7 +4,7 @@ import collections
 from collections.abc import Iterable, Mapping
 from typing import Any
 
-from daemon.compat import names
+from daemon.migrations import names
 
 _OLD_ANNOTATIONS = {new: old for old, new in names.ANNOTATIONS.items()}
 _INGRESS_MATCH = ("host", "path", "pathType")

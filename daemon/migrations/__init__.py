@@ -1,0 +1,1 @@
+"""Reads what earlier releases have stored. It runs at the edge, so all other code knows only the present format."""
