@@ -48,8 +48,6 @@ class DoctorContext:
     """``gates.checks`` of the configuration."""
     is_given: Callable[[Canary], bool]
     """Whether polled alerts without a route count for a canary."""
-    shared_flagger_user: str | None = None
-    """The user name of the deprecated password for all namespaces, if there is one."""
     external_labels: Mapping[str, str] = dataclasses.field(default_factory=dict)
     """Labels that Prometheus adds to all alerts."""
     canary_namespaces: tuple[str, ...] = ()
@@ -90,7 +88,6 @@ def build_context(settings: Settings, budget: float = 60.0) -> DoctorContext:
         polls_default_receiver=bool(settings.alert_polling.alertmanager_urls) and not settings.alert_polling.receiver,
         polled=settings.alert_polling.selection.match if settings.alert_polling.alertmanager_urls else (),
         poll_interval=settings.alert_polling.interval,
-        shared_flagger_user=settings.web.flagger.username if settings.web.flagger.password_files else None,
     )
 
 

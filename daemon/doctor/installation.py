@@ -14,16 +14,12 @@ from daemon.settings import Settings
 
 
 def examine_settings(settings: Settings) -> list[Finding]:
-    findings = [
-        warn("settings/deprecated", "configuration", one, "current settings", "see docs/how-to/upgrade.md")
-        for one in settings.deprecations
-    ]
-    if settings.rollback.dry_run:
-        findings.append(warn(
-            "settings/dry-run", "configuration rollback.dry_run", "dry run: Pullback rolls back no canary", "false",
-            "remove the setting when `pullback history` shows the rollbacks that you expect",
-        ))  # fmt: skip
-    return findings
+    if not settings.rollback.dry_run:
+        return []
+    return [warn(
+        "settings/dry-run", "configuration rollback.dry_run", "dry run: Pullback rolls back no canary", "false",
+        "remove the setting when `pullback history` shows the rollbacks that you expect",
+    )]  # fmt: skip
 
 
 async def examine_definitions(client: KubernetesClient) -> list[Finding]:

@@ -1,6 +1,6 @@
 """The names of earlier releases, each with the name that replaces it."""
 
-from daemon.parsing.renames import Renames
+from daemon.migrations.renames import Renames
 
 # fmt: off
 

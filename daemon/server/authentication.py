@@ -72,11 +72,7 @@ class TokenAuthenticator:
 class WebhookAuthenticator:
     """Accepts Flagger's webhooks: the username is a namespace, the password is ``webhook_password`` of it."""
 
-    def __init__(
-        self, *, secret_files: Sequence[pathlib.Path], anonymous: bool, shared: TokenAuthenticator | None = None
-    ) -> None:
-        """``shared`` accepts the deprecated credentials that are valid for all namespaces."""
-        self._shared = shared
+    def __init__(self, *, secret_files: Sequence[pathlib.Path], anonymous: bool) -> None:
         self._secrets = [FileSecret(path) for path in secret_files]
         self.anonymous = anonymous
 
@@ -89,9 +85,7 @@ class WebhookAuthenticator:
         return bool(self._secrets)
 
     def authenticate(self, authorization: str) -> str | None:
-        """The namespace whose canaries the caller may name; empty for all. None without valid credentials."""
-        if self._shared is not None and self._shared.accepts(authorization):
-            return ""
+        """The namespace whose canaries the caller may name. None without valid credentials."""
         scheme, _, value = authorization.partition(" ")
         if scheme.lower() != "basic":
             return None

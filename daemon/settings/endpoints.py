@@ -36,16 +36,6 @@ class WebhookAuthenticationSettings(Group):
     allow_anonymous: bool = False
     """Accept webhooks without credentials, for every namespace. For a service mesh that authenticates callers
     itself."""
-    password_files: tuple[pathlib.Path, ...] = ()
-    """Deprecated: use ``secret_files``. Files with one password each that is valid for all namespaces."""
-    bearer_token_files: tuple[pathlib.Path, ...] = ()
-    """Deprecated: use ``secret_files``. Files with one token each that is valid for all namespaces."""
-    username: str = "pullback"
-    """Deprecated. The user name for ``password_files``."""
-
-    @property
-    def has_shared_credentials(self) -> bool:
-        return bool(self.password_files or self.bearer_token_files)
 
 
 class TlsSettings(Group):

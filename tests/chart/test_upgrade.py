@@ -6,7 +6,7 @@ import pytest
 import yaml
 
 from daemon import errors, settings
-from tests.chart.rendering import CHART, MINIMAL, of, refusal, render, texts, the
+from tests.chart.rendering import CHART, MINIMAL, refusal, render, the
 from tests.support.cluster import released
 from tests.support.cluster.api import ROOT
 
@@ -15,39 +15,64 @@ def configuration(manifests):
     return settings.parse(the(manifests, "ConfigMap", "pullback")["data"]["pullback.yaml"], "chart", {})
 
 
-@pytest.mark.parametrize("commit", released.COMMITS)
-def test_reused_values_render_without_the_new_defaults(commit, tmp_path):
+def test_reused_values_render_without_the_new_defaults(tmp_path):
     chart = shutil.copytree(CHART, tmp_path / "pullback")
-    shutil.copy(released.DATA / f"values-{commit}.yaml", chart / "values.yaml")
+    shutil.copy(released.DATA / f"values-{released.PREVIOUS}.yaml", chart / "values.yaml")
     enabled = {
         name: {"enabled": True} for name in ("networkPolicy", "prometheusRule", "alertmanagerConfig", "serviceMonitor")
     }
-    manifests = render(MINIMAL | enabled, chart=chart)
+    # The manual of that release ends the use of the shared password with an empty list.
+    manifests = render(MINIMAL | enabled | {"secrets": {"flagger": {"passwords": []}}}, chart=chart)
     loaded = configuration(manifests)
     assert loaded.lifecycle.shutdown_delay == 5
-    files = (*loaded.web.flagger.password_files, *loaded.web.flagger.secret_files)
-    assert [path.name for path in files] == ["password" if commit == "66a7de6" else "secret"]
+    assert [path.name for path in loaded.web.flagger.secret_files] == ["secret"]
     assert [one["port"] for one in the(manifests, "Service")["spec"]["ports"]] == [8080, 80]
-    assert bool(of(manifests, "ClusterRole", "pullback-captain")) == (commit == "66a7de6")
     assert "<no value>" not in str(manifests)
 
 
-def test_old_names_replace_the_defaults_of_the_new_ones():
-    values = MINIMAL | {
-        "service": {"hookPort": 0},
-        "secrets": {"console": {"passwords": [{"secretName": "page", "key": "password"}]}},
-        "config": {"lifecycle": {"linger": "1m10s"}, "rollback": {"second_brake": "divert"}, "pull": {"every": 7}},
-    }
-    manifests = render(values)
-    loaded = configuration(manifests)
-    assert (loaded.lifecycle.shutdown_delay, loaded.rollback.fallback, loaded.alert_polling.interval) == (
-        70,
-        "redirect",
-        7,
-    )
-    assert loaded.web.dashboard.password_files
-    assert len(the(manifests, "Service")["spec"]["ports"]) == 1
-    assert "service.hookPort is deprecated; use service.webhookPort" in texts(values)["NOTES.txt"]
+def variable(name, value):
+    return {"extraEnv": [{"name": name, "value": value}]}
+
+
+@pytest.mark.parametrize(
+    ("values", "named"),
+    [
+        ({"service": {"hookPort": 0}}, "hookPort"),
+        ({"people": {"captain": {"aggregateToAdmin": True}}}, "captain"),
+        ({"secrets": {"console": {"passwords": []}}}, "console"),
+        ({"networkPolicy": {"egress": {"notices": {}}}}, "notices"),
+        ({"networkPolicy": {"egress": {"prometheus": {}}}}, "prometheus"),
+        ({"secrets": {"flagger": {"passwords": [{"secretName": "a", "key": "b"}]}}}, "secrets.flagger.passwords"),
+        ({"secrets": {"flagger": {"bearerTokens": [{"secretName": "a", "key": "b"}]}}}, "secrets.flagger.bearerTokens"),
+        ({"config": {"web": {"flagger": {"password_files": ["/mnt/a"]}}}}, "config.web.flagger.password_files"),
+        ({"config": {"lifecycle": {"linger": "1m"}}}, "config.lifecycle.linger"),
+        ({"config": {"rollback": {"fallback": "divert"}}}, "config.rollback.fallback"),
+        (variable("PULLBACK_PULL__EVERY", "7s"), "PULLBACK_PULL__EVERY"),
+        (variable("PULLBACK_ROLLBACK__MAILBOX", "7"), "PULLBACK_ROLLBACK__MAILBOX"),
+        (variable("PULLBACK_ROLLBACK__FALLBACK", "divert"), "PULLBACK_ROLLBACK__FALLBACK"),
+        (variable("PULLBACK_RECORDS", '{"keep": 5}'), "PULLBACK_RECORDS"),
+        (variable("PULLBACK_RETENTION", '{"keep": 5}'), "PULLBACK_RETENTION.keep"),
+    ],
+)
+def test_helm_refuses_a_name_of_the_first_version(values, named):
+    assert named in refusal(MINIMAL | values)
+
+
+def test_helm_accepts_the_variables_that_the_daemon_accepts():
+    variables = {
+        "PULLBACK_LOG__LEVEL": "DEBUG", "PULLBACK_DETECTION__MODE": "off", "PULLBACK_RETENTION": '{"max_age": "7d"}',
+        "PULLBACK_NOTICES__CHANNELS__TEAM__CHANNEL": "C1", "PULLBACK_LOG__FORMAT": "$(FORMAT)", "HTTPS_PROXY": "{",
+        "PULLBACK_KUBERNETES__NAMESPACES": '["shop"]', "PULLBACK_PORT": "80",
+    }  # fmt: skip
+    given = [{"name": name, "value": value} for name, value in variables.items()]
+    given.append({"name": "PULLBACK_ROLLBACK__FALLBACK", "valueFrom": {"configMapKeyRef": {"name": "a", "key": "b"}}})
+    (container,) = the(render(MINIMAL | {"extraEnv": given}), "Deployment")["spec"]["template"]["spec"]["containers"]
+    assert container["env"][1:] == given
+
+
+@pytest.mark.parametrize(("config", "shares"), [({}, True), ({"kubernetes": {"share_settings": False}}, False)])
+def test_the_chart_shares_the_settings_unless_told_otherwise(config, shares):
+    assert configuration(render(MINIMAL | {"config": config})).kubernetes.share_settings is shares
 
 
 @pytest.mark.parametrize(
@@ -75,7 +100,7 @@ def test_helm_refuses_an_unknown_option_of_a_channel():
 
 
 @pytest.mark.parametrize(
-    "path", [ROOT / "config/pullback.yaml", released.DATA / "settings-66a7de6.yaml"], ids=["new", "old"]
+    "path", [ROOT / "config/pullback.yaml", released.DATA / f"settings-{released.PREVIOUS}.yaml"], ids=["new", "old"]
 )
 def test_helm_accepts_every_setting_and_an_empty_group(path):
     config = yaml.safe_load(path.read_text().replace("/etc/pullback/secrets", "/mnt")) | {"rollback": None}

@@ -56,7 +56,7 @@ RETIRED_PHRASES = {
     "whoever": "a noun",
 }
 
-LIST_OLD_NAMES = {"CHANGELOG.md", "renamed.md", "renamed-values.yaml"}
+LIST_OLD_NAMES = {"CHANGELOG.md"}
 
 NAMES = re.compile(rf"\b({'|'.join(RETIRED_NAMES)})\b")
 PHRASES = re.compile(r"\b(" + "|".join(RETIRED_PHRASES).replace(" ", r"[\s#]+") + r")\b", re.IGNORECASE)

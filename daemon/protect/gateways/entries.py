@@ -25,7 +25,6 @@ def remove(discovered: Mapping[str, Any], keys: Collection[str]) -> dict[str, An
 
 
 def _write(discovered: Mapping[str, Any], entries: Iterable[GatewaySettings]) -> dict[str, Any]:
-    # An earlier version, after `helm rollback`, does not start with a field that it does not know.
-    listed = [one.model_dump(mode="json", exclude=set() if one.serves else {"serves"}) for one in entries]
+    listed = [one.model_dump(mode="json") for one in entries]
     others = {group: values for group, values in discovered.items() if group != "detection"}
     return others | ({"detection": {"gateways": listed}} if listed else {})

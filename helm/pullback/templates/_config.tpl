@@ -26,7 +26,8 @@
 {{- $path := include "pullback.tlsPath" . -}}
 {{- $_ := set $web "tls" (dict "certificate_file" (printf "%s/tls.crt" $path) "key_file" (printf "%s/tls.key" $path)) -}}
 {{- end -}}
-{{- $generated := dict "web" $web "kubernetes" (dict "namespaces" (uniq .Values.rbac.namespaces)) "lease" (dict "name" (include "pullback.fullname" .)) -}}
+{{- $kubernetes := dict "namespaces" (uniq .Values.rbac.namespaces) "share_settings" true -}}
+{{- $generated := dict "web" $web "kubernetes" $kubernetes "lease" (dict "name" (include "pullback.fullname" .)) -}}
 {{- toYaml (mustMergeOverwrite $generated (deepCopy .Values.config)) -}}
 {{- end -}}
 

@@ -22,12 +22,13 @@
 {{- end -}}
 {{- end -}}
 {{- with $config.web.flagger -}}
-{{- if not (or .secret_files .password_files .bearer_token_files .allow_anonymous) -}}
+{{- if not (or .secret_files .allow_anonymous) -}}
 {{- fail "secrets.flagger: expected a webhookSecret (secretName and key), or config.web.flagger.allow_anonymous=true if a service mesh authenticates callers" -}}
 {{- end -}}
 {{- end -}}
 {{- include "pullback.refusedFiles" . -}}
 {{- include "pullback.refusedName" . -}}
+{{- include "pullback.refusedBindings" . -}}
 {{- if not (eq (int (default 8080 $config.web.port)) 8080) -}}
 {{- fail "config.web.port: the container's port is 8080; the Service's is service.port" -}}
 {{- end -}}
@@ -60,6 +61,38 @@
 {{- end -}}
 {{- if semverCompare "<1.30-0" $.Capabilities.KubeVersion.Version -}}
 {{- fail (printf "people.approvalPolicy: needs Kubernetes 1.30 or newer (ValidatingAdmissionPolicy), this is %s" $.Capabilities.KubeVersion.Version) -}}
+{{- end -}}
+{{- end -}}
+{{- end -}}
+{{- end -}}
+
+{{/* After an upgrade, each webhook with a shared password would get 401. An empty list has ended its use. */}}
+{{- define "pullback.refusedCredentials" -}}
+{{- $step := "the shared password of Flagger was removed; see \"Replace the shared password of Flagger\" in CHANGELOG.md" -}}
+{{- $flagger := .Values.secrets.flagger -}}
+{{- range $name := list "passwords" "bearerTokens" -}}
+{{- if get $flagger $name -}}{{- fail (printf "secrets.flagger.%s: %s" $name $step) -}}{{- end -}}
+{{- $_ := unset $flagger $name -}}
+{{- end -}}
+{{- if has (dict "secretName" "pullback-flagger" "key" "secret") (default (list) $flagger.webhookSecrets) -}}
+{{- $keys := (lookup "v1" "Secret" .Release.Namespace "pullback-flagger").data | default (dict) -}}
+{{- if and $keys.password (not $keys.secret) -}}
+{{- fail (printf "the Secret pullback-flagger has the key password, and no key secret: %s" $step) -}}
+{{- end -}}
+{{- end -}}
+{{- end -}}
+
+{{/* An upgrade deletes the first name of the approver's ClusterRole. A binding to it would silently grant nothing. */}}
+{{- define "pullback.refusedBindings" -}}
+{{- $name := include "pullback.fullname" . -}}
+{{- $removed := printf "%s-captain" $name -}}
+{{- if and .Values.people.create (lookup "rbac.authorization.k8s.io/v1" "ClusterRole" "" $removed) -}}
+{{- range $kind := list "RoleBinding" "ClusterRoleBinding" -}}
+{{- range (lookup "rbac.authorization.k8s.io/v1" $kind "" "").items -}}
+{{- if and (eq .roleRef.kind "ClusterRole") (eq .roleRef.name $removed) -}}
+{{- $binding := list .metadata.namespace .metadata.name | compact | join "/" -}}
+{{- fail (printf "the ClusterRole %s was removed; replace the %s %s by a binding to %s-approver" $removed $kind $binding $name) -}}
+{{- end -}}
 {{- end -}}
 {{- end -}}
 {{- end -}}

@@ -60,6 +60,25 @@ files/settings.json. Removes empty groups, so that other templates need not expe
 {{- end -}}
 {{- end -}}
 
+{{/* Fails for a variable that sets no setting, so that Helm changes nothing. Other variables are valid, as in the daemon. */}}
+{{- define "pullback.checkVariable" -}}
+{{- $names := trimPrefix "PULLBACK_" .name | lower | splitList "__" -}}
+{{- $isGroup := hasPrefix "{" (trim .value) -}}
+{{- if and (hasPrefix "PULLBACK_" .name) (or $isGroup (gt (len $names) 1)) -}}
+{{- $rule := .rule -}}
+{{- range $name := $names -}}
+{{- if and $rule.fields (not (hasKey $rule.fields $name)) -}}
+{{- fail (printf "extraEnv: %s: no such setting; expected one of %s" $.name (keys $rule.fields | sortAlpha | join ", ")) -}}
+{{- end -}}
+{{- $rule = get (default (dict) $rule.fields) $name | default (dict) -}}
+{{- end -}}
+{{- /* Only the pod knows the value of a reference. */ -}}
+{{- if and (or $isGroup $rule.enum) (ne .value "<nil>") (not (contains "$(" .value)) -}}
+{{- include "pullback.checkSetting" (dict "value" (ternary (fromJson .value) .value $isGroup) "rule" $rule "path" (print "extraEnv: " .name)) -}}
+{{- end -}}
+{{- end -}}
+{{- end -}}
+
 {{/* The seconds of a duration such as 5, 250ms or 1h30m. Empty for another text. */}}
 {{- define "pullback.duration" -}}
 {{- $text := toString . | nospace -}}

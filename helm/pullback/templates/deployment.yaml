@@ -65,11 +65,6 @@ spec:
             # Also for `kubectl exec ... pullback status`.
             - name: PULLBACK_CONFIG
               value: /etc/pullback/config/pullback.yaml
-            {{- if not (hasKey $config.kubernetes "share_settings") }}
-            # Not in the ConfigMap, which commands of earlier versions must be able to read.
-            - name: PULLBACK_KUBERNETES__SHARE_SETTINGS
-              value: "true"
-            {{- end }}
             {{- with .Values.extraEnv }}
             {{- toYaml . | nindent 12 }}
             {{- end }}

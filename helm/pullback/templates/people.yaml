@@ -73,14 +73,12 @@ rules:
     resources: [leases]
     resourceNames: [{{ $name }}]
     verbs: [get]
-{{- range $role := include "pullback.approverRoles" . | splitList " " }}
-{{- with $ }}
 ---
 # Approves promotions and advances stages by annotations, and ends rollbacks by deleting or annotating them.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
 metadata:
-  name: {{ $name }}-{{ $role }}
+  name: {{ $name }}-approver
   labels: {{- include "pullback.labels" . | nindent 4 }}
     {{- if .Values.people.approver.aggregateToAdmin }}
     rbac.authorization.k8s.io/aggregate-to-admin: "true"
@@ -130,6 +128,4 @@ rules:
     resources: [leases]
     resourceNames: [{{ $name }}]
     verbs: [get]
-{{- end }}
-{{- end }}
 {{- end }}

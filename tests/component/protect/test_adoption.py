@@ -46,7 +46,7 @@ def control_plane(tmp_path):
 
 @pytest.fixture
 def shell(control_plane, tmp_path):
-    async def run(command):
+    async def run(command, *, fails=False):
         program, *words = command.split()
         environment = {"KUBECONFIG": str(control_plane.kubeconfig), "HOME": str(tmp_path)}
         done = await asyncio.to_thread(
@@ -57,8 +57,8 @@ def shell(control_plane, tmp_path):
             text=True,
             check=False,
         )
-        assert done.returncode == 0, done.stderr
-        return done.stdout
+        assert bool(done.returncode) == fails, done.stderr
+        return done.stderr if fails else done.stdout
 
     return run
 
@@ -206,10 +206,10 @@ async def test_a_command_gets_the_files_of_the_pods(control_plane, shell):
     ("install", "upgrade"), [("", ""), ("--server-side=false", "--take-ownership")], ids=["4", "3"]
 )
 async def test_helm_upgrades_definitions_and_keeps_records(http, shell, pullback, tmp_path, install, upgrade):
-    """The first release, installed as Helm 4 and as Helm 3 do it."""
+    """The definitions of the first release, installed as Helm 4 and as Helm 3 do it."""
     old = shutil.copytree(CHART, tmp_path / "old", ignore=shutil.ignore_patterns("*.pullback.dev.yaml"))
     shutil.copy(released.DATA / "definitions-66a7de6.yaml", old / "crds")
-    shutil.copy(released.DATA / "values-66a7de6.yaml", old / "values.yaml")
+    shutil.copy(released.DATA / f"values-{released.PREVIOUS}.yaml", old / "values.yaml")
     await shell(f"helm install pullback {old} {INSTALL} {install}")
     for name in ("held", "running", "gateway"):
         await shell(f"kubectl create namespace {name}")
@@ -218,8 +218,7 @@ async def test_helm_upgrades_definitions_and_keeps_records(http, shell, pullback
     before = await held.record()
     assert "fail  cluster/definitions" in (await pullback("doctor"))[1]
 
-    notes = await shell(f"helm upgrade pullback {CHART} -n pullback --reuse-values {upgrade}")
-    assert "service.hookPort is deprecated" in notes
+    await shell(f"helm upgrade pullback {CHART} -n pullback --reuse-values {upgrade}")
 
     async def is_current():
         return "ok    cluster/definitions" in (await pullback("doctor"))[1]
@@ -231,3 +230,18 @@ async def test_helm_upgrades_definitions_and_keeps_records(http, shell, pullback
     after = await held.record()
     assert (after["spec"], after["status"]) == (before["spec"], before["status"])
     assert await is_current()
+
+
+async def test_an_upgrade_that_would_lock_somebody_out_changes_nothing(shell):
+    upgrade = f"helm upgrade pullback {CHART} -n pullback --reuse-values"
+    await shell("kubectl create namespace pullback")
+    await shell(f"kubectl -n pullback create secret generic pullback-flagger --from-literal=password={'a' * 32}")
+    assert "shared password of Flagger" in await shell(f"helm install pullback {CHART} {INSTALL}", fails=True)
+    await shell("kubectl -n pullback delete secret pullback-flagger")
+    await shell(f"helm install pullback {CHART} {INSTALL}")
+
+    await shell("kubectl create clusterrole pullback-captain --verb=get --resource=pods")
+    await shell("kubectl -n shop create rolebinding captains --clusterrole=pullback-captain --group=captains")
+    assert "replace the RoleBinding shop/captains by a binding to pullback-approver" in await shell(upgrade, fails=True)
+    await shell("kubectl -n shop delete rolebinding captains")
+    assert "REVISION: 2" in await shell(upgrade)

@@ -8,10 +8,14 @@ import yaml
 from tests.support.cluster.api import ROOT
 
 DATA = ROOT / "tests/data/upgrade"
-COMMITS = ("66a7de6", "cb98a9e", "1588a0e", "0790167", "b532537d")
-"""The releases whose values and settings are recorded, besides their state."""
+PREVIOUS = "b532537d"
+"""The release whose values and settings must keep working."""
 STATES = (
-    *COMMITS,
+    "66a7de6",
+    "cb98a9e",
+    "1588a0e",
+    "0790167",
+    PREVIOUS,
     "d49e397f",
     "b2e2537",
     "29e4866c",

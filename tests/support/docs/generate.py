@@ -32,7 +32,6 @@ def check_kinds() -> str:
 FILES: Mapping[str, Callable[[], str]] = {
     "helm/pullback/files/route-kinds.yaml": route_kinds,
     "helm/pullback/files/check-kinds.yaml": check_kinds,
-    "helm/pullback/files/renamed-values.yaml": chart_files.renamed_values,
     "helm/pullback/files/settings.json": chart_files.settings_rules,
     "helm/pullback/README.md": chart_readme.chart_readme,
     verdict_schema.DEFINITION: verdict_schema.definition,

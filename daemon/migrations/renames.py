@@ -1,11 +1,8 @@
 """Applies a table of renames to a JSON document."""
 
 import dataclasses
-from collections.abc import Callable, Mapping
+from collections.abc import Mapping
 from typing import Any
-
-Report = Callable[[str, str], None]
-"""Receives the old and the new form of each name that is found."""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
@@ -19,13 +16,11 @@ class Renames:
     below: Mapping[str, "Renames"] = dataclasses.field(default_factory=dict)
     """The renames within fields, by their new names."""
 
-    def upgrade(self, document: Any, report: Report | None = None, path: tuple[str, ...] = ()) -> Any:
+    def upgrade(self, document: Any) -> Any:
         """A copy with the new names. If a field is present under both names, the new one counts."""
         if isinstance(document, list):
-            return [one if isinstance(one, list) else self.upgrade(one, report, path) for one in document]
+            return [one if isinstance(one, list) else self.upgrade(one) for one in document]
         if isinstance(document, str) and document in self.values:
-            if report:
-                report(f"{'.'.join(path)}: {document}", self.values[document])
             return self.values[document]
         if not isinstance(document, dict):
             return document
@@ -33,19 +28,10 @@ class Renames:
         for old, new in self.keys.items():
             if old in upgraded:
                 upgraded.setdefault(new, upgraded.pop(old))
-                if report:
-                    report(".".join((*path, old)), ".".join((*path, new)))
         for name, renames in self.below.items():
             if name in upgraded:
-                upgraded[name] = renames.upgrade(upgraded[name], report, (*path, name))
+                upgraded[name] = renames.upgrade(upgraded[name])
         return upgraded
-
-    def upgrade_path(self, path: tuple[str, ...]) -> tuple[str, ...]:
-        """The new path of a field."""
-        if not path:
-            return ()
-        name = self.keys.get(path[0], path[0])
-        return (name, *self.below.get(name, Renames()).upgrade_path(path[1:]))
 
     def extend_removals(self, patch: Any) -> Any:
         """A merge patch that removes a field must remove it under its old name too, or the old value counts again."""
