@@ -7,7 +7,7 @@ from typing import Any
 from daemon import errors
 from daemon.kubernetes import deployments
 from daemon.kubernetes.client import KubernetesClient
-from daemon.migrations import stored
+from daemon.migrations.annotations import read_annotation, write_annotation
 from daemon.model.canary import CanaryRef, Workload
 from daemon.model.resources import SERVICES
 from daemon.ownership import Actor
@@ -66,7 +66,7 @@ class KubernetesFallbackClient:
         body = {
             "metadata": {
                 "resourceVersion": metadata.get("resourceVersion"),
-                "annotations": stored.write_annotation(ORIGINAL_SELECTOR, annotation),
+                "annotations": write_annotation(ORIGINAL_SELECTOR, annotation),
             },
             "spec": {"selector": changes},
         }  # fmt: skip
@@ -79,7 +79,7 @@ def _read_selector(service: Mapping[str, Any]) -> dict[str, Any]:
 
 
 def _read_annotation(service: Mapping[str, Any]) -> str:
-    return str(stored.read_annotation(mapping(service["metadata"].get("annotations")), ORIGINAL_SELECTOR) or "")
+    return str(read_annotation(mapping(service["metadata"].get("annotations")), ORIGINAL_SELECTOR) or "")
 
 
 def _describe_difference(canary_service: Mapping[str, Any], stable_service: Mapping[str, Any]) -> str:

@@ -9,7 +9,7 @@ from typing import Any
 
 from daemon.kubernetes import controller_clock, managed_fields
 from daemon.kubernetes.object_parser import object_parser
-from daemon.migrations import stored
+from daemon.migrations.annotations import read_annotation
 from daemon.model import annotations as model_annotations
 from daemon.model import suspension, webhook_copy
 from daemon.model.analysis import ControllerAnalysis, TeamWebhook, describe_failures
@@ -275,7 +275,7 @@ def _read_skipped_analysis(annotations: Mapping[str, str]) -> SkippedAnalysis | 
 
 
 def _read_saved_deadline(annotations: Mapping[str, str]) -> SavedDeadline | None:
-    value = str(stored.read_annotation(annotations, SAVED_DEADLINE) or "")
+    value = str(read_annotation(annotations, SAVED_DEADLINE) or "")
     if value == ABSENT:
         return SavedDeadline(None)
     is_valid = formats.is_digits(value) and len(value) <= _MAX_DEADLINE_DIGITS

@@ -8,7 +8,7 @@ from typing import Any
 from daemon import errors
 from daemon.kubernetes import helm_values, ignore_rules
 from daemon.kubernetes.client import KubernetesClient
-from daemon.migrations import names, stored
+from daemon.migrations.annotations import SUSPENSION, read_annotation
 from daemon.model import field_owner
 from daemon.model.field_owner import FieldOwner, Undo
 from daemon.model.gitops import GitOpsOwner, GitOpsState, Suspension
@@ -162,7 +162,7 @@ def read_state(owner: GitOpsOwner, document: Mapping[str, Any], route: RouteRef 
         field=json.dumps(value),
         managed_by=_find_application_set(document),
         lists_route=_has_in_inventory(owner, spec, fields["status"], route) if route is not None else None,
-        suspension=_read_suspension(owner, stored.read_annotation(fields["annotations"], SUSPENDED)),
+        suspension=_read_suspension(owner, read_annotation(fields["annotations"], SUSPENDED)),
         writer=fields["writers"][0] if fields["writers"] else "",
         corrects_drift=owner.kind is not FollowUpKind.HELM_RELEASE or drift_mode == "enabled",
         parent=_find_parent(owner, fields["annotations"], fields["labels"]) if is_application else "",
@@ -218,7 +218,7 @@ def _has_in_inventory(owner: GitOpsOwner, spec: Mapping[str, Any], status: Mappi
 
 def _read_suspension(owner: GitOpsOwner, annotation: str | None) -> Suspension | None:
     """An invalid annotation counts as absent, because other people can write it too."""
-    fields = mapping(names.SUSPENSION.upgrade(_decode(annotation or "null")))
+    fields = mapping(SUSPENSION.upgrade(_decode(annotation or "null")))
     holders = fields.get("holders")
     if not isinstance(holders, list):
         return None

@@ -1,4 +1,4 @@
-"""The names of earlier releases, each with the name that replaces it."""
+"""The fields and values of records in earlier releases, each with the name that replaces it."""
 
 from daemon.migrations.renames import Renames
 
@@ -66,14 +66,3 @@ CANARY_REVISION = Renames(below={
         },
     ),
 })
-
-ANNOTATIONS = {
-    "pullback.dev/release": "pullback.dev/revision",
-    "pullback.dev/deadline-lent": "pullback.dev/saved-progress-deadline",
-    "pullback.dev/diverted-from": "pullback.dev/original-selector",
-    "pullback.dev/paused-scaler": "pullback.dev/paused-autoscaler",
-    "pullback.dev/stopped": "pullback.dev/suspended",
-}
-
-SUSPENSION = Renames({"was": "original", "for": "holders"})
-"""The JSON in the annotation ``pullback.dev/suspended``."""

@@ -10,7 +10,6 @@ import re
 from collections.abc import Iterable, Mapping
 from typing import Any
 
-from daemon.migrations import stored
 from daemon.model.canary import Canary, CanaryRef, Workload, read_spec_hash
 from daemon.model.configuration import ConfigHistory, RecordedVersion, add_suffix
 from daemon.model.gate import CheckState, ImageDigest
@@ -18,7 +17,7 @@ from daemon.model.notice import DeliveryState
 from daemon.model.pod_start import PodStart
 from daemon.model.resources import FLAGGER_CANARY, ObjectKind
 from daemon.model.route import OriginalValue
-from daemon.model.verdict import CanaryVerdict, VerdictState, closes_gates, read_verdict
+from daemon.model.verdict import CanaryVerdict, VerdictState
 from daemon.model.version import RESTARTED_AT, ConfigSources, Version, find_sources, template_hash
 from daemon.parsing.lenient import mapping
 
@@ -131,14 +130,13 @@ class CheckRecord:
     @property
     def holds_weight(self) -> bool:
         """Whether the detection has first evidence against the canary."""
-        if self.gate != DETECTION_GATE or self.verdict.state is not VerdictState.SUSPECT:
-            return False
-        return closes_gates(self.detail) if self.verdict.closes_gates is None else self.verdict.closes_gates
+        is_suspect = self.gate == DETECTION_GATE and self.verdict.state is VerdictState.SUSPECT
+        return is_suspect and bool(self.verdict.closes_gates)
 
     @property
     def verdict(self) -> CanaryVerdict:
         """Only for the result of the detection."""
-        return self.stored_verdict or read_verdict(self.state, self.detail)
+        return self.stored_verdict or CanaryVerdict(VerdictState.UNKNOWN)
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
@@ -175,11 +173,10 @@ class AnnotationRecord:
 class Finish:
     """The stable Deployment has taken over this revision, and the canary receives no requests.
 
-    The next revision gets ``originals`` (the opt-in rules) and ``scaled_from`` (the number of pods) back.
+    The next revision gets its opt-in rules and ``scaled_from`` (the number of pods) back.
     """
 
     at: datetime.datetime
-    originals: tuple[OriginalValue, ...] = ()
     scaled_from: int = 0
 
 
@@ -221,9 +218,6 @@ class Milestones:
     """The controller's own checks have reached their threshold. Flagger resets its count when it fails a revision."""
     bake_ends_at: datetime.datetime | None = None
     """Of its last promotion. A later release can begin before that time."""
-
-
-_NO_MILESTONES = Milestones()
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
@@ -288,7 +282,7 @@ class CanaryRevision:
     """These two fields of the canary, at the start of this analysis."""
     first_config_hash: str = ""
     """The ``config_hash`` under analysis when the record was created. Its first status can be much later."""
-    milestones: Milestones = _NO_MILESTONES
+    milestones: Milestones = Milestones()
     comparison: str = dataclasses.field(default="", repr=False)
     """See ``model.comparison``."""
     pod_start: PodStart | None = None
@@ -305,10 +299,6 @@ class CanaryRevision:
     """Kubernetes deletes it together with the canary's object."""
     is_summary: bool = dataclasses.field(default=False, kw_only=True)
     """It lacks the course of its release. See ``core.cluster.policy.summaries``."""
-
-    def __post_init__(self) -> None:
-        if self.milestones == _NO_MILESTONES and (earlier := stored.read_milestones(self.timeline, self.attempt)):
-            object.__setattr__(self, "milestones", Milestones(**earlier))
 
     @property
     def generation(self) -> int:

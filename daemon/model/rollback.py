@@ -30,7 +30,9 @@ class RollbackPhase(enum.StrEnum):
 _OWN_ENDS = frozenset({"FailureAccepted", "NewRevisionBegan"})
 """The reasons of the condition ``Completed`` for which no person is needed."""
 OLDER_TROUBLE = "the service was in trouble before this release, and still is"
-"""Ends the reason of a page about a fix that has not helped. A revert would bring back a version that failed too."""
+"""Ends the reason of a page about a fix that has not helped. A revert would bring back a version that failed too.
+
+Stored records have this fact only in these words, so they must not change."""
 UNDONE_REVERT = "pullback (undone revert)"
 """Who requests the record about a reverted version that is the stable one again. It moves no traffic, and pages."""
 
@@ -173,6 +175,11 @@ class Rollback:
     def is_rehearsal(self) -> bool:
         """A dry run or a drill says nothing about the version."""
         return self.dry_run or self.is_drill
+
+    @property
+    def tells_of_older_trouble(self) -> bool:
+        """A page about a fix that has not helped."""
+        return OLDER_TROUBLE in self.reason
 
     @property
     def is_in_force(self) -> bool:

@@ -120,26 +120,3 @@ def write_verdict(verdict: CanaryVerdict, canary: Canary, *, holds: bool) -> Che
         verdict = dataclasses.replace(verdict, closes_gates=holds)
     state = CheckState.FAILED if verdict.state is VerdictState.FAILING else CheckState.UNDECIDED
     return VerdictResult(state, detail, verdict=verdict)
-
-
-def read_verdict(state: CheckState, detail: str) -> CanaryVerdict:
-    """For a record of schema version 5 or older, which has only the sentence."""
-    if state is CheckState.FAILED:
-        return CanaryVerdict(VerdictState.FAILING, detail)
-    prefix = find_prefix(detail)
-    found = {"": VerdictState.UNKNOWN, HEALTHY_PREFIX: VerdictState.HEALTHY}.get(prefix, VerdictState.SUSPECT)
-    return CanaryVerdict(found, detail.removeprefix(prefix), is_lasting=prefix.endswith(_LASTING))
-
-
-def find_prefix(detail: str) -> str:
-    """The part of a recorded verdict that does not change with the numbers of requests."""
-    known = (HOLD_PREFIX + _LASTING, _NO_GATE + _LASTING, HOLD_PREFIX, _NO_GATE, _REPORTED, HEALTHY_PREFIX)
-    return next((one for one in known if detail.startswith(one)), "")
-
-
-def closes_gates(detail: str) -> bool:
-    """For a record without ``CanaryVerdict.closes_gates``.
-
-    Also if Pullback knows no gate: a webhook can reach it by an address that it does not recognise.
-    """
-    return detail.startswith((HOLD_PREFIX, _NO_GATE))

@@ -12,7 +12,6 @@ from daemon.core.cluster.record_updater import RevisionUpdater
 from daemon.core.cluster.store import Store
 from daemon.core.leader.election import Leadership
 from daemon.core.rollback.live_reader import LiveReader
-from daemon.core.rollback.policy.rollback_records import merge_originals
 from daemon.core.rollback.snapshot import SnapshotBuilder
 from daemon.features.gates.gate_context import GateContext
 from daemon.features.stage_driver import policy
@@ -127,12 +126,5 @@ class ReleaseEndTask:
         await self._recorder.update(record.canary, record.name, change)
 
     async def restore_routes(self, canary: Canary, finished: CanaryRevision) -> None:
-        """Without ``finish`` in the record, its closed rules can open. Up to version 0.4, ``finish`` stored them."""
-
-        def change(latest: CanaryRevision) -> CanaryRevision:
-            originals = latest.finish.originals if latest.finish is not None else ()
-            return dataclasses.replace(
-                latest, finish=None, closed_rules=merge_originals(latest.closed_rules, originals)
-            )
-
-        await self._recorder.update(canary.ref, finished.name, change)
+        """Without ``finish`` in the record, its closed rules can open."""
+        await self._recorder.update(canary.ref, finished.name, lambda one: dataclasses.replace(one, finish=None))

@@ -12,6 +12,7 @@ from hypothesis import given, settings
 from hypothesis import strategies as st
 
 from daemon.kubernetes import revision_client
+from daemon.migrations import records
 from daemon.model.gate import CheckState, ImageDigest
 from daemon.model.notice import DeliveryState
 from daemon.model.pod_start import PodStart, StartCause
@@ -87,9 +88,7 @@ FULL = dataclasses.replace(
     configuration=configurations.stopped()[0].configuration,
     version_suffix="3fa1c2",
     closed_rules=(OriginalValue(samples.ROUTE, "http", 0, "", "backend", 0, {"c": 3}, {"d": 4}),),
-    finish=Finish(
-        samples.after(8), (OriginalValue(samples.ROUTE, "http", 0, "", "backend", 0, {"a": 1}, {"b": 2}),), 3
-    ),
+    finish=Finish(samples.after(8), 3),
     notices=(
         DeliveryState("team", "k", pending=("a",), delivered=("b",), reference="C1:1", planned_at=samples.after(9)),
     ),
@@ -275,3 +274,23 @@ def test_a_record_of_an_earlier_release_gets_its_milestones_from_its_timeline():
         stored_object(revision_client.as_status({"timeline": timeline, "attempt": 3}))
     )
     assert record.milestones == Milestones(samples.after(1), samples.after(3), samples.after(6), is_undo=True)
+
+
+def test_the_rules_that_an_earlier_finish_has_closed_outlast_it():
+    rule = {
+        "route": str(samples.ROUTE),
+        "section": "http",
+        "rule": 0,
+        "field": "backend",
+        "index": 0,
+        "value": {"a": 1},
+    }
+    before = revision_client.read_revision(
+        stored_object({"finish": {"at": "2030-01-01T00:00:00Z", "originals": [rule]}})
+    )
+    changed = records.upgrade_changes(before, changes(before, dataclasses.replace(before, finish=None)))
+
+    status = revision_client.as_status(changed)
+
+    assert status["finish"] is None
+    assert [one["value"] for one in status["closedRules"]] == [{"a": 1}]

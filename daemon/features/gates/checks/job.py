@@ -29,7 +29,7 @@ from daemon.features.gates.checks import (
 )
 from daemon.features.gates.checks.templates import fill_known, read_variables
 from daemon.kubernetes.client import KubernetesClient
-from daemon.migrations import stored
+from daemon.migrations.annotations import read_annotation
 from daemon.model.gate import CheckResult, CheckTarget
 from daemon.model.resources import CONFIG_MAPS, JOBS, PODS
 from daemon.ownership import Actor
@@ -356,7 +356,7 @@ def _list_containers(status: Mapping[str, Any]) -> list[Mapping[str, Any]]:
 def _require_revision(job: Mapping[str, Any], target: CheckTarget) -> Mapping[str, Any]:
     """Raises Rejected for a Job that Pullback has not created for this revision."""
     annotations = mapping(at(job, "metadata", "annotations"))
-    if stored.read_annotation(annotations, REVISION_ANNOTATION) != revision_value(target):
+    if read_annotation(annotations, REVISION_ANNOTATION) != revision_value(target):
         raise errors.Rejected(f"Job {job['metadata']['name']} exists and does not belong to this revision")
     return job
 

@@ -7,8 +7,10 @@ import pytest
 from daemon.features.detection.policy.detection import Comparison
 from daemon.features.detection.policy.pods import PodHistory, observe_pods
 from daemon.features.detection.policy.verdict import Sources, judge
+from daemon.migrations.verdicts import complete_check
 from daemon.model.measurements import DetectionLimits, MeasuredPod
-from daemon.model.verdict import CanaryVerdict, VerdictState, read_verdict, write_verdict
+from daemon.model.revision import DETECTION_GATE, CheckRecord
+from daemon.model.verdict import CanaryVerdict, VerdictState, write_verdict
 from tests.support.builders import samples
 
 CANARY = samples.canary()
@@ -162,7 +164,9 @@ def test_a_new_leader_keeps_the_suspicion_of_the_previous_one():
 
 @pytest.mark.parametrize("holds", [False, True])
 @pytest.mark.parametrize("state", VerdictState)
-def test_a_record_keeps_the_verdict(state, holds):
+def test_a_record_keeps_the_verdict_under_an_outdated_definition(state, holds):
     verdict = CanaryVerdict(state, "3 of 9 requests failed")
     result = write_verdict(verdict, CANARY, holds=holds)
-    assert read_verdict(result.state, result.detail) == verdict
+    without_verdict = CheckRecord(DETECTION_GATE, "requests", result.state, result.detail, samples.after(0))
+    read = complete_check(without_verdict)
+    assert (read.verdict, read.holds_weight) == (verdict, holds and state is VerdictState.SUSPECT)

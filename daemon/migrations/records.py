@@ -1,12 +1,18 @@
-"""Reads the records and annotations that earlier releases have stored."""
+"""Gives the records of earlier releases the present form, when a client reads them.
+
+An outdated definition drops the fields that it lacks, so a record of this release can have an earlier form too.
+"""
 
 import collections
-from collections.abc import Iterable, Mapping
+import dataclasses
+import operator
+from collections.abc import Mapping
 from typing import Any
 
-from daemon.migrations import names
+from daemon.migrations import names, verdicts
+from daemon.model.revision import CanaryRevision, Changes, EntryKind, Milestones
+from daemon.parsing.lenient import at, sequence
 
-_OLD_ANNOTATIONS = {new: old for old, new in names.ANNOTATIONS.items()}
 _INGRESS_MATCH = ("host", "path", "pathType")
 
 
@@ -22,26 +28,40 @@ def upgrade_rollback(document: Mapping[str, Any]) -> Mapping[str, Any]:
 def upgrade_revision(document: Mapping[str, Any]) -> Mapping[str, Any]:
     """A ``CanaryRevision`` of any release in the current form."""
     upgraded: dict[str, Any] = names.CANARY_REVISION.upgrade(dict(document))
+    status: Any = upgraded.get("status")
+    # Up to version 0.4, ``finish`` stored the rules that it had closed.
+    if originals := sequence(at(status, "finish", "originals")):
+        closed = sequence(status.get("closedRules"))
+        status["closedRules"] = [*closed, *(one for one in originals if one not in closed)]
     return upgraded
 
 
-def read_milestones(timeline: Iterable[Any], attempt: int) -> dict[str, Any]:
-    """The fields of ``Milestones`` for a record that has them only in its timeline, also under an old definition."""
-    entries = [one for one in timeline if one.kind == "phase"]
-    times = {str(one.key): one.last_at or one.at for one in entries}
+def complete_revision(record: CanaryRevision) -> CanaryRevision:
+    """Adds the facts that an earlier release has stored only in texts."""
+    checks = tuple(map(verdicts.complete_check, record.checks))
+    milestones = _read_milestones(record) if record.milestones == Milestones() else record.milestones
+    if milestones == record.milestones and all(map(operator.is_, checks, record.checks)):
+        return record
+    return dataclasses.replace(record, checks=checks, milestones=milestones)
+
+
+def _read_milestones(record: CanaryRevision) -> Milestones:
+    entries = [one for one in record.timeline if one.kind is EntryKind.PHASE]
+    times = {one.key: one.last_at or one.at for one in entries}
     undo_at = times.get("way back")
-    found = {
-        "promoted_at": times.get("Promoted"),
-        "failed_at": times.get("Failed"),
-        "closed_at": entries[-1].at if entries and entries[-1].key == "routes closed" else None,
-        "is_undo": undo_at is not None and undo_at >= times.get(f"run {attempt}", undo_at),
-    }
-    return {name: value for name, value in found.items() if value}
+    return Milestones(
+        promoted_at=times.get("Promoted"),
+        failed_at=times.get("Failed"),
+        closed_at=entries[-1].at if entries and entries[-1].key == "routes closed" else None,
+        is_undo=undo_at is not None and undo_at >= times.get(f"run {record.attempt}", undo_at),
+    )
 
 
-def tells_of_older_trouble(reason: str) -> bool:
-    """An old definition drops the verdict of a ``CanaryRevision``. Only the reason of its page then shows a fix."""
-    return "the service was in trouble before this release, and still is" in reason
+def upgrade_changes(before: CanaryRevision, changed: Changes) -> Changes:
+    """The write that replaces ``finish`` must store the rules that were read from it."""
+    if "finish" in changed and before.finish is not None:
+        return {"closed_rules": before.closed_rules, **changed}
+    return changed
 
 
 def with_old_trigger(rollback: Mapping[str, Any]) -> dict[str, Any]:
@@ -68,18 +88,3 @@ def _upgrade_originals(originals: list[dict[str, Any]]) -> list[dict[str, Any]]:
         for written in replaced if len(replaced) > 1 else ():
             written["backends"] = len(replaced)
     return upgraded
-
-
-def annotation_key(annotations: Mapping[str, Any], name: str) -> str:
-    """The key under which an object has the annotation ``name``."""
-    old = _OLD_ANNOTATIONS[name]
-    return old if old in annotations and name not in annotations else name
-
-
-def read_annotation(annotations: Mapping[str, str], name: str) -> str | None:
-    return annotations.get(annotation_key(annotations, name))
-
-
-def write_annotation(name: str, value: str | None) -> dict[str, str | None]:
-    """Annotations for a merge patch that sets or removes ``name``, and leaves nothing under its old key."""
-    return {name: value, _OLD_ANNOTATIONS[name]: None}
