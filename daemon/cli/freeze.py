@@ -7,11 +7,11 @@ makes it exit with 1: in an incident, a person must not take a partial freeze fo
 import argparse
 import asyncio
 import dataclasses
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Collection, Mapping
 from typing import Any
 
 from daemon import errors
-from daemon.app.cluster_view import ClusterView, load_releases
+from daemon.app.cluster_view import ClusterView
 from daemon.app.downtime import read_doubt
 from daemon.app.gitops import build_owners
 from daemon.cli import canary_commands, cluster, terminal
@@ -92,22 +92,14 @@ async def _freeze(settings: Settings, namespace: str | None, reason: str) -> _Re
         freeze = Freeze(await cluster.read_user_or_login(client), annotations.limit_text(reason))
         begun = {annotations.FREEZE: freeze.dump(), annotations.FREEZE_PASSED: None, annotations.ACTION_BY: None}
         view, canaries = await _read_canaries(settings, client, namespace, result)
-        gates, git = cluster.build_gate_service(view, settings).context, build_owners(settings, client)
-
-        async def freeze_each(group: list[Canary]) -> None:
-            chosen = []
-            for canary in group:
-                if obstacle := _find_obstacle(gates, canary):
-                    result.failed.append((str(canary.ref), obstacle))
-                else:
-                    chosen.append(canary)
-            await _annotate_all(client, view, chosen, lambda canary: {} if canary.is_frozen else begun, result)
-
+        gates = cluster.build_gate_service(view, settings).context
         # Flagger can ask Pullback by an address that only the record of a release reveals. The others do not wait.
-        doubtful = {canary.ref: canary for canary in canaries if _is_unasked(gates, canary)}
-        await freeze_each([canary for canary in canaries if canary.ref not in doubtful])
-        await load_releases(view, client, doubtful)
-        await freeze_each(list(doubtful.values()))
+        doubtful = {canary.ref for canary in canaries if _is_unasked(gates, canary)}
+        await _freeze_each(settings, client, view, [one for one in canaries if one.ref not in doubtful], begun, result)
+        if doubtful:
+            view, again = await _read_canaries(settings, client, namespace, _Result(), with_records=doubtful)
+            await _freeze_each(settings, client, view, [one for one in again if one.ref in doubtful], begun, result)
+        git = build_owners(settings, client)
         # Only now, so that these reads delay no write.
         for canary in (canary for canary in canaries if canary.progress is not None and canary.ref in result.done):
             if leak := await _find_leak(git, canary):
@@ -118,6 +110,24 @@ async def _freeze(settings: Settings, namespace: str | None, reason: str) -> _Re
                 f"{doubt}. Only a daemon holds a pipeline's weights, and the next release of a Rollout"
             )
     return result
+
+
+async def _freeze_each(
+    settings: Settings,
+    client: KubernetesClient,
+    view: ClusterView,
+    canaries: list[Canary],
+    begun: _Changes,
+    result: _Result,
+) -> None:
+    gates = cluster.build_gate_service(view, settings).context
+    chosen = []
+    for canary in canaries:
+        if obstacle := _find_obstacle(gates, canary):
+            result.failed.append((str(canary.ref), obstacle))
+        else:
+            chosen.append(canary)
+    await _annotate_all(client, view, chosen, lambda canary: {} if canary.is_frozen else begun, result)
 
 
 def _is_unasked(gates: GateContext, canary: Canary) -> bool:
@@ -167,15 +177,20 @@ async def _thaw_services(client: KubernetesClient, view: ClusterView, namespace:
 
 
 async def _read_canaries(
-    settings: Settings, client: KubernetesClient, namespace: str | None, result: _Result
+    settings: Settings,
+    client: KubernetesClient,
+    namespace: str | None,
+    result: _Result,
+    with_records: Collection[CanaryRef] = (),
 ) -> tuple[ClusterView, list[Canary]]:
     """Those with a release come first. What cannot be read is added to the ``result``."""
     permitted = await cluster.limit_to_permitted(settings, client, namespace)
     if namespace is None and set(permitted.kubernetes.scopes) != set(settings.kubernetes.scopes):
         result.failed.append(("the canaries of other namespaces", "you may not read them"))
     refused: list[Resource] = []
+    names = {ref.name for ref in with_records}
     view = await cluster.read_cluster(
-        permitted, client, about=NO_CANARY, warn=lambda _: None, on_refusal=refused.append
+        permitted, client, about=NO_CANARY, also_about=names, warn=lambda _: None, on_refusal=refused.append
     )
     unknown = [resource for resource in refused if resource.kind in _CANARY_KINDS]
     result.failed += [(f"the {resource.kind} objects", "you may not list them") for resource in unknown]
