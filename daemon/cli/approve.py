@@ -93,7 +93,7 @@ def _result_document(reading: CanaryReading, canary: dict[str, Any]) -> dict[str
         "name": canary["name"],
         "revision": canary["revision"],
         "approval": canary["approval"],
-        "approvals": cluster._count_required_approvals(reading.status),
+        "approvals": cluster.count_required_approvals(reading.status),
         "gate": canary["gates"][GATE],
     }
 
@@ -130,7 +130,7 @@ def describe_analysis(status: CanaryStatus, canary: dict[str, Any], now: datetim
         "checks": [one | {"age": _age(one["at"], now)} for one in recorded.get("checks", [])],
         "alerts": canary["alerts"],
         "pause": canary["pause"],
-        "approvals": cluster._count_required_approvals(status),
+        "approvals": cluster.count_required_approvals(status),
         "approval": canary["approval"],
         "gate": canary["gates"][GATE],
     }

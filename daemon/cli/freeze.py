@@ -145,7 +145,7 @@ def _find_obstacle(gates: GateContext, canary: Canary) -> str:
 
 async def _find_leak(git: owners.Owners, rollout: Canary) -> str:
     """Why a Rollout that has the annotation can still advance. Empty if it cannot."""
-    if BlindSpot.NO_PAUSE in protection._examine_strategy(rollout):
+    if BlindSpot.NO_PAUSE in protection.examine_strategy(rollout):
         return "it has no pause step, so a release can end before Pullback stops it"
     undoing = (commit.owner for commit in await owners.find_pause_commits(git, rollout) if commit.owner.undoes)
     return next((owner.describe("the pause") for owner in undoing), "")
@@ -219,7 +219,7 @@ async def _annotate_all(
 
         try:
             async with turns:
-                await canary_commands._apply_to_rollout(client, await user_actions.retry_conflicts(attempt, "canary"))
+                await canary_commands.apply_to_rollout(client, await user_actions.retry_conflicts(attempt, "canary"))
         except errors.PullbackError as error:
             result.failed.append((str(ref), str(error)))
         else:

@@ -77,7 +77,7 @@ def _describe_owed_step(snapshot: GateSnapshot, gate: WebhookType, *, is_judged:
     Flagger repeats its steps after a strike, and Pullback knows which of them is the last. A pipeline does neither.
     """
     canary, record, advance = snapshot.canary, snapshot.record, snapshot.canary.advance_request
-    if snapshot.limit and snapshot.limit.obstacles:
+    if snapshot.limit.obstacles:
         obstacle = snapshot.limit.obstacles[0]
         return f"{obstacle.detail}; the release continues {obstacle.ends}"
     if advance is not None and advance.by == REQUESTED_BY and advance.revision == canary.revision:

@@ -60,13 +60,13 @@ def label_document(health: dict[str, Any]) -> str:
     return _IN_BAKE if health.get("bakeEndsAt") else STATE_LABELS[HealthState(health["state"])]
 
 
-def _describe_state(health: dict[str, Any]) -> str:
+def describe_state(health: dict[str, Any]) -> str:
     """The label, and since when it applies."""
     since = f" since {messages.describe_time(health['since'])}" if health["since"] else ""
     return f"{label_document(health)}{since}"
 
 
-def _label_protection(protection: dict[str, Any]) -> str:
+def label_protection(protection: dict[str, Any]) -> str:
     signals = f" by {' and '.join(protection['signals'])}" if protection["signals"] else ""
     return f"{protection['state']}{signals}"
 
@@ -264,7 +264,7 @@ def _format_canary(canary: dict[str, Any]) -> str:
     if canary["paused"]:
         rows.append(("paused", messages.describe_pause(canary["pause"])))
     if protection := canary.get("protection"):
-        rows.append(("protection", f"{_label_protection(protection)}: {protection['detail']}"))
+        rows.append(("protection", f"{label_protection(protection)}: {protection['detail']}"))
         rows += [("", f"To fix it: {protection['fix']}")] if protection["fix"] else []
         rows += [("", line) for line in (*describe_coverage(protection), *protection.get("limits", ()))]
     rows.append(("alerts", messages.describe_alerts([*canary["alerts"], *canary.get("otherAlerts", ())])))
@@ -293,7 +293,7 @@ def _format_canary(canary: dict[str, Any]) -> str:
 
 def _describe_health(canary: dict[str, Any]) -> Iterator[tuple[str, str]]:
     health = canary["health"]
-    yield "state", _describe_state(health)
+    yield "state", describe_state(health)
     yield "weight", f"{canary['weight']:g}%, {canary['weightReason']}"
     yield "why", health["why"]
     for label, entries in (("next", list_next_steps(canary)), ("changed", canary.get("changes") or ())):

@@ -72,7 +72,7 @@ def _own(rollbacks: Sequence[_Json], canary: _Json) -> list[_Json]:
 def _format_canary(canary: _Json, rollbacks: Sequence[_Json], width: int, height: int) -> str:
     health, own = canary["health"], _own(rollbacks, canary)
     version = f" {_name_version(canary)}" if canary["version"] and not _is_idle(canary) else ""
-    title = terminal.wrap_words(f"{_ref(canary)}{version}: {status_report._describe_state(health)}", width)
+    title = terminal.wrap_words(f"{_ref(canary)}{version}: {status_report.describe_state(health)}", width)
     rows = [
         ("users", _describe_users(canary)),
         *(("why", paragraph) for paragraph in _split_why(health)),
@@ -163,7 +163,7 @@ def _describe_setup(canary: _Json) -> Iterator[_Row]:
     protection = canary["protection"]
     detail = f": {protection['detail']}" if protection["fix"] or not protection["signals"] else ""
     exceptions = f", but {', and '.join(protection['exceptions'])}" if protection["exceptions"] else ""
-    yield "protection", f"{status_report._label_protection(protection)}{exceptions}{detail}"
+    yield "protection", f"{status_report.label_protection(protection)}{exceptions}{detail}"
     if protection["fix"] and protection["fix"] != canary["health"]["command"]:
         yield "protection", f"To fix it: {protection['fix']}"
     if not _is_in_trouble(canary):

@@ -14,11 +14,11 @@ import aiohttp
 from daemon import errors
 from daemon.clients.access import Access
 from daemon.clients.prometheus import (
-    _PERCENTILES,
+    PERCENTILES,
     PrometheusCanaryMetrics,
     PrometheusTrafficMetrics,
-    _on_grid,
-    _parse_number,
+    on_grid,
+    parse_number,
 )
 from daemon.clients.request_describer import RequestDescriber
 from daemon.model.canary import Canary, CanaryRef
@@ -72,7 +72,7 @@ class DescribedCanaryMetrics(PrometheusCanaryMetrics):
         for joined in query_limit.join_within_limit(queries):
             result = await self._ask(joined, span)
             try:
-                found |= {described[int(one["metric"]["source"])]: _on_grid(one["values"], span) for one in result}
+                found |= {described[int(one["metric"]["source"])]: on_grid(one["values"], span) for one in result}
             except (ArithmeticError, LookupError, TypeError, ValueError) as error:
                 raise errors.Unavailable(f"{self._what}: the series cannot be read") from error
         return found
@@ -104,7 +104,7 @@ def _chart_query(metric: ChartMetric, source: DescribedSource, seconds: float) -
     if not found.histogram:
         return ""
     (buckets,) = select_requests((found.counters[0]._replace(name=found.histogram),), source.matchers)
-    percentile = f"histogram_quantile({_PERCENTILES[metric]}, sum by (le) (rate({buckets}[{window}])))"
+    percentile = f"histogram_quantile({PERCENTILES[metric]}, sum by (le) (rate({buckets}[{window}])))"
     return f"{percentile} * {found.histogram_seconds * 1000:g}"
 
 
@@ -184,4 +184,4 @@ class DescribedTrafficMetrics(PrometheusTrafficMetrics):
 
 
 def _read_values(data: Any) -> list[float]:
-    return [_parse_number(one["value"][1]) for one in data["result"]]
+    return [parse_number(one["value"][1]) for one in data["result"]]

@@ -4,7 +4,6 @@ Errors do not quote the response, because the users of a canary's namespace can 
 may not have access to the service itself.
 """
 
-import asyncio
 import contextlib
 import dataclasses
 import ipaddress
@@ -33,8 +32,6 @@ class HttpResponse:
     headers: Mapping[str, str]
     body: bytes
     is_complete: bool
-    headers_at: float = dataclasses.field(default=0.0, compare=False)
-    """When the headers arrived, in the time of the event loop."""
 
     def json(self, service: str) -> Any:
         """The decoded body. Raises Unreadable if it is not JSON."""
@@ -62,9 +59,8 @@ async def send(
     ``service`` is the name of the service in error messages. Raises Unavailable if there is no usable response.
     """
     async with open_response(session, method, url, service=service, headers=headers, data=data, tls=tls) as response:
-        headers_at = asyncio.get_running_loop().time()
         body, is_truncated = await http_responses.read_body(response, max_bytes)
-        return HttpResponse(url, response.status, response.headers, body, not is_truncated, headers_at)
+        return HttpResponse(url, response.status, response.headers, body, not is_truncated)
 
 
 @contextlib.asynccontextmanager

@@ -101,8 +101,8 @@ class PrometheusTrafficMetrics:
 def _sum(data: dict[str, Any]) -> float | None:
     # No series means no data, not zero: if the metrics are missing, nothing is proved.
     if data.get("resultType") == "scalar":
-        return _parse_number(data["result"][1])
-    values = [_parse_number(series["value"][1]) for series in data.get("result", [])]
+        return parse_number(data["result"][1])
+    values = [parse_number(series["value"][1]) for series in data.get("result", [])]
     return sum(values) if values else None
 
 
@@ -112,7 +112,7 @@ def _last_positive_time(data: dict[str, Any]) -> datetime.datetime | None:
     return datetime.datetime.fromtimestamp(max(times), datetime.UTC) if times else None
 
 
-def _parse_number(value: Any) -> float:
+def parse_number(value: Any) -> float:
     """Raises ValueError for NaN and infinity, which are the results of a division by zero."""
     number = float(value)
     if not math.isfinite(number):
@@ -125,7 +125,7 @@ def _parse_number(value: Any) -> float:
 _MAX_ANSWER_BYTES = 4 * 1024 * 1024
 _GOOD = 'response_code!~"5..",grpc_response_status!~"2|4|12|13|14|15"'
 """Selects the requests that did not fail, as the shipped alert rules do."""
-_PERCENTILES = {ChartMetric.P50: 0.5, ChartMetric.P95: 0.95, ChartMetric.P99: 0.99}
+PERCENTILES = {ChartMetric.P50: 0.5, ChartMetric.P95: 0.95, ChartMetric.P99: 0.99}
 
 
 class PrometheusCanaryMetrics:
@@ -174,7 +174,7 @@ class PrometheusCanaryMetrics:
             return {
                 ChartSource(
                     label, series["metric"]["destination_workload_namespace"], series["metric"][label.value]
-                ): _on_grid(series["values"], span)
+                ): on_grid(series["values"], span)
                 for series in result if label.value in series["metric"]
             }  # fmt: skip
         except (ArithmeticError, AttributeError, LookupError, TypeError, ValueError) as error:
@@ -184,7 +184,7 @@ class PrometheusCanaryMetrics:
         try:
             if len(result) > 1:
                 raise errors.Rejected(f"{self._what}: expected one series, got {len(result)}")
-            return _on_grid(result[0]["values"] if result else (), span)
+            return on_grid(result[0]["values"] if result else (), span)
         except (ArithmeticError, AttributeError, LookupError, TypeError, ValueError) as error:
             raise errors.Unavailable(f"{self._what}: the series cannot be read") from error
 
@@ -202,7 +202,7 @@ def _rate_query(metric: ChartMetric, label: SourceLabel, selector: str, window: 
             return f"1 - ({good} or {every} * 0) / ({every} > 0)"
         case _:
             buckets = f"rate(istio_request_duration_milliseconds_bucket{{{selector}}}[{window}ms])"
-            return f"histogram_quantile({_PERCENTILES[metric]}, sum by (le,{by}) ({buckets}))"
+            return f"histogram_quantile({PERCENTILES[metric]}, sum by (le,{by}) ({buckets}))"
 
 
 def _increase(selector: str, window: int) -> str:
@@ -228,7 +228,7 @@ def _any_of(values: Iterable[str]) -> str:
     return "|".join(promql.quote(one, is_pattern=True) for one in sorted(values))
 
 
-def _on_grid(values: Iterable[Any], span: ChartRange) -> Points:
+def on_grid(values: Iterable[Any], span: ChartRange) -> Points:
     points: Points = [None] * span.points
     for at, value in values:
         position, number = round((float(at) - span.start) / span.step), float(value)

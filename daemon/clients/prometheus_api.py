@@ -10,7 +10,7 @@ import yarl
 
 from daemon import errors
 from daemon.clients import http_responses
-from daemon.clients.access import ANONYMOUS, Access
+from daemon.clients.access import Access
 from daemon.clients.http_client import HttpResponse
 from daemon.parsing import json_reader
 from daemon.parsing.lenient import sequence
@@ -31,9 +31,7 @@ _HINT_PREFIX = "PromQL info:"
 class PrometheusApi:
     """Error messages are stored, so they contain no credentials, and no answer of a proxy."""
 
-    def __init__(
-        self, session: aiohttp.ClientSession, url: str, access: Access = ANONYMOUS, timeout: float | None = None
-    ) -> None:
+    def __init__(self, session: aiohttp.ClientSession, url: str, access: Access, timeout: float | None = None) -> None:
         """``timeout`` is in seconds. Without it, the caller sets a time limit."""
         self._session = session
         self._url = url.rstrip("/")

@@ -94,12 +94,12 @@ class Informer:
         report: HealthReporter,
         random_source: protocols.Random,
         timing: InformerTiming,
-        wait_for_handler: Callable[[], Awaitable[None]] | None = None,
-        turns: ListTurns | None = None,
+        wait_for_handler: Callable[[], Awaitable[None]],
+        turns: ListTurns,
     ) -> None:
         """``wait_for_handler`` is awaited after each list and each event, so that ``receive`` can finish its work."""
         self._wait_for_handler = wait_for_handler
-        self._turns = turns or ListTurns()
+        self._turns = turns
         self._client = client
         self._versions = tuple(versions)
         self.namespace = namespace
@@ -170,8 +170,7 @@ class Informer:
         async for key in iterate_in_slices(self._known_versions.keys() - versions.keys()):
             self._receive(Event.DELETED, ReceivedObject(*key, ""))
         self._known_versions = versions
-        if self._wait_for_handler is not None:
-            await self._wait_for_handler()
+        await self._wait_for_handler()
 
     async def _pages(self) -> AsyncIterator[Page]:
         """The pages of the first version that the API server has."""
@@ -218,8 +217,7 @@ class Informer:
             self._record_contact()
             if event.type != "BOOKMARK":
                 self._handle_event(event)
-                if self._wait_for_handler is not None:
-                    await self._wait_for_handler()
+                await self._wait_for_handler()
             version = event.object.version or version
             self._handle_success()
         self._record_contact()
@@ -297,7 +295,7 @@ class Informers:
         required: frozenset[str],
         stale_after: float,
         handle_sync: Callable[[], None],
-        optional: frozenset[str] = frozenset(),
+        optional: frozenset[str],
     ) -> None:
         self._all = tuple(informers)
         self._informers = tuple(one for one in self._all if one.kind not in optional)

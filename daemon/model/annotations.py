@@ -272,7 +272,7 @@ def _read_resolved_alerts(annotations: Mapping[str, str]) -> Iterator[ResolvedAl
                 yield ResolvedAlert(key.removeprefix(RESOLVED_ALERT_PREFIX), starts_at, resolved_at, is_resumed)
 
 
-def _write_resolved(alert: ResolvedAlert) -> dict[str, str]:
+def write_resolved(alert: ResolvedAlert) -> dict[str, str]:
     value = f"{formats.format_time(alert.starts_at)} {formats.format_time(alert.resolved_at)}"
     return {RESOLVED_ALERT_PREFIX + alert.fingerprint: value + (_RESUMED if alert.is_resumed else "")}
 

@@ -195,7 +195,7 @@ def are_few(pods: Sequence[str], ready_pods: int) -> bool:
     return 2 * len(pods) <= ready_pods
 
 
-def _can_stop(pods: Sequence[str], ready_pods: int, log: ConfigHistory, *, spare: int) -> bool:
+def can_stop(pods: Sequence[str], ready_pods: int, log: ConfigHistory, *, spare: int) -> bool:
     """Whether pods with left content may stop at once. While requests succeed, only ``spare`` ones may."""
     return are_few(pods, ready_pods) and (len(pods) <= spare or bool(log.left_harm))
 

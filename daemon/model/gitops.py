@@ -37,14 +37,12 @@ class GitOpsOwner:
 class WeightDrift:
     """A GitOps controller has raised the weight of a canary that is held at zero.
 
-    ``manager`` is its name in ``managedFields``. ``pointers`` (RFC 6901) are the fields that Pullback has corrected.
-    ``advice`` is one line with the change to commit.
+    ``manager`` is its name in ``managedFields``. ``advice`` is one line with the change to commit.
     """
 
     owner: GitOpsOwner
     manager: str
     route: RouteRef
-    pointers: tuple[str, ...]
     advice: str
 
 

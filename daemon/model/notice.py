@@ -183,6 +183,8 @@ class NoticeSummary:
     """Shell commands for the next actions. They work without changes."""
     received_at: datetime.datetime
     """When Pullback received the alert or request."""
+    account: Account
+    """The parts of ``description``, for channels that show a command apart from its sentence."""
     buttons: tuple[Button, ...] = ()
     """Actions that are possible in this state, for channels with buttons."""
     dry_run: bool = False
@@ -190,8 +192,6 @@ class NoticeSummary:
     canary_kind: ObjectKind = FLAGGER_CANARY
     canary_object: str = dataclasses.field(default="", kw_only=True)
     """``Canary.own_object_name``."""
-    account: Account | None = None
-    """The parts of ``description``, for channels that show a command apart from its sentence."""
     revert_target: str = ""
     """What the printed revert has after ``--to``. Its button brings the same version back."""
 

@@ -204,7 +204,7 @@ def evaluate(canary: Canary, now: datetime.datetime, *, is_running: bool = True)
         detail = f"{evidence.requests.text}; it needs no alerts for that ({evidence.alerts.text})"
     if working:
         coverage = _combine(evidence.requests, evidence.alerts)
-        blind_spots = _examine_strategy(canary) | (coverage.blind_spots if coverage is not None else frozenset())
+        blind_spots = examine_strategy(canary) | (coverage.blind_spots if coverage is not None else frozenset())
         of_workload = {
             BlindSpot.REFUSED_COPY: canary.configuration.is_copy_refused,
             BlindSpot.SHARED_IMAGE: canary.shared_image,
@@ -235,7 +235,7 @@ def _combine(requests: Link, alerts: Link) -> Coverage | None:
     return Coverage(known.seen | of_alerts.seen, known.protocol, requests.fix)
 
 
-def _examine_strategy(canary: Canary) -> frozenset[BlindSpot]:
+def examine_strategy(canary: Canary) -> frozenset[BlindSpot]:
     if canary.is_promoted_without_users:
         if not canary.has_router:
             return frozenset({BlindSpot.ONLY_STABLE_SERVICE})

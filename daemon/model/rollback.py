@@ -258,8 +258,6 @@ class NewRollback:
     started_at: datetime.datetime
     decided_at: datetime.datetime
     weights: tuple[WeightChange, ...] = ()
-    originals: tuple[OriginalValue, ...] = ()
-    checksum: str = ""
     severity: Severity | None = None
     is_drill: bool = False
     canary_kind: ObjectKind = FLAGGER_CANARY
@@ -303,7 +301,6 @@ class RollbackFilter:
     canary: str | None = None
     phase: RollbackPhase | None = None
     trigger: Trigger | None = None
-    finished: bool | None = None
     since: datetime.datetime | None = None
     """Received at this time or later."""
     limit: int | None = None
@@ -319,6 +316,5 @@ class RollbackFilter:
             and (self.canary is None or find_ref(CanaryRef(record.namespace, self.canary)) == record.canary)
             and self.phase in {None, record.phase}
             and self.trigger in {None, record.trigger}
-            and self.finished in {None, record.is_finished}
             and (self.since is None or record.started_at >= self.since)
         )

@@ -7,7 +7,7 @@ import secrets
 from collections.abc import Mapping
 
 from daemon import errors, protocols
-from daemon.drill.runner import _build_silence, build_alert_labels
+from daemon.drill.runner import build_alert_labels, build_silence
 from daemon.kubernetes import event_recorder
 from daemon.model import alert
 from daemon.model.canary import CanaryRef
@@ -57,7 +57,7 @@ class Probe:
         start, end = now - _MARGIN, now + datetime.timedelta(seconds=self._timeout) + _MARGIN
         if is_silenced:
             # It expires after the alert, so that nobody is notified if this command is killed.
-            await call("POST", "/api/v2/silences", _build_silence(labels, start, end + _MARGIN))
+            await call("POST", "/api/v2/silences", build_silence(labels, start, end + _MARGIN))
             await asyncio.sleep(_GOSSIP_SECONDS)
         await call("POST", "/api/v2/alerts", [{"labels": labels, **_span(start, end)}])
         try:

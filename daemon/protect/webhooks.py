@@ -50,7 +50,7 @@ def add(
     password: str,
     *,
     gates: bool,
-    with_pre_rollout: bool = False,
+    with_pre_rollout: bool,
 ) -> list[Webhook]:
     """Also gives Pullback's existing webhooks the current credentials. Without ``gates``, it adds only holds."""
     built: dict[str, dict[str, Any]] = {

@@ -66,8 +66,8 @@ def share(
     description: RequestDescription,
     options: RuleOptions = DEFAULT_OPTIONS,
     *,
-    callers: Collection[str] = (),
-    bounds_latency: bool = True,
+    callers: Collection[str],
+    bounds_latency: bool,
 ) -> shared_rules.Membership:
     stem = shared_rules.find_stem(description.name, (description.canary, description.stable))
     name, new, old = (
@@ -83,8 +83,8 @@ def rule_groups(
     description: RequestDescription,
     options: RuleOptions = DEFAULT_OPTIONS,
     *,
-    callers: Collection[str] = (),
-    bounds_latency: bool = True,
+    callers: Collection[str],
+    bounds_latency: bool,
 ) -> list[dict[str, Any]]:
     """The rules of one canary, as ``groups`` of a rule file or a PrometheusRule.
 

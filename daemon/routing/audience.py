@@ -15,7 +15,7 @@ import re
 from collections.abc import Collection, Iterator, Sequence
 
 from daemon.model.route import CanaryBackends, OriginalValue, Route, RouteStatus, Rule, name_rule
-from daemon.routing.planner import _RuleFinder
+from daemon.routing.planner import RuleFinder
 from daemon.routing.route_plan import BACKEND
 
 _PREVIEW_HOST = re.compile(r"([^.]*-)?(canary|preview|beta|internal|staff|staging|qa|test)([-.]|$)")
@@ -54,7 +54,7 @@ def find_weights(route: Route, originals: Sequence[OriginalValue], names: Collec
 
     A rule with sessions also loses the canary's backend beside stable. That one returns with the weight 0.
     """
-    finder, by_rule = _RuleFinder(route), dict[int, list[OriginalValue]]()
+    finder, by_rule = RuleFinder(route), dict[int, list[OriginalValue]]()
     for original in originals:
         if original.field == BACKEND and (index := finder.find(original)) is not None:
             by_rule.setdefault(index, []).append(original)

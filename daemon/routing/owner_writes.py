@@ -16,7 +16,7 @@ from daemon.parsing import json_reader
 from daemon.parsing.lenient import mapping
 from daemon.routing import routes
 from daemon.routing.kind import LAST_APPLIED, MANIFEST, hash_manifest
-from daemon.routing.planner import _RuleFinder
+from daemon.routing.planner import RuleFinder
 
 _FROM_FIRST_INDEX = re.compile(r"/\d+(/.*)?$")
 
@@ -38,7 +38,7 @@ def find_withdrawn(route: Route, originals: Sequence[OriginalValue]) -> Iterator
     """The ``originals`` that the owner's last apply of this route no longer has."""
     if MANAGERS.keys() & route.writers:
         return  # Argo CD and Flux also apply the present value of a field that they ignore
-    finder, read_manifest = _RuleFinder(route), functools.cache(lambda: _read_manifest(route))
+    finder, read_manifest = RuleFinder(route), functools.cache(lambda: _read_manifest(route))
     for original in (original for original in originals if original.route == route.ref):
         index = finder.find(original)
         rule = None if index is None else route.rules[index]

@@ -169,7 +169,7 @@ def plan_restore(route: Route, backends: CanaryBackends | None, originals: Itera
     guards: list[Guard] = []
     edits: list[Edit] = []
     replaced: dict[int, list[OriginalValue]] = {}
-    rules = _RuleFinder(route)
+    rules = RuleFinder(route)
     for original in sorted(originals, key=lambda one: one.index):
         if original.route != route.ref or original.is_weights:
             continue
@@ -365,7 +365,7 @@ class _ZeroPlanner:
         self._changes.setdefault(path, WeightChange(self._route.ref, path, round(100 * fraction, 4), 0.0))
 
 
-class _RuleFinder:
+class RuleFinder:
     """Finds the rule that an original value belongs to, after people have edited the object."""
 
     def __init__(self, route: Route) -> None:

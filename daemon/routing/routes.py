@@ -25,7 +25,7 @@ def parse(kind: str, document: Mapping[str, Any], cluster_domain: str) -> Route:
     return ROUTE_KINDS[kind].parse(document, cluster_domain)
 
 
-def _build_patch(route: Route, plan: RoutePlan) -> RoutePatch | None:
+def build_patch(route: Route, plan: RoutePlan) -> RoutePatch | None:
     """The plan in the format of the route's kind. ``None`` if nothing changes."""
     return ROUTE_KINDS[route.ref.kind].patch(route, plan) if plan.edits else None
 
@@ -33,7 +33,7 @@ def _build_patch(route: Route, plan: RoutePlan) -> RoutePatch | None:
 def inspect(route: Route, backends: CanaryBackends) -> RouteStatus:
     """The paths to the canary through this object, and the patch that closes them."""
     paths, plan = planner.plan_zero(route, backends)
-    zero = _build_patch(route, plan)
+    zero = build_patch(route, plan)
     shared = planner.shared_paths(route, backends)
     return RouteStatus(route.ref, paths, zero, route.writers, shared, needs_endpoints=route.needs_endpoints)
 
@@ -46,7 +46,7 @@ def skip(route: Route) -> RouteStatus:
 def plan_weight(route: Route, backends: CanaryBackends, percent: float) -> RoutePatch | None:
     """The patch that gives the canary ``percent``. ``None`` if the weight is right, or no rule shares requests."""
     plan = planner.plan_weight(route, backends, percent)
-    return _build_patch(route, plan)
+    return build_patch(route, plan)
 
 
 def plan_next_weight(
@@ -54,7 +54,7 @@ def plan_next_weight(
 ) -> RoutePatch | None:
     """The patch of a stage or a request. Unlike ``plan_weight``, it skips rules that their owner keeps below others."""
     plan = planner.plan_next_weight(route, backends, percent, kept)
-    return _build_patch(route, plan)
+    return build_patch(route, plan)
 
 
 def plan_rule_weights(route: Route, backends: CanaryBackends, percents: Mapping[str, float]) -> RoutePatch | None:
@@ -65,7 +65,7 @@ def plan_rule_weights(route: Route, backends: CanaryBackends, percents: Mapping[
         if (percent := percents.get(name_rule(route.ref, route.rules[split.index].path))) is not None
     ]
     plan = planner.plan_splits(route, targets)
-    return _build_patch(route, plan)
+    return build_patch(route, plan)
 
 
 def plan_restore(
@@ -73,7 +73,7 @@ def plan_restore(
 ) -> RoutePatch | None:  # fmt: skip
     """The patch that restores what a rollback replaced or removed. ``None`` if nothing is left to restore."""
     plan = planner.plan_restore(route, backends, originals)
-    return _build_patch(route, plan)
+    return build_patch(route, plan)
 
 
 def preview(route: Route, operations: Iterable[PatchOperation]) -> Route:
@@ -102,7 +102,7 @@ def pending_reason(route: Route) -> str:
 def undo_rollback(route: Route, originals: Iterable[OriginalValue]) -> Route | None:
     """The object before a rollback changed these values. ``None`` if that state is unknown. It is never written."""
     plan = planner.plan_restore(route, None, originals)
-    patch = _build_patch(route, plan)
+    patch = build_patch(route, plan)
     if patch is None:
         return None
     try:

@@ -14,14 +14,13 @@ from typing import Any, cast
 import aiohttp
 
 from daemon import protocols
-from daemon.core.rollback.reconcile_state import ReconcileStates
 from daemon.features.detection.clients.pod_metrics import PodMetricsClient
-from daemon.features.detection.request_monitor import MonitorTiming, RequestMonitor
 from daemon.model.canary import Canary, CanaryRef, Workload
-from daemon.model.measurements import DetectionLimits, MeasuredPod
+from daemon.model.measurements import MeasuredPod
 from daemon.sandbox.programs.processes import free_port
 from tests.bench.results import Figure, median
 from tests.support.builders import samples
+from tests.support.builders.monitors import build_monitor
 
 _CANARIES, _PODS = 500, 5
 _WARM_UP_SECONDS, _MEASURED_SECONDS, _GROWTH_SECONDS = 15.0, 30.0, 60.0
@@ -99,12 +98,16 @@ async def measure(folder: Path) -> list[Figure]:
     try:
         async with aiohttp.ClientSession(connector=connector) as session:
             snapshots: Any = SimpleNamespace(weight=lambda _: 10.0, active_rollback=lambda *_: None)
-            monitor = RequestMonitor(
-                store=cast("Any", _Store()), states=ReconcileStates(), snapshots=snapshots,
-                leader=SimpleNamespace(is_leading=True), pods=_Pods(port),
-                metrics=PodMetricsClient(session, timeout=30.0), observer=protocols.Observer(),
-                cpu_time=time.thread_time, limits=DetectionLimits(), timing=MonitorTiming(),
-            )  # fmt: skip
+            monitor = build_monitor(
+                cast("Any", _Store()),
+                snapshots=snapshots,
+                leader=SimpleNamespace(is_leading=True),
+                pods=_Pods(port),
+                metrics=PodMetricsClient(session, timeout=30.0, cpu_time=time.thread_time),
+                observer=protocols.Observer(),
+                cpu_time=time.thread_time,
+                acts=False,
+            )
             task = asyncio.create_task(monitor.run())
             await asyncio.sleep(_WARM_UP_SECONDS)
             began, cpu = time.monotonic(), time.thread_time()

@@ -9,13 +9,12 @@ import aiohttp
 from aiohttp import web
 
 from daemon import protocols
-from daemon.core.rollback.reconcile_state import ReconcileStates
 from daemon.features.detection.clients.pod_metrics import PodMetricsClient
-from daemon.features.detection.request_monitor import MonitorTiming, RequestMonitor
-from daemon.model.measurements import DetectionLimits, MeasuredPod
+from daemon.model.measurements import MeasuredPod
 from daemon.sandbox.programs.processes import free_port
 from tests.bench.results import Figure, median
 from tests.support.builders import samples
+from tests.support.builders.monitors import build_monitor
 from tests.support.cluster.daemon_runner import eventually
 
 _RATE, _HEALTHY_SECONDS, _RUNS = 25, 8.0, 3
@@ -63,11 +62,13 @@ async def _seconds_to_finding(session, port, clients):
         canaries=lambda: [canary], canary=lambda _: canary, weight=lambda _: 17, is_leading=True, find_pods=find_pods,
         **dict.fromkeys(("workload", "stable_workload", "active_rollback", "notify"), lambda *_: None),
     )  # fmt: skip
-    monitor = RequestMonitor(
-        store=cluster, states=ReconcileStates(), snapshots=cluster, leader=cluster, pods=cluster,
-        metrics=PodMetricsClient(session, timeout=5, cpu_time=time.thread_time), observer=protocols.Observer(),
-        cpu_time=time.thread_time, limits=DetectionLimits(), timing=MonitorTiming(),
-    )  # fmt: skip
+    monitor = build_monitor(
+        cluster,
+        metrics=PodMetricsClient(session, timeout=5, cpu_time=time.thread_time),
+        observer=protocols.Observer(),
+        cpu_time=time.thread_time,
+        acts=False,
+    )
     task = asyncio.create_task(monitor.run())
     try:
         await eventually(finding, within=60, every=0.05)

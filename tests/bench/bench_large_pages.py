@@ -45,7 +45,7 @@ def _serve(port):
 async def _read(client, port, page, series):
     """A new namespace has its whole share of CPU time."""
     pod = MeasuredPod(page, (f"http://127.0.0.1:{port}/{page}/{series}",), f"shop-{next(_NAMESPACES)}")
-    counted = (await client.read_gateway(pod)).values() if page == "ingress-nginx" else [await client.read(pod)]
+    counted = (await client.time_gateway(pod))[0].values() if page == "ingress-nginx" else [await client.read(pod)]
     assert sum(one.requests for one in counted) == 9 * series
 
 

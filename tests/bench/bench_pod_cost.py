@@ -45,7 +45,14 @@ async def _measure_exporter(name, launcher, packages):
     async def find_pods(*_, stable):
         return (MeasuredPod(str(ports[stable]), (f"http://127.0.0.1:{ports[stable]}/metrics",)),)
 
-    reader, figures = PodReader(SimpleNamespace(find_pods=find_pods), PodMetricsClient(launcher.http, timeout=5)), []
+    reader, figures = (
+        PodReader(
+            SimpleNamespace(find_pods=find_pods),
+            PodMetricsClient(launcher.http, timeout=5, cpu_time=time.thread_time),
+            gateways=None,
+        ),
+        [],
+    )
     await _read_for(reader, _WARM_UP_SECONDS)
     for mode, share, seconds, limit in _MODES:
         reader.share, began, cpu = share, time.monotonic(), _cpu_seconds(worker)

@@ -133,7 +133,7 @@ async def test_a_drill_needs_only_the_permissions_of_its_role(
             client = await Watched.connect(kubeconfig=cluster.kubeconfig, context=None, timeout=5)
             assert isinstance(client, Watched)
             client.calls = calls
-            options = DrillOptions(setup.namespace, "", (alertmanager.url,), timeout, keep=False)
+            options = DrillOptions(setup.namespace, "", (alertmanager.url,), timeout, keep=False, report=lambda _: None)
             async with client, aiohttp.ClientSession() as session:
                 run = await asyncio.wait_for(Drill(configured, options, client, session, SystemClock()).run(), 30)
             assert run.has_passed is (receiver is not None), run.failure

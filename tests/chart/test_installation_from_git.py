@@ -27,7 +27,7 @@ def test_the_example_has_each_secret_of_the_pods_and_the_webhook_of_the_service(
     canary = the(documents, "Canary")
     assert canary["metadata"]["namespace"] in values["rbac"]["namespaces"]
     url = f"http://{the(manifests, 'Service', 'pullback')['metadata']['name']}.pullback"
-    expected = webhooks.add([], "pullback.pullback", url, "shop", "PASSWORD", gates=False)
+    expected = webhooks.add([], "pullback.pullback", url, "shop", "PASSWORD", gates=False, with_pre_rollout=False)
     assert canary["spec"]["analysis"]["webhooks"] == expected
 
 

@@ -38,7 +38,9 @@ class Migration:
 
 async def protect(release, *team_webhooks, gates=False, port=None):
     password, url = webhook_password(WEBHOOK_SECRET, release.namespace), f"http://127.0.0.1:{port or release.port}"
-    hooks = webhooks.add(team_webhooks, "pullback.pullback", url, release.namespace, password, gates=gates)
+    hooks = webhooks.add(
+        team_webhooks, "pullback.pullback", url, release.namespace, password, gates=gates, with_pre_rollout=False
+    )
     marks = {"annotations": {"pullback.dev/detection": "act"}}
     await release.setup.merge(
         "/apis/flagger.app/v1beta1/namespaces/{}/canaries",

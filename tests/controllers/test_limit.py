@@ -157,7 +157,7 @@ async def start_protected(start):
     """With the webhooks of plain `protect`, at the second of three steps."""
     release = await start(Flagger(stepWeights=[10, 25, 50]))
     password, url = webhook_password(WEBHOOK_SECRET, release.namespace), f"http://127.0.0.1:{release.port}"
-    hooks = webhooks.add([], "pullback.pullback", url, release.namespace, password, gates=False)
+    hooks = webhooks.add([], "pullback.pullback", url, release.namespace, password, gates=False, with_pre_rollout=False)
     await release.patch(CANARY_OBJECT, spec={"analysis": {"webhooks": hooks}})
     await release.patch(release.driver.scaled, spec={"template": template("v2")})
     await release.until(lambda: release.percent("v2") == 25)

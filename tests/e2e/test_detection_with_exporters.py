@@ -3,6 +3,7 @@
 import asyncio
 import contextlib
 import functools
+import time
 
 import aiohttp
 import pytest
@@ -70,7 +71,10 @@ async def traffic(canary, stable):
 
 
 async def assert_only_users_count(session, port):
-    pod, counter = read_pod(build_pod(port)), PodCounter(PodMetricsClient(session, timeout=30))
+    pod, counter = (
+        read_pod(build_pod(port), port=0, path="/metrics", scraped=None),
+        PodCounter(PodMetricsClient(session, timeout=30, cpu_time=time.thread_time)),
+    )
     await counter.read(pod, 0)
     for second in range(1, 11):
         await call(session, port, 503 if second < 5 else 200, "up")
@@ -133,7 +137,10 @@ async def test_a_healthy_canary_passes_and_a_broken_one_is_rolled_back(
 
 async def test_several_workers_are_reported_with_the_remedy(start, session):
     port = await start("flask", workers=3)
-    pod, counter = read_pod(build_pod(port)), PodCounter(PodMetricsClient(session, timeout=30))
+    pod, counter = (
+        read_pod(build_pod(port), port=0, path="/metrics", scraped=None),
+        PodCounter(PodMetricsClient(session, timeout=30, cpu_time=time.thread_time)),
+    )
 
     async def problem():
         await asyncio.gather(*(call(session, port, 200) for _ in range(10)))
@@ -153,7 +160,10 @@ async def test_one_survey_tells_whether_a_server_has_several_workers(start, sess
 
     async def survey():
         async with aiohttp.ClientSession() as own:
-            pod, counter = read_pod(build_pod(port)), PodCounter(PodMetricsClient(own, timeout=30))
+            pod, counter = (
+                read_pod(build_pod(port), port=0, path="/metrics", scraped=None),
+                PodCounter(PodMetricsClient(own, timeout=30, cpu_time=time.thread_time)),
+            )
             await counter.read(pod, 0)
             await counter.look_for_workers(pod)
             return counter.has_workers

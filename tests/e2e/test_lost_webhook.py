@@ -109,7 +109,7 @@ async def test_polling_ignores_silenced_alerts(
         asking = AlertmanagerAlerts(
             session, urls=[alertmanager.url], receiver="pullback",
             is_selected=lambda _: True,
-            bearer_token_file=None, username="", password_file=None, timeout=5.0,
+            bearer_token_file=None, username="", password_file=None, timeout=5.0,ca_file=None, headers={},
         )  # fmt: skip
 
         async def found(count: int) -> bool:

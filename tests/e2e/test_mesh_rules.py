@@ -25,7 +25,7 @@ NO_TLS, EJECTED = [("source", 503, "URX,UF")], [("source", 503, "UH")]
 
 
 def generate(description=WEB, **options):
-    template, stem = alert_rules.share(description, callers=["edge"], **options)
+    template, stem = alert_rules.share(description, callers=["edge"], **options, bounds_latency=True)
     return RuleSet(template, {"web": stem}).render("shop")
 
 

@@ -90,7 +90,7 @@ def test_only_a_canary_that_is_worse_alerts(name, alerting_binaries, tmp_path):
     stable = [neighbour, series(good, old, 900), series(bad, old, 1)]
     found = discover(alerting_binaries.promtool, tmp_path, canary, stable, scrape)
     assert found.scrape_seconds == scrape
-    template, stem = share(found)
+    template, stem = share(found, callers=(), bounds_latency=True)
     groups = RuleSet(template, {"web": stem, "web-api": "web-api"}).render("shop")
     (tmp_path / "rules.yaml").write_text(json.dumps({"groups": groups}))
     others = (series(good, old, 9000), series(bad, old, 9000), series(bad, new, 9000))
@@ -129,7 +129,7 @@ def test_series_that_cannot_show_a_fault_are_refused(canary, one, reason, alerti
 def test_only_slowness_that_lasts_raises_the_warning(fast, alerts, alerting_binaries, tmp_path):
     histogram, (old, new) = "http_request_duration_seconds_bucket", PODS
     found = discover(alerting_binaries.promtool, tmp_path, FLAGGER, [series(GO[0], old, 900)], 15)
-    groups = rule_groups(dataclasses.replace(found, histogram=histogram))
+    groups = rule_groups(dataclasses.replace(found, histogram=histogram), callers=(), bounds_latency=True)
     (tmp_path / "rules.yaml").write_text(json.dumps({"groups": groups}))
     inputs = [series(GO[0], pod, 100) for pod in PODS]
     for pod, limit in ((pod, limit) for pod in PODS for limit in ("0.01", "0.5", "+Inf")):

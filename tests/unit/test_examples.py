@@ -15,7 +15,7 @@ import yaml
 
 from daemon import settings
 from daemon.core.cluster.policy import discovery
-from daemon.kubernetes import argo_rollouts, flagger
+from daemon.kubernetes import flagger
 from daemon.model import annotations as model_annotations
 from daemon.model.gate import WebhookType
 from daemon.model.route import CanaryBackends, Route, RouteStatus, percent
@@ -28,6 +28,7 @@ from daemon.sandbox.mesh.istio_routes import translate
 from daemon.settings import Settings
 from tests.support.builders import release_process
 from tests.support.builders.backends import canary_backends, parse, restore
+from tests.support.builders.rollouts import read_rollout
 from tests.support.builders.route_samples import SAMPLES
 from tests.support.cluster.cli_runner import exit_code
 from tests.support.traffic import istio_evaluator
@@ -343,7 +344,7 @@ def test_every_annotation_that_people_may_write_on_a_route_is_shown() -> None:
 def test_the_rollout_names_the_rule_that_splits_and_both_roles() -> None:
     (rollout,) = documents("Rollout")
     (route,) = [one for one in documents("VirtualService") if one["metadata"]["name"] == "orders"]
-    read = argo_rollouts.read_rollout(rollout, lambda _namespace, _name: None)
+    read = read_rollout(rollout, lambda _namespace, _name: None)
     assert read is not None
     assert read.explicit_backends is not None
     assert (read.provider, read.weight_steps, read.dynamic_stable_scale) == ("istio", (5, 25, 50), False)

@@ -98,10 +98,8 @@ class WorkQueue:
 class WorkQueues:
     """The work queues of all canaries. They are created on demand."""
 
-    def __init__(
-        self, *, reconcile: Reconcile, observer: protocols.Observer, capacity: int, burst: AlertBurst | None = None
-    ) -> None:
-        self._burst = burst or AlertBurst()
+    def __init__(self, *, reconcile: Reconcile, observer: protocols.Observer, capacity: int, burst: AlertBurst) -> None:
+        self._burst = burst
         self._reconcile = reconcile
         self._observer = observer
         self._capacity = capacity

@@ -7,10 +7,10 @@ from daemon.controllers.kinds import controller_of
 from daemon.core.cluster.store import Store
 from daemon.features.detection.gateway_reader import (
     GatewayReader,
-    _name_envoy_rule,
     find_counted_routes,
     find_namesake,
     has_foreign_routes,
+    name_envoy_rule,
 )
 from daemon.model.canary import Canary
 from daemon.model.measurements import RequestCounters, add_up
@@ -63,7 +63,7 @@ def count_whole_service(store: Store, canary: Canary, gateways: GatewayReader) -
 def _name_own_rules(routes: Iterable[Route], services: frozenset[Service]) -> set[Service]:
     """By default, Envoy Gateway has one counter for all backends of a rule. It counts if they are all ``services``."""
     return {
-        ("", _name_envoy_rule(route, rule))
+        ("", name_envoy_rule(route, rule))
         for route in routes
         for rule in route.rules
         if rule.backends and all(entry.backend is not None and entry.backend.key in services for entry in rule.backends)

@@ -64,7 +64,7 @@ class HelmTask:
         clock_tolerance: float,
         timeout: float,
         give_up_after: float,
-        find_revision_without: Callable[[HelmRelease, Sequence[str]], Awaitable[int | None]] | None = None,
+        find_revision_without: Callable[[HelmRelease, Sequence[str]], Awaitable[int | None]],
     ) -> None:
         """``timeout``: seconds for one attempt. ``give_up_after``: seconds for all attempts."""
         self._store = store
@@ -188,7 +188,7 @@ class HelmTask:
                 routes = await self._releases.create_revision(release, revision, backends, now)
                 change = policy.describe_change(value, revision.number, before, routes)
                 workload = self._store.workload(canary) if canary is not None else None
-                if workload is None or self._find_revision_without is None:
+                if workload is None:
                     return change
                 earlier = await self._find_revision_without(release, workload.all_images)
                 return change if earlier is None else f"{change}; {policy.describe_way_back(value, earlier)}"

@@ -53,9 +53,7 @@ def _name(alert: Alert) -> str:
     return truncate_line(alert.name or "An alert", 100)
 
 
-def build_notice(
-    subject: Subject, alert: Alert, style: ChannelStyle, severity: Severity, *, is_page: bool = True
-) -> Notice:
+def build_notice(subject: Subject, alert: Alert, style: ChannelStyle, severity: Severity, *, is_page: bool) -> Notice:
     key, ref, account = subject.key, subject.ref, subject.account
     summary = NoticeSummary(
         dedup_key=f"pullback/{ref}/{key}/{alert.starts_at:%Y%m%dT%H%M%S}" + ("" if is_page else "/warning"),
@@ -88,7 +86,7 @@ class AlertNotices:
         channels: Mapping[str, protocols.Notifier],
         observer: protocols.Observer,
         severity: Severity,
-        selects: Callable[[str, CanaryRef, Severity], bool] = lambda *_: True,
+        selects: Callable[[str, CanaryRef, Severity], bool],
         rules: tuple[PolicyRule, ...] = (),
     ) -> None:
         """An alert pages if it would roll back by the ``rules``."""

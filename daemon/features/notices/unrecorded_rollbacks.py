@@ -72,10 +72,10 @@ class UnrecordedRollbacks(Observer):
         random_source: protocols.Random,
         clock: protocols.Clock,
         severity: Severity,
-        selectors: Mapping[str, ChannelSelector] | None = None,
-        rules: tuple[PolicyRule, ...] = (),
+        selectors: Mapping[str, ChannelSelector],
+        rules: tuple[PolicyRule, ...],
     ) -> None:
-        self._selectors = selectors or {}
+        self._selectors = selectors
         self._store = store
         self._states = states
         self._snapshots = snapshots

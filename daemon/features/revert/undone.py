@@ -62,7 +62,6 @@ class UndoneRevertTask:
             dry_run=self._dry_run,
             started_at=now,
             decided_at=now,
-            checksum=canary.checksum,
             canary_kind=canary.object_kind,
         )
         leadership.check()

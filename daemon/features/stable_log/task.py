@@ -66,7 +66,6 @@ class ConfigurationTask:
     revisions: protocols.RevisionClient
     is_protected: Callable[[Canary], bool]
     clock: protocols.Clock
-    find_harm: Callable[[Canary], str] = lambda _canary: ""
     _last_reads: dict[CanaryRef, _LastRead] = dataclasses.field(default_factory=dict, init=False)
 
     def concerns(self, ref: CanaryRef) -> bool:
@@ -136,9 +135,8 @@ class ConfigurationTask:
         if history.leftover is not None and stable is not None and stable.selector:
             with contextlib.suppress(errors.ExternalError):
                 pod_starts = await self.client.read_pod_starts(stable)
-        harm = self.find_harm(canary)
         return dataclasses.replace(
-            observed, workload=workload, config_maps=config_maps, copies=copies, pod_starts=pod_starts, harm=harm
+            observed, workload=workload, config_maps=config_maps, copies=copies, pod_starts=pod_starts
         )
 
     async def _store(self, update: HistoryUpdate, leadership: Leadership) -> None:

@@ -12,7 +12,7 @@ from daemon.concurrency.time_slices import iterate_in_slices
 from daemon.core.cluster.store import Store
 from daemon.core.cluster.whole_records import ReadWhole
 from daemon.features.status.policy import canary_health, comparison_views, last_requests, release_time
-from daemon.features.status.policy.comparison_views import _round
+from daemon.features.status.policy.comparison_views import round_figure
 from daemon.model import measurements
 from daemon.model.canary import PRIMARY_CHANGING, Canary, CanaryRef
 from daemon.model.measurements import (
@@ -62,7 +62,7 @@ class ChartService:
         criteria: Callable[[Canary, float], Sequence[CriterionQuery]],
         clock: protocols.Clock,
         read_whole: ReadWhole,
-        describe: Callable[[Canary], Awaitable[RequestDescription | None]] | None = None,
+        describe: Callable[[Canary], Awaitable[RequestDescription | None]] | None,
     ) -> None:
         self._read_whole = read_whole
         self._describe = describe
@@ -301,7 +301,7 @@ def _pair(readings: Readings, pair: ComparedVersions) -> dict[str, Points | None
 
 
 def _rounded(points: Points | None) -> Points | None:
-    return None if points is None else [_round(point) for point in points]
+    return None if points is None else [round_figure(point) for point in points]
 
 
 def _time(span: ChartRange, position: int) -> datetime.datetime:

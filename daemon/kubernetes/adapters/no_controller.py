@@ -6,7 +6,7 @@ from daemon import errors
 from daemon.kubernetes import deployments, pod_selectors
 from daemon.kubernetes.adapter import History, Json, SubsetLookup, update_known
 from daemon.kubernetes.client import KubernetesClient
-from daemon.kubernetes.deployments import _read_max_unavailable
+from daemon.kubernetes.deployments import read_max_unavailable
 from daemon.kubernetes.pod_templates import list_templates
 from daemon.model.annotations import FREEZE, FREEZE_PASSED
 from daemon.model.canary import Canary
@@ -68,7 +68,7 @@ class NoControllerAdapter:
     async def read_revert_state(self, canary: Canary) -> RevertState:
         _, document = await self.read_workload(canary)
         stable = deployments.read_deployment(document)
-        max_unavailable = _read_max_unavailable(document)
+        max_unavailable = read_max_unavailable(document)
         return RevertState(canary, stable, stable.pending_rollout, max_unavailable=max_unavailable)
 
     async def read_history(self, canary: Canary) -> History:

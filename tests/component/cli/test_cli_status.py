@@ -260,7 +260,9 @@ async def test_status_warns_if_no_replica_is_active(
 async def test_status_calls_a_canary_protected_only_with_a_daemon(setup, pullback, tmp_path, lease, kind, state):
     await setup.add_canary()
     now, works = datetime.datetime.now(datetime.UTC), protection.Link(True, "it works")
-    hooks = webhooks.add([], "pullback.pullback", "http://pullback.pullback", setup.namespace, "x", gates=False)
+    hooks = webhooks.add(
+        [], "pullback.pullback", "http://pullback.pullback", setup.namespace, "x", gates=False, with_pre_rollout=False
+    )
     metadata = {"annotations": {"pullback.dev/protection": protection.Evidence(now, works, works, works).dump()}}
     await setup.merge(CANARIES, "podinfo", {"metadata": metadata, "spec": {"analysis": {"webhooks": hooks}}})
     if lease is not None:
@@ -285,7 +287,9 @@ async def test_wait_says_that_pullback_has_stopped_during_the_release(setup, pul
     monkeypatch.setattr(wait, "read_downtime", read_downtime)
     monkeypatch.setattr(wait, "_POLL_SECONDS", 0.05)
     await setup.add_canary()
-    hooks = webhooks.add([], "pullback.pullback", "http://pullback.pullback", setup.namespace, "x", gates=False)
+    hooks = webhooks.add(
+        [], "pullback.pullback", "http://pullback.pullback", setup.namespace, "x", gates=False, with_pre_rollout=False
+    )
     await setup.merge(CANARIES, "podinfo", {"spec": {"analysis": {"webhooks": hooks}}})
     _, _, progress = await pullback("wait", "podinfo", "-n", setup.namespace, "--timeout", "2s")
     assert "no replica of Pullback is active" in progress

@@ -23,14 +23,16 @@ pytestmark = pytest.mark.usefixtures("no_outage")
 
 
 async def add_webhooks(setup, *, gates):
-    hooks = webhooks.add([], "pullback.pullback", "http://pullback.pullback", setup.namespace, "x", gates=gates)
+    hooks = webhooks.add(
+        [], "pullback.pullback", "http://pullback.pullback", setup.namespace, "x", gates=gates, with_pre_rollout=False
+    )
     await setup.merge(CANARIES, "podinfo", {"spec": {"analysis": {"webhooks": hooks}}})
 
 
 async def test_revert_accepts_a_rollback_that_has_completed_since_its_plan(
     cluster, setup, tmp_path, pullback, monkeypatch
 ):
-    loop, make_plan = asyncio.get_running_loop(), revert._plan
+    loop, make_plan = asyncio.get_running_loop(), revert.build_plan
 
     async def complete_rollback():
         await system.alert()
@@ -42,7 +44,7 @@ async def test_revert_accepts_a_rollback_that_has_completed_since_its_plan(
         await asyncio.wrap_future(asyncio.run_coroutine_threadsafe(complete_rollback(), loop))
         return plan
 
-    monkeypatch.setattr(revert, "_plan", plan_and_be_overtaken)
+    monkeypatch.setattr(revert, "build_plan", plan_and_be_overtaken)
     async with run_with_flagger(cluster, setup, tmp_path, until=AT_5, settings=STEEP, replica_sets=True) as system:
         code, out, errors = await pullback("revert", f"{setup.namespace}/podinfo", "--yes")
     assert (code, len(await setup.records()), "has already ended" in out) == (0, 1, True), (out, errors)

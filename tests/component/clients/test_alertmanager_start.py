@@ -23,7 +23,9 @@ async def test_the_start_is_read_by_the_own_clock(offset):
 
     async with HandlerServer(answer) as server, aiohttp.ClientSession() as session:
         access = {"bearer_token_file": None, "username": "", "password_file": None, "timeout": 30}
-        alerts = AlertmanagerAlerts(session, urls=[server.make_url("")], receiver="", is_selected=bool, **access)
+        alerts = AlertmanagerAlerts(
+            session, urls=[server.make_url("")], receiver="", is_selected=bool, **access, ca_file=None, headers={}
+        )
         started_at = await alerts.read_latest_start(clock)
 
     assert 15 < (clock.now() - started_at).total_seconds() < 60

@@ -8,6 +8,7 @@ from aiohttp import test_utils, web
 
 from daemon import errors
 from daemon.app.rollbacks import build_traffic_metrics
+from daemon.clients.access import ANONYMOUS
 from daemon.clients.prometheus import PrometheusCanaryMetrics
 from daemon.clients.prometheus_api import PrometheusApi
 from daemon.doctor import examination, live_endpoints
@@ -36,7 +37,14 @@ def answering(document, seen=None):
 
 async def run_check(entry, settings, session):
     dependencies = checks.CheckDependencies(
-        session, None, None, settings.proof.prometheus_url, None, None, prometheus_access=settings.prometheus.access
+        session,
+        None,
+        None,
+        settings.proof.prometheus_url,
+        None,
+        None,
+        prometheus_access=settings.prometheus.access,
+        known_metrics=None,
     )
     return (await checks.build({"one": entry}, dependencies)["one"].run(TARGET)).state
 
@@ -63,7 +71,7 @@ async def test_all_callers_use_the_credentials_the_authority_and_the_headers(fie
         assert not examination.has_failure(live.findings)
         await run_check({**CHECK, "url": other_url}, settings, session)
         with pytest.raises(errors.Unavailable, match="certificate is not trusted"):
-            await PrometheusApi(session, url).read("GET", "query", {})
+            await PrometheusApi(session, url, access=ANONYMOUS).read("GET", "query", {})
     assert (set(seen), elsewhere) == ({(header, "42")}, [(None, None)])
 
 
@@ -91,7 +99,7 @@ async def test_queries_ask_for_current_data_unless_the_server_rejects_this():
         return web.json_response(ZERO) if is_known else web.Response(status=400, text="unknown name nocache")
 
     async with serving(answer) as url, aiohttp.ClientSession() as session:
-        api = PrometheusApi(session, url)
+        api = PrometheusApi(session, url, access=ANONYMOUS)
         assert [await api.read("GET", "query", {"query": "up"}) for _ in range(2)] == [ZERO["data"]] * 2
     assert seen == [["latency_offset", "nocache", "query"], ["query"], ["query"]]
 

@@ -346,7 +346,9 @@ async def test_the_url_of_alertmanager_is_required(drill_setup: DrillSetup) -> N
 async def test_a_stopped_drill_cleans_up_and_records_the_interruption(drill_setup: DrillSetup, tmp_path: Path) -> None:
     async with daemon_for(drill_setup, tmp_path, proof={"window": 60}):
         configured = configuration(drill_setup.cluster.kubeconfig, tmp_path)
-        options = DrillOptions(drill_setup.setup.namespace, "", (drill_setup.alertmanager.url,), 30.0, keep=False)
+        options = DrillOptions(
+            drill_setup.setup.namespace, "", (drill_setup.alertmanager.url,), 30.0, keep=False, report=lambda _: None
+        )
         task = asyncio.create_task(run_drill(configured, options))
         await drill_setup.setup.record("Zeroed")
         assert await drill_setup.list_objects() == [objects.NAME] * 3

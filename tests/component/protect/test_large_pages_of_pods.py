@@ -6,6 +6,7 @@ import aiohttp
 import pytest
 
 from daemon import errors
+from daemon.clients.access import ANONYMOUS
 from daemon.protect import monitoring, workers
 from daemon.request_metrics import discovery
 from tests.support.builders import samples
@@ -18,7 +19,7 @@ COUNTER = "http_server_requests_seconds_count"
 async def test_a_page_of_spring_with_5000_series_is_read_to_its_end(is_compressed):
     page = functools.partial(metric_pages.spring_with_exemplars, 5000)
     async with metric_pages.serving(page, is_compressed=is_compressed) as server, aiohttp.ClientSession() as session:
-        pod = monitoring.Endpoint(str(server.make_url("/metrics")), (), None, session)
+        pod = monitoring.Endpoint(str(server.make_url("/metrics")), (), None, session, access=ANONYMOUS)
         text = await pod.read_text(discovery.list_names(()))
     found = discovery.describe_pod_metrics(samples.canary(), text, scrape_seconds=15)
     assert (found.counters[0].name, found.histogram) == (COUNTER, "http_server_requests_seconds_bucket")
@@ -32,7 +33,7 @@ async def test_workers_are_found_among_other_metrics():
         metric_pages.serving(lambda: metric_pages.spring(next(sizes))) as server,
         aiohttp.ClientSession() as session,
     ):
-        pod = monitoring.Endpoint(str(server.make_url("/metrics")), (), None, session)
+        pod = monitoring.Endpoint(str(server.make_url("/metrics")), (), None, session, access=ANONYMOUS)
         assert await workers.has_falling_counter([pod], COUNTER)
 
 
@@ -43,4 +44,6 @@ async def test_a_part_of_an_answer_does_not_count_as_the_whole(monkeypatch):
         aiohttp.ClientSession() as session,
     ):
         with pytest.raises(errors.Unreadable, match="more than 1 MiB"):
-            await monitoring.Endpoint(str(server.make_url("/metrics")), (), None, session).read_text([COUNTER])
+            await monitoring.Endpoint(str(server.make_url("/metrics")), (), None, session, access=ANONYMOUS).read_text(
+                [COUNTER]
+            )

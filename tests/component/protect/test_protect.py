@@ -11,6 +11,7 @@ from aiohttp import web
 from aiohttp.test_utils import RawTestServer
 
 from daemon.app.rollbacks import build_alert_query
+from daemon.clients.access import ANONYMOUS
 from daemon.clients.alertmanager import AlertmanagerAlerts
 from daemon.kubernetes import flagger
 from daemon.protect import monitoring, webhooks
@@ -73,7 +74,7 @@ async def test_a_service_is_called_through_the_api_server():
 
     async with RawTestServer(echo) as server, aiohttp.ClientSession() as session:
         api = types.SimpleNamespace(send=lambda _, path, query, *__: session.get(server.make_url(path), params=query))
-        endpoint = monitoring.Endpoint("http://prometheus.istio-system:9090/p/", STACK, api, None)
+        endpoint = monitoring.Endpoint("http://prometheus.istio-system:9090/p/", STACK, api, None, access=ANONYMOUS)
         path = await endpoint.call("GET", "/rules", type="alert")
     assert path == "/api/v1/namespaces/istio-system/services/http:prometheus:9090/proxy/p/rules?type=alert"
 
@@ -88,14 +89,16 @@ async def test_polling_finds_a_silenced_probe_but_no_other_silenced_alert():
     async with RawTestServer(answer) as server, aiohttp.ClientSession() as session:
         query = AlertmanagerAlerts(
             session, urls=[str(server.make_url(""))], receiver="", is_selected=bool, bearer_token_file=None,
-            username="", password_file=None, timeout=30, with_probes=True,
+            username="", password_file=None, timeout=30, with_probes=True,ca_file=None, headers={},
         )  # fmt: skip
         assert [one.name for one in (await query.read_firing_alerts()).alerts] == ["PullbackDrill"]
 
 
 def test_existing_webhooks_stay_and_get_the_current_password():
     def add(present):
-        return webhooks.add(present, "pullback.pullback", "http://pullback.pullback", "shop", "new", gates=False)
+        return webhooks.add(
+            present, "pullback.pullback", "http://pullback.pullback", "shop", "new", gates=False, with_pre_rollout=False
+        )
 
     own = ["pullback-rollback", "pullback-confirm-traffic-increase", "pullback-confirm-promotion"]
     assert [one["name"] for one in add([FOREIGN])] == ["manual", *own]

@@ -39,7 +39,7 @@ class Stage:
     def pullback_webhooks(self, namespace):
         """Those that `pullback protect` adds."""
         url, password = f"http://127.0.0.1:{self._port}", webhook_password(WEBHOOK_SECRET, namespace)
-        return webhooks.add([], "pullback.pullback", url, namespace, password, gates=False)
+        return webhooks.add([], "pullback.pullback", url, namespace, password, gates=False, with_pre_rollout=False)
 
     async def create_namespace(self, name):
         async with self.http.post("/api/v1/namespaces", json={"metadata": {"name": name}}) as response:

@@ -6,6 +6,9 @@ import dataclasses
 import datetime
 from typing import Any
 
+from daemon.limit.restrictions import LimitFacts
+from daemon.limit.traffic_limit import find_limit
+from daemon.migrations.records import complete_revision
 from daemon.model.canary import AdvanceRequest, Approval, Canary
 from daemon.model.decision import GateSnapshot
 from daemon.model.gate import CheckResult, CheckState, CheckStatus, GateProfile, PromotionPolicy, Stage, WebhookType
@@ -36,7 +39,7 @@ def record(**changes: Any) -> CanaryRevision:
         "workload_revision": "7",
         "weights": weights((0, 0), (5, 900)),
     }
-    return CanaryRevision(**(defaults | changes))
+    return complete_revision(CanaryRevision(**(defaults | changes)))  # as the client reads it
 
 
 def weights(*entries: tuple[float, float]) -> tuple[WeightRecord, ...]:
@@ -101,7 +104,9 @@ def gate_snapshot(**changes: Any) -> GateSnapshot:
         "results": (result(),),
     }
     canary = changes.pop("canary", {})
-    return GateSnapshot(canary=staged(**canary) if isinstance(canary, dict) else canary, **(defaults | changes))
+    fields = defaults | changes | {"canary": staged(**canary) if isinstance(canary, dict) else canary}
+    limit = find_limit(LimitFacts(fields["canary"], fields["weight"], fields["rollback"]))
+    return GateSnapshot(**{"limit": limit} | fields)
 
 
 def with_promotion(promotion: PromotionPolicy) -> GateProfile:

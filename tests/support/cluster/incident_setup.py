@@ -83,7 +83,7 @@ class Incident:
         self.api.patch("configmaps", "settings", NAMESPACE, {"data": {"mode": value}}, manager="helm")
 
     async def revert(self):
-        plan = await revert._plan(self.settings, revert.CanaryRef(NAMESPACE, NAME), None)
+        plan = await revert.build_plan(self.settings, revert.CanaryRef(NAMESPACE, NAME), None)
         return await revert._execute(self.settings, plan, 600, "")
 
     async def alert(self, **fields):

@@ -14,7 +14,9 @@ def verdicts(monkeypatch):
 
 async def protect(setup):
     await setup.add_canary()
-    hooks = webhooks.add([], "pullback.pullback", "http://pullback.pullback", setup.namespace, "x", gates=False)
+    hooks = webhooks.add(
+        [], "pullback.pullback", "http://pullback.pullback", setup.namespace, "x", gates=False, with_pre_rollout=False
+    )
     assert [one.get("muteAlert") for one in hooks] == [None, True, True]
     await setup.merge(CANARIES, "podinfo", {"spec": {"analysis": {"webhooks": hooks}}})
 

@@ -56,7 +56,9 @@ class ProtectedFlagger:
     async def protect(self, *team_webhooks, gates=False):
         namespace, url = self.system.setup.namespace, str(self.system.daemon.http._base_url).rstrip("/")
         password = webhook_password(WEBHOOK_SECRET, namespace)
-        hooks = webhooks.add(team_webhooks, "pullback.pullback", url, namespace, password, gates=gates)
+        hooks = webhooks.add(
+            team_webhooks, "pullback.pullback", url, namespace, password, gates=gates, with_pre_rollout=False
+        )
         await self.change("person", annotations={"pullback.dev/detection": "act"}, analysis={"webhooks": hooks})
         await eventually(self._has_copy_of_all)
 

@@ -41,7 +41,7 @@ async def _format_scene(heading, scene):
     first, *replies = chat or pager
     if first.action is NoticeAction.CLOSE:
         return f"## {heading} (closes the incident)\n\n{first.text}"
-    message = slack_blocks.build_message(first.summary).text
+    message = slack_blocks.build_message(first.summary, mention="").text
     thread = (slack_blocks.build_reply(reply, "").text for reply in replies)
     lines = [message, *(f"    Reply: {'the same text' if text == message else text}" for text in thread)]
     channels = " and ".join(name for name, notices in (("pager", pager), ("chat", chat)) if notices)

@@ -87,7 +87,7 @@ async def check_dependencies(
             )
         clock = SystemClock()
         yield checks.CheckDependencies(
-            session, client, clock, prometheus_url, firing, correlate, requests=requests
+            session, client, clock, prometheus_url, firing, correlate, requests=requests, known_metrics=None
         )  # fmt: skip
 
 

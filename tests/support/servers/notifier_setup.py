@@ -15,6 +15,7 @@ from daemon import protocols
 from daemon.app.dependencies import SystemClock
 from daemon.features.notices import notifiers
 from daemon.kubernetes.client import KubernetesClient
+from daemon.model.account import Account
 from daemon.model.notice import Fact, Link, Notice, NoticeAction, NoticeSummary, RollbackState, Severity
 from daemon.sandbox.kubernetes_api import KubernetesApi
 from tests.support.servers import notifier_servers
@@ -100,6 +101,7 @@ SUMMARY = NoticeSummary(
     links=(Link("Runbook", "https://runbooks.example/podinfo?a=1&b=2"),),
     commands=("kubectl describe rollback podinfo-abc -n test",),
     received_at=datetime.datetime(2026, 5, 1, 12, 0, tzinfo=UTC),
+    account=Account("Rolling back test/podinfo", "", "Revision podinfo:6.0.1: alert fires. Error rate above 1 %."),
 )
 
 

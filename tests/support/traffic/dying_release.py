@@ -50,7 +50,7 @@ class DyingRelease(MonitoredRelease):
                 {"type": "Ready", "status": str(self.now >= death.at + _RESTART_SECONDS)},
                 {"type": "DisruptionTarget", "status": str(death.is_disrupted)},
             ]
-        return read_pod({"metadata": {"name": name}, "status": status}, port=0, path="/metrics")
+        return read_pod({"metadata": {"name": name}, "status": status}, port=0, path="/metrics", scraped=None)
 
     def reconcile_failed(self, canary, error):
         if not isinstance(error, errors.Unavailable):

@@ -4,16 +4,15 @@ import asyncio
 import collections
 import dataclasses
 import math
-import types
 
 from daemon import protocols
-from daemon.core.rollback.reconcile_state import ReconcileStates
 from daemon.features.detection.gateway_reader import GatewayReader
-from daemon.features.detection.request_monitor import MonitorTiming, RequestMonitor
+from daemon.features.detection.request_monitor import MonitorTiming
 from daemon.model.canary import CanaryRef
-from daemon.model.measurements import DetectionLimits, MeasuredPod, RequestCounters
+from daemon.model.measurements import MeasuredPod, RequestCounters
 from daemon.model.route import Backend, CanaryBackends
 from tests.support.builders import samples
+from tests.support.builders.monitors import build_monitor
 
 _VERSIONS = "canary", "primary"
 
@@ -50,15 +49,12 @@ class MonitoredFleet(protocols.Observer):
         self.reads, self.verdicts, self._errors = collections.Counter(), collections.defaultdict(list), []
         self.cpu_seconds = 0.0
         self.gateways = GatewayReader(self._find_gateways, self._read_gateway) if self.replicas else None
-        self.monitor = RequestMonitor(
-            **dict.fromkeys(("store", "snapshots", "leader", "pods", "metrics", "observer"), self),
-            states=ReconcileStates(),
+        self.monitor = build_monitor(
+            self,
             gateways=self.gateways,
             cpu_time=lambda: self.cpu_seconds,
-            limits=DetectionLimits(),
             timing=MonitorTiming(interval=1.0, cpu_share=0.5),
-            holds_weight=True,
-            clock=types.SimpleNamespace(now=lambda: samples.after(_now())),
+            now=lambda: samples.after(_now()),
         )
         self._task = asyncio.create_task(self.monitor.run())
         return self

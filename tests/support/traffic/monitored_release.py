@@ -13,16 +13,16 @@ import math
 import random
 
 from daemon import errors, protocols
-from daemon.core.rollback.reconcile_state import ReconcileStates
 from daemon.features.detection.gateway_reader import GatewayReader
-from daemon.features.detection.request_monitor import MonitorTiming, RequestMonitor
+from daemon.features.detection.request_monitor import MonitorTiming
 from daemon.kubernetes import verdict_fields
 from daemon.model.canary import CanaryPhase, Controller
-from daemon.model.measurements import NO_COUNTERS, DetectionLimits, MeasuredPod, add_up
+from daemon.model.measurements import NO_COUNTERS, MeasuredPod, add_up
 from daemon.model.revision import DETECTION_GATE, CheckRecord
 from daemon.model.route import Backend, CanaryBackends
 from daemon.routing import routes
 from tests.support.builders import revision_samples, samples
+from tests.support.builders.monitors import build_monitor
 from tests.support.simulation.virtual_time import run_in_virtual_time
 from tests.support.traffic.small_service import GATEWAY_BUCKETS, POD_BUCKETS, Request, count_requests, ordinary
 
@@ -189,15 +189,11 @@ class MonitoredRelease(protocols.Observer):
     # -- the simulation
 
     def _start_monitor(self):
-        self._monitor = RequestMonitor(
-            **dict.fromkeys(("store", "snapshots", "leader", "pods", "metrics", "observer"), self),
-            states=ReconcileStates(),
+        self._monitor = build_monitor(
+            self,
             gateways=GatewayReader(self._find_gateways, self._read_gateway) if self._gateway else None,
-            cpu_time=lambda: 0.0,
-            limits=DetectionLimits(),
             timing=MonitorTiming(interval=1.0),
-            holds_weight=True,
-            clock=type("Clock", (), {"now": staticmethod(self._at)}),
+            now=self._at,
         )
         return asyncio.create_task(self._monitor.run())
 

@@ -181,7 +181,7 @@ class Release:
 def _compare(release, seconds):
     comparison = Comparison()
     for _, canary, stable in release.intervals(seconds):
-        comparison = detection.add_interval(comparison, canary, stable, release.interval, _LIMITS)
+        comparison = detection.add_interval(comparison, canary, stable, release.interval, _LIMITS, pod_seconds=None)
         yield comparison
 
 
@@ -196,7 +196,9 @@ def find_false_alarm(seed, seconds):
     canary_rate, total = release.canary_rate, release.canary_rate + release.stable_rate
     controller = Controller((100 * canary_rate / total,), math.inf, can_cut=seed % 2 == 0)
     for now, canary, stable in release.intervals(seconds):
-        controller.comparison = detection.add_interval(controller.comparison, canary, stable, release.interval, _LIMITS)
+        controller.comparison = detection.add_interval(
+            controller.comparison, canary, stable, release.interval, _LIMITS, pod_seconds=None
+        )
         controller.advance(now)
         if controller.finding:
             break

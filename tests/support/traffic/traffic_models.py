@@ -175,7 +175,9 @@ class Traffic:
         split = TrafficSplit(weight, len(self.canary), len(self.stable))
         canary, stable = ([self._count(pod, at) for pod in pods] for pods in (self.canary, self.stable))
         gateway = self.gateway and GatewayInterval(*map(self._count_at_gateway, (canary, stable)), at)
-        return detection.add_interval(comparison, canary, stable, self.interval, LIMITS, gateway, split=split)
+        return detection.add_interval(
+            comparison, canary, stable, self.interval, LIMITS, gateway, split=split, pod_seconds=None
+        )
 
     def comparisons(self, seconds=SECONDS):
         comparison = detection.Comparison()

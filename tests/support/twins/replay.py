@@ -135,7 +135,15 @@ class Replay:
 
     def _pullback_webhooks(self):
         password = webhook_password(WEBHOOK_SECRET, self.namespace)
-        return webhooks.add([], "pullback.pullback", "http://pullback.pullback", self.namespace, password, gates=False)
+        return webhooks.add(
+            [],
+            "pullback.pullback",
+            "http://pullback.pullback",
+            self.namespace,
+            password,
+            gates=False,
+            with_pre_rollout=False,
+        )
 
     def _read(self, key):
         kind, name = key.split("/")

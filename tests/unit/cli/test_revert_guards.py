@@ -32,7 +32,7 @@ async def test_without_the_canary_it_names_the_other_ways_back(show):
     scene.store.drop_canary(samples.REF)
     show(scene)
     with pytest.raises(errors.PullbackError, match="helm rollback"):
-        await revert._plan(None, samples.REF, None)
+        await revert.build_plan(None, samples.REF, None)
 
 
 @pytest.mark.parametrize(
@@ -58,7 +58,7 @@ async def test_a_route_without_pods_spoils_the_result_only_without_a_controller(
 @pytest.mark.parametrize(("is_deployed", "subset_checks"), [(False, 1), (True, 0)])
 async def test_the_confirmed_plan_stays_unless_a_subset_has_changed(monkeypatch, is_deployed, subset_checks):
     plan = mock.Mock(canary=samples.canary(), is_deployed=is_deployed)
-    monkeypatch.setattr(revert, "_prepare_subsets", check := mock.AsyncMock(return_value=plan.canary))
+    monkeypatch.setattr(revert, "prepare_subsets", check := mock.AsyncMock(return_value=plan.canary))
     monkeypatch.setattr(revert, "plan_revert", mock.AsyncMock())
     assert await revert._prepare(None, None, plan) is plan
     assert check.await_count == subset_checks
@@ -76,5 +76,11 @@ async def test_a_primary_that_is_not_ready_in_time_gets_no_requests(monkeypatch)
 @pytest.mark.parametrize("is_deployed", [False, True])
 def test_the_question_about_a_committed_undo_announces_no_new_template(is_deployed):
     plan = mock.Mock(canary=samples.canary(), state=mock.Mock(workload=samples.workload()), restoration=NOTHING)
-    choice = ChosenVersion(PodTemplate("podinfo-1", 1, "t1", ("podinfo:v1",), {}), "stable", is_deployed=is_deployed)
+    choice = ChosenVersion(
+        PodTemplate("podinfo-1", 1, "t1", ("podinfo:v1",), {}),
+        "stable",
+        is_deployed=is_deployed,
+        replaced_revision=None,
+        replaced_template_hash=None,
+    )
     assert ("writes the pod template" in revert._format_question(plan, choice)) is not is_deployed

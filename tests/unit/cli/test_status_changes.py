@@ -5,7 +5,8 @@ from types import SimpleNamespace
 import pytest
 
 from daemon.cli.status_changes import ChangeReader
-from daemon.kubernetes import argo_rollouts, flagger
+from daemon.kubernetes import flagger
+from tests.support.builders.rollouts import read_rollout
 from tests.support.cluster import controller_recordings
 
 
@@ -27,7 +28,7 @@ async def test_only_the_change_of_the_user_is_shown_during_a_release_and_after_i
     for mark in marks:
         objects = controller_recordings.objects_at(f"promotion-{name}", mark)
         if "Rollout/cart" in objects:
-            canary = argo_rollouts.read_rollout(objects["Rollout/cart"], lambda *_: ())
+            canary = read_rollout(objects["Rollout/cart"], lambda *_: ())
         else:
             canary = flagger.read_canary(objects["Canary/cart"])
         history.append(SimpleNamespace(revision=canary.promoted_revision, promoted_at=len(history)))

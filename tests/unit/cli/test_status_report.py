@@ -129,8 +129,3 @@ def test_wide_characters_take_two_columns() -> None:
     assert terminal.measure("会議e\u0301") == 5
     assert terminal.fit_to_width("会議中です", 7) == "会議中…"
     assert terminal.wrap("会議中です", 5) == ["会議", "中で", "す"]
-
-
-def test_counts_are_in_the_order_of_urgency() -> None:
-    rows = [row(1, state) for state in reversed(HealthState)]
-    assert list(dataclasses.replace(overview(), canaries=rows).states) == list(HealthState)

@@ -43,7 +43,7 @@ async def poll_server(
     async with test_utils.TestServer(application) as server, aiohttp.ClientSession() as session:
         return await alertmanager.AlertmanagerAlerts(
             session, urls=[str(server.make_url(""))], receiver="", is_selected=is_selected,
-            bearer_token_file=None, username="", password_file=None, timeout=timeout,
+            bearer_token_file=None, username="", password_file=None, timeout=timeout,ca_file=None, headers={},
         ).read_firing_alerts()  # fmt: skip
 
 

@@ -58,7 +58,7 @@ def test_a_recorded_firing_alert() -> None:
     assert isinstance(alert, Alert)
     assert (group.truncated, group.receiver) == (0, "pullback")
     assert group.group_key == '{}:{alertname="CanaryHighErrorRate", canary="podinfo", namespace="shop"}'
-    assert (alert.firing, alert.ends_at, alert.name) == (True, None, "CanaryHighErrorRate")
+    assert (alert.firing, alert.name) == (True, "CanaryHighErrorRate")
     assert alert.starts_at == datetime.datetime(2026, 11, 23, 6, 7, 21, 225_000, tzinfo=datetime.UTC)
     assert alert.key == ("a790beef2dcf050a", alert.starts_at)
     assert alert.labels["canary"] == "podinfo"
@@ -69,7 +69,7 @@ def test_a_recorded_firing_alert() -> None:
 def test_a_recorded_resolved_alert() -> None:
     (alert,) = recorded("resolved").alerts
     assert isinstance(alert, Alert)
-    assert (alert.firing, alert.ends_at) == (False, datetime.datetime(2026, 11, 23, 6, 7, 42, 225_000, datetime.UTC))
+    assert not alert.firing
 
 
 def test_a_recorded_group_with_a_resolved_alert_and_truncated_alerts() -> None:
@@ -201,7 +201,7 @@ def test_times_are_converted_to_utc(sent: str, expected: str) -> None:
 
 @pytest.mark.parametrize("ends", ["0001-01-01T00:00:00Z", "", "0001-01-01T00:00:00+14:00", "0001-01-01T00:00:00-14:00"])
 def test_year_1_and_an_empty_text_mean_that_the_alert_fires(ends: str) -> None:
-    assert read(endsAt=ends).ends_at is None
+    assert read(endsAt=ends).firing
 
 
 @pytest.mark.parametrize("fingerprint", ["a790beef2dcf050a", "A", "with-dots.and_lines-9", "x" * 63])

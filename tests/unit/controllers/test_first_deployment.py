@@ -3,8 +3,8 @@
 import pytest
 
 from daemon.controllers.kinds import controller_of
-from daemon.kubernetes.argo_rollouts import read_rollout
 from daemon.model.canary import CanaryPhase
+from tests.support.builders.rollouts import read_rollout
 from tests.support.cluster import controller_recordings
 
 

@@ -2,6 +2,7 @@
 
 import asyncio
 from types import SimpleNamespace
+from unittest import mock
 
 import pytest
 
@@ -37,10 +38,11 @@ async def test_lost_access_to_one_namespace_never_makes_another_one_outdated():
     client, longest = Client(), SimpleNamespace(between=lambda _, most: most)
     each = [
         Informer(client, [CANARIES], namespace, receive=print, report=lambda *_: informers.update_health(),
-                 random_source=longest, timing=InformerTiming(watch_seconds=35))
+                 random_source=longest, timing=InformerTiming(watch_seconds=35),
+                 wait_for_handler=mock.AsyncMock(), turns=ListTurns())
         for namespace in ("shop", "blog")
     ]  # fmt: skip
-    informers = Informers(each, required=frozenset(), stale_after=45, handle_sync=lambda: None)
+    informers = Informers(each, required=frozenset(), stale_after=45, handle_sync=lambda: None, optional=frozenset())
     for one in each:
         one._record_contact()
     running = asyncio.create_task(informers.run())
@@ -82,7 +84,10 @@ async def test_many_namespaces_list_in_turns_and_share_the_absence_of_a_kind(fai
     client, longest = SlowClient(*failure), SimpleNamespace(between=lambda _, most: most)
     options = {"receive": print, "report": print, "timing": InformerTiming(), "turns": ListTurns(7)}
     informers = [
-        Informer(client, [CANARIES], f"team-{number}", random_source=longest, **options) for number in range(20)
+        Informer(
+            client, [CANARIES], f"team-{number}", random_source=longest, wait_for_handler=mock.AsyncMock(), **options
+        )
+        for number in range(20)
     ]
     with pytest.raises(TimeoutError):
         await asyncio.wait_for(asyncio.gather(*(informer.run() for informer in informers)), 6)

@@ -6,6 +6,7 @@ import json
 from collections.abc import AsyncIterator
 from typing import Any, cast
 
+from daemon.concurrency.ranks import Rank
 from daemon.kubernetes.client import KubernetesClient
 from daemon.kubernetes.transport.responses import Page, decode_page
 from daemon.model.resources import PODS
@@ -17,7 +18,7 @@ class Client(KubernetesClient):
     """Lists pods with the largest template that the API server accepts."""
 
     def __init__(self) -> None:
-        super().__init__(cast("Any", None), timeout=1)
+        super().__init__(cast("Any", None), timeout=1, rank=Rank.INTENT)
         self.read = 0
 
     async def pages(self, *_: Any, **__: Any) -> AsyncIterator[Page]:

@@ -44,7 +44,6 @@ def new(**changes: Any) -> NewRollback:
         "started_at": samples.after(61.000001),
         "decided_at": samples.after(61.5),
         "weights": (WEIGHT,),
-        "originals": (ORIGINAL,),
     }
     return NewRollback(**(plain | changes))
 
@@ -174,12 +173,6 @@ def test_the_object_has_a_limited_size_for_every_alert(
     assert len(json.dumps(document["spec"]["alert"], ensure_ascii=False).encode()) < 300 * 1024
     assert len(document["spec"]["reason"]) <= 1024
     assert rollback_client.read_rollback(stored(document)).reason == reason[:1024]
-
-
-def test_annotations_of_a_new_object_have_a_limited_size() -> None:
-    many = tuple(dataclasses.replace(ORIGINAL, index=index, value={"host": "x" * 200}) for index in range(1000))
-    annotations = rollback_client.as_document(new(originals=many))["metadata"]["annotations"]
-    assert sum(len(key) + len(value) for key, value in annotations.items()) < 256 * 1024
 
 
 def test_finished_phases() -> None:

@@ -13,7 +13,11 @@ TEXT = 'http_requests_total{code="200"} 9\nhttp_request_duration_seconds_bucket{
 
 def need(name, workload="", **changes):
     canary = samples.canary(ref=CanaryRef("shop", name), workload=workload or name, **changes)
-    return {name: [alert_rules.share(describe_pod_metrics(canary, TEXT, scrape_seconds=15))]}
+    return {
+        name: [
+            alert_rules.share(describe_pod_metrics(canary, TEXT, scrape_seconds=15), callers=(), bounds_latency=True)
+        ]
+    }
 
 
 def test_canaries_share_rules_if_their_names_follow_the_same_pattern():

@@ -16,7 +16,9 @@ def test_rules_use_the_names_that_prometheus_has(separator, suffix):
     names = "http.server.request.duration_seconds http.response.status_code k8s.namespace.name k8s.pod.name"
     metric, status, namespace, pod = names.replace(".", separator).split()
     labels = {status: "200", namespace: canary.workload_namespace, pod: "podinfo-primary-7c9d8f6b5-x2x7q"}
-    groups = rule_groups(describe_series(canary, [({"pullback_name": metric + suffix, **labels}, 1.0)]))
+    groups = rule_groups(
+        describe_series(canary, [({"pullback_name": metric + suffix, **labels}, 1.0)]), callers=(), bounds_latency=True
+    )
     failed = groups[0]["rules"][1]["expr"]
     assert promql.metric_names(failed) == ("pullback:canary_requests:slow", metric + suffix)
     assert f"{promql.name_label(pod)}=~" in failed

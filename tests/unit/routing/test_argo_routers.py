@@ -6,9 +6,9 @@ import dataclasses
 
 import pytest
 
-from daemon.kubernetes.argo_rollouts import read_rollout
 from daemon.routing.kinds import ROUTE_KINDS
 from daemon.routing.kinds.gateway_api import HTTP_ROUTES
+from tests.support.builders.rollouts import read_rollout
 
 
 def provider(**routing: object) -> str:

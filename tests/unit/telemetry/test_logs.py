@@ -19,7 +19,7 @@ from daemon.telemetry.logs import Logs, configure
 from tests.support.builders import samples
 
 APPS = GitOpsOwner(FollowUpKind.KUSTOMIZATION, "flux-system", "apps")
-BY = WeightDrift(APPS, "kustomize-controller", samples.ROUTE, (), "add this")
+BY = WeightDrift(APPS, "kustomize-controller", samples.ROUTE, "add this")
 ROUTE = dataclasses.replace(samples.route(), writers=("kustomize-controller",))
 
 

@@ -16,11 +16,11 @@ from daemon.model.revision import CanaryRevision, RevisionPhase, newest
 
 def list_names(images: Sequence[str], entry: RecordedVersion | None) -> list[str]:
     """The most convenient first. A number alone would mean a revision of the workload."""
-    names = (add_suffix(name, entry) for name in _list_bare_images(images))
+    names = (add_suffix(name, entry) for name in list_bare_images(images))
     return [name for name in names if name and not name.isdecimal()]
 
 
-def _list_bare_images(images: Sequence[str]) -> list[str]:
+def list_bare_images(images: Sequence[str]) -> list[str]:
     tags = (image_tag(image.partition("@")[0]) for image in images)
     return [*tags, *images, ",".join(images)]
 

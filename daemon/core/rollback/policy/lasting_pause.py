@@ -4,15 +4,15 @@ import datetime
 
 from daemon.controllers.kinds import controller_of
 from daemon.core.correlation import versions
-from daemon.core.rollback.policy.own_pods import _LATE_ALERT
-from daemon.core.rollback.policy.resolved_alerts import _KEEP_SECONDS
+from daemon.core.rollback.policy.own_pods import LATE_ALERT
+from daemon.core.rollback.policy.resolved_alerts import KEEP_SECONDS
 from daemon.model.alert import Alert
-from daemon.model.annotations import ALERT_PAUSE_PREFIX, MAX_ALERT_PAUSES, RESOLVED_ALERT_PREFIX, _write_resolved
+from daemon.model.annotations import ALERT_PAUSE_PREFIX, MAX_ALERT_PAUSES, RESOLVED_ALERT_PREFIX, write_resolved
 from daemon.model.canary import ANY_REVISION, AlertPause, Canary, CanaryPhase, ResolvedAlert
 from daemon.model.decision import CanarySnapshot
 from daemon.model.rollback import Rollback
 
-_RECOVERY_SECONDS = _KEEP_SECONDS - 60
+_RECOVERY_SECONDS = KEEP_SECONDS - 60
 
 
 def recover(canary: Canary, record: Rollback, now: datetime.datetime) -> AlertPause | None:
@@ -41,7 +41,7 @@ def find_after_failure(snapshot: CanarySnapshot, alert: Alert) -> AlertPause | N
     if len(canary.alert_pauses) >= MAX_ALERT_PAUSES and pause not in canary.alert_pauses:
         return None
     has_ended = alert.key in snapshot.alerts.resolved or canary.has_resolved(pause)
-    return None if has_ended or alert.starts_at > failed_at + _LATE_ALERT else pause
+    return None if has_ended or alert.starts_at > failed_at + LATE_ALERT else pause
 
 
 def end_by_hand(canary: Canary, now: datetime.datetime) -> dict[str, str | None]:
@@ -53,5 +53,5 @@ def end_by_hand(canary: Canary, now: datetime.datetime) -> dict[str, str | None]
         changes[ALERT_PAUSE_PREFIX + pause.fingerprint] = None
         is_holding = pause.revision in {ANY_REVISION, canary.revision}
         if is_holding or not controller_of(canary).traits.uses_gates:
-            changes |= _write_resolved(ResolvedAlert(pause.fingerprint, pause.starts_at, now, is_resumed=is_holding))
+            changes |= write_resolved(ResolvedAlert(pause.fingerprint, pause.starts_at, now, is_resumed=is_holding))
     return changes

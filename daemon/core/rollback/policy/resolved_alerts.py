@@ -11,7 +11,7 @@ from daemon.model.decision import CanarySnapshot, Decision, Verdict
 from daemon.model.route import is_last_writer
 from daemon.model.steps import ForgetResolvedAlerts, RemoveAlertPause, Step
 
-_KEEP_SECONDS = 300.0
+KEEP_SECONDS = 300.0
 """Longer than a write can be on its way, and than a replica can act on an outdated cache."""
 _KEEP_RESUMED_SECONDS = 30 * 86400.0
 """Without a webhook, nothing reports the end of an alert whose pause a person has ended."""
@@ -28,7 +28,7 @@ def plan_resolution(
     has_rollback = snapshot.request is not None or any(one.revision == canary.revision for one in snapshot.records)
     # With a late watch of the records, only the canary, its routes or the pause show the rollback.
     ended_at = snapshot.traffic.ended_at
-    has_lost_traffic = ended_at is not None and (snapshot.now - ended_at).total_seconds() < _KEEP_SECONDS
+    has_lost_traffic = ended_at is not None and (snapshot.now - ended_at).total_seconds() < KEEP_SECONDS
     has_rollback = has_rollback or canary.phase is CanaryPhase.FAILED or is_last_writer(snapshot.routes)
     has_rollback = has_rollback or (rule.action is AlertAction.ROLLBACK and (has_lost_traffic or bool(pauses)))
     can_be_paused = (canary.is_under_analysis or has_rollback) and rule.action is not AlertAction.IGNORE
@@ -58,5 +58,5 @@ def expiry_delay(snapshot: CanarySnapshot) -> float | None:
 
 def _seconds_left(snapshot: CanarySnapshot, resolved: ResolvedAlert) -> float:
     """A time far in the future counts as expired, too."""
-    lifetime = _KEEP_RESUMED_SECONDS if resolved.is_resumed else _KEEP_SECONDS
+    lifetime = _KEEP_RESUMED_SECONDS if resolved.is_resumed else KEEP_SECONDS
     return max(0.0, lifetime - abs((snapshot.now - resolved.resolved_at).total_seconds()))

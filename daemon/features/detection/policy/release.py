@@ -86,8 +86,6 @@ class Situation(NamedTuple):
     stage: Stage = Stage.ANALYSIS
     acts: bool = True
     """The verdict limits the traffic."""
-    can_strike: bool = True
-    """A strike is stored with its time, so it needs a real clock."""
     can_cut: bool = True
     """The canary can return from 0%."""
     can_stable_serve: bool = True
@@ -435,7 +433,7 @@ def _judge_analysis(state: ReleaseState, situation: Situation) -> ReleaseState:
         seconds = 0.0  # no suspicion runs out while nothing can confirm it
     # In a peak, a strike would overload stable. So only lasting harm takes the canary's traffic.
     is_peak = memory.outage is not None and memory.outage.is_peak
-    strikes = situation.acts and situation.can_strike and (state.verdict.is_struck or not is_peak)
+    strikes = situation.acts and (state.verdict.is_struck or not is_peak)
     moment = probation.Moment(
         situation.at, now, seconds, memory.weight, strikes, situation.can_cut, situation.keeps_weight
     )

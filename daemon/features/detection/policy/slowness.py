@@ -42,7 +42,7 @@ _SHORTEST_MEAN = 1e-6
 _VERSIONS = "on the canary", "on stable"
 
 
-def _timed(counters: RequestCounters) -> float:
+def count_timed(counters: RequestCounters) -> float:
     """Envoy adds requests to its histograms every five seconds, so this number can differ from ``requests``."""
     if counters.buckets:
         return counters.buckets[-1][1]
@@ -55,7 +55,7 @@ def _mean(counters: RequestCounters, *, at_most: bool) -> float:
     for limit, count in () if seconds else counters.buckets:
         seconds += (count - counted) * (limit if at_most and limit < math.inf else lower)
         lower, counted = limit, count
-    return max(seconds / _timed(counters), _SHORTEST_MEAN)
+    return max(seconds / count_timed(counters), _SHORTEST_MEAN)
 
 
 class _Means(NamedTuple):
@@ -95,7 +95,7 @@ def _join(blocks: Sequence[_Block]) -> _Block:
 
 def _histograms_differ(block: _Block) -> bool:
     """A few long requests raise a mean, but do not make this true."""
-    new, old, on_stable = _timed(block.canary), _timed(block.stable), dict(block.stable.buckets)
+    new, old, on_stable = count_timed(block.canary), count_timed(block.stable), dict(block.stable.buckets)
     return any(
         log_ratio((new, new - count), (old, old - on_stable[limit])) >= _SIGNIFICANT
         for limit, count in block.canary.buckets
@@ -161,12 +161,15 @@ class Slowness:
     def add(self, canary: RequestCounters, stable: RequestCounters, seconds: float) -> "Slowness":
         """Adds one interval."""
         block = self.unfinished._replace(seconds=self.unfinished.seconds + seconds)
-        if _timed(canary) or _timed(stable):
+        if count_timed(canary) or count_timed(stable):
             new, old = (dataclasses.replace(one, endpoints=()) if one.endpoints else one for one in (canary, stable))
             block = _join((block, _Block(new, old)))
         if block.seconds > _STALE_SECONDS:
             return Slowness(spent=self.spent, was_fast=self.was_fast)
-        if block.seconds < _BLOCK_SECONDS or min(_timed(block.canary), _timed(block.stable)) < _BLOCK_REQUESTS:
+        if (
+            block.seconds < _BLOCK_SECONDS
+            or min(count_timed(block.canary), count_timed(block.stable)) < _BLOCK_REQUESTS
+        ):
             return dataclasses.replace(self, unfinished=block)
         return self._add_block(block)
 

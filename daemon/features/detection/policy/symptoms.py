@@ -3,7 +3,7 @@
 import math
 
 from daemon.features.detection.policy.persistence import Tally, log_ratio
-from daemon.features.detection.policy.slowness import FAR_SLOWER_SECONDS, _timed
+from daemon.features.detection.policy.slowness import FAR_SLOWER_SECONDS, count_timed
 from daemon.model.measurements import NO_COUNTERS, Harm, RequestCounters, count_harmed
 from daemon.model.release_memory import Symptom
 
@@ -18,7 +18,7 @@ _LEAST_EXCESS = 0.01
 
 def mean_seconds(counters: RequestCounters) -> float:
     """0 if it is unknown."""
-    return counters.duration / (_timed(counters) or math.inf)
+    return counters.duration / (count_timed(counters) or math.inf)
 
 
 def far_slower_than(usual: RequestCounters) -> float:
@@ -33,7 +33,7 @@ def count_failures(counters: RequestCounters) -> Tally:
 
 def count_slower(counters: RequestCounters, limit: float) -> Tally:
     """The timed requests, and how many of them can have taken longer than ``limit`` seconds."""
-    timed = _timed(counters)
+    timed = count_timed(counters)
     fast = max((count for bound, count in counters.buckets if bound <= limit), default=0.0)
     return timed, max(0.0, min(timed - fast, counters.duration / limit if counters.duration else timed))
 

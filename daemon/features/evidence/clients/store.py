@@ -180,7 +180,7 @@ class ConfigMapEvidenceStore:
         limits: EvidenceLimits,
         secret_patterns: Sequence[Pattern],
         clock: protocols.Clock,
-        read_kept: Callable[[Rollback], Awaitable[Mapping[str, str]]] | None = None,
+        read_kept: Callable[[Rollback], Awaitable[Mapping[str, str]]],
     ) -> None:
         self._client = client
         self._limits = limits
@@ -256,7 +256,7 @@ class ConfigMapEvidenceStore:
     async def _read_kept_pod(self, record: Rollback, missing: list[str], timeout: float) -> dict[str, str]:
         try:
             async with asyncio.timeout(timeout):
-                return dict(await self._read_kept(record)) if self._read_kept is not None else {}
+                return dict(await self._read_kept(record))
         except (errors.ExternalError, TimeoutError) as problem:
             missing.append(f"the pod that did not start: {str(problem) or 'not read in time'}")
             return {}

@@ -59,6 +59,8 @@ class CheckDependencies:
     """None if no Alertmanager is configured."""
     find_canary: Callable[[Mapping[str, str]], CanaryRef | None]
     """The canary that an alert with these labels concerns. None unless there is exactly one."""
+    known_metrics: KnownMetrics | None
+    """Of ``prometheus_url``."""
     requests: protocols.RequestComparison | None = None
     """None if ``detection.mode`` is off."""
     secret_patterns: tuple[Pattern, ...] = dataclasses.field(default_factory=lambda: compile_patterns(DEFAULT_PATTERNS))
@@ -67,8 +69,6 @@ class CheckDependencies:
     """For ``prometheus_url``."""
     find_canaries: Callable[[Alert], tuple[CanaryRef, ...]] | None = None
     """Replaces ``find_canary``: the canaries that an alert can concern, also by its expression."""
-    known_metrics: KnownMetrics | None = None
-    """Of ``prometheus_url``."""
 
 
 class CheckKind(Protocol):

@@ -263,7 +263,7 @@ class PrometheusClient:
     """Runs instant queries whose result is one number."""
 
     def __init__(
-        self, session: aiohttp.ClientSession, url: str, token_file: pathlib.Path | None, access: Access = ANONYMOUS
+        self, session: aiohttp.ClientSession, url: str, token_file: pathlib.Path | None, access: Access
     ) -> None:
         """``token_file`` replaces the credentials of ``access``."""
         token_file = token_file or access.bearer_token_file

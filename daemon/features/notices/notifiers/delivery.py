@@ -48,9 +48,9 @@ class Body(NamedTuple):
 
 
 def split_body(summary: NoticeSummary) -> Body:
-    """A description without an account, or one that a caller has replaced, stays in one piece."""
+    """A description that a caller has replaced stays in one piece."""
     account = summary.account
-    if account is None or account.body != summary.description:
+    if account.body != summary.description:
         return Body(summary.description, (), summary.commands)
     others = tuple(command for command in summary.commands if command not in account.commands)
     return Body(account.story, account.next_steps, others)

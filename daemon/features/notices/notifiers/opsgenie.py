@@ -154,9 +154,7 @@ class OpsgenieNotifier:
 def _build_description(notice: Notice) -> str:
     """The text with at most half of the limit, then complete commands, then the links if all of them fit."""
     summary, limit = notice.summary, _MAX_DESCRIPTION_LENGTH
-    event = "" if summary.account else notice.text  # an account says the same in plain words
-    paragraphs = [text.clean(part).strip() for part in (event, summary.description)]
-    description = text.truncate("\n\n".join(dict.fromkeys(filter(None, paragraphs))), limit // 2)
+    description = text.truncate(text.clean(summary.description).strip(), limit // 2)
     commands = delivery.select_commands(
         delivery.split_body(summary).other_commands[:_MAX_COMMANDS],
         max_length=limit,

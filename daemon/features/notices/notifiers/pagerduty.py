@@ -112,8 +112,7 @@ def _build_summary(notice: Notice) -> str:
     """Each step has a line. It stands whole or not at all, because a truncated command could have another effect."""
     title, body = delivery.format_title(notice.summary), delivery.split_body(notice.summary)
     story = text.to_single_line(body.story)
-    separator = "." if notice.summary.account else ":"  # the title of an account is a sentence
-    lines = f"{title}{separator} {story}" if story else title
+    lines = f"{title}. {story}" if story else title
     for step in (text.to_single_line(str(step)) for step in body.steps):
         if text.utf16_length(f"{lines}\n{step}\n{_MORE_STEPS}") > _MAX_SUMMARY_LENGTH:
             return f"{lines}\n{_MORE_STEPS}"

@@ -78,7 +78,7 @@ class SlackMessage:
             object.__setattr__(self, "text", re.sub(r"&[a-z]*$", "", start) + text.ELLIPSIS)
 
 
-def build_message(summary: NoticeSummary, *, has_buttons: bool = False, mention: str = "") -> SlackMessage:
+def build_message(summary: NoticeSummary, *, has_buttons: bool = False, mention: str) -> SlackMessage:
     """The message about a rollback in its current state. ``mention`` is markup from the configuration."""
     title = f"{_choose_emoji(summary)} {delivery.format_title(summary)}"
     body = delivery.split_body(summary)
@@ -104,7 +104,7 @@ def build_message(summary: NoticeSummary, *, has_buttons: bool = False, mention:
 
 def _choose_emoji(summary: NoticeSummary) -> str:
     """A rollback can be complete while the service still fails. A check mark would let people sleep on."""
-    is_warning = summary.account is not None and (summary.account.affects_users or summary.account.is_warning)
+    is_warning = summary.account.affects_users or summary.account.is_warning
     return "⚠️" if is_warning and summary.state is not RollbackState.ACTION_REQUIRED else _EMOJI[summary.state]
 
 

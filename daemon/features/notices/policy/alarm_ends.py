@@ -13,7 +13,7 @@ from daemon.core.cluster.policy.verdicts import read_verdict
 from daemon.core.correlation import missed_alerts
 from daemon.features.notices.policy import after_rollback, alarms, neighbor_page, revision_notices
 from daemon.features.notices.policy.accounts import ends, outages, releases, standstills, words
-from daemon.features.notices.policy.accounts.rollbacks import _name_reverted_workload
+from daemon.features.notices.policy.accounts.rollbacks import name_reverted_workload
 from daemon.model import git_notes, protection, webhook_silence
 from daemon.model.account import Account
 from daemon.model.canary import Canary, CanaryPhase
@@ -181,7 +181,7 @@ def _end_needed_commit(moment: Moment) -> Account | None:
     successor = moment.find_successor(alarms.read_last_time(note)) if note is not None else None
     if successor is None or successor is not newest(moment.revisions):
         return None
-    reverted_name = _name_reverted_workload(canary)
+    reverted_name = name_reverted_workload(canary)
     workload = canary.own_workload or moment.destinations(canary).workloads.get(reverted_name)
     if workload is None or workload.revert is not None or workload.undone_revert is not None:
         return None

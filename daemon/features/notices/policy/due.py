@@ -9,7 +9,6 @@ from daemon.core.cluster.policy.empty_routes import Destinations
 from daemon.features.notices.policy import (
     revision_notices,
 )
-from daemon.limit.traffic_limit import find_stored_limit
 from daemon.model.account import Account
 from daemon.model.canary import Canary, CanaryRef, Workload
 from daemon.model.limit import TrafficLimit
@@ -41,7 +40,7 @@ class ReleaseFacts(NamedTuple):
     delivery: Callable[[CanaryRevision], DeliveryState]
     destinations: Callable[[Canary], Destinations]
     revisions_of: Callable[[CanaryRef], Sequence[CanaryRevision]]
-    limit: Callable[[Canary], TrafficLimit] = find_stored_limit
+    limit: Callable[[Canary], TrafficLimit]
     canaries: Callable[[], Iterable[Canary]] = tuple
 
     @property

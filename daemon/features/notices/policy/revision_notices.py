@@ -17,7 +17,6 @@ from daemon.features.notices.policy import alarms
 from daemon.features.notices.policy.accounts import alerts, config_maps, outages, releases, sight, words
 from daemon.features.notices.policy.accounts.ends import describe_recovery
 from daemon.features.notices.policy.rollback_state import find_state
-from daemon.limit.traffic_limit import find_stored_limit
 from daemon.model.account import Account
 from daemon.model.canary import Canary, CanaryPhase
 from daemon.model.decision import Reason
@@ -87,7 +86,7 @@ def gate_notice_key(record: CanaryRevision, gate: GateRecord) -> str:
 
 
 def gate_notice_time(
-    gate: GateRecord, delay: float, *, requests_approvals: bool = False, has_failed_first_check: bool = False
+    gate: GateRecord, delay: float, *, requests_approvals: bool = False, has_failed_first_check: bool
 ) -> datetime.datetime:
     """When the gate has been closed for ``delay`` seconds. ``requests_approvals``: now, if it waits for an approval.
 
@@ -156,7 +155,7 @@ def build_difference_notice(
     canary: Canary,
     style: ChannelStyle,
     severity: Severity,
-    limit: Callable[[Canary], TrafficLimit] = find_stored_limit,
+    limit: Callable[[Canary], TrafficLimit],
 ) -> Notice | None:
     """``None`` if the revision under analysis has no strike and no lasting difference, and for an incident service."""
     check = record.detection
@@ -276,7 +275,7 @@ def build_promotion_notice(
     canary: Canary,
     style: ChannelStyle,
     severity: Severity,
-    rollbacks: Iterable[Rollback] = (),
+    rollbacks: Iterable[Rollback],
 ) -> Notice | None:
     """``None`` for an incident service."""
     promoted_at = record.promoted_at

@@ -4,7 +4,6 @@ import dataclasses
 
 from daemon.features.notices.policy.accounts import releases
 from daemon.features.notices.policy.revision_notices import has_passed_gates
-from daemon.model.account import Account
 from daemon.model.canary import Canary
 from daemon.model.gate import GateProfile
 from daemon.model.notice import Notice, RollbackState
@@ -22,7 +21,7 @@ def lacks_approval(record: CanaryRevision, canary: Canary, profile: GateProfile 
 
 def mark_unapproved(promotion: Notice) -> Notice:
     usual = promotion.summary
-    account = releases.add_missing_approval(usual.account or Account(usual.title, usual.description, ""))
+    account = releases.add_missing_approval(usual.account)
     summary = dataclasses.replace(
         usual, state=RollbackState.ACTION_REQUIRED, title=account.title, description=account.body, account=account
     )

@@ -9,7 +9,7 @@
 import shlex
 from collections.abc import Sequence
 
-from daemon.core.cluster.policy.revert_targets import _list_bare_images, list_names
+from daemon.core.cluster.policy.revert_targets import list_bare_images, list_names
 from daemon.core.rollback.policy.messages import pullback_command
 from daemon.features.revert.policy.entries import NO_ENTRY, Entry
 from daemon.features.revert.policy.facts import RevertFacts
@@ -90,7 +90,7 @@ def _list_labels(entry: Entry) -> list[str]:
 
 def _list_bare_names(entry: Entry) -> set[str]:
     """What people call it who know nothing of its suffix."""
-    return {*_list_bare_images(entry.version.images), *_list_labels(entry)} - {""}
+    return {*list_bare_images(entry.version.images), *_list_labels(entry)} - {""}
 
 
 def explain(facts: RevertFacts, log: Log, progress: Progress, doubt: str, meant: Sequence[Entry] = ()) -> str:

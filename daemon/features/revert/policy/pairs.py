@@ -11,7 +11,7 @@ from daemon.features.revert.policy.entries import Entry
 from daemon.features.revert.policy.facts import RevertFacts
 from daemon.features.revert.policy.log import Log
 from daemon.features.revert.policy.table import Target
-from daemon.model.configuration import Leftover, _can_stop
+from daemon.model.configuration import Leftover, can_stop
 
 
 def deploy(facts: RevertFacts, log: Log, target: Target, *, restarts: bool = False) -> ChosenVersion:
@@ -107,7 +107,7 @@ def _can_stop_at_once(facts: RevertFacts, pods: Sequence[str]) -> bool:
     # One may always stop if all others are ready, as in a restart by Argo Rollouts. Otherwise a single stale pod would
     # restart every pod of a workload with `maxUnavailable: 0`.
     spare = max(0, max(1, facts.state.max_unavailable) - missing)
-    return _can_stop(pods, stable.ready_replicas, facts.configuration.history, spare=spare)
+    return can_stop(pods, stable.ready_replicas, facts.configuration.history, spare=spare)
 
 
 def _list_remaining_pods(facts: RevertFacts, leftover: Leftover) -> list[str]:

@@ -63,8 +63,8 @@ def follow(leftover: Leftover, observed: Observation) -> Leftover | None:
     )
     if replaced_at is not None and not pods:
         return None
-    # A new leader has not seen the service well, so its silence ends nothing.
-    harm = (leftover.harm or observed.harm) if pods else ""
+    # Only a record before format 13 has a harm. It lasts as long as such pods.
+    harm = leftover.harm if pods else ""
     return replace(leftover, replaced_at=replaced_at, pods=tuple(pods[:_MAX_PODS]), harm=harm)
 
 

@@ -28,8 +28,6 @@ class Observation:
     """By digest."""
     pod_starts: Mapping[str, datetime.datetime] | None = None
     """When each stable pod has last started a container. None if the pods were not read."""
-    harm: str = ""
-    """How the service is worse than before, between releases."""
 
     @property
     def is_running(self) -> bool:

@@ -36,7 +36,7 @@ def _describe(answers: Answers) -> dict[str, Any]:
     return {
         "requests": answers.counts.requests,
         "statuses": [{"status": name, "requests": number} for name, number in answers.statuses],
-        "meanMilliseconds": _round(answers.counts.mean_milliseconds),
+        "meanMilliseconds": round_figure(answers.counts.mean_milliseconds),
     }
 
 
@@ -70,9 +70,9 @@ def _sum_up(course: Iterable[Period], span: ChartRange) -> dict[str, Any] | None
             canary, stable, seconds = canary.add(one.canary), stable.add(one.stable), seconds + one.end - one.start
         for name, read in _SERIES.items():
             for side, counts in (("canary", canary), ("stable", stable)):
-                series[name][side].append(_round(read(counts, seconds)) if seconds > 0 else None)
+                series[name][side].append(round_figure(read(counts, seconds)) if seconds > 0 else None)
     return series
 
 
-def _round(value: float | None) -> float | None:
+def round_figure(value: float | None) -> float | None:
     return None if value is None else float(f"{value:.4g}")

@@ -6,7 +6,7 @@ can, or the end of the last pod that has failed. A cause can only add harm by th
 
 from daemon.core.cluster.policy import bake_failures
 from daemon.features.notices.policy.accounts import outages, rollbacks, words
-from daemon.features.status.policy.revert_health import _is_gone
+from daemon.features.status.policy.revert_health import is_gone
 from daemon.features.status.policy.status_facts import StatusFacts
 from daemon.model.rollback import Rollback
 from daemon.model.stable_update import count_earlier_pods
@@ -28,7 +28,7 @@ def describe(facts: StatusFacts) -> str:
 
 def _has_replaced_stable(facts: StatusFacts, page: Rollback) -> bool:
     """A controller reports the end of a promotion or a revert only some time after the last earlier pod has gone."""
-    if _is_gone(page.revision, facts.revisions):
+    if is_gone(page.revision, facts.revisions):
         return True
     is_replacing = facts.is_promoting and facts.effective_rollback is not page
     return is_replacing and not (count_earlier_pods(facts.canary, facts.stable) or facts.has_ending_pods)

@@ -62,7 +62,7 @@ def find_pages(
         for _, notice, patience in find(facts._replace(revisions=revisions) if name == AFTER_ROLLBACK else facts):
             if patience == math.inf:
                 continue  # its time has not come
-            if notice is not None and notice.action is NoticeAction.OPEN and notice.summary.account is not None:
+            if notice is not None and notice.action is NoticeAction.OPEN:
                 pages.setdefault(name, []).append(notice.summary.account)
     return pages
 

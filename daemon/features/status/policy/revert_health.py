@@ -14,7 +14,7 @@ from daemon.model.stable_update import count_earlier_pods, is_ahead_of_controlle
 
 
 def find_current_rollbacks(
-    canary: Canary, records: Iterable[Rollback], revisions: Iterable[CanaryRevision], stable: Workload | None = None
+    canary: Canary, records: Iterable[Rollback], revisions: Iterable[CanaryRevision], stable: Workload | None
 ) -> list[Rollback]:
     """Those of the canary's revision. A revert has settled them, unless the version has returned as a canary."""
     revisions = tuple(revisions)
@@ -59,14 +59,14 @@ def find_answered_page(
         return None  # other causes tell of a revert that has failed or is stuck
     is_named = canary.has_controller and revert.revision in {canary.revision, canary.promoted_revision}
     is_stable = is_named and not is_ahead_of_controller(canary, workload, stable)
-    if _is_gone(revert.revision, revisions) or not (is_stable or count_earlier_pods(canary, stable)):
+    if is_gone(revert.revision, revisions) or not (is_stable or count_earlier_pods(canary, stable)):
         return None
     own = (record for record in records if record.revision == revert.revision and is_after_promotion(record))
     pages = (record for record in own if find_state(record) is RollbackState.ACTION_REQUIRED)
     return max(pages, key=lambda record: record.started_at, default=None)
 
 
-def _is_gone(revision: str, revisions: Iterable[CanaryRevision]) -> bool:
+def is_gone(revision: str, revisions: Iterable[CanaryRevision]) -> bool:
     """Whether a revert has replaced the last pod of this revision."""
     own = (record for record in revisions if record.revision == revision)
     return any(record.phase is RevisionPhase.REVERTED and record.milestones.closed_at for record in own)

@@ -2,21 +2,20 @@
 
 import asyncio
 import dataclasses
-import types
 from unittest import mock
 
 from daemon import protocols
-from daemon.core.rollback.reconcile_state import ReconcileStates
 from daemon.features.detection import request_monitor
 from daemon.features.detection.gateway_reader import GatewayReader
 from daemon.model.canary import CanaryPhase, CanaryRef, Controller
-from daemon.model.measurements import DetectionLimits, MeasuredPod
+from daemon.model.measurements import MeasuredPod
 from daemon.model.release_memory import OutagePhase
 from daemon.model.revision import DETECTION_GATE, CheckRecord
 from daemon.model.route import Backend, CanaryBackends
 from tests.bench.scoreboard.busy.cases import APP, BAKE, PAST, POD_LEAD, WEIGHTS, Result
 from tests.bench.scoreboard.busy.traffic import Traffic
 from tests.support.builders import revision_samples, samples
+from tests.support.builders.monitors import build_monitor
 from tests.support.simulation.virtual_time import VirtualTime
 
 DAEMON_PACE, CALM_PACE = 1 / 3, 10.0
@@ -110,16 +109,12 @@ class Release(protocols.Observer):
     # -- the controller
 
     async def _run(self):
-        self.monitor = request_monitor.RequestMonitor(
-            **dict.fromkeys(("store", "snapshots", "leader", "metrics", "observer", "pod_states"), self),
+        self.monitor = build_monitor(
+            self,
             pods=None if self.case.source == "gateway" else self,
             gateways=None if self.case.source == "pods" else GatewayReader(self._find_gateways, self._read_gateway),
-            states=ReconcileStates(),
-            cpu_time=lambda: 0.0,
-            limits=DetectionLimits(),
             timing=request_monitor.MonitorTiming(DAEMON_PACE if self.is_exact else CALM_PACE),
-            holds_weight=True,
-            clock=types.SimpleNamespace(now=lambda: samples.after(self.now)),
+            now=lambda: samples.after(self.now),
         )
         task = asyncio.create_task(self.monitor.run())
         while self.now < -POD_LEAD:

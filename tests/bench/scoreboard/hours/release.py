@@ -2,15 +2,12 @@
 
 import asyncio
 import dataclasses
-import types
 
 from daemon import errors
-from daemon.core.rollback.reconcile_state import ReconcileStates
 from daemon.features.detection import request_monitor
 from daemon.features.detection.gateway_reader import GatewayReader
-from daemon.features.detection.request_monitor import MonitorTiming, RequestMonitor
+from daemon.features.detection.request_monitor import MonitorTiming
 from daemon.model.canary import CanaryPhase, Controller
-from daemon.model.measurements import DetectionLimits
 from daemon.model.release_memory import OutagePhase
 from daemon.model.verdict import VerdictState
 from tests.bench.scoreboard.hours import contract, scenarios, twin
@@ -18,6 +15,7 @@ from tests.bench.scoreboard.hours.contract import Outcome
 from tests.bench.scoreboard.hours.scenarios import Scenario
 from tests.bench.scoreboard.hours.service import Service
 from tests.support.builders import samples
+from tests.support.builders.monitors import build_monitor
 from tests.support.simulation.virtual_time import VirtualTime
 from tests.support.traffic.monitored_release import BAKE_SECONDS, MonitoredRelease
 
@@ -97,15 +95,11 @@ class LongRelease(MonitoredRelease):
         return self._service.read_gateway(self.now)
 
     def _start_monitor(self):
-        self._monitor = RequestMonitor(
-            **dict.fromkeys(("store", "snapshots", "leader", "pods", "metrics", "observer"), self),
-            states=ReconcileStates(),
+        self._monitor = build_monitor(
+            self,
             gateways=GatewayReader(self._find_gateways, self._read_gateway) if self._gateway else None,
-            cpu_time=lambda: 0.0,
-            limits=DetectionLimits(),
             timing=MonitorTiming(interval=self._interval),
-            holds_weight=True,
-            clock=types.SimpleNamespace(now=self._at),
+            now=self._at,
         )
         return asyncio.create_task(self._monitor.run())
 

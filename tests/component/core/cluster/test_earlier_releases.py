@@ -148,7 +148,7 @@ def request_rollback(team):
 
 async def plan_revert(team, target):
     try:
-        plan = await revert._plan(team.incident.settings, CanaryRef(NAMESPACE, team.name), None, target)
+        plan = await revert.build_plan(team.incident.settings, CanaryRef(NAMESPACE, team.name), None, target)
     except errors.PullbackError as error:
         return str(error)
     return plan and (plan.choice and plan.choice.template.images, plan.is_undone)

@@ -67,7 +67,7 @@ async def serving(body: bytes, headers: Mapping[str, str] | None = None, delay: 
 async def test_no_answer_of_a_pod_blocks_the_event_loop(body: bytes, headers: dict[str, str]) -> None:
     monitor = LoopMonitor()
     async with serving(body, headers) as url, aiohttp.ClientSession() as session:
-        client = PodMetricsClient(session, timeout=5)
+        client = PodMetricsClient(session, timeout=5, cpu_time=time.thread_time)
         task = asyncio.create_task(monitor.run())
         with contextlib.suppress(errors.ExternalError):
             await client.read(MeasuredPod("web", (url,), "intruder"))
@@ -83,7 +83,7 @@ async def test_slow_pods_of_one_namespace_do_not_delay_those_of_another() -> Non
         serving(VALID.encode()) as fast,
         aiohttp.ClientSession() as session,
     ):
-        client = PodMetricsClient(session, timeout=5)
+        client = PodMetricsClient(session, timeout=5, cpu_time=time.thread_time)
         reads = [asyncio.create_task(client.read(MeasuredPod(f"{one}", (slow,), "intruder"))) for one in range(100)]
         await asyncio.sleep(0.1)
         found = await asyncio.wait_for(client.read(MeasuredPod("web", (fast,), "shop")), 2)

@@ -14,6 +14,7 @@ from daemon.features.detection.clients import page_stream, pod_metrics
 from daemon.features.detection.clients.pod_metrics import PodMetricsClient
 from daemon.model.measurements import MeasuredPod
 from tests.support.servers import metric_pages
+from tests.support.traffic.gateway_pages import count_slower
 
 COUNTER = 'http_requests_total{status="200"} 7\n'
 OTHER_LINES = 'jvm_memory_used_bytes{area="heap"} 1\n' * 10_000
@@ -30,9 +31,9 @@ async def serving(write_page, seconds=60, **options):
 async def test_each_service_of_ingress_nginx_has_its_requests_and_durations(series, is_compressed):
     page = functools.partial(metric_pages.ingress_nginx, series)
     async with serving(page, is_compressed=is_compressed) as (client, gateway, _):
-        found = await client.read_gateway(gateway)
+        found, _ = await client.time_gateway(gateway)
     assert len(found) == series // 10
-    assert {(one.requests, one.failed, one.duration, one.slower_than(10)) for one in found.values()} == {
+    assert {(one.requests, one.failed, one.duration, count_slower(one, 10)) for one in found.values()} == {
         (90, 18, 15, (10, 90))
     }
 
@@ -64,7 +65,7 @@ async def test_a_gateway_is_refused_at_the_series_that_exceeds_the_limit():
     counters = (f'nginx_ingress_controller_requests{{service="app{number}"}} 1\n' for number in range(10_001))
     async with serving(lambda: itertools.chain(counters, [OTHER_LINES] * 1000)) as (client, gateway, server):
         with pytest.raises(errors.Rejected, match="more than 10,000 series of nginx_ingress_controller_requests"):
-            await client.read_gateway(gateway)
+            await client.time_gateway(gateway)
     assert server.sent < 200 * len(OTHER_LINES)
 
 

@@ -9,6 +9,7 @@ from collections.abc import AsyncIterator
 from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
+from unittest import mock
 
 import aiohttp
 import pytest
@@ -18,7 +19,6 @@ from daemon.app.dependencies import SystemClock
 from daemon.features.evidence.clients import store
 from daemon.features.evidence.clients.collector import EvidenceLimits
 from daemon.features.evidence.clients.store import ConfigMapEvidenceStore
-from daemon.kubernetes.argo_rollouts import read_rollout
 from daemon.kubernetes.client import KubernetesClient
 from daemon.kubernetes.flagger import read_canary
 from daemon.kubernetes.rollback_client import read_rollback
@@ -30,6 +30,7 @@ from daemon.redaction import DEFAULT_PATTERNS, compile_patterns
 from daemon.sandbox.kubernetes_api import Fault, KubernetesApi
 from tests.support.builders import objects as builders
 from tests.support.builders.objects import Json
+from tests.support.builders.rollouts import read_rollout
 from tests.support.cluster import argo_rollout_setup
 from tests.support.cluster.api import CRDS, Cluster
 from tests.support.cluster.canary_setup import CANARIES, DEPLOYMENTS, ROLLBACKS, CanarySetup
@@ -76,7 +77,13 @@ class EvidenceSetup:
 
     def store(self, limits: EvidenceLimits | None = None, patterns: tuple[Pattern, ...] = ()) -> ConfigMapEvidenceStore:
         limits = limits or EvidenceLimits(log_lines=200)
-        return ConfigMapEvidenceStore(self.client, limits=limits, secret_patterns=patterns, clock=SystemClock())
+        return ConfigMapEvidenceStore(
+            self.client,
+            limits=limits,
+            secret_patterns=patterns,
+            clock=SystemClock(),
+            read_kept=mock.AsyncMock(return_value={}),
+        )
 
     async def canary(self) -> Canary:
         canary = read_canary(await self.setup.get(CANARIES, "podinfo"))

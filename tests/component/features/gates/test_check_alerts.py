@@ -41,7 +41,7 @@ async def evaluate_at(run_check: Any, entry: dict[str, Any], url: str) -> Any:
     async with aiohttp.ClientSession() as session:
         firing = AlertmanagerAlerts(
             session, urls=[url], receiver="", is_selected=lambda _: True,
-            bearer_token_file=None, username="", password_file=None, timeout=5.0,
+            bearer_token_file=None, username="", password_file=None, timeout=5.0,ca_file=None, headers={},
         )  # fmt: skip
         return await run_check({"kind": "alerts", **entry}, firing=firing, correlate=correlate)
 

@@ -223,7 +223,9 @@ async def test_cookies_are_not_kept() -> None:
     one = FakeCanary()
     async with serving(one.answer) as url, aiohttp.ClientSession(cookie_jar=aiohttp.CookieJar(unsafe=True)) as session:
         no_client: Any = None
-        dependencies = checks.CheckDependencies(session, no_client, SystemClock(), "", None, lambda _: None)
+        dependencies = checks.CheckDependencies(
+            session, no_client, SystemClock(), "", None, lambda _: None, known_metrics=None
+        )
         check = checks.build({"it": {"kind": "http", "url": f"{url}/cookie"}}, dependencies)["it"]
         for _ in range(2):
             assert (await check.run(TARGET)).state is CheckState.PASSED

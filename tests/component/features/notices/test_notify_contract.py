@@ -12,6 +12,7 @@ import pytest
 
 from daemon import errors
 from daemon.features.notices import notifiers
+from daemon.model.account import Account
 from daemon.model.notice import ChannelStyle, Fact, Link, NoticeAction, RollbackState, Severity
 from tests.support.servers import notifier_servers, notifier_setup
 from tests.support.servers.notifier_setup import KINDS, ChannelSetup
@@ -52,9 +53,12 @@ async def test_a_notice_that_a_person_must_act_is_shown(setup_channel: ChannelSe
     reference = await setup_channel.deliver_summary()
     is_incident = setup_channel.channel.style is ChannelStyle.INCIDENT
     key = f"{notifier_setup.SUMMARY.dedup_key}{'/escalated' if is_incident else ''}"
-    summary = notifier_setup.build_summary(state=RollbackState.ACTION_REQUIRED, dedup_key=key)
+    account = Account(notifier_setup.SUMMARY.title, "Users are affected:", "the weight cannot be written")
+    summary = notifier_setup.build_summary(
+        state=RollbackState.ACTION_REQUIRED, dedup_key=key, account=account, description=account.body
+    )
     notice = notifier_setup.build_notice(
-        ESCALATIONS[setup_channel.channel.style], "escalated", summary, text="the weight cannot be written"
+        ESCALATIONS[setup_channel.channel.style], "escalated", summary, text=account.body
     )
 
     await setup_channel.channel.deliver(notice, reference, uncertain=False)

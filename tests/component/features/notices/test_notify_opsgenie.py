@@ -37,7 +37,6 @@ async def test_the_fields_of_an_alert(tmp_path: Path) -> None:
         assert (alert["priority"], alert["entity"], alert["source"]) == ("P1", "test/podinfo", "pullback")
         assert alert["details"]["Alert"] == "PodinfoHighErrorRate"
         assert alert["description"] == (
-            "rollback of revision podinfo:6.0.1\n\n"
             "Revision podinfo:6.0.1: alert fires. Error rate above 1 %.\n\n"
             "kubectl describe rollback podinfo-abc -n test\n\n"
             "Runbook: https://runbooks.example/podinfo?a=1&b=2"
@@ -50,7 +49,7 @@ async def test_the_description_precedes_the_commands(tmp_path: Path) -> None:
         await channel.deliver(notice, "", uncertain=False)
 
         description = server.alerts[SUMMARY.dedup_key]["description"]
-        assert description.startswith("the deadline has passed\n\nRevision podinfo:6.0.1: alert fires.")
+        assert description.startswith("Revision podinfo:6.0.1: alert fires.")
 
 
 async def test_a_repetition_updates_the_same_alert(tmp_path: Path) -> None:

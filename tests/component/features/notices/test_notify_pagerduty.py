@@ -34,7 +34,7 @@ async def test_the_fields_of_an_incident(tmp_path: Path) -> None:
         assert event["event_action"] == "trigger"
         assert event["links"] == [{"href": "https://runbooks.example/podinfo?a=1&b=2", "text": "Runbook"}]
         assert event["payload"] == {
-            "summary": "Rolling back test/podinfo: Revision podinfo:6.0.1: alert fires. Error rate above 1 %.",
+            "summary": "Rolling back test/podinfo. Revision podinfo:6.0.1: alert fires. Error rate above 1 %.",
             "severity": "critical",
             "source": "test/podinfo",
             "component": "podinfo",

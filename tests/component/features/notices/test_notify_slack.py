@@ -292,7 +292,7 @@ def test_texts_are_in_plain_text_objects() -> None:
     message = slack_blocks.build_message(
         build_summary(title=markup, description=markup, facts=(Fact(markup, markup),),
               commands=("kubectl <x> & @here",),
-              links=(Link(markup, "https://ok.example/?a=1&b=2"),))
+              links=(Link(markup, "https://ok.example/?a=1&b=2"),)), mention=""
     )  # fmt: skip
 
     mrkdwn_texts = texts(list(message.blocks), "mrkdwn")
@@ -310,13 +310,13 @@ def test_texts_are_in_plain_text_objects() -> None:
      "https://x/" + "y" * 2000, "https://x/\u202ey", 'https://x/"y'],
 )  # fmt: skip
 def test_an_unsafe_url_is_not_linked(url: str) -> None:
-    message = slack_blocks.build_message(build_summary(links=(Link("bad", url),), commands=()))
+    message = slack_blocks.build_message(build_summary(links=(Link("bad", url),), commands=()), mention="")
 
     assert texts(list(message.blocks), "mrkdwn") == []
 
 
 def test_a_command_with_a_backtick_is_not_in_a_code_block() -> None:
-    message = slack_blocks.build_message(build_summary(commands=("echo `date`", "x" * 4000, " "), links=()))
+    message = slack_blocks.build_message(build_summary(commands=("echo `date`", "x" * 4000, " "), links=()), mention="")
 
     assert texts(list(message.blocks), "mrkdwn") == []
     assert "echo `date`" in texts(list(message.blocks), "plain_text")

@@ -175,6 +175,8 @@ async def test_many_notices_of_one_namespace_do_not_delay_another_one(monkeypatc
         random_source=loop,
         clock=loop,
         severity=Severity.P1,
+        selectors={},
+        rules=(),
     )
     for ref in [*(CanaryRef("noisy", str(number)) for number in range(100)), CanaryRef("shop", "cart")]:
         request = Mock(dry_run=False, is_drill=False)

@@ -79,6 +79,10 @@ def poll(
         observer=observer,
         random_source=NoJitter(),
         interval=interval,
+        routing=None,
+        keep_firing=None,
+        watchdog=None,
+        missed_ends=mock.AsyncMock(),
     )
     with contextlib.suppress(TimeoutError):
         run_in_virtual_time(asyncio.wait_for(poller.run(), seconds))

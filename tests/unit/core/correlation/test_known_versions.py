@@ -10,6 +10,7 @@ from daemon import errors
 from daemon.core.correlation import versions
 from daemon.features.gates.checks import templates
 from daemon.features.notices.policy import rollback_summary
+from daemon.features.notices.policy.accounts.rollbacks import CanaryFacts
 from daemon.model.alert import LabelNames
 from tests.support.builders import samples
 from tests.support.servers.check_setup import TARGET
@@ -53,7 +54,7 @@ def test_an_unknown_version_is_an_error() -> None:
 def test_a_notice_contains_version_and_revision() -> None:
     def describe(version: str) -> tuple[str, str]:
         record = dataclasses.replace(samples.record(), version=version)
-        summary = rollback_summary.build_summary(record, None, (), "", rollback_summary.SummaryOptions())
+        summary = rollback_summary.build_summary(record, None, (), "", rollback_summary.SummaryOptions(), CanaryFacts())
         return summary.title, next(fact.value for fact in summary.facts if fact.name == "Release")
 
     title, release = describe("v4.0.0-ga")

@@ -9,7 +9,7 @@ import pytest
 
 from daemon.core.rollback.policy.evaluation import MAX_FAILURE_AGE, has_unrecorded_failure
 from daemon.model.canary import Canary, CanaryPhase, Controller
-from daemon.model.revision import CanaryRevision, EntryKind, RevisionPhase, TimelineEntry
+from daemon.model.revision import CanaryRevision, Milestones, RevisionPhase
 from tests.support.builders import samples
 
 NOW = samples.after(600)
@@ -19,11 +19,10 @@ FAILED = samples.canary(phase=CanaryPhase.FAILED)
 def revision(
     phase: RevisionPhase = RevisionPhase.ANALYSING, failed_at: datetime.datetime | None = None
 ) -> CanaryRevision:
-    entries = () if failed_at is None else (TimelineEntry(failed_at, EntryKind.PHASE, "Failed", "failed"),)
     return CanaryRevision(
         namespace="shop", name="podinfo-1", uid="u", resource_version="1", created_at=samples.after(0),
         canary=FAILED.ref, template_hash="t", revision=FAILED.revision, phase=phase, attempt=1,
-        started_at=samples.after(0), timeline=entries,
+        started_at=samples.after(0), milestones=Milestones(failed_at=failed_at),
     )  # fmt: skip
 
 

@@ -77,7 +77,10 @@ def test_a_late_alert_about_the_errors_before_a_fix_only_holds_it(zeroed, first_
     traffic = TrafficFacts(started_at=first_request and samples.after(first_request))
     snapshot = samples.snapshot(records=(earlier,), routes=(samples.route(weight),), traffic=traffic)
     alert = dataclasses.replace(samples.alert(at=60), labels={"alertname": "Errors", **labels})
-    assert evaluation.evaluate_alert(snapshot, alert, samples.ROLLBACK, LabelNames()).verdict is expected
+    assert (
+        evaluation.evaluate_alert(snapshot, alert, samples.ROLLBACK, LabelNames(), evidence=AlertEvidence()).verdict
+        is expected
+    )
 
 
 def decide_late(window, began, now, **labels):
@@ -132,7 +135,10 @@ def test_a_late_alert_does_not_page_during_the_promotion_of_the_fix(first_reques
         traffic=TrafficFacts(started_at=first_request and samples.after(first_request)),
     )
     alert = dataclasses.replace(samples.alert(at=60), labels={"alertname": "Errors"})
-    assert evaluation.evaluate_alert(snapshot, alert, samples.ROLLBACK, LabelNames()).verdict is expected
+    assert (
+        evaluation.evaluate_alert(snapshot, alert, samples.ROLLBACK, LabelNames(), evidence=AlertEvidence()).verdict
+        is expected
+    )
 
 
 def pods(*images, **labels):
@@ -150,7 +156,10 @@ def test_only_a_known_version_of_other_pods_prevents_a_rollback(labels, expected
         workload=pods("app:2.0"), stable_workload=pods("app:1.0"), earlier_versions=frozenset({"1.5"})
     )
     alert = dataclasses.replace(samples.alert(), labels={"alertname": "Errors", **labels})
-    assert evaluation.evaluate_alert(snapshot, alert, samples.ROLLBACK, LabelNames()).verdict is expected
+    assert (
+        evaluation.evaluate_alert(snapshot, alert, samples.ROLLBACK, LabelNames(), evidence=AlertEvidence()).verdict
+        is expected
+    )
 
 
 @pytest.mark.parametrize(

@@ -1,12 +1,13 @@
 """The guard against a rolled-back version compares versions, not only their names (invariant 24)."""
 
 import dataclasses
+import datetime
 from unittest import mock
 
 import pytest
 
 from daemon.core.cluster.policy import overrules
-from daemon.core.rollback.policy import returned_revision
+from daemon.core.rollback.policy import returned_revision, succession
 from daemon.core.rollback.return_guard import ReturnGuard
 from daemon.model.canary import Canary
 from daemon.model.configuration import NO_HISTORY, ConfigHistory, RecordedVersion
@@ -44,7 +45,7 @@ def test_the_content_decides_for_the_same_pod_template(known, ready_pods, has_re
     canary = samples.canary(configuration=known, ready_pod_count=ready_pods if is_rollout else None)
     workload = WORKLOAD if is_rollout else dataclasses.replace(WORKLOAD, ready_replicas=3 + ready_pods, earlier_pods=3)
     last = dataclasses.replace(ROLLED_BACK, judged=judged)
-    assert returned_revision.has_returned(canary, workload, last, [FAILED_FIX]) is has_returned
+    assert returned_revision.has_returned(canary, workload, last, [FAILED_FIX], earlier=()) is has_returned
 
 
 def roll_back(digest, **changes):
@@ -55,7 +56,7 @@ def roll_back(digest, **changes):
 def test_other_content_does_not_skip_the_steps_in_a_rollback_window(monkeypatch):
     monkeypatch.setattr(Canary, "is_in_rollback_window", True)
     canary = samples.canary(configuration=history("another certificate"))
-    assert returned_revision.has_returned(canary, WORKLOAD, roll_back("bad"), [])
+    assert returned_revision.has_returned(canary, WORKLOAD, roll_back("bad"), [], earlier=())
 
 
 @pytest.mark.parametrize(
@@ -79,7 +80,7 @@ def test_the_content_of_each_earlier_rollback_counts(digest, released_by, is_rol
 
 def test_a_record_without_a_version_stands_for_its_whole_revision():
     canary = samples.canary(configuration=history("corrected"))
-    assert returned_revision.has_returned(canary, WORKLOAD, ROLLED_BACK, [FAILED_FIX])
+    assert returned_revision.has_returned(canary, WORKLOAD, ROLLED_BACK, [FAILED_FIX], earlier=())
 
 
 def find_renamed(later_rollbacks=(), **changes):
@@ -126,3 +127,12 @@ JUDGED_AS_USUAL = {
 @pytest.mark.parametrize("case", JUDGED_AS_USUAL)
 def test_in_doubt_a_new_name_is_a_new_release(case):
     assert find_renamed(**JUDGED_AS_USUAL[case]) is None
+
+
+@pytest.mark.parametrize(("began_after", "is_replaced"), [(-10, False), (10, True)])
+def test_a_record_without_a_status_ends_with_the_next_analysis_of_its_template(began_after, is_replaced):
+    """It has no checksum yet, so only the time tells a fix of a ConfigMap from the version that was rolled back."""
+    record = samples.record(checksum="")
+    began_at = record.started_at + datetime.timedelta(seconds=began_after)
+    canary = samples.canary(analysis_started_at=began_at, config_hash="fixed")
+    assert succession.is_replaced(record, canary, samples.workload(), samples.workload(), 5.0) is is_replaced

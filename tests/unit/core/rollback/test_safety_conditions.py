@@ -11,7 +11,7 @@ from daemon.model.alert import LabelNames
 from daemon.model.canary import ANY_REVISION, CanaryPhase, Controller
 from daemon.model.decision import Reason, Verdict
 from daemon.model.rollback import RollbackPhase, Timeline
-from daemon.model.snapshot_parts import AlertFacts, DriftFacts, WriteFacts
+from daemon.model.snapshot_parts import AlertEvidence, AlertFacts, DriftFacts, WriteFacts
 from daemon.model.steps import AbortRollout, Fallback, ScaleCanaryToZero, SetRouteToZero
 from tests.support.builders import samples
 
@@ -51,7 +51,7 @@ def test_with_dynamic_stable_scale_half_of_the_stable_pods_must_be_ready(ready, 
 def test_a_released_revision_is_not_rolled_back_when_it_returns(released_by, has_returned):
     timeline = Timeline(zeroed_at=samples.after(62), next_revision_began_at=samples.after(90))
     last = samples.record(RollbackPhase.COMPLETED, timeline=timeline, released_by=released_by)
-    assert returned_revision.has_returned(samples.canary(), samples.workload(), last, ()) is has_returned
+    assert returned_revision.has_returned(samples.canary(), samples.workload(), last, (), earlier=()) is has_returned
 
 
 @pytest.mark.parametrize(
@@ -115,14 +115,16 @@ def test_the_fallback_removes_pods_only_where_that_is_allowed_and_safe(fallback,
 )
 def test_only_a_firing_alert_about_any_version_holds_the_next_revision(changes, labels, lasts):
     snapshot, alert = samples.snapshot(**changes), samples.alert(**labels)
-    decision = evaluation.evaluate_alert(snapshot, alert, samples.ROLLBACK, LabelNames())
-    assert (evaluation.build_lasting_pause(snapshot, alert, decision) is not None) is lasts
+    decision = evaluation.evaluate_alert(snapshot, alert, samples.ROLLBACK, LabelNames(), evidence=AlertEvidence())
+    assert (evaluation.build_lasting_pause(snapshot, alert, decision, evidence=AlertEvidence()) is not None) is lasts
 
 
 def test_the_end_of_one_alert_does_not_end_the_pause_of_another():
     pause = dataclasses.replace(samples.pause("other"), revision=ANY_REVISION, starts_at=samples.after(0))
     snapshot = samples.snapshot(canary=samples.canary(alert_pauses=(pause,)))
-    decision = evaluation.evaluate_alert(snapshot, samples.alert(firing=False), samples.PAUSE, LabelNames())
+    decision = evaluation.evaluate_alert(
+        snapshot, samples.alert(firing=False), samples.PAUSE, LabelNames(), evidence=AlertEvidence()
+    )
     assert decision.verdict is Verdict.IGNORE
 
 
@@ -131,5 +133,7 @@ def test_the_end_of_one_alert_does_not_end_the_pause_of_another():
     [({"dry_run": True}, samples.PAUSE), ({"canary": samples.canary(is_way_back=True)}, samples.ROLLBACK)],
 )
 def test_an_alert_changes_nothing_in_a_dry_run_or_on_the_way_back(changes, rule):
-    decision = evaluation.evaluate_alert(samples.snapshot(**changes), samples.alert(), rule, LabelNames())
+    decision = evaluation.evaluate_alert(
+        samples.snapshot(**changes), samples.alert(), rule, LabelNames(), evidence=AlertEvidence()
+    )
     assert decision.verdict is Verdict.IGNORE

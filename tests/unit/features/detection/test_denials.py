@@ -6,11 +6,11 @@ import statistics
 
 import pytest
 
-from daemon.features.detection.clients.gateway_counters import read_services
 from daemon.features.detection.clients.request_counters import read_counters
 from daemon.features.detection.policy import detection
 from daemon.model.measurements import DetectionLimits, GatewayInterval, PodInterval, TrafficSplit
 from tests.support.traffic.controller import Controller
+from tests.support.traffic.gateway_pages import read_services
 
 _RATE, _SECONDS_AT_ZERO = 25, 20
 
@@ -39,7 +39,14 @@ def release(answer, seed, *, takes_turns=True, scans=0, weights=(20, 30, 50), ca
             (canary if is_canary else stable).append(status or (404 if chance > 0.98 else 200))
         sent = GatewayInterval(_count_at_gateway(canary), _count_at_gateway(stable))
         controller.comparison = detection.add_interval(
-            controller.comparison, (), (), 1.0, controller.limits, sent, split=TrafficSplit(weight, 2, 2)
+            controller.comparison,
+            (),
+            (),
+            1.0,
+            controller.limits,
+            sent,
+            split=TrafficSplit(weight, 2, 2),
+            pod_seconds=None,
         )
 
     for _ in range(_SECONDS_AT_ZERO):
@@ -141,7 +148,9 @@ def _find_signs_of_views(seed, lost=""):
         for view in source.choices([*_VIEWS, ""], [*_SHARES, 0.02 * sum(_SHARES)], k=40):
             canary.append("" if view == lost else view) if source.random() < 0.05 else stable.append(view)
         pods = _count_at_pod(canary), _count_at_pod(stable)
-        comparison = detection.add_interval(comparison, *pods, 2.0, limits, split=TrafficSplit(5, 1, 1))
+        comparison = detection.add_interval(
+            comparison, *pods, 2.0, limits, split=TrafficSplit(5, 1, 1), pod_seconds=None
+        )
         yield from (sign.text for sign in detection.find_signs(comparison, limits))
 
 

@@ -118,7 +118,7 @@ def test_requests_that_reach_no_pod_are_found_at_the_gateway(
         for second in range(60):
             failed = 25 if second >= 30 else 0
             gateway = GatewayInterval(RequestCounters(50, failed), RequestCounters(450, 0), second, has_lost_pod)
-            comparison = detection.add_interval(comparison, *pods, 1.0, _LIMITS, gateway)
+            comparison = detection.add_interval(comparison, *pods, 1.0, _LIMITS, gateway, pod_seconds=None)
             yield comparison
 
     last_second = find_first(compare())[0] - 1
@@ -129,7 +129,7 @@ def test_slight_slowness_holds_nothing_but_passes_no_check():
     comparisons = [Comparison()]
     for second in range(120):
         pods = [_pod("canary", 50, 0.3, second)], [_pod("stable", 450, 0.02, math.inf)]
-        comparisons.append(detection.add_interval(comparisons[-1], *pods, 1.0, _LIMITS))
+        comparisons.append(detection.add_interval(comparisons[-1], *pods, 1.0, _LIMITS, pod_seconds=None))
     *_, (_, verdict) = judge_each(comparisons)
     assert verdict.state is VerdictState.HEALTHY
     assert "longer than 100 ms" in requests_check.find_doubt(comparisons[-1], _LIMITS)
@@ -140,7 +140,9 @@ def test_calls_whose_outcome_no_counter_shows_pass_no_check(unclear, has_doubt):
     comparison = Comparison()
     for _ in range(30):
         canary, stable = RequestCounters(50, unclear=unclear), RequestCounters(450, unclear=9 * unclear)
-        comparison = detection.add_interval(comparison, (), (), 1.0, _LIMITS, GatewayInterval(canary, stable))
+        comparison = detection.add_interval(
+            comparison, (), (), 1.0, _LIMITS, GatewayInterval(canary, stable), pod_seconds=None
+        )
     assert ("gRPC call" in requests_check.find_doubt(comparison, _LIMITS)) is has_doubt
 
 

@@ -125,7 +125,9 @@ def test_a_gateway_alone_shows_missing_requests_only_if_it_has_counted_the_canar
     for second in range(30):
         gateway = GatewayInterval(RequestCounters(at_first if second < 10 else 0), RequestCounters(450))
         split = TrafficSplit(10, 0, 0)
-        comparisons.append(detection.add_interval(comparisons[-1], (), (), 1.0, LIMITS, gateway, split=split))
+        comparisons.append(
+            detection.add_interval(comparisons[-1], (), (), 1.0, LIMITS, gateway, split=split, pod_seconds=None)
+        )
     *_, (_, verdict) = judge_each(comparisons)
     assert verdict.state is (VerdictState.SUSPECT if at_first else VerdictState.UNKNOWN)
 

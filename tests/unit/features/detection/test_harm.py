@@ -23,7 +23,9 @@ def test_unnamed_refusals_count_for_the_endpoint_whose_answers_are_missing(uri_a
     stable = pod(("/items", 200, 36), ("/cart", 200, 4))
     for _ in range(30):
         comparisons.append(
-            detection.add_interval(comparisons[-1], canary, stable, 1.0, limits, split=TrafficSplit(20, 1, 1))
+            detection.add_interval(
+                comparisons[-1], canary, stable, 1.0, limits, split=TrafficSplit(20, 1, 1), pod_seconds=None
+            )
         )
     is_harm = not cart_works and uri_and_status[1] != 304
     _, evidence = find_first(comparisons, weight=20)

@@ -1,6 +1,7 @@
 """Pullback asks an Istio sidecar for little. The stand-in filters by Envoy's internal names."""
 
 import re
+import time
 
 import aiohttp
 import pytest
@@ -9,12 +10,12 @@ from aiohttp.test_utils import TestServer
 
 from daemon import errors
 from daemon.features.detection.clients import pod_client
-from daemon.features.detection.clients.gateway_counters import read_services
 from daemon.features.detection.clients.istio_histograms import IstioHistograms
 from daemon.features.detection.clients.pod_metrics import PodMetricsClient
 from daemon.model.measurements import RequestCounters
 from tests.bench.fleet import proxies, traffic
 from tests.support.simulation.network import in_virtual_time
+from tests.support.traffic.gateway_pages import read_services
 
 NEW, OLD = "istiocustom.{name}.reporter.{reporter}.destination_app.web", "reporter=.={reporter};.;_{name}"
 
@@ -42,8 +43,10 @@ async def test_counters_stay_readable_and_histograms_are_read_rarely(monkeypatch
     async with TestServer(application, host="127.0.0.1") as server, aiohttp.ClientSession() as session:
         monkeypatch.setattr(pod_client, "_SIDECAR_PORT", server.port)
         status = {"phase": "Running", "podIP": "127.0.0.1"}
-        pod = pod_client.read_pod({"spec": {"containers": [{"name": "istio-proxy"}]}, "status": status})
-        client = PodMetricsClient(session, timeout=30)
+        pod = pod_client.read_pod(
+            {"spec": {"containers": [{"name": "istio-proxy"}]}, "status": status}, port=0, path="/metrics", scraped=None
+        )
+        client = PodMetricsClient(session, timeout=30, cpu_time=time.thread_time)
         first, second = await client.read(pod), await client.read(pod)
     assert second.since(first).requests == peers
     assert bool(second.buckets) is is_timed
@@ -69,6 +72,6 @@ async def test_a_gateway_with_too_many_histograms_is_asked_for_those_of_the_rele
     histograms, timed = IstioHistograms(), []
     for _ in range(3):
         found = await histograms.read("edge", "/stats/prometheus?filter=istio_requests_total", read, {"app1-primary"})
-        assert len(found) == 12
-        timed.append([name for (_, name), counters in found.items() if counters.buckets])
+        assert sum("/" not in name for _, name in found) == 12
+        timed.append([name for (_, name), counters in found.items() if counters.buckets and "/" not in name])
     assert timed == [[], ["app1-primary"], ["app1-primary"]]

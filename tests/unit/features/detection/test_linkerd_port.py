@@ -12,7 +12,12 @@ PORTS = [{"name": "linkerd-proxy", "containerPort": 4143}, {"name": "linkerd-adm
 @pytest.mark.parametrize(("ports", "expected"), [(PORTS, 9991), (None, 4191)])
 def test_the_sidecar_is_read_on_its_named_port(section, ports, expected):
     spec = {section: [{"name": "other"}, {"name": "linkerd-proxy", "ports": ports}]}
-    pod = read_pod({"metadata": {"name": "cart"}, "spec": spec, "status": {"phase": "Running", "podIP": "10.1.2.3"}})
+    pod = read_pod(
+        {"metadata": {"name": "cart"}, "spec": spec, "status": {"phase": "Running", "podIP": "10.1.2.3"}},
+        port=0,
+        path="/metrics",
+        scraped=None,
+    )
     assert pod.endpoints == (f"http://10.1.2.3:{expected}/metrics",)
 
 

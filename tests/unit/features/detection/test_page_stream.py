@@ -6,12 +6,13 @@ import types
 
 import pytest
 
-from daemon.features.detection.clients.gateway_counters import GatewayPage, read_services
+from daemon.features.detection.clients.gateway_counters import GatewayPage
 from daemon.features.detection.clients.page_stream import PageStream
 from daemon.features.detection.clients.request_counters import PodPage, read_counters
 from daemon.request_metrics.page_lines import MAX_PAGE_BYTES
 from tests.support.servers import metric_pages
 from tests.support.simulation.network import in_virtual_time
+from tests.support.traffic.gateway_pages import read_services
 
 
 async def receive(parse, chunks, *, pause=0.0, expected=0, turns=None):
@@ -37,7 +38,7 @@ def test_the_result_does_not_depend_on_the_chunks(size):
         "".join(metric_pages.express(5)).replace("items", "größe"),
         "".join(metric_pages.ingress_nginx(1)),
     )
-    pod, gateway = PodPage((), ()), GatewayPage(by_workload=False)
+    pod, gateway = PodPage((), ()), GatewayPage()
 
     @in_virtual_time
     async def read():

@@ -21,7 +21,7 @@ def _endpoints(
         "metadata": {"name": "podinfo-1", "annotations": annotations},
         "spec": {"containers": [{"name": name} for name in containers]},
         "status": {"phase": "Running", "podIP": address},
-    }, **given)  # fmt: skip
+    }, **{"port": 0, "path": "/metrics"} | given, scraped=None)  # fmt: skip
     assert pod is not None
     return pod.endpoints
 
@@ -63,7 +63,15 @@ def test_annotations_cannot_name_another_host(annotations: dict[str, str]) -> No
     [{"status": {"phase": "Pending"}}, {"status": {"phase": "Running"}}, {"metadata": {"deletionTimestamp": "now"}}],
 )
 def test_pods_that_do_not_run_are_left_out(changes: dict[str, Any]) -> None:
-    assert read_pod({"metadata": {"name": "a"}, "status": {"phase": "Running", "podIP": "10.0.0.7"}} | changes) is None
+    assert (
+        read_pod(
+            {"metadata": {"name": "a"}, "status": {"phase": "Running", "podIP": "10.0.0.7"}} | changes,
+            port=0,
+            path="/metrics",
+            scraped=None,
+        )
+        is None
+    )
 
 
 def test_pods_with_the_address_of_their_node_are_not_read() -> None:
@@ -72,7 +80,7 @@ def test_pods_with_the_address_of_their_node_are_not_read() -> None:
         "spec": {"hostNetwork": True, "containers": [{"name": "app"}]},
         "status": {"phase": "Running", "podIP": "10.0.0.7"},
     }
-    assert read_pod(pod) is None
+    assert read_pod(pod, port=0, path="/metrics", scraped=None) is None
 
 
 def test_native_sidecars_crash_and_other_init_containers_end() -> None:
@@ -89,7 +97,7 @@ def test_native_sidecars_crash_and_other_init_containers_end() -> None:
             {"name": "proxy", "restartCount": 1, "state": ended("OOMKilled", 2)},
         ],
     }
-    pod = read_pod({"spec": spec, "status": status})
+    pod = read_pod({"spec": spec, "status": status}, port=0, path="/metrics", scraped=None)
     assert (pod.crashes, pod.is_down, pod.last_exit) == (3, True, "OOMKilled")
 
 
@@ -105,7 +113,7 @@ def test_native_sidecars_crash_and_other_init_containers_end() -> None:
 def test_a_pod_can_be_unready_because_of_its_node(true: str, reason: str, is_lost: bool) -> None:
     conditions = [{"type": "Ready", "status": "False", "reason": reason}, {"type": true, "status": "True"}]
     status = {"phase": "Running", "podIP": "10.0.0.7", "conditions": conditions}
-    assert read_pod({"status": status}).is_node_lost is is_lost
+    assert read_pod({"status": status}, port=0, path="/metrics", scraped=None).is_node_lost is is_lost
 
 
 async def test_a_gateway_is_found_once_and_despite_a_forbidden_namespace() -> None:

@@ -5,7 +5,7 @@ import math
 
 import pytest
 
-from daemon.features.detection.policy import probation
+from daemon.features.detection.policy import detection, probation
 from daemon.features.detection.policy.detection import Comparison
 from daemon.features.detection.policy.harm import Sign
 from daemon.features.detection.policy.harm_run import Level
@@ -13,6 +13,7 @@ from daemon.features.detection.policy.pods import PodHistory
 from daemon.features.detection.policy.verdict import Sources
 from daemon.features.notices.policy.revision_notices import build_difference_notice
 from daemon.kubernetes import verdict_fields
+from daemon.limit.traffic_limit import find_stored_limit
 from daemon.model.gate import CheckState
 from daemon.model.measurements import DetectionLimits
 from daemon.model.notice import ChannelStyle, Severity
@@ -22,6 +23,12 @@ from tests.support.builders import samples
 from tests.support.builders.revision_samples import gate_snapshot
 
 STRUCK = CanaryVerdict(VerdictState.SUSPECT, "403", is_struck=True, strikes=(Strike(samples.after(0), "403", 20),))
+
+
+def show(monkeypatch, sign):
+    """Sources whose requests show this sign."""
+    monkeypatch.setattr(detection, "find_signs", lambda *_: [sign])
+    return Sources(PodHistory(), Comparison())
 
 
 @pytest.mark.parametrize(
@@ -35,8 +42,8 @@ STRUCK = CanaryVerdict(VerdictState.SUSPECT, "403", is_struck=True, strikes=(Str
         pytest.param(4000, 50, Sign("", Level.LASTING), "suspect", 2, id="expired"),
     ],
 )
-def test_harm_after_a_strike(seconds, weight, sign, state, strikes):
-    sources = Sources(PodHistory(), Comparison(), other_signs=(sign,))
+def test_harm_after_a_strike(monkeypatch, seconds, weight, sign, state, strikes):
+    sources = show(monkeypatch, sign)
     verdict = probation.decide(
         STRUCK, sources, DetectionLimits(), probation.Moment(samples.after(seconds), 0, 1, weight)
     )
@@ -45,8 +52,8 @@ def test_harm_after_a_strike(seconds, weight, sign, state, strikes):
 
 @pytest.mark.parametrize("can_cut", [True, False])
 @pytest.mark.parametrize(("level", "state"), [(Level.CLEAR, "suspect"), (Level.LASTING, "failing")])
-def test_a_canary_with_all_traffic_gets_a_rollback_and_no_strike(level, state, can_cut):
-    sources = Sources(PodHistory(), Comparison(), other_signs=(Sign("500", level),))
+def test_a_canary_with_all_traffic_gets_a_rollback_and_no_strike(monkeypatch, level, state, can_cut):
+    sources = show(monkeypatch, Sign("500", level))
     moment = probation.Moment(samples.after(0), 0, 1, 100, can_cut=can_cut)
     verdict = probation.decide(CanaryVerdict(VerdictState.HEALTHY), sources, DetectionLimits(), moment)
     assert (verdict.state, verdict.strikes) == (state, ())
@@ -66,15 +73,15 @@ def test_a_strike_and_a_harmless_difference_reach_the_chat_and_page_nobody(verdi
     canary = dataclasses.replace(snapshot.canary, intended_changes=("/v1/*",))
     check = CheckRecord(DETECTION_GATE, "requests", CheckState.UNDECIDED, "", snapshot.now, verdict)
     record = dataclasses.replace(snapshot.record, checks=(check,))
-    summary = build_difference_notice(record, canary, ChannelStyle.CHAT, Severity.P1).summary
+    summary = build_difference_notice(record, canary, ChannelStyle.CHAT, Severity.P1, limit=find_stored_limit).summary
     assert title in summary.title
     assert [one.value for one in summary.facts] == ["revision rev2", "/v1/*"]
-    assert build_difference_notice(record, canary, ChannelStyle.INCIDENT, Severity.P1) is None
+    assert build_difference_notice(record, canary, ChannelStyle.INCIDENT, Severity.P1, limit=find_stored_limit) is None
 
 
 @pytest.mark.parametrize(("seconds", "awaits"), [(200, True), (math.inf, False)], ids=["harmed requests", "other"])
-def test_the_promotion_waits_if_harmed_requests_outlast_their_hold(seconds, awaits):
+def test_the_promotion_waits_if_harmed_requests_outlast_their_hold(monkeypatch, seconds, awaits):
     before = CanaryVerdict(VerdictState.SUSPECT, suspected_seconds=300)
-    sources = Sources(PodHistory(), Comparison(), other_signs=(Sign("404", Level.SUSPECTED, seconds=seconds),))
+    sources = show(monkeypatch, Sign("404", Level.SUSPECTED, seconds=seconds))
     verdict = probation.decide(before, sources, DetectionLimits(), probation.Moment(samples.after(0), 0, 1, 20))
     assert (verdict.state, verdict.awaits_evidence) == ("unknown", awaits)

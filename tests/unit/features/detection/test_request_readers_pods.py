@@ -22,7 +22,7 @@ class _Cluster:
         """None: the pod cannot be read."""
         self.lists = 0
         self.problem_of_lists: errors.ExternalError | None = None
-        self._reader = PodReader(self, self)
+        self._reader = PodReader(self, self, gateways=None)
 
     def serve(self, pod: str, requests: int, failed: int = 0, source: str = _SIDECAR) -> None:
         before = self.counters.get(pod) or RequestCounters()

@@ -30,7 +30,7 @@ class _ResizedRelease(DyingRelease):
                 "conditions": [{"type": "Ready", "status": str(not RESIZED_AT <= self.now < RESIZED_AT + 4)}],
             },
         }
-        return read_pod(document, port=0, path="/metrics")
+        return read_pod(document, port=0, path="/metrics", scraped=None)
 
 
 def test_a_restart_for_a_resize_is_no_crash():
@@ -51,7 +51,7 @@ def _pod(memory, restarts=0, *, ready=True, down=False, reason="Error", policy="
             "containerStatuses": [state],
             "conditions": [{"type": "Ready", "status": str(ready)}, *conditions],
         },
-    })  # fmt: skip
+    }, port=0, path="/metrics", scraped=None)  # fmt: skip
 
 
 def _list_evidence(*states):

@@ -5,7 +5,6 @@ import dataclasses
 import pytest
 import yaml
 
-from daemon.features.detection.clients.gateway_counters import read_services
 from daemon.features.detection.gateway_reader import GatewayIntervals, GatewayReader, find_counted_routes, find_namesake
 from daemon.features.detection.whole_service import count_whole_service
 from daemon.model.canary import CanaryRef
@@ -13,6 +12,7 @@ from daemon.model.measurements import MeasuredPod
 from tests.support.builders import objects, samples
 from tests.support.cluster.api import ROOT
 from tests.support.cluster.observed_cluster import SHOP, ObservedCluster, within
+from tests.support.traffic.gateway_pages import read_services
 
 CART = CanaryRef(SHOP, "cart")
 CANARY = {"nginx.ingress.kubernetes.io/canary": "true", "nginx.ingress.kubernetes.io/canary-weight": "20"}
@@ -67,7 +67,7 @@ async def count(store, name):
             f'traefik_service_requests_total{{code="{code}",service="{service}{PROVIDER}"}} {rate * second}\n'
             for (service, code), rate in rates.items()
         )
-        return read_services("".join(lines), by_workload=True)
+        return read_services("".join(lines))
 
     reader = GatewayReader(find, read)
     canary, intervals = store.canary(CART), GatewayIntervals(reader)

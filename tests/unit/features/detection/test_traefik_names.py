@@ -2,11 +2,11 @@
 
 import pytest
 
-from daemon.features.detection.clients.gateway_counters import read_services
 from daemon.features.detection.gateway_reader import GatewayIntervals, GatewayReader
 from daemon.model.measurements import MeasuredPod
 from daemon.routing import routes
 from tests.support.builders import samples
+from tests.support.traffic.gateway_pages import read_services
 
 SERIES = 'traefik_service_requests_total{{code="{}",protocol="http",service="{}@kubernetescrd"}} {}\n'.format
 
@@ -25,7 +25,7 @@ async def test_a_rule_counts_for_its_present_service_without_its_earlier_request
 
     async def read(_):
         page = SERIES(200, "shop_split_wrr_0_shop_podinfo-primary_80", 100 * (second + 1))
-        return read_services(page + SERIES(500, "shop_testers_0_lb", 40 + second), by_workload=True)
+        return read_services(page + SERIES(500, "shop_testers_0_lb", 40 + second))
 
     reader = GatewayReader(find, read)
     intervals, failed = GatewayIntervals(reader), []

@@ -35,6 +35,7 @@ def count_failures(rate, *, broken=0.0, direct=0.0, lag=0, stream=0, limits=None
             limits or DetectionLimits(),
             GatewayInterval(*counters, applies_weight=applies_weight),
             split=TrafficSplit(weight_at(second), 1, 1),
+            pod_seconds=None,
         )
     return comparison.gateway_harms.total.canary.failed
 
@@ -86,5 +87,7 @@ def test_the_answers_after_a_stall_are_not_lost_if_the_pods_report_them_first(st
         pods = ([PodInterval("pod", RequestCounters(count))] for count in (served, 20))
         gateway = GatewayInterval(RequestCounters(sent), RequestCounters(stable), applies_weight=True)
         split = TrafficSplit(20, 1, 1)
-        comparison = detection.add_interval(comparison, *pods, 1.0, DetectionLimits(), gateway, split=split)
+        comparison = detection.add_interval(
+            comparison, *pods, 1.0, DetectionLimits(), gateway, split=split, pod_seconds=None
+        )
     assert comparison.gateway_harms.total.canary.failed == 0

@@ -5,8 +5,8 @@ import dataclasses
 import pytest
 
 from daemon.features.detection.policy.detection import Comparison
-from daemon.features.detection.policy.pods import PodHistory, observe_pods
-from daemon.features.detection.policy.verdict import Sources, judge
+from daemon.features.detection.policy.pods import PodHistory, judge_pods, observe_pods
+from daemon.features.detection.policy.verdict import Sources, combine, find_signs
 from daemon.migrations.verdicts import complete_check
 from daemon.model.measurements import DetectionLimits, MeasuredPod
 from daemon.model.revision import DETECTION_GATE, CheckRecord
@@ -14,6 +14,11 @@ from daemon.model.verdict import CanaryVerdict, VerdictState, write_verdict
 from tests.support.builders import samples
 
 CANARY = samples.canary()
+
+
+def judge(sources, limits, now):
+    by_pods = judge_pods(sources.pods, now, awaits_weight=sources.awaits_weight, is_crash_final=False)
+    return combine(by_pods, find_signs(sources, limits), sources, limits)
 
 
 def pod(name="a", *, unready=False, **fields):

@@ -5,6 +5,7 @@ import dataclasses
 import pytest
 
 from daemon.kubernetes import verdict_fields
+from daemon.migrations.verdicts import complete_check
 from daemon.model.canary import Controller
 from daemon.model.hold import Hold
 from daemon.model.revision import DETECTION_GATE, CheckRecord
@@ -33,7 +34,7 @@ EMPTY = CanaryVerdict(VerdictState.SUSPECT, "no pod is ready", has_no_ready_pod=
 def test_the_status_follows_the_verdict(fields, verdict, state, words):
     canary = samples.canary(**fields)
     result = write_verdict(verdict, canary, holds=canary.is_held)
-    check = CheckRecord(DETECTION_GATE, "requests", result.state, result.detail, NOW)
+    check = CheckRecord(DETECTION_GATE, "requests", result.state, result.detail, NOW, result.verdict)
     health = read_health(canary, weight=20, detection=check)
     assert health.state == state
     assert words in health.why
@@ -45,4 +46,5 @@ def test_a_stored_fact_closes_the_gates_and_only_an_old_record_needs_its_sentenc
     result = write_verdict(SUSPECT, samples.canary(), holds=holds)
     stored = verdict_fields.read(verdict_fields.write(result.verdict))
     for detail, verdict in (("other words", stored), (result.detail, SUSPECT), (result.detail, None)):
-        assert CheckRecord(DETECTION_GATE, "requests", result.state, detail, NOW, verdict).holds_weight is holds
+        check = CheckRecord(DETECTION_GATE, "requests", result.state, detail, NOW, verdict)
+        assert complete_check(check).holds_weight is holds

@@ -19,7 +19,9 @@ from tests.support.builders import samples
 )
 async def test_only_an_alert_that_would_roll_back_pages_and_only_once(severity, suppression, pages):
     chat, pager = mock.AsyncMock(style=ChannelStyle.CHAT), mock.AsyncMock(style=ChannelStyle.INCIDENT)
-    notices = AlertNotices({"chat": chat, "pager": pager}, mock.Mock(), Severity.P1, rules=Settings().rules)
+    notices = AlertNotices(
+        {"chat": chat, "pager": pager}, mock.Mock(), Severity.P1, rules=Settings().rules, selects=lambda *_: True
+    )
     alert = dataclasses.replace(samples.alert(severity=severity), suppression=suppression)
     for _ in range(2):
         notices.add(about_replicas(ReplicaCanary("shop", "cart-canary", "cart", ""), alert), alert)

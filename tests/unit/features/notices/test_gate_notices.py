@@ -119,7 +119,7 @@ def test_only_a_request_for_an_approval_has_buttons(gate: GateRecord, buttons: l
     assert notice is not None
     assert list(notice.summary.buttons) == buttons
     is_request = bool(buttons)
-    time = revision_notices.gate_notice_time(gate, 60.0, requests_approvals=True)
+    time = revision_notices.gate_notice_time(gate, 60.0, requests_approvals=True, has_failed_first_check=False)
     assert time == samples.after(90 if is_request else 160)
 
 
@@ -137,5 +137,9 @@ def test_each_revision_has_its_own_dedup_key() -> None:
 
 
 def test_the_time_of_a_notice_follows_from_the_start() -> None:
-    assert revision_notices.gate_notice_time(closed(PROMOTION, 100), 60.0) == samples.after(160)
-    assert revision_notices.gate_notice_time(closed(PROMOTION, None), 60.0) == samples.after(150)
+    assert revision_notices.gate_notice_time(
+        closed(PROMOTION, 100), 60.0, has_failed_first_check=False
+    ) == samples.after(160)
+    assert revision_notices.gate_notice_time(
+        closed(PROMOTION, None), 60.0, has_failed_first_check=False
+    ) == samples.after(150)

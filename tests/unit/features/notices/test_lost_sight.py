@@ -9,6 +9,7 @@ import pytest
 from daemon.features.notices.policy import notice_plan
 from daemon.features.notices.policy.release_warnings import select_finders
 from daemon.features.notices.warning_task import WarningTask
+from daemon.limit.traffic_limit import find_stored_limit
 from daemon.model.canary import CanaryRef
 from daemon.model.channel_selector import ChannelSelector
 from daemon.model.notice import ChannelStyle, DeliveryState, Severity
@@ -27,7 +28,9 @@ class Channel:
     def __init__(self, losses, style=ChannelStyle.INCIDENT, **selector):
         self.losses, self.store, self.states, self.log = losses, Scene().store, {}, []
         self.channel, self.selector = types.SimpleNamespace(style=style), ChannelSelector(**selector)
-        self.task = WarningTask("", select_finders(style)["lost-sight"], self, self.store, None, self, Severity.P1)
+        self.task = WarningTask(
+            "", select_finders(style)["lost-sight"], self, self.store, None, self, Severity.P1, limit=find_stored_limit
+        )
 
     def now(self):
         return samples.after(self.second)

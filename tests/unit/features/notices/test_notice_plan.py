@@ -10,6 +10,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from daemon.features.notices.policy import notice_plan, rollback_summary
+from daemon.features.notices.policy.accounts.rollbacks import CanaryFacts
 from daemon.model.notice import ChannelStyle, DeliveryState, Fact, Notice, NoticeAction, NoticeSummary
 from daemon.model.rollback import ConditionType, Rollback, RollbackPhase, Trigger
 from daemon.model.rollback_status import Cleanup, CleanupState, EvidenceRecord, FollowUp, FollowUpKind, FollowUpState
@@ -27,10 +28,14 @@ def plan(
     at: float = 200,
     manual_incidents: bool = True,
 ) -> tuple[Notice, ...]:
-    channel = notice_plan.Channel(CHANNEL, style, closes_incidents, manual_incidents=manual_incidents)
+    channel = notice_plan.Channel(
+        CHANNEL, style, closes_incidents, manual_incidents=manual_incidents, is_selected=True, drills=False
+    )
 
     def summarize() -> NoticeSummary:
-        return rollback_summary.build_summary(record, samples.canary(), (), "", rollback_summary.SummaryOptions())
+        return rollback_summary.build_summary(
+            record, samples.canary(), (), "", rollback_summary.SummaryOptions(), CanaryFacts()
+        )
 
     return notice_plan.plan_notices(record, channel, summarize, samples.after(at))
 

@@ -11,7 +11,9 @@ import pytest
 from daemon import errors
 from daemon.features.notices.notice_task import DeliveryQueue
 from daemon.features.notices.policy import notice_plan, rollback_summary
+from daemon.features.notices.policy.accounts.rollbacks import CanaryFacts
 from daemon.model.canary import CanaryRef
+from daemon.model.channel_selector import EVERYTHING
 from daemon.model.notice import ChannelStyle, DeliveryState, Notice, NoticeAction
 from daemon.protocols import Observer
 from tests.support.builders import samples
@@ -63,13 +65,13 @@ class Record:
 
 def build_notice(key: str = "zeroed", covers: tuple[str, ...] = ("decided", "zeroed")) -> Notice:
     summary = rollback_summary.build_summary(
-        samples.record(), samples.canary(), (), "", rollback_summary.SummaryOptions()
+        samples.record(), samples.canary(), (), "", rollback_summary.SummaryOptions(), CanaryFacts()
     )
     return Notice(key, NoticeAction.POST, summary, samples.after(62), "at 0%", covers)
 
 
 async def send(record: Record, channel: Channel, notice: Notice) -> None:
-    delivery_queue = DeliveryQueue(CHANNEL, channel, observer=Observer(), clock=Clock())  # type: ignore[arg-type]
+    delivery_queue = DeliveryQueue(CHANNEL, channel, observer=Observer(), clock=Clock(), selector=EVERYTHING)  # type: ignore[arg-type]
     await delivery_queue.send(
         samples.REF, notice, plan=lambda: (notice,), update=record.update, leadership=ValidLeadership(),  # type: ignore[arg-type]
     )  # fmt: skip
@@ -119,7 +121,7 @@ async def test_the_longest_requested_pause_counts_for_all_notices_of_the_channel
 ) -> None:
     """Two notices are sent at the same time. The channel answers the one with the shorter pause last."""
     channel, pauses = Channel(), []
-    delivery_queue = DeliveryQueue(CHANNEL, channel, observer=Observer(), clock=Clock())  # type: ignore[arg-type]
+    delivery_queue = DeliveryQueue(CHANNEL, channel, observer=Observer(), clock=Clock(), selector=EVERYTHING)  # type: ignore[arg-type]
 
     async def send_one() -> None:
         notice = build_notice()
@@ -157,7 +159,7 @@ async def test_many_notices_of_one_namespace_do_not_delay_those_of_another() -> 
             delivered.append(notice.key)
             return "C1:17"
 
-    queue = DeliveryQueue(CHANNEL, SlowChannel(), observer=Observer(), clock=Clock())  # type: ignore[arg-type]
+    queue = DeliveryQueue(CHANNEL, SlowChannel(), observer=Observer(), clock=Clock(), selector=EVERYTHING)  # type: ignore[arg-type]
 
     async def deliver(namespace: str, key: str) -> None:
         notice, record = build_notice(key, (key,)), Record(DeliveryState(CHANNEL, key))

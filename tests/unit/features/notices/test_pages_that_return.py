@@ -10,6 +10,7 @@ import pytest
 from daemon.features.notices.policy import notice_plan
 from daemon.features.notices.policy.release_warnings import select_finders
 from daemon.features.notices.warning_task import WarningTask
+from daemon.limit.traffic_limit import find_stored_limit
 from daemon.model.canary import CanaryPhase
 from daemon.model.channel_selector import ChannelSelector
 from daemon.model.notice import ChannelStyle, DeliveryState, NoticeAction, Severity
@@ -31,7 +32,10 @@ class Pager:
     def __init__(self):
         self.state, self.open, self.log = DeliveryState("channel", ""), set(), []
         finders = select_finders(ChannelStyle.INCIDENT).items()
-        self.tasks = [WarningTask(kind, find, self, self, None, self, Severity.P1) for kind, find in finders]
+        self.tasks = [
+            WarningTask(kind, find, self, self, None, self, Severity.P1, limit=find_stored_limit)
+            for kind, find in finders
+        ]
 
     def __getattr__(self, name):
         return getattr(self.scene.store, name)

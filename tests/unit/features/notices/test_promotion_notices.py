@@ -34,7 +34,9 @@ PREVIOUS = promoted(name="podinfo-t1", revision="rev1", images=("podinfo:v1",), 
 def build_notice(
     record: CanaryRevision, *others: CanaryRevision, style: ChannelStyle = ChannelStyle.CHAT
 ) -> Notice | None:
-    return revision_notices.build_promotion_notice(record, (record, *others), samples.canary(), style, Severity.P3)
+    return revision_notices.build_promotion_notice(
+        record, (record, *others), samples.canary(), style, Severity.P3, rollbacks=()
+    )
 
 
 def test_the_notice_names_versions_duration_and_stages() -> None:
@@ -89,7 +91,9 @@ def test_the_notice_after_a_revert() -> None:
 def test_the_first_promotion_after_a_revert_is_no_revert(canary) -> None:
     reverted = promoted(name="podinfo-t3", revision="rev3", phase=RevisionPhase.REVERTED, promoted_at=samples.after(9))
     record = promoted(stable_template="rev1")
-    notice = revision_notices.build_promotion_notice(record, (record, reverted), canary, ChannelStyle.CHAT, Severity.P3)
+    notice = revision_notices.build_promotion_notice(
+        record, (record, reverted), canary, ChannelStyle.CHAT, Severity.P3, rollbacks=()
+    )
     assert notice.summary.title == "shop/podinfo was promoted to v2"
     assert "replaces" not in notice.summary.description
 

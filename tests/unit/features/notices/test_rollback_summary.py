@@ -9,6 +9,7 @@ from typing import Any
 import pytest
 
 from daemon.features.notices.policy import rollback_summary
+from daemon.features.notices.policy.accounts.rollbacks import CanaryFacts
 from daemon.model.notice import Fact, NoticeSummary, RollbackState, Severity
 from daemon.model.rollback import AlertRecord, ConditionType, Rollback, RollbackPhase, Timeline
 from daemon.model.rollback_status import EvidenceRecord
@@ -19,7 +20,7 @@ from tests.support.builders.conditions import with_condition
 def summarize(record: Rollback, *commands: str) -> NoticeSummary:
     options = rollback_summary.SummaryOptions(dashboard="https://g/d/$namespace/$canary")
     return rollback_summary.build_summary(
-        record, samples.canary(), commands, "pullback revert podinfo -n shop", options
+        record, samples.canary(), commands, "pullback revert podinfo -n shop", options, CanaryFacts()
     )
 
 
@@ -33,7 +34,9 @@ def test_no_revert_is_offered_while_stable_has_no_pods(reason: str, offers_rever
 @pytest.mark.parametrize("skips", [False, True])
 def test_the_notice_warns_that_skip_analysis_promotes_the_revision(skips: bool) -> None:
     canary, options = samples.canary(skips_analysis=skips), rollback_summary.SummaryOptions()
-    summary = rollback_summary.build_summary(samples.record(RollbackPhase.PROVED), canary, (), "", options)
+    summary = rollback_summary.build_summary(
+        samples.record(RollbackPhase.PROVED), canary, (), "", options, CanaryFacts()
+    )
     assert ("skipAnalysis" in summary.description) is skips
 
 
@@ -152,7 +155,7 @@ def test_after_a_promotion_the_first_command_is_revert(reason: str) -> None:
 def test_no_command_moves_traffic_if_the_decision_forbids_it(reason: str) -> None:
     escalated = with_condition(samples.record(), ConditionType.ESCALATED, 181, reason=reason)
     summary = rollback_summary.build_summary(
-        escalated, samples.canary(), ("kubectl patch it",), "", rollback_summary.SummaryOptions()
+        escalated, samples.canary(), ("kubectl patch it",), "", rollback_summary.SummaryOptions(), CanaryFacts()
     )
     assert summary.commands[0] == "kubectl describe rollback podinfo-rev2 -n shop"
     assert not any("patch" in command or "pullback plan" in command for command in summary.commands)
@@ -184,7 +187,7 @@ def test_a_promoted_revision_needs_a_person() -> None:
 def test_a_record_without_a_severity_gets_the_configured_one() -> None:
     record = samples.record(alert=None, timeline=Timeline())
     summary = rollback_summary.build_summary(
-        record, None, (), "", rollback_summary.SummaryOptions(severity=Severity.P3)
+        record, None, (), "", rollback_summary.SummaryOptions(severity=Severity.P3), CanaryFacts()
     )
     assert summary.severity is Severity.P3
     assert summary.canary_uid == ""

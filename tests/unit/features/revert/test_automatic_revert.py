@@ -1,5 +1,6 @@
 """Which findings of the bake start a revert."""
 
+import contextlib
 import datetime
 from unittest import mock
 
@@ -20,5 +21,13 @@ def test_a_fix_is_not_reverted_to_the_version_that_failed_before_it(cause, rever
         canary=lambda _: canary, workload=lambda _: samples.workload(), records=lambda _: [page], revisions=lambda _: []
     )
     snapshots = mock.Mock(promotion_policy=lambda _: PromotionPolicy(on_alert=OnAlert.REVERT))
-    task = RevertTask(store=store, snapshots=snapshots, reverts=None, clock=None, dry_run=False)
+    task = RevertTask(
+        store=store,
+        snapshots=snapshots,
+        reverts=None,
+        clock=None,
+        dry_run=False,
+        hold=contextlib.nullcontext,
+        report=mock.AsyncMock(),
+    )
     assert task.concerns(canary.ref) is reverts

@@ -3,6 +3,7 @@
 The daemon's monitor runs in virtual time. Its finding then goes to the daemon's task for reverts.
 """
 
+import contextlib
 import dataclasses
 import datetime
 from unittest import mock
@@ -57,7 +58,15 @@ def starts_revert(release):
         revisions=release.revisions,
     )
     snapshots = mock.Mock(promotion_policy=lambda _: PromotionPolicy(on_alert=OnAlert.REVERT))
-    return RevertTask(store=store, snapshots=snapshots, reverts=None, clock=None, dry_run=False).concerns(canary.ref)
+    return RevertTask(
+        store=store,
+        snapshots=snapshots,
+        reverts=None,
+        clock=None,
+        dry_run=False,
+        hold=contextlib.nullcontext,
+        report=mock.AsyncMock(),
+    ).concerns(canary.ref)
 
 
 @pytest.mark.parametrize("exit_reason", ["OOMKilled", "Error"])

@@ -60,7 +60,9 @@ def service(prometheus: Prometheus, now: datetime.datetime) -> ChartService:
     store: Any = Store(samples.canary())
     clock: Any = Clock(now)
     read_whole = WholeRecords(revisions=None).read  # the store has no summary
-    return ChartService(store=store, metrics=prometheus, criteria=lambda *_: (), clock=clock, read_whole=read_whole)
+    return ChartService(
+        store=store, metrics=prometheus, criteria=lambda *_: (), clock=clock, read_whole=read_whole, describe=None
+    )
 
 
 @pytest.mark.parametrize(("age", "seconds"), [(20, 120), (290, 300), (7200, 900)])

@@ -20,8 +20,8 @@ def test_a_revert_does_not_hide_the_rollback_of_the_version_that_has_returned():
     records = [samples.record(), samples.record(trigger=Trigger.RETURN, requested_by=UNDONE_REVERT), returned]
     reverted = revision_samples.record(revision="rev2", phase=RevisionPhase.REVERTED)
 
-    assert revert_health.find_current_rollbacks(samples.canary(), records, [reverted]) == [returned]
-    assert revert_health.find_current_rollbacks(samples.canary(), records, []) == records
+    assert revert_health.find_current_rollbacks(samples.canary(), records, [reverted], stable=None) == [returned]
+    assert revert_health.find_current_rollbacks(samples.canary(), records, [], stable=None) == records
 
 
 def test_the_page_about_a_fix_names_the_last_version_that_has_not_failed():

@@ -12,7 +12,7 @@ from daemon.core.cluster.policy.revisions import compare_tracked
 from daemon.core.rollback.policy.messages import revert_command
 from daemon.model.account import Account, Advice
 from daemon.model.canary import Canary, Workload
-from daemon.model.configuration import ConfigChange, _can_stop, join_names
+from daemon.model.configuration import ConfigChange, can_stop, join_names
 from daemon.model.revision import CanaryRevision
 from daemon.model.rollback import Rollback
 from daemon.model.version import ABSENT
@@ -112,7 +112,7 @@ def describe_pods(canary: Canary, stable: Workload | None) -> tuple[str, Advice]
 def _build_restart(canary: Canary, pods: Sequence[str], before: datetime.datetime, stable: Workload | None) -> str:
     """Deleted pods all stop at once, so the controller replaces them in turn if users need their capacity."""
     namespace = canary.workload_namespace
-    if stable is not None and _can_stop(pods, stable.ready_replicas, canary.configuration, spare=1):
+    if stable is not None and can_stop(pods, stable.ready_replicas, canary.configuration, spare=1):
         return f"kubectl delete pod {shlex.join(pods)} -n {namespace} --ignore-not-found"
     if not controller_of(canary).traits.revision_label:
         workload = f"deployment/{canary.stable_workload}"

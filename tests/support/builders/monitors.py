@@ -1,0 +1,27 @@
+"""A ``RequestMonitor`` that is built as the daemon builds it, around one object that stands in for the cluster."""
+
+import asyncio
+import types
+
+from daemon.core.cluster.burst import AlertBurst
+from daemon.core.rollback.reconcile_state import ReconcileStates
+from daemon.features.detection.request_monitor import DetectionProfile, MonitorTiming, RequestMonitor
+from daemon.model.gate import PromotionPolicy
+from daemon.model.measurements import DetectionLimits
+from tests.support.builders import samples
+
+
+def build_monitor(cluster, *, acts=True, now=lambda: samples.after(asyncio.get_running_loop().time()), **given):
+    parts = dict.fromkeys(("store", "snapshots", "leader", "pods", "metrics", "observer"), cluster) | {
+        "states": ReconcileStates(),
+        "gateways": None,
+        "cpu_time": lambda: 0.0,
+        "timing": MonitorTiming(),
+        "burst": AlertBurst(),
+        "dry_run": False,
+        "profiles": {"default": DetectionProfile(DetectionLimits(), acts)},
+        "clock": types.SimpleNamespace(now=now),
+        "promotion_policy": lambda _canary: PromotionPolicy(),
+        "pod_states": given.get("pods") or cluster,
+    }
+    return RequestMonitor(**parts | given)
