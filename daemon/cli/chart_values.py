@@ -3,29 +3,66 @@
 import pathlib
 import sys
 import tempfile
-from typing import Any, TypeGuard
+from collections.abc import Mapping
+from typing import Any
 
 import yaml
 
 from daemon import errors, redaction, settings
 from daemon.features.gates import checks
 from daemon.features.notices import notifiers
-from daemon.parsing.lenient import list_mappings
+from daemon.parsing import strict_yaml
+from daemon.parsing.kubernetes_yaml import KubernetesLoader, LastKeyLoader
+from daemon.parsing.lenient import list_mappings, mapping
 
-_CHART_KEYS = frozenset({"config", "rbac", "image", "secrets", "secretFiles", "replicas", "networkPolicy"})
+CHART_KEYS = frozenset({
+    "affinity", "alertmanagerConfig", "alertmanagerSnippet", "config", "drill", "extraEnv", "extraVolumeMounts",
+    "extraVolumes", "fullnameOverride", "generateSecrets", "gitops", "global", "grafanaDashboards", "helm", "image",
+    "istio", "nameOverride", "networkPolicy", "nodeSelector", "people", "podAnnotations", "podDisruptionBudget",
+    "podLabels", "priorityClassName", "prometheusRule", "rbac", "replicas", "resources", "runAsUser", "secretFiles",
+    "secrets", "service", "serviceAccount", "serviceMonitor", "startupSeconds", "tls", "tolerations",
+    "topologySpreadConstraints", "upgradeDefinitions",
+})  # fmt: skip
+"""Those of values.schema.json, which the package does not contain. A test compares them."""
 _SECRETS_PATH = "/etc/pullback/secrets"
 _IN_IMAGE = {"signature": {"cosign": sys.executable}}
 """By kind of check: a placeholder for each program that only the image must have."""
 
 
-def are_values(document: Any) -> TypeGuard[dict[str, Any]]:
-    return isinstance(document, dict) and not _CHART_KEYS.isdisjoint(document)
+def read(text: bytes, source: str) -> dict[str, Any] | None:
+    """The values as Helm reads them. None if the text has no key of the chart. Raises ConfigurationError."""
+    values: dict[str, Any] = {}
+    try:
+        for document in yaml.load_all(text, LastKeyLoader):
+            values = _merge(values, mapping(document))
+    except strict_yaml.PARSE_ERRORS as error:
+        raise errors.ConfigurationError(strict_yaml.describe(error, source)) from error
+    return None if CHART_KEYS.isdisjoint(values) else values
+
+
+def find_repeated_key(text: bytes, source: str) -> str:
+    """Helm accepts it, and silently drops the first value. Empty if there is none."""
+    try:
+        list(yaml.load_all(text, KubernetesLoader))
+    except strict_yaml.DuplicateKeyError as error:
+        return f"{strict_yaml.describe(error, source)}; Helm uses only the last one"
+    return ""
+
+
+def _merge(earlier: Mapping[str, Any], later: Mapping[str, Any]) -> dict[str, Any]:
+    """Helm merges the documents of a file, and null removes a value."""
+    merged = dict(earlier)
+    for key, value in later.items():
+        merged[key] = _merge(mapping(merged.get(key)), value) if isinstance(value, dict) else value
+    return {key: value for key, value in merged.items() if value is not None or key in CHART_KEYS}
 
 
 def check(values: dict[str, Any], source: str) -> settings.Settings:
     """The files of ``secretFiles`` exist only in the pod, so placeholders stand for them. Raises ConfigurationError."""
     if misplaced := sorted(values.keys() & settings.Settings.model_fields.keys()):
         raise errors.ConfigurationError(f"{source}: {misplaced[0]}: in values of the chart, settings are below config")
+    if unknown := sorted(map(str, values.keys() - CHART_KEYS)):
+        raise errors.ConfigurationError(f"{source}: {unknown[0]}: the chart has no such value")
     with tempfile.TemporaryDirectory() as folder:
         text = yaml.safe_dump(values.get("config"))
         placeholder = pathlib.Path(folder, "secret")

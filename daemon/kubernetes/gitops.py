@@ -17,6 +17,7 @@ from daemon.model.rollback_status import FollowUpKind
 from daemon.model.route import RouteRef
 from daemon.parsing import formats, json_reader
 from daemon.parsing.lenient import mapping, sequence, string_map, text
+from daemon.parsing.pointers import split_pointer
 from daemon.routing import kind
 
 APPLICATIONS = Resource("argoproj.io", "v1alpha1", "applications", "Application")
@@ -103,7 +104,7 @@ def _has_deployed(owner: GitOpsOwner, document: Mapping[str, Any]) -> bool:
 
 
 def _is_in_git(owner: GitOpsOwner, document: Mapping[str, Any], pointer: str) -> bool:
-    entries, path = _list_entries(owner, document), field_owner.split_pointer(pointer)
+    entries, path = _list_entries(owner, document), split_pointer(pointer)
     is_server_side = any(one.get("operation") == "Apply" for one in entries)
     if pointer == "/spec/selector":
         return is_server_side  # it replaces the selector of a Service, while a client-side apply keeps added labels

@@ -7,10 +7,10 @@ from collections.abc import Iterator, Mapping
 from typing import Any
 
 from daemon import errors
-from daemon.model.field_owner import split_pointer
 from daemon.model.rollback_status import FollowUpKind
 from daemon.parsing import strict_yaml
 from daemon.parsing.lenient import mapping, sequence, string_map, text
+from daemon.parsing.pointers import split_pointer
 
 Json = Mapping[str, Any]
 

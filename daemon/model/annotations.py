@@ -17,6 +17,7 @@ from daemon.model.hold import Hold, read_hold
 from daemon.model.rollout_steps import HeldAt, read_held_at
 from daemon.parsing import formats, json_reader, text
 from daemon.parsing.lenient import field_text, mapping
+from daemon.parsing.pointers import join_pointer
 
 PAUSED = "pullback.dev/paused"
 PAUSED_BY = "pullback.dev/paused-by"
@@ -87,7 +88,7 @@ def limit_text(value: str) -> str:
 
 def json_pointer(name: str) -> str:
     """The path of an annotation in a JSON Patch."""
-    return f"/metadata/annotations/{name.replace('~', '~0').replace('/', '~1')}"
+    return join_pointer("metadata", "annotations", name)
 
 
 class AnnotationFields(TypedDict):

@@ -116,7 +116,3 @@ def _read_tracked_application(target: RouteRef, labels: Mapping[str, str], annot
         is_own = (kind.rpartition("/")[2], path) == (target.kind, f"{target.namespace}/{target.name}")
         return name if is_own else ""
     return labels.get(TRACKING_LABEL) or labels.get(_SHARED_LABEL, "")
-
-
-def split_pointer(pointer: str) -> list[str]:
-    return [part.replace("~1", "/").replace("~0", "~") for part in pointer.split("/")[1:]]

@@ -25,7 +25,7 @@ class DuplicateKeyError(yaml.MarkedYAMLError):
 class StrictLoader(yaml.SafeLoader):
     """``yaml.SafeLoader`` that raises DuplicateKeyError, and limits the expansion of aliases."""
 
-    def __init__(self, text: str) -> None:
+    def __init__(self, text: str | bytes) -> None:
         super().__init__(text)
         self._written = self._aliased = 0
         self._sizes: dict[yaml.Node | None, int] = {}
@@ -70,7 +70,7 @@ StrictLoader.add_constructor("tag:yaml.org,2002:value", _construct_text)
 StrictLoader.add_constructor("tag:yaml.org,2002:merge", _construct_text)
 
 
-def load(text: str, source: str) -> Any:
+def load(text: str | bytes, source: str) -> Any:
     """The only document of ``text``. Raises ConfigurationError with ``source``, the line and the reason."""
     try:
         return yaml.load(text, StrictLoader)  # noqa: S506 - a subclass of SafeLoader
@@ -82,6 +82,8 @@ def describe(error: Exception, source: str, first_line: int = 1) -> str:
     """``source:line: reason``, for a text that begins at ``first_line`` of its source."""
     if isinstance(error, RecursionError):
         return f"{source}: not YAML: nested too deeply"
+    if isinstance(error, yaml.reader.ReaderError):
+        return f"{source}: not YAML: {error.reason} at position {error.position}; save it as UTF-8"
     if not isinstance(error, yaml.MarkedYAMLError):
         return f"{source}:{first_line}: not YAML: {error}"
     mark = error.problem_mark or error.context_mark

@@ -15,6 +15,7 @@ from daemon.model.route import (
     RouteStatus,
     name_rule,
 )
+from daemon.parsing.pointers import split_pointer
 from daemon.routing import planner
 from daemon.routing.kinds import ROUTE_KINDS
 from daemon.routing.route_plan import RoutePlan
@@ -136,7 +137,7 @@ def _build_tests(route: Route, operations: Iterable[PatchOperation]) -> Iterator
     """Operations that test whether the changed values are still those of ``route``. An absent value is null."""
     document = patched_document(route, ())
     for path in dict.fromkeys(one.path for one in operations if one.op != "test"):
-        *above, last = [part.replace("~1", "/").replace("~0", "~") for part in path.split("/")][1:]
+        *above, last = split_pointer(path)
         parent: Any = document
         for part in above:
             parent = parent[_key(parent, part)]
@@ -155,7 +156,7 @@ def apply_patch(document: Mapping[str, Any], operations: Sequence[PatchOperation
     holder: dict[str, Any] = {"": document}
     copies: dict[int, Any] = {id(holder): holder}  # the references prevent that an id is used again
     for operation in operations:
-        *above, last = [part.replace("~1", "/").replace("~0", "~") for part in operation.path.split("/")]
+        *above, last = "", *split_pointer(operation.path)
         parent: Any = holder
         for part in above:
             key = _key(parent, part)

@@ -130,7 +130,9 @@ def _validate(secrets: Sequence[FileSecret], min_characters: int = 1) -> None:
     for secret in secrets:
         characters = len(secret.read())
         if not characters:
-            raise errors.ConfigurationError(f"{secret.path}: expected a readable file with a secret in it")
+            raise errors.ConfigurationError(
+                f"{secret.path}: expected a readable file with a secret in it, saved as UTF-8"
+            )
         if characters < min_characters:
             raise errors.ConfigurationError(
                 f"{secret.path}: expected a secret of at least {min_characters} characters, got {characters}; "

@@ -6,7 +6,7 @@ from typing import Annotated
 
 import pydantic
 
-from daemon.clients.access import Access, Headers
+from daemon.clients.access import Access, Headers, Username
 from daemon.model.alert_delivery import PollSelection
 from daemon.options import Group, Regex, Seconds
 from daemon.parsing.matchers import parse_matchers
@@ -19,7 +19,7 @@ class TokenAuthenticationSettings(Group):
     bearer_token_files: tuple[pathlib.Path, ...] = ()
     """Files with one token each. All are valid at the same time, so that you can rotate them. Pullback reads a changed
     file again."""
-    username: str = "pullback"
+    username: Username = "pullback"
     """The user name for basic authentication."""
     password_files: tuple[pathlib.Path, ...] = ()
     """Files with one password each for basic authentication. All are valid at the same time."""
@@ -160,7 +160,7 @@ class AlertPollingSettings(Group):
     Alertmanager's configuration, and the receivers from which a webhook has arrived."""
     bearer_token_file: pathlib.Path | None = None
     """A file with a bearer token."""
-    username: str = "pullback"
+    username: Username = "pullback"
     """The user name for basic authentication."""
     password_file: pathlib.Path | None = None
     """A file with the password for basic authentication."""
@@ -203,7 +203,7 @@ class PrometheusSettings(Group):
 
     bearer_token_file: pathlib.Path | None = None
     """A file with a bearer token."""
-    username: Annotated[str, pydantic.Field(coerce_numbers_to_str=True)] = "pullback"
+    username: Username = "pullback"
     """The user name for basic authentication."""
     password_file: pathlib.Path | None = None
     """A file with the password for basic authentication."""

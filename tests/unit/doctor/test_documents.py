@@ -68,7 +68,7 @@ def test_code_blocks_of_markdown(tmp_path: Path) -> None:
     ("name", "content", "said"),
     [
         ("x.yaml", b"a: 1\nb: [1\nc: 2\n", "x.yaml:3: not YAML: "),
-        ("x.yaml", b"a: 1\nb: \xff\n", "x.yaml:2: not UTF-8"),
+        ("x.yaml", b"a: 1\nb: \xff\n", "x.yaml: not YAML: invalid leading UTF-8 octet at position 8; save it as UTF-8"),
         ("x.yaml", b"a: 1\n---\nb: {c: 1,\n c: 2}\n", "x.yaml:4: duplicate key 'c', first set in line 3"),
         ("x.yaml", b"a: !!python/object:os.system x\n", "x.yaml:1: not YAML: "),
         ("x.md", b"# T\n```yaml\na: [\n```\n", "x.md:"),

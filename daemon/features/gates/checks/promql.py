@@ -15,7 +15,7 @@ import aiohttp
 import pydantic
 
 from daemon import errors
-from daemon.clients.access import ANONYMOUS, Access, Headers
+from daemon.clients.access import ANONYMOUS, Access, Headers, Username
 from daemon.clients.prometheus_api import PrometheusApi
 from daemon.features.gates.checks import (
     TIMEOUT_MARGIN_SECONDS,
@@ -111,7 +111,7 @@ class Options(CheckOptions):
     """Time limit for all queries together."""
     once: bool = False
     """If true, a check that has passed is not repeated for this revision."""
-    username: str = "pullback"
+    username: Username = "pullback"
     """The user name for basic authentication."""
     password_file: SecretFile | None = None
     """A file with the password for basic authentication."""

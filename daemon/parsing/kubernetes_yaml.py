@@ -1,4 +1,4 @@
-"""Reads YAML as ``kubectl`` does, where PyYAML is stricter or knows more types than JSON has."""
+"""Reads YAML as ``kubectl`` and Helm do, where PyYAML is stricter or knows more types than JSON has."""
 
 from typing import Any
 
@@ -8,10 +8,26 @@ from daemon.parsing.strict_yaml import StrictLoader
 
 
 class KubernetesLoader(StrictLoader):
-    """Dates and ``12:30`` are texts, an unknown tag has no effect, and a later anchor replaces one of its name."""
+    """Dates and ``12:30`` are texts, an unknown tag has no effect, and a later anchor replaces one of its name.
+
+    The events come from libyaml, which allows tabs between values.
+    """
+
+    def __init__(self, text: str | bytes) -> None:
+        super().__init__("")
+        self._parser: Any = yaml.CSafeLoader(text)
+
+    def check_event(self, *choices: Any) -> Any:
+        return self._parser.check_event(*choices)
+
+    def peek_event(self) -> Any:
+        return self._parser.peek_event()
+
+    def get_event(self) -> Any:
+        return self._parser.get_event()
 
     def compose_node(self, parent: Any, index: Any) -> Any:
-        event = self.peek_event()  # type: ignore[no-untyped-call]
+        event = self.peek_event()
         if not isinstance(event, yaml.AliasEvent):
             self.anchors.pop(event.anchor, None)
         return super().compose_node(parent, index)
@@ -22,21 +38,10 @@ class KubernetesLoader(StrictLoader):
         return super().resolve(kind, value, implicit)
 
 
-class TabLoader(KubernetesLoader):
-    """Takes its events from libyaml, which allows tabs between values. Its errors say less than those of PyYAML."""
+class LastKeyLoader(KubernetesLoader):
+    """Of two equal keys, the last one counts, as in the values of a chart."""
 
-    def __init__(self, text: str) -> None:
-        super().__init__("")
-        self._parser: Any = getattr(yaml, "CSafeLoader", yaml.SafeLoader)(text)
-
-    def check_event(self, *choices: Any) -> Any:
-        return self._parser.check_event(*choices)
-
-    def peek_event(self) -> Any:
-        return self._parser.peek_event()
-
-    def get_event(self) -> Any:
-        return self._parser.get_event()
+    compose_mapping_node = yaml.SafeLoader.compose_mapping_node
 
 
 def _construct_untagged(loader: yaml.SafeLoader, node: Any) -> Any:
