@@ -115,7 +115,7 @@ def test_an_invalid_setting_is_reported_with_file_and_field(document: Any, said:
 
 def test_a_missing_or_binary_file_is_an_error(tmp_path: Path) -> None:
     assert refusal(tmp_path / "none.yaml") == f"{tmp_path}/none.yaml: No such file or directory"
-    (tmp_path / "binary").write_bytes(b"\xff\xfe")
+    (tmp_path / "binary").write_bytes(b"\x89PNG\x00")
     assert "not YAML" in refusal(tmp_path / "binary")
 
 
